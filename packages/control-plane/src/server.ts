@@ -5,7 +5,7 @@ import { announceServer, type ServerRecord } from './cluster/server-records.ts';
 import { openConfiguredStore } from './composition/configured-store.ts';
 import { startLeaderLoops } from './composition/leader-loops.ts';
 import { openApi } from './composition/server-api.ts';
-import { openGround, type ServerEnvironment, type ServerGround } from './composition/server-ground.ts';
+import { openServerContext, type ServerEnvironment, type ServerContext } from './composition/server-ground.ts';
 import { checkAgainstStore } from './composition/server-home.ts';
 import { writeMarker } from './composition/server-marker.ts';
 import { openNodes } from './composition/server-nodes.ts';
@@ -14,7 +14,7 @@ import { openState, type ServerState } from './composition/server-state.ts';
 import { startSnapshotSchedule } from './composition/snapshot-schedule.ts';
 import { serverVersion } from './http/server-version.ts';
 import { openMetricsListener } from './metrics/metrics-listener.ts';
-import { type AdminKubeconfig, keepAdminKubeconfig } from './security/admin-kubeconfig.ts';
+import { type AdminKubeconfig, manageAdminKubeconfig } from './security/admin-kubeconfig.ts';
 import type { ServerOptions } from './server-options.ts';
 
 export interface Server extends AsyncDisposable {
@@ -35,26 +35,26 @@ export interface Server extends AsyncDisposable {
  */
 export async function startServer(options: ServerOptions, environment: ServerEnvironment = {}): Promise<Server> {
   await using starting = new AsyncDisposableStack();
-  const ground = await openGround(options, environment, starting);
-  const state = await openState(ground, environment.openStore ?? openConfiguredStore, starting);
-  await checkAgainstStore(ground.home, state.store);
-  await writeMarker(ground, state.store.clusterId);
-  const metrics = await openMetrics(ground, state.readiness, starting);
-  const nodes = await openNodes(ground, state, starting);
-  const { api, extensions } = await openApi(ground, state, nodes, starting);
+  const context = await openServerContext(options, environment, starting);
+  const state = await openState(context, environment.openStore ?? openConfiguredStore, starting);
+  await checkAgainstStore(context.dataDirectory, state.store);
+  await writeMarker(context, state.store.clusterId);
+  const metrics = await openMetrics(context, state.readiness, starting);
+  const nodes = await openNodes(context, state, starting);
+  const { api, extensions } = await openApi(context, state, nodes, starting);
   await api.listen(options.listen.host, options.listen.port);
   starting.use(
-    announceServer({ ...ground, store: state.store, record: ownRecord(ground), settings: ground.home.settings }),
+    announceServer({ ...context, store: state.store, record: ownRecord(context), settings: context.dataDirectory.settings }),
   );
-  starting.use(startSnapshotSchedule(ground, state.group, nodes.monitor));
-  starting.use(startLeaderLoops(ground, state, nodes, extensions));
+  starting.use(startSnapshotSchedule(context, state.group, nodes.monitor));
+  starting.use(startLeaderLoops(context, state, nodes, extensions));
   starting.defer(() => state.abdicate());
   const url = `https://${state.self.apiAddress}`;
-  const kubeconfig = await openKubeconfig(ground, state, url);
+  const kubeconfig = await openKubeconfig(context, state, url);
   starting.use(kubeconfig);
-  starting.use(ground.trust.onChange(() => kubeconfig.follow()));
+  starting.use(context.trust.onChange(() => kubeconfig.follow()));
   // A clock correction makes both certificates due for renewal.
-  starting.use(ground.certificate.onChange(() => void kubeconfig.follow()));
+  starting.use(context.certificate.onChange(() => void kubeconfig.follow()));
 
   const closing = new AbortController();
   const running = starting.move();
@@ -63,7 +63,7 @@ export async function startServer(options: ServerOptions, environment: ServerEnv
     url,
     kubeconfigPath: kubeconfig.path,
     metricsPort: metrics,
-    ready: () => untilReady(ground.world, state.readiness, closing.signal),
+    ready: () => untilReady(context.world, state.readiness, closing.signal),
     async [Symbol.asyncDispose]() {
       closing.abort(new Error(`server ${options.name} is closed`));
       await running.disposeAsync();
@@ -72,7 +72,7 @@ export async function startServer(options: ServerOptions, environment: ServerEnv
 }
 
 async function openMetrics(
-  { metrics, options }: ServerGround,
+  { metrics, options }: ServerContext,
   readiness: ServerReadiness,
   starting: AsyncDisposableStack,
 ): Promise<number | undefined> {
@@ -81,13 +81,13 @@ async function openMetrics(
 }
 
 async function openKubeconfig(
-  { world, home, log, trust }: ServerGround,
+  { world, dataDirectory, log, trust }: ServerContext,
   { identities, self }: ServerState,
   server: string,
 ): Promise<AdminKubeconfig> {
   const wanted = {
     world,
-    dataDir: home.dataDir,
+    dataDir: dataDirectory.dataDir,
     get authority() {
       return trust.issuer;
     },
@@ -95,10 +95,10 @@ async function openKubeconfig(
     serverName: self.name,
     ...identities,
   };
-  return keepAdminKubeconfig(wanted, (error) => log.error({ err: error }, 'failed to renew the admin kubeconfig'));
+  return manageAdminKubeconfig(wanted, (error) => log.error({ err: error }, 'failed to renew the admin kubeconfig'));
 }
 
-function ownRecord({ options, world }: ServerGround): ServerRecord {
+function ownRecord({ options, world }: ServerContext): ServerRecord {
   return {
     name: options.name,
     region: options.region ?? '',
@@ -109,8 +109,8 @@ function ownRecord({ options, world }: ServerGround): ServerRecord {
   };
 }
 
-const readinessLookMs = 20;
+const readinessPollMs = 20;
 
 async function untilReady(world: World, readiness: ServerReadiness, signal: AbortSignal): Promise<void> {
-  while (!readiness.ready().every(({ ok }) => ok)) await world.timers.sleep(readinessLookMs, signal);
+  while (!readiness.ready().every(({ ok }) => ok)) await world.timers.sleep(readinessPollMs, signal);
 }

@@ -6,22 +6,22 @@ import {
   type ValidatingAdmissionPolicy,
 } from '@berth/api';
 import type { AdmissionSubject, DynamicAdmission, Inquiry } from '@berth/registry';
-import { changeByPolicy, confirmByPolicies, policiesFor } from './policy-gate.ts';
-import { RequestScene, resourceOf, type SceneParts, versionsOf } from './request-scene.ts';
+import { mutateWithPolicy, validateWithPolicies, policiesFor } from './policy-gate.ts';
+import { AdmissionContext, resourceOf, type AdmissionContextDependencies, versionsOf } from './request-scene.ts';
 import {
-  type KnownWebhook,
+  type NamedWebhook,
   mutatingWebhooks,
   validatingWebhooks,
-  WebhookGate,
-  type WebhookGateParts,
+  WebhookDispatcher,
+  type WebhookDispatcherDependencies,
 } from './webhook-gate.ts';
 
-export interface PeopleAdmissionParts extends Omit<SceneParts, 'kinds'>, WebhookGateParts {
+export interface DynamicAdmissionDependencies extends Omit<AdmissionContextDependencies, 'kinds'>, WebhookDispatcherDependencies {
   /** Returns the served kinds. Not called before the first request. */
-  kinds(): SceneParts['kinds'];
+  kinds(): AdmissionContextDependencies['kinds'];
 }
 
-const gateKinds = [
+const configurationKinds = [
   resources.mutatingAdmissionPolicies,
   resources.mutatingWebhookConfigurations,
   resources.validatingAdmissionPolicies,
@@ -29,67 +29,67 @@ const gateKinds = [
 ] as const;
 
 /** Runs the admission webhooks and policies that are configured in this server's cache. */
-export function peopleAdmission(parts: PeopleAdmissionParts): DynamicAdmission {
+export function dynamicAdmission(parts: DynamicAdmissionDependencies): DynamicAdmission {
   const { cache } = parts;
-  const indexes = gateKinds.map((kind) => cache.of(kind.resource));
+  const indexes = configurationKinds.map((kind) => cache.of(kind.resource));
   return {
     inquiry(kind, operation, subresource) {
       if (indexes.every((index) => index.list().length === 0) || !isGated(kind)) return undefined;
-      const scene = { ...parts, kinds: parts.kinds() };
-      const question = { operation, subresource };
-      const versions = versionsOf(scene.kinds, kind as Kind).map(resourceOf);
+      const admission = { ...parts, kinds: parts.kinds() };
+      const request = { operation, subresource };
+      const versions = versionsOf(admission.kinds, kind as Kind).map(resourceOf);
       const mutators = [
-        ...policiesFor(cache.of(resources.mutatingAdmissionPolicies).list(), question, versions).map(policyMutator),
-        ...mutatingWebhooks(cache, question, versions).map(webhookMutator),
+        ...policiesFor(cache.of(resources.mutatingAdmissionPolicies).list(), request, versions).map(policyMutator),
+        ...mutatingWebhooks(cache, request, versions).map(webhookMutator),
       ];
-      const policies = policiesFor(cache.of(resources.validatingAdmissionPolicies).list(), question, versions);
-      const webhooks = validatingWebhooks(cache, question, versions);
+      const policies = policiesFor(cache.of(resources.validatingAdmissionPolicies).list(), request, versions);
+      const webhooks = validatingWebhooks(cache, request, versions);
       if (mutators.length + policies.length + webhooks.length === 0) return undefined;
-      return new WriteInquiry(scene, mutators, policies, webhooks);
+      return new WriteAdmission(admission, mutators, policies, webhooks);
     },
   };
 }
 
-interface Asking {
-  readonly parts: SceneParts;
-  readonly gate: WebhookGate;
+interface MutatorDependencies {
+  readonly parts: AdmissionContextDependencies;
+  readonly dispatcher: WebhookDispatcher;
 }
 
 /** A mutating webhook or policy. */
 interface Mutator {
   /** Whether it is reinvoked when a later mutator changes the object. */
-  readonly looksAgain: boolean;
+  readonly reinvoke: boolean;
   /** Resolves to true if it changed the object. */
-  change(asking: Asking, scene: RequestScene): Promise<boolean>;
+  change(dependencies: MutatorDependencies, admission: AdmissionContext): Promise<boolean>;
 }
 
 function policyMutator(policy: MutatingAdmissionPolicy): Mutator {
   return {
-    looksAgain: policy.spec?.reinvocationPolicy === 'IfNeeded',
-    change: ({ parts }, scene) => changeByPolicy(parts, policy, scene),
+    reinvoke: policy.spec?.reinvocationPolicy === 'IfNeeded',
+    change: ({ parts }, admission) => mutateWithPolicy(parts, policy, admission),
   };
 }
 
 function webhookMutator(known: ReturnType<typeof mutatingWebhooks>[number]): Mutator {
   return {
-    looksAgain: known.webhook.reinvocationPolicy === 'IfNeeded',
-    change: ({ gate }, scene) => gate.ask(known, scene, 'admit'),
+    reinvoke: known.webhook.reinvocationPolicy === 'IfNeeded',
+    change: ({ dispatcher }, admission) => dispatcher.ask(known, admission, 'admit'),
   };
 }
 
-class WriteInquiry implements Inquiry {
-  readonly #asking: Asking;
+class WriteAdmission implements Inquiry {
+  readonly #dependencies: MutatorDependencies;
   readonly #mutators: readonly Mutator[];
   readonly #policies: readonly ValidatingAdmissionPolicy[];
-  readonly #webhooks: readonly KnownWebhook[];
+  readonly #webhooks: readonly NamedWebhook[];
 
   constructor(
-    parts: SceneParts & WebhookGateParts,
+    parts: AdmissionContextDependencies & WebhookDispatcherDependencies,
     mutators: readonly Mutator[],
     policies: readonly ValidatingAdmissionPolicy[],
-    webhooks: readonly KnownWebhook[],
+    webhooks: readonly NamedWebhook[],
   ) {
-    this.#asking = { parts, gate: new WebhookGate(parts) };
+    this.#dependencies = { parts, dispatcher: new WebhookDispatcher(parts) };
     this.#mutators = mutators;
     this.#policies = policies;
     this.#webhooks = webhooks;
@@ -103,30 +103,30 @@ class WriteInquiry implements Inquiry {
     /** The object as each reinvocable mutator left it. */
     const left = new Map<Mutator, string>();
     let changed = false;
-    let scene: RequestScene | undefined;
+    let admission: AdmissionContext | undefined;
     for (const mutator of this.#mutators) {
-      scene ??= await RequestScene.of(this.#asking.parts, subject);
-      if (await mutator.change(this.#asking, scene)) {
+      admission ??= await AdmissionContext.of(this.#dependencies.parts, subject);
+      if (await mutator.change(this.#dependencies, admission)) {
         changed = true;
-        scene = undefined;
+        admission = undefined;
       }
-      if (mutator.looksAgain) left.set(mutator, await objectText(subject));
+      if (mutator.reinvoke) left.set(mutator, await objectText(subject));
     }
     if (!changed) return undefined;
     return async () => {
       for (const [mutator, text] of left)
         if ((await objectText(subject)) !== text)
-          await mutator.change(this.#asking, await RequestScene.of(this.#asking.parts, subject));
+          await mutator.change(this.#dependencies, await AdmissionContext.of(this.#dependencies.parts, subject));
     };
   }
 
   async validate(subject: AdmissionSubject): Promise<void> {
     if (this.#policies.length + this.#webhooks.length === 0) return;
-    const { gate, parts } = this.#asking;
-    const scene = await RequestScene.of(parts, subject);
-    await confirmByPolicies(parts.cache, this.#policies, scene);
-    const answers = await Promise.allSettled(this.#webhooks.map((known) => gate.ask(known, scene, 'validating')));
-    for (const answer of answers) if (answer.status === 'rejected') throw answer.reason;
+    const { dispatcher, parts } = this.#dependencies;
+    const admission = await AdmissionContext.of(parts, subject);
+    await validateWithPolicies(parts.cache, this.#policies, admission);
+    const responses = await Promise.allSettled(this.#webhooks.map((known) => dispatcher.ask(known, admission, 'validating')));
+    for (const response of responses) if (response.status === 'rejected') throw response.reason;
   }
 }
 

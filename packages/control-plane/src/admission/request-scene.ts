@@ -13,7 +13,7 @@ import type { AdmissionSubject, KindDirectory, ObjectCache, Requester } from '@b
 type Fields = Readonly<Record<string, unknown>>;
 type ExpressionValues = ReturnType<typeof circumstanceValues>;
 
-export interface SceneParts {
+export interface AdmissionContextDependencies {
   readonly cache: ObjectCache;
   readonly kinds: KindDirectory;
   /** Waits until the cache is linearizable. */
@@ -33,17 +33,17 @@ export function resourceOf({ group, plural, version }: Kind): GroupVersionResour
 }
 
 /** The current state of an admission request and the objects related to it. Recreated when the object changes. */
-export class RequestScene {
+export class AdmissionContext {
   readonly subject: AdmissionSubject;
   readonly attributes: AdmissionAttributes;
   readonly namespaceLabels: Readonly<Record<string, string>> | undefined;
-  readonly #parts: SceneParts;
+  readonly #parts: AdmissionContextDependencies;
   readonly #kinds: readonly Kind[];
   readonly #namespace: Fields | null;
   readonly #values = new Map<string, Promise<ExpressionValues>>();
 
   private constructor(
-    parts: SceneParts,
+    parts: AdmissionContextDependencies,
     subject: AdmissionSubject,
     attributes: AdmissionAttributes,
     namespace: ApiObject | undefined,
@@ -56,9 +56,9 @@ export class RequestScene {
     this.namespaceLabels = attributes.namespace === undefined ? undefined : (namespace?.metadata.labels ?? {});
   }
 
-  static async of(parts: SceneParts, subject: AdmissionSubject): Promise<RequestScene> {
+  static async of(parts: AdmissionContextDependencies, subject: AdmissionSubject): Promise<AdmissionContext> {
     const attributes = await subject.attributes(subject.kind);
-    return new RequestScene(parts, subject, attributes, await namespaceAround(parts, attributes));
+    return new AdmissionContext(parts, subject, attributes, await namespaceOf(parts, attributes));
   }
 
   get versions(): readonly GroupVersionResource[] {
@@ -103,8 +103,8 @@ export class RequestScene {
 }
 
 /** The namespace of the object. For a Namespace, this is the submitted object itself. */
-async function namespaceAround(
-  { cache, newest }: SceneParts,
+async function namespaceOf(
+  { cache, newest }: AdmissionContextDependencies,
   { namespace, object, oldObject, resource }: AdmissionAttributes,
 ): Promise<ApiObject | undefined> {
   if (namespace === undefined) return undefined;

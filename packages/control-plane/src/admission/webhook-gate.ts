@@ -17,51 +17,51 @@ import {
 } from '@berth/api';
 import type { ObjectCache } from '@berth/registry';
 import type { World } from '@berth/world';
-import { callWebhook, type WebhookReach } from '../webhooks/webhook-client.ts';
+import { callWebhook, type WebhookDependencies } from '../webhooks/webhook-client.ts';
 import type { AdmissionMetrics } from './admission-metrics.ts';
-import type { RequestScene } from './request-scene.ts';
-import { denial, questionOf, readAnswer, reviewVersionFor, type WebhookAnswer } from './webhook-review.ts';
+import type { AdmissionContext } from './request-scene.ts';
+import { denial, reviewRequestOf, parseWebhookResponse, reviewVersionFor, type WebhookResponse } from './webhook-review.ts';
 
 /** A webhook with the name of its configuration. */
-export interface KnownWebhook<Webhook extends ValidatingWebhook = ValidatingWebhook> {
+export interface NamedWebhook<Webhook extends ValidatingWebhook = ValidatingWebhook> {
   readonly configuration: string;
   readonly webhook: Webhook;
 }
 
-export interface WebhookGateParts {
+export interface WebhookDispatcherDependencies {
   readonly world: World;
-  readonly reach: WebhookReach;
+  readonly webhooks: WebhookDependencies;
   readonly metrics: AdmissionMetrics;
 }
 
-type Question = Pick<RequestScene['attributes'], 'operation' | 'subresource'>;
+type RequestOperation = Pick<AdmissionContext['attributes'], 'operation' | 'subresource'>;
 
 /** Returns the webhooks in call order, which is by configuration name. */
 export function mutatingWebhooks(
   cache: ObjectCache,
-  question: Question,
+  request: RequestOperation,
   versions: readonly GroupVersionResource[],
-): readonly KnownWebhook<MutatingWebhook>[] {
-  return webhooksFor(cache.of(resources.mutatingWebhookConfigurations).list(), question, versions);
+): readonly NamedWebhook<MutatingWebhook>[] {
+  return webhooksFor(cache.of(resources.mutatingWebhookConfigurations).list(), request, versions);
 }
 
 export function validatingWebhooks(
   cache: ObjectCache,
-  question: Question,
+  request: RequestOperation,
   versions: readonly GroupVersionResource[],
-): readonly KnownWebhook[] {
-  return webhooksFor(cache.of(resources.validatingWebhookConfigurations).list(), question, versions);
+): readonly NamedWebhook[] {
+  return webhooksFor(cache.of(resources.validatingWebhookConfigurations).list(), request, versions);
 }
 
 function webhooksFor<Webhook extends ValidatingWebhook>(
   configurations: readonly { readonly metadata: { readonly name?: string }; readonly webhooks?: readonly Webhook[] }[],
-  question: Question,
+  request: RequestOperation,
   versions: readonly GroupVersionResource[],
-): readonly KnownWebhook<Webhook>[] {
+): readonly NamedWebhook<Webhook>[] {
   return configurations.flatMap(({ metadata: { name = '' }, webhooks = [] }) =>
     webhooks
       .filter(({ matchPolicy, rules = [] }) =>
-        mayMatch(rules, question, matchPolicy === 'Exact' ? versions.slice(0, 1) : versions),
+        mayMatch(rules, request, matchPolicy === 'Exact' ? versions.slice(0, 1) : versions),
       )
       .map((webhook) => ({ configuration: name, webhook })),
   );
@@ -70,46 +70,46 @@ function webhooksFor<Webhook extends ValidatingWebhook>(
 type Role = 'admit' | 'validating';
 
 /** Calls the webhooks for one write. An identical review is sent only once, even if the write is retried. */
-export class WebhookGate {
-  readonly #parts: WebhookGateParts;
-  readonly #answers = new Map<string, Promise<WebhookAnswer>>();
+export class WebhookDispatcher {
+  readonly #parts: WebhookDispatcherDependencies;
+  readonly #responses = new Map<string, Promise<WebhookResponse>>();
 
-  constructor(parts: WebhookGateParts) {
+  constructor(parts: WebhookDispatcherDependencies) {
     this.#parts = parts;
   }
 
   /** Throws if the webhook denies the request. Resolves to true if it changed the object. */
-  async ask(known: KnownWebhook, scene: RequestScene, role: Role): Promise<boolean> {
+  async ask(known: NamedWebhook, admission: AdmissionContext, role: Role): Promise<boolean> {
     const { webhook } = known;
     const version = matchedVersion(
       { ...webhook, rules: webhook.rules ?? [] },
-      scene.attributes,
-      scene.versions,
-      scene.namespaceLabels,
+      admission.attributes,
+      admission.versions,
+      admission.namespaceLabels,
     );
-    if (version === undefined || !(await isMeant(webhook, scene, version))) return false;
-    const answer = await this.#answer(known, scene, version, role);
-    if (answer === undefined) return false;
-    const { context } = scene.subject;
-    for (const warning of answer.warnings) context.warn?.(warning);
-    for (const [key, value] of answer.annotations) context.annotate?.(`${webhook.name}/${key}`, value);
-    if (!answer.allowed) throw denial(webhook.name, answer);
+    if (version === undefined || !(await matchesConditions(webhook, admission, version))) return false;
+    const response = await this.#response(known, admission, version, role);
+    if (response === undefined) return false;
+    const { context } = admission.subject;
+    for (const warning of response.warnings) context.warn?.(warning);
+    for (const [key, value] of response.annotations) context.annotate?.(`${webhook.name}/${key}`, value);
+    if (!response.allowed) throw denial(webhook.name, response);
     return (
-      role === 'admit' && answer.patch !== undefined && (await this.#change(webhook, answer.patch, scene, version))
+      role === 'admit' && response.patch !== undefined && (await this.#change(webhook, response.patch, admission, version))
     );
   }
 
   /** Resolves to undefined if the call fails and the failure policy is `Ignore`. */
-  async #answer(
-    { configuration, webhook }: KnownWebhook,
-    scene: RequestScene,
+  async #response(
+    { configuration, webhook }: NamedWebhook,
+    admission: AdmissionContext,
     version: GroupVersionResource,
     role: Role,
-  ): Promise<WebhookAnswer | undefined> {
-    const question = questionOf(await scene.shown(version), scene.attributes);
-    const key = `${role}/${configuration}/${webhook.name}/${JSON.stringify(question, timeless)}`;
-    const known = this.#answers.get(key) ?? this.#call(webhook, question, scene.attributes.operation, role);
-    this.#answers.set(key, known);
+  ): Promise<WebhookResponse | undefined> {
+    const request = reviewRequestOf(await admission.shown(version), admission.attributes);
+    const key = `${role}/${configuration}/${webhook.name}/${JSON.stringify(request, omitFieldTimes)}`;
+    const known = this.#responses.get(key) ?? this.#call(webhook, request, admission.attributes.operation, role);
+    this.#responses.set(key, known);
     const { clock } = this.#parts.world;
     const fromMs = clock.monotonicMs();
     try {
@@ -119,55 +119,55 @@ export class WebhookGate {
       if (webhook.failurePolicy !== 'Ignore') throw internalError(why, error);
       return undefined;
     } finally {
-      scene.subject.context.onWebhookWait?.(fromMs, clock.monotonicMs());
+      admission.subject.context.onWebhookWait?.(fromMs, clock.monotonicMs());
     }
   }
 
   async #call(
     webhook: ValidatingWebhook,
-    question: object,
+    request: object,
     operation: AdmissionOperation,
     role: Role,
-  ): Promise<WebhookAnswer> {
-    const { metrics, reach, world } = this.#parts;
+  ): Promise<WebhookResponse> {
+    const { metrics, webhooks, world } = this.#parts;
     const uid = world.random.uuid();
     const apiVersion = reviewVersionFor(webhook);
     const startedMs = world.clock.monotonicMs();
-    let answer: WebhookAnswer | undefined;
+    let response: WebhookResponse | undefined;
     try {
       const seconds = webhook.timeoutSeconds ?? 10;
       const call = { timeoutMs: seconds * 1000, query: `timeout=${seconds}s` };
-      const review = { kind: 'AdmissionReview', apiVersion, request: { uid, ...question } };
-      const said = await callWebhook(reach, webhook.clientConfig, review, call).catch((error: Error) => {
+      const review = { kind: 'AdmissionReview', apiVersion, request: { uid, ...request } };
+      const body = await callWebhook(webhooks, webhook.clientConfig, review, call).catch((error: Error) => {
         throw new Error(`failed to call webhook: ${error.message}`, { cause: error });
       });
-      answer = readAnswer(said, apiVersion, uid);
-      return answer;
+      response = parseWebhookResponse(body, apiVersion, uid);
+      return response;
     } finally {
-      const rejected = String(answer === undefined ? webhook.failurePolicy !== 'Ignore' : !answer.allowed);
+      const rejected = String(response === undefined ? webhook.failurePolicy !== 'Ignore' : !response.allowed);
       const seconds = (world.clock.monotonicMs() - startedMs) / 1000;
       metrics.webhookSeconds.observe({ name: webhook.name, type: role, operation, rejected }, seconds);
-      if (answer === undefined) metrics.webhookFailures.inc({ name: webhook.name, type: role });
+      if (response === undefined) metrics.webhookFailures.inc({ name: webhook.name, type: role });
     }
   }
 
   async #change(
     { failurePolicy, name }: ValidatingWebhook,
     patch: unknown,
-    scene: RequestScene,
+    admission: AdmissionContext,
     version: GroupVersionResource,
   ): Promise<boolean> {
-    const { subject } = scene;
+    const { subject } = admission;
     // Go encodes a nil slice as `null`.
     if (patch === null || (Array.isArray(patch) && patch.length === 0)) return false;
-    const { object } = await scene.shown(version);
+    const { object } = await admission.shown(version);
     try {
       if (subject.replace === undefined || object === null)
         throw new PatchError(
           'malformed',
           'it attempted to modify the object, which is not supported for this operation',
         );
-      await subject.replace(scene.kindOf(version), applyJsonPatch(object, patch) as object);
+      await subject.replace(admission.kindOf(version), applyJsonPatch(object, patch) as object);
       return true;
     } catch (error) {
       if (!(error instanceof PatchError || error instanceof ApiError)) throw error;
@@ -178,19 +178,19 @@ export class WebhookGate {
 }
 
 /** Omits managedFields timestamps: they change on every retry of a write and must not cause another call. */
-function timeless(this: object, key: string, value: unknown): unknown {
+function omitFieldTimes(this: object, key: string, value: unknown): unknown {
   return key === 'time' && 'fieldsType' in this ? undefined : value;
 }
 
-async function isMeant(
+async function matchesConditions(
   { failurePolicy, matchConditions = [] }: ValidatingWebhook,
-  scene: RequestScene,
+  admission: AdmissionContext,
   version: GroupVersionResource,
 ): Promise<boolean> {
   if (matchConditions.length === 0) return true;
-  const holds = conditionsHold(conditionsProgram(matchConditions), await scene.values(version));
+  const holds = conditionsHold(conditionsProgram(matchConditions), await admission.values(version));
   if (!(holds instanceof Failure)) return holds;
   if (failurePolicy === 'Ignore') return false;
-  const { name, resource } = scene.attributes;
+  const { name, resource } = admission.attributes;
   throw forbidden(resource, name, holds.message);
 }

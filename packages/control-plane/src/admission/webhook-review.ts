@@ -13,7 +13,7 @@ import {
 type Fields = Readonly<Record<string, unknown>>;
 
 /** The response of an admission webhook. */
-export interface WebhookAnswer {
+export interface WebhookResponse {
   readonly allowed: boolean;
   readonly status: Partial<Status>;
   /** The parsed JSON patch, or undefined if there is none. */
@@ -23,7 +23,7 @@ export interface WebhookAnswer {
 }
 
 /** Builds the AdmissionRequest without its per-call uid. `asked` is the request as the client sent it. */
-export function questionOf(shown: AdmissionAttributes, asked: AdmissionAttributes): object {
+export function reviewRequestOf(shown: AdmissionAttributes, asked: AdmissionAttributes): object {
   const { object, oldObject } = shown;
   return { ...admissionRequest(shown, asked), object, oldObject };
 }
@@ -35,15 +35,15 @@ export function reviewVersionFor({ admissionReviewVersions }: ValidatingWebhook)
 }
 
 /** Parses an AdmissionReview response. Throws an `Error` if it is invalid or belongs to another request. */
-export function readAnswer(answer: unknown, apiVersion: string, uid: string): WebhookAnswer {
-  const { apiVersion: version, kind, response } = fieldsOf(answer);
+export function parseWebhookResponse(review: unknown, apiVersion: string, uid: string): WebhookResponse {
+  const { apiVersion: version, kind, response } = fieldsOf(review);
   const isOld = apiVersion.endsWith('/v1beta1');
   if (!isOld && (kind !== 'AdmissionReview' || version !== apiVersion))
     throw new Error(`expected webhook response of ${apiVersion}, Kind=AdmissionReview, got ${version}, Kind=${kind}`);
   if (typeof response !== 'object' || response === null) throw new Error('webhook response was absent');
-  const { allowed, auditAnnotations, patch, patchType, status, uid: answered, warnings } = fieldsOf(response);
-  if (!isOld && answered !== uid)
-    throw new Error(`expected response.uid=${JSON.stringify(uid)}, got ${JSON.stringify(answered)}`);
+  const { allowed, auditAnnotations, patch, patchType, status, uid: responseUid, warnings } = fieldsOf(response);
+  if (!isOld && responseUid !== uid)
+    throw new Error(`expected response.uid=${JSON.stringify(uid)}, got ${JSON.stringify(responseUid)}`);
   if (typeof allowed !== 'boolean') throw new Error('response.allowed must be true or false');
   return {
     allowed,
@@ -69,7 +69,7 @@ function fieldsOf(value: unknown): Fields {
 }
 
 /** The error for a denied request, with the webhook's own message and status code. */
-export function denial(name: string, { status }: WebhookAnswer): ApiError {
+export function denial(name: string, { status }: WebhookResponse): ApiError {
   const { code = 0, message = '', reason = '' } = status;
   const why = message === '' ? reason : message;
   const text = `admission webhook ${JSON.stringify(name)} denied the request${why === '' ? ' without explanation' : `: ${why}`}`;

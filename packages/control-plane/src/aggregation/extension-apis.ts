@@ -1,9 +1,9 @@
 import { type APIService, ApiError, deepEqual, resources, type Stored } from '@berth/api';
 import type { KindDirectory, ObjectChange, Requester } from '@berth/registry';
 import { messageOf } from '@berth/world';
-import type { ProxiedAnswer, ProxiedRequest } from '../streams/proxy/proxy-exchange.ts';
-import { askExtension, documentOf, type ExtensionReach, extensionTarget } from './extension-server.ts';
-import { toldHeaders } from './front-proxy.ts';
+import type { ProxiedResponse, ProxiedRequest } from '../streams/proxy/proxy-exchange.ts';
+import { requestExtension, documentOf, type ExtensionDependencies, extensionTarget } from './extension-server.ts';
+import { withRequesterHeaders } from './front-proxy.ts';
 
 /** An entry of an APIResourceList. */
 export interface ExtensionResource {
@@ -38,14 +38,14 @@ export interface ExtensionApi {
   readonly openApiUrl: string | undefined;
 }
 
-export interface ExtensionApisOptions extends ExtensionReach {
+export interface ExtensionApisOptions extends ExtensionDependencies {
   readonly kinds: Pick<KindDirectory, 'all'>;
   /** Called after each probe. */
-  looked(api: ExtensionApi): void;
+  onProbe(api: ExtensionApi): void;
 }
 
 const { apiServices, endpointSlices, services } = resources;
-const lookMs = 30_000;
+const probeIntervalMs = 30_000;
 /** Short, so that a starting server is detected quickly. */
 const retryMs = 2_000;
 const timeoutMs = 5_000;
@@ -54,7 +54,7 @@ const timeoutMs = 5_000;
 export const aggregator: Requester = { user: 'system:aggregator', groups: ['system:masters', 'system:authenticated'] };
 
 /** Metrics adapters store no objects, so deletions do not wait for one that is down. */
-export function keepsObjects({ group }: ExtensionApi): boolean {
+export function storesObjects({ group }: ExtensionApi): boolean {
   return !group.endsWith('.metrics.k8s.io');
 }
 
@@ -64,7 +64,7 @@ export function keepsObjects({ group }: ExtensionApi): boolean {
  */
 export class ExtensionApis implements AsyncDisposable {
   readonly #options: ExtensionApisOptions;
-  readonly #followed = new Map<string, Followed>();
+  readonly #followed = new Map<string, TrackedApi>();
   readonly #listeners = new Set<() => void>();
   readonly #listening: Disposable;
 
@@ -81,7 +81,7 @@ export class ExtensionApis implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#listening[Symbol.dispose]();
-    for (const { ending } of this.#followed.values()) ending.abort();
+    for (const { cancellation } of this.#followed.values()) cancellation.abort();
     await Promise.all([...this.#followed.values()].map(({ running }) => running));
   }
 
@@ -110,12 +110,12 @@ export class ExtensionApis implements AsyncDisposable {
     requester: Requester,
     asked: ProxiedRequest,
     signal: AbortSignal,
-  ): Promise<ProxiedAnswer> {
-    const headers = toldHeaders(asked.headers, requester) as ProxiedRequest['headers'];
-    return await askExtension(this.#options, apiService, { ...asked, headers }, signal);
+  ): Promise<ProxiedResponse> {
+    const headers = withRequesterHeaders(asked.headers, requester) as ProxiedRequest['headers'];
+    return await requestExtension(this.#options, apiService, { ...asked, headers }, signal);
   }
 
-  #tell(): void {
+  #notify(): void {
     for (const listener of this.#listeners) listener();
   }
 
@@ -138,9 +138,9 @@ export class ExtensionApis implements AsyncDisposable {
     const known = this.#followed.get(name);
     if (apiService !== undefined && deepEqual(known?.api.apiService.spec, apiService.spec)) return;
     if (known === undefined && apiService?.spec.service === undefined) return;
-    known?.ending.abort();
+    known?.cancellation.abort();
     this.#followed.delete(name);
-    this.#tell();
+    this.#notify();
     if (apiService?.spec.service === undefined) return;
     const { group = '', version = '' } = apiService.spec;
     const api: ExtensionApi = {
@@ -151,9 +151,9 @@ export class ExtensionApis implements AsyncDisposable {
       resources: [],
       openApiUrl: undefined,
     };
-    const followed: Followed = {
+    const followed: TrackedApi = {
       api,
-      ending: new AbortController(),
+      cancellation: new AbortController(),
       outdated: new AbortController(),
       running: Promise.resolve(),
     };
@@ -161,30 +161,30 @@ export class ExtensionApis implements AsyncDisposable {
     followed.running = this.#run(followed);
   }
 
-  async #run(followed: Followed): Promise<void> {
-    const { looked, world } = this.#options;
-    const { signal } = followed.ending;
+  async #run(followed: TrackedApi): Promise<void> {
+    const { onProbe, world } = this.#options;
+    const { signal } = followed.cancellation;
     while (!signal.aborted) {
       followed.outdated = new AbortController();
       const api = this.#isLocal(followed.api)
         ? { ...followed.api, availability: served }
-        : await this.#look(followed.api, signal);
+        : await this.#probe(followed.api, signal);
       if (signal.aborted) return;
       followed.api = api;
-      looked(api);
-      this.#tell();
-      const pauseMs = api.availability?.status === 'True' ? lookMs : retryMs;
+      onProbe(api);
+      this.#notify();
+      const pauseMs = api.availability?.status === 'True' ? probeIntervalMs : retryMs;
       await world.timers.sleep(pauseMs, AbortSignal.any([signal, followed.outdated.signal])).catch(() => undefined);
     }
   }
 
-  async #look(api: ExtensionApi, ended: AbortSignal): Promise<ExtensionApi> {
+  async #probe(api: ExtensionApi, ended: AbortSignal): Promise<ExtensionApi> {
     const path = `/apis/${api.group}/${api.version}`;
-    const ending = new AbortController();
+    const cancellation = new AbortController();
     using _deadline = this.#options.world.timers.after(timeoutMs, () =>
-      ending.abort(new Error(`no response within ${timeoutMs / 1000} s`)),
+      cancellation.abort(new Error(`no response within ${timeoutMs / 1000} s`)),
     );
-    const signal = AbortSignal.any([ending.signal, ended]);
+    const signal = AbortSignal.any([cancellation.signal, ended]);
     const read = async (at: string): Promise<unknown> => {
       const asked = { method: 'GET', path: at, headers: { accept: 'application/json' }, body: undefined };
       return await documentOf(await this.ask(api, aggregator, asked, signal));
@@ -196,16 +196,16 @@ export class ExtensionApis implements AsyncDisposable {
       const openApiUrl = index?.paths?.[path.slice(1)]?.serverRelativeURL;
       return { ...api, resources: found, openApiUrl, availability: passed };
     } catch (error) {
-      return { ...api, availability: failureOf(api, ending.signal.aborted ? ending.signal.reason : error) };
+      return { ...api, availability: failureOf(api, cancellation.signal.aborted ? cancellation.signal.reason : error) };
     } finally {
-      ending.abort();
+      cancellation.abort();
     }
   }
 }
 
-interface Followed {
+interface TrackedApi {
   api: ExtensionApi;
-  readonly ending: AbortController;
+  readonly cancellation: AbortController;
   /** Aborted when the Service or its endpoints have changed since the last probe began. */
   outdated: AbortController;
   running: Promise<void>;

@@ -4,10 +4,10 @@ import type { DeleteRequest, ObjectName } from '@berth/registry';
 import type { World } from '@berth/world';
 import type { Logger } from 'pino';
 import type { Doubt, ExtensionChange, LoopExtensions } from '../loops/loop-ports.ts';
-import { type ExtensionApi, type ExtensionApis, keepsObjects } from './extension-apis.ts';
+import { type ExtensionApi, type ExtensionApis, storesObjects } from './extension-apis.ts';
 import { type ExtensionKind, type KindClient, outageOf } from './kind-client.ts';
-import { KindMirror } from './kind-mirror.ts';
-import { doubtOf, type LiveSources } from './live-premises.ts';
+import { MetadataInformer } from './kind-mirror.ts';
+import { verifyPlan, type LiveSources } from './live-premises.ts';
 
 export interface ExtensionObjectsOptions extends Pick<LiveSources, 'cache' | 'registry'> {
   readonly apis: Pick<ExtensionApis, 'all' | 'at' | 'ask' | 'onChange'>;
@@ -22,7 +22,7 @@ const neededVerbs = ['list', 'watch', 'delete'];
 /** Exposes the objects of extension API servers to the garbage collector, for one leadership term. */
 export class ExtensionObjects implements LoopExtensions, Disposable {
   readonly #options: ExtensionObjectsOptions;
-  readonly #mirrors = new Map<Resource, KindMirror>();
+  readonly #informers = new Map<Resource, MetadataInformer>();
   readonly #changeListeners = new Set<(change: ExtensionChange) => void>();
   readonly #listedListeners = new Set<() => void>();
   readonly #listening = new DisposableStack();
@@ -37,29 +37,29 @@ export class ExtensionObjects implements LoopExtensions, Disposable {
 
   [Symbol.dispose](): void {
     this.#listening.dispose();
-    for (const mirror of this.#mirrors.values()) mirror[Symbol.dispose]();
+    for (const informer of this.#informers.values()) informer[Symbol.dispose]();
   }
 
   get resources(): readonly Resource[] {
-    return [...this.#mirrors.keys()];
+    return [...this.#informers.keys()];
   }
 
   has(resource: Resource): boolean {
-    return this.#mirrors.has(resource);
+    return this.#informers.has(resource);
   }
 
   widen(view: View): View {
     const of = (kind: Kind | Resource) => {
       const resource = typeof kind === 'string' ? kind : kind.resource;
-      return this.#mirrors.get(resource)?.index ?? view.of(resource);
+      return this.#informers.get(resource)?.index ?? view.of(resource);
     };
     return {
       ...view,
       of: of as View['of'],
       ownerKinds: () => this.#withListed(view.kinds()),
       dependents: (uid) => {
-        if (this.#mirrors.size === 0) return view.dependents(uid);
-        const foreign = [...this.#mirrors].flatMap(([resource, { index }]) =>
+        if (this.#informers.size === 0) return view.dependents(uid);
+        const foreign = [...this.#informers].flatMap(([resource, { index }]) =>
           index.withOwner(uid).map((object) => ({ resource, object })),
         );
         return [...view.dependents(uid), ...foreign].sort(
@@ -81,10 +81,10 @@ export class ExtensionObjects implements LoopExtensions, Disposable {
 
   async doubt(plan: Plan, catchUp: () => Promise<void>): Promise<Doubt | undefined> {
     const { cache, registry } = this.#options;
-    const apis = this.#options.apis.all.filter(keepsObjects);
+    const apis = this.#options.apis.all.filter(storesObjects);
     if (apis.length === 0) return undefined;
-    const clients = new Map([...this.#mirrors].map(([resource, { client }]) => [resource, client]));
-    return await doubtOf(plan, { apis, cache, catchUp, clients, registry });
+    const clients = new Map([...this.#informers].map(([resource, { client }]) => [resource, client]));
+    return await verifyPlan(plan, { apis, cache, catchUp, clients, registry });
   }
 
   async update(resource: Resource, object: AnyObject): Promise<string> {
@@ -96,15 +96,15 @@ export class ExtensionObjects implements LoopExtensions, Disposable {
   }
 
   #clientOf(resource: Resource): KindClient {
-    const mirror = this.#mirrors.get(resource);
-    if (mirror === undefined) throw new ApiError('Gone', `${resource} is no longer served`);
-    return mirror.client;
+    const informer = this.#informers.get(resource);
+    if (informer === undefined) throw new ApiError('Gone', `${resource} is no longer served`);
+    return informer.client;
   }
 
   /** Owners of a kind that has not been listed yet are assumed to exist, like owners of unknown kinds. */
   #withListed(own: readonly Kind[]): readonly OwnerKind[] {
     if (this.#ownerKinds?.own !== own) {
-      const listed = [...this.#mirrors.values()].filter(({ isListed }) => isListed).map(({ client }) => client.kind);
+      const listed = [...this.#informers.values()].filter(({ isListed }) => isListed).map(({ client }) => client.kind);
       this.#ownerKinds = { own, all: [...listed, ...own] };
     }
     return this.#ownerKinds.all;
@@ -113,38 +113,38 @@ export class ExtensionObjects implements LoopExtensions, Disposable {
   #follow(): void {
     const { apis, registry } = this.#options;
     const wanted = collectedKinds(apis.all, registry.kinds.all);
-    for (const [resource, mirror] of this.#mirrors) {
-      const { kind } = mirror.client;
+    for (const [resource, informer] of this.#informers) {
+      const { kind } = informer.client;
       const api = apis.at(kind.group, kind.version);
       const outage = api && outageOf(api);
-      if (outage !== undefined) mirror.giveUpWatch(outage);
+      if (outage !== undefined) informer.abortWatch(outage);
       if (deepEqual(wanted.get(resource), kind)) continue;
-      mirror[Symbol.dispose]();
-      mirror.forget();
-      this.#mirrors.delete(resource);
+      informer[Symbol.dispose]();
+      informer.forget();
+      this.#informers.delete(resource);
     }
-    for (const [resource, kind] of wanted) if (!this.has(resource)) this.#mirrors.set(resource, this.#mirror(kind));
+    for (const [resource, kind] of wanted) if (!this.has(resource)) this.#informers.set(resource, this.#informer(kind));
   }
 
-  #mirror(kind: ExtensionKind): KindMirror {
-    const mirror: KindMirror = new KindMirror(kind, {
+  #informer(kind: ExtensionKind): MetadataInformer {
+    const informer: MetadataInformer = new MetadataInformer(kind, {
       ...this.#options,
       changed: (change) => {
         for (const listener of this.#changeListeners) listener(change);
       },
       listedChanged: () => {
         this.#ownerKinds = undefined;
-        if (mirror.isListed) for (const listener of this.#listedListeners) listener();
+        if (informer.isListed) for (const listener of this.#listedListeners) listener();
       },
     });
-    return mirror;
+    return informer;
   }
 }
 
 /** All versions of a kind expose the same objects, so only the one with the highest priority is used. */
 function collectedKinds(apis: readonly ExtensionApi[], own: readonly Kind[]): ReadonlyMap<Resource, ExtensionKind> {
   const kinds = new Map<Resource, ExtensionKind>();
-  for (const { group, resources, version } of apis.filter(keepsObjects))
+  for (const { group, resources, version } of apis.filter(storesObjects))
     for (const { kind, name: plural, namespaced, verbs } of resources) {
       const resource = `${plural}.${group}`;
       if (plural.includes('/') || !neededVerbs.every((verb) => verbs.includes(verb))) continue;

@@ -4,14 +4,14 @@ import type { OpenStreams } from '../http/open-streams.ts';
 import { stateOf } from '../http/request-state.ts';
 import { upgradeOf } from '../http/upgrade.ts';
 import { clientPresence } from '../streams/client-presence.ts';
-import { relayAnswer } from '../streams/proxy/relayed-answer.ts';
+import { relayResponse } from '../streams/proxy/relayed-answer.ts';
 import type { ExtensionApi, ExtensionApis } from './extension-apis.ts';
 
 /**
  * Proxies requests for aggregated APIs unchanged, including watches and upgrades, after this server has authenticated
  * and authorized them. The extension API server performs its own authorization as well.
  */
-export function passOnExtensions(app: FastifyInstance, extensions: ExtensionApis, streams: OpenStreams): void {
+export function proxyExtensionRequests(app: FastifyInstance, extensions: ExtensionApis, streams: OpenStreams): void {
   app.addHook('onRequest', async (request, reply) => {
     const [, root, ...rest] = pathOf(request).split('/');
     const [group = '', version = ''] = root === 'openapi' ? rest.slice(2) : rest;
@@ -23,19 +23,19 @@ export function passOnExtensions(app: FastifyInstance, extensions: ExtensionApis
     if (isDeeper && stateOf(request).target.path === undefined) throw routeNotFound();
     const path = root === 'openapi' ? api.openApiUrl : request.url;
     if (path === undefined) throw routeNotFound();
-    await passOn({ api, extensions, path, streams }, request, reply);
+    await proxyRequest({ api, extensions, path, streams }, request, reply);
   });
 }
 
-interface PassedOn {
+interface ProxyOptions {
   readonly api: ExtensionApi;
   readonly extensions: ExtensionApis;
   readonly path: string;
   readonly streams: OpenStreams;
 }
 
-async function passOn(
-  { api, extensions, path, streams }: PassedOn,
+async function proxyRequest(
+  { api, extensions, path, streams }: ProxyOptions,
   request: FastifyRequest,
   reply: FastifyReply,
 ): Promise<void> {
@@ -45,10 +45,10 @@ async function passOn(
   using presence = clientPresence({ reply, server: { streams } });
   const body = upgrade === undefined ? request.raw : undefined;
   const asked = { method: request.method, path, headers: request.headers, body };
-  const answer = await extensions.ask(api, requester, asked, presence.signal).catch((error: Error) => {
+  const response = await extensions.ask(api, requester, asked, presence.signal).catch((error: Error) => {
     throw serviceUnavailable(`error trying to reach the server of ${api.group}/${api.version}: ${error.message}`);
   });
-  await relayAnswer(reply, answer, { upgrade });
+  await relayResponse(reply, response, { upgrade });
 }
 
 function pathOf({ url }: FastifyRequest): string {

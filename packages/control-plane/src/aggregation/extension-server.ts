@@ -1,16 +1,16 @@
 import type { APIService, Stored } from '@berth/api';
 import type { ObjectCache } from '@berth/registry';
 import type { World } from '@berth/world';
-import { answerText } from '../http/answer-text.ts';
+import { responseText } from '../http/answer-text.ts';
 import type { OpenStream } from '../http/stream-port.ts';
-import { exchange, type ProxiedAnswer, type ProxiedRequest, secured } from '../streams/proxy/proxy-exchange.ts';
+import { exchange, type ProxiedResponse, type ProxiedRequest, secured } from '../streams/proxy/proxy-exchange.ts';
 import { type ProxyTarget, proxyTarget } from '../streams/proxy/proxy-target.ts';
 import { connectToTarget } from '../streams/proxy/target-connection.ts';
 import { bundleText, trustIn } from '../webhooks/outgoing-tls.ts';
 import type { FrontProxy } from './front-proxy.ts';
 
 /** The dependencies for connecting to extension API servers. */
-export interface ExtensionReach {
+export interface ExtensionDependencies {
   readonly cache: ObjectCache;
   readonly world: World;
   readonly openStream: OpenStream;
@@ -18,26 +18,26 @@ export interface ExtensionReach {
 }
 
 /** Resolves the Service of an APIService to an endpoint. Throws an `ApiError` if there is none. */
-export function extensionTarget(reach: ExtensionReach, { spec }: Stored<APIService>): ProxyTarget {
+export function extensionTarget(dependencies: ExtensionDependencies, { spec }: Stored<APIService>): ProxyTarget {
   const { name = '', namespace = '', port = 443 } = spec.service ?? {};
   const path = { group: '', version: 'v1', plural: 'services', namespace, name: `https:${name}:${port}` };
-  return proxyTarget({ server: reach, path });
+  return proxyTarget({ server: dependencies, path });
 }
 
 /**
  * Sends a request to an extension API server with the front proxy certificate, and verifies that the server's
  * certificate is valid for the Service.
  */
-export async function askExtension(
-  reach: ExtensionReach,
+export async function requestExtension(
+  dependencies: ExtensionDependencies,
   apiService: Stored<APIService>,
   asked: ProxiedRequest,
   signal: AbortSignal,
-): Promise<ProxiedAnswer> {
+): Promise<ProxiedResponse> {
   const { caBundle = '', insecureSkipTLSVerify = false, service = {} } = apiService.spec;
-  const target = extensionTarget(reach, apiService);
-  const certificate = await reach.frontProxy.certificate();
-  const connection = await connectToTarget(reach.openStream, target, signal);
+  const target = extensionTarget(dependencies, apiService);
+  const certificate = await dependencies.frontProxy.certificate();
+  const connection = await connectToTarget(dependencies.openStream, target, signal);
   const host = `${service.name}.${service.namespace}.svc`;
   const socket = insecureSkipTLSVerify
     ? secured(connection, { ...certificate, servername: host, rejectUnauthorized: false })
@@ -50,15 +50,15 @@ export async function askExtension(
 export const documentBytesMax: number = 10 * 1024 * 1024;
 
 /** Parses a response body as JSON. Rejects if the status is not 200 or the body is not JSON. */
-export async function documentOf({ message }: ProxiedAnswer): Promise<unknown> {
-  const text = await answerText(message, documentBytesMax);
+export async function documentOf({ message }: ProxiedResponse): Promise<unknown> {
+  const text = await responseText(message, documentBytesMax);
   const { statusCode = 0 } = message;
-  if (statusCode !== 200) throw new Error(`the server responded with status ${statusCode}: ${sentenceOf(text).slice(0, 300)}`);
+  if (statusCode !== 200) throw new Error(`the server responded with status ${statusCode}: ${statusMessageOf(text).slice(0, 300)}`);
   return JSON.parse(text);
 }
 
 /** The message of a `Status`, or the text as it is. */
-export function sentenceOf(text: string): string {
+export function statusMessageOf(text: string): string {
   try {
     const { message } = JSON.parse(text) as { readonly message?: unknown };
     return typeof message === 'string' ? message : text;

@@ -49,12 +49,12 @@ export class FrontProxy {
   }
 }
 
-const ownHeaders = /^(x-remote-|impersonate-)/;
+const identityHeaders = /^(x-remote-|impersonate-)/;
 
 /** Replaces the client's identity and impersonation headers with those of the authenticated requester. */
-export function toldHeaders<T extends OutgoingHttpHeaders>(headers: T, requester: Requester): OutgoingHttpHeaders {
+export function withRequesterHeaders<T extends OutgoingHttpHeaders>(headers: T, requester: Requester): OutgoingHttpHeaders {
   const { extra = {}, groups, uid, user } = requester;
-  const others = Object.entries(headers).filter(([name]) => !ownHeaders.test(name.toLowerCase()));
+  const others = Object.entries(headers).filter(([name]) => !identityHeaders.test(name.toLowerCase()));
   return {
     ...Object.fromEntries(others),
     'x-remote-user': toHeaderValue(user),

@@ -4,9 +4,9 @@ import { ApiError, type Status } from '@berth/api';
 import type { AnyObject, OwnerKind } from '@berth/controllers';
 import type { DeleteRequest, ObjectName, StoredObject } from '@berth/registry';
 import { messageOf, type World } from '@berth/world';
-import { answerText } from '../http/answer-text.ts';
+import { responseText } from '../http/answer-text.ts';
 import { aggregator, type ExtensionApi, type ExtensionApis } from './extension-apis.ts';
-import { documentBytesMax, sentenceOf } from './extension-server.ts';
+import { documentBytesMax, statusMessageOf } from './extension-server.ts';
 import { metadataOf, watchEvents } from './sent-metadata.ts';
 
 /** One version of a kind that an extension API server stores. */
@@ -33,7 +33,7 @@ export interface MetadataEvent {
   readonly resourceVersion: string;
 }
 
-interface Asked {
+interface KindRequest {
   readonly method: string;
   readonly path: string;
   readonly accept: string;
@@ -45,7 +45,7 @@ interface SentList {
   readonly items?: readonly unknown[] | null;
 }
 
-const answerMs = 10_000;
+const responseTimeoutMs = 10_000;
 const pageObjects = 250;
 const watchSeconds = 300;
 const oneObject = 'application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1,application/json';
@@ -77,7 +77,7 @@ export class KindClient {
     const { code, text } = await this.#exchange({ method: 'GET', path: this.#pathOf(place), accept: oneObject });
     if (code === 404 && text.startsWith('{') && (JSON.parse(text) as Status).details?.name === place.name)
       return undefined;
-    if (code !== 200) throw this.#refusal(code, text);
+    if (code !== 200) throw this.#responseError(code, text);
     const object = metadataOf(this.kind, JSON.parse(text));
     if (object?.metadata.name !== place.name) throw new Error(`${this.kind.resource}: the response is not the requested object`);
     return object;
@@ -101,11 +101,11 @@ export class KindClient {
   /** Ends when the server closes the watch. Rejects if the watch cannot continue from that resourceVersion. */
   async *watch(from: string, givenUp: AbortSignal): AsyncGenerator<MetadataEvent> {
     const query = `watch=true&allowWatchBookmarks=true&timeoutSeconds=${watchSeconds}&resourceVersion=${encodeURIComponent(from)}`;
-    using deadline = this.#deadline(watchSeconds * 1000 + answerMs);
+    using deadline = this.#deadline(watchSeconds * 1000 + responseTimeoutMs);
     const asked = { method: 'GET', path: `${this.#collection()}?${query}`, accept: oneObject };
     const message = await this.#open(asked, AbortSignal.any([deadline.signal, givenUp]));
     if (message.statusCode !== 200)
-      throw this.#refusal(message.statusCode ?? 0, await answerText(message, documentBytesMax));
+      throw this.#responseError(message.statusCode ?? 0, await responseText(message, documentBytesMax));
     for await (const { object, type } of watchEvents(message)) {
       if (type === 'ERROR') throw new Error(`the watch failed: ${object?.message}`);
       const resourceVersion = object?.metadata?.resourceVersion ?? from;
@@ -131,7 +131,7 @@ export class KindClient {
       accept: body.type,
       body,
     });
-    if (code >= 300 && code !== 404) throw this.#refusal(code, text);
+    if (code >= 300 && code !== 404) throw this.#responseError(code, text);
   }
 
   #collection(namespace?: string): string {
@@ -144,17 +144,17 @@ export class KindClient {
     return `${this.#collection(namespace)}/${encodeURIComponent(name)}`;
   }
 
-  async #succeed(asked: Asked): Promise<string> {
+  async #succeed(asked: KindRequest): Promise<string> {
     const { code, text } = await this.#exchange(asked);
-    if (code !== 200) throw this.#refusal(code, text);
+    if (code !== 200) throw this.#responseError(code, text);
     return text;
   }
 
-  async #exchange(asked: Asked): Promise<{ readonly code: number; readonly text: string }> {
-    using deadline = this.#deadline(answerMs);
+  async #exchange(asked: KindRequest): Promise<{ readonly code: number; readonly text: string }> {
+    using deadline = this.#deadline(responseTimeoutMs);
     try {
       const message = await this.#open(asked, deadline.signal);
-      return { code: message.statusCode ?? 0, text: await answerText(message, documentBytesMax) };
+      return { code: message.statusCode ?? 0, text: await responseText(message, documentBytesMax) };
     } catch (error) {
       const cause: unknown = deadline.signal.aborted ? deadline.signal.reason : error;
       const why = messageOf(cause);
@@ -162,7 +162,7 @@ export class KindClient {
     }
   }
 
-  async #open({ accept, body, method, path }: Asked, signal: AbortSignal): Promise<IncomingMessage> {
+  async #open({ accept, body, method, path }: KindRequest, signal: AbortSignal): Promise<IncomingMessage> {
     signal.throwIfAborted();
     const { apis } = this.#options;
     const api = apis.at(this.kind.group, this.kind.version);
@@ -178,21 +178,21 @@ export class KindClient {
 
   /** Disposing closes the connection. */
   #deadline(withinMs: number): Disposable & { readonly signal: AbortSignal } {
-    const ending = new AbortController();
-    const late = (): void => ending.abort(new Error(`no response within ${withinMs / 1000} s`));
+    const cancellation = new AbortController();
+    const late = (): void => cancellation.abort(new Error(`no response within ${withinMs / 1000} s`));
     const timer = this.#options.world.timers.after(withinMs, late);
     return {
-      signal: AbortSignal.any([ending.signal, this.#ended]),
+      signal: AbortSignal.any([cancellation.signal, this.#ended]),
       [Symbol.dispose]() {
         timer[Symbol.dispose]();
-        ending.abort();
+        cancellation.abort();
       },
     };
   }
 
   /** Maps a status code to the error that makes a controller re-read, retry soon, or wait for a change. */
-  #refusal(code: number, text: string): ApiError {
-    const message = `${this.kind.resource}: the server responded with status ${code}: ${sentenceOf(text).slice(0, 300)}`;
+  #responseError(code: number, text: string): ApiError {
+    const message = `${this.kind.resource}: the server responded with status ${code}: ${statusMessageOf(text).slice(0, 300)}`;
     if (code === 404 || code === 409) return new ApiError('Conflict', message);
     return new ApiError(code === 429 || code >= 500 ? 'ServiceUnavailable' : 'Forbidden', message);
   }

@@ -3,7 +3,7 @@ import type { Logger } from 'pino';
 import type { ExtensionChange } from '../loops/loop-ports.ts';
 import { type ExtensionKind, KindClient, type KindClientOptions } from './kind-client.ts';
 
-export interface KindMirrorOptions extends KindClientOptions {
+export interface MetadataInformerOptions extends KindClientOptions {
   readonly log: Logger;
   changed(change: ExtensionChange): void;
   /** Called when `isListed` changes. */
@@ -12,28 +12,28 @@ export interface KindMirrorOptions extends KindClientOptions {
 
 /** The limit per kind. Above it, the cache is cleared until a later list returns fewer objects. */
 export const objectsMax = 20_000;
-const overfullPauseMs = 300_000;
+const tooManyObjectsDelayMs = 300_000;
 /** The delay between requests. It doubles after each failure. */
 const pauseMsMin = 500;
 const pauseMsMax = 8_000;
 
-class Overfull extends Error {}
+class TooManyObjectsError extends Error {}
 
 /**
  * Caches the object metadata of one aggregated kind with list and watch. The cache can be arbitrarily stale: it does
  * not change while the server is down.
  */
-export class KindMirror implements Disposable {
+export class MetadataInformer implements Disposable {
   readonly client: KindClient;
   readonly index: ObjectIndex;
-  readonly #options: KindMirrorOptions;
-  readonly #ending = new AbortController();
+  readonly #options: MetadataInformerOptions;
+  readonly #cancellation = new AbortController();
   #watching = new AbortController();
   #isListed = false;
 
-  constructor(kind: ExtensionKind, options: KindMirrorOptions) {
+  constructor(kind: ExtensionKind, options: MetadataInformerOptions) {
     this.#options = options;
-    this.client = new KindClient(kind, options, this.#ending.signal);
+    this.client = new KindClient(kind, options, this.#cancellation.signal);
     this.index = new ObjectIndex(kind.resource);
     void this.#run();
   }
@@ -44,11 +44,11 @@ export class KindMirror implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    this.#ending.abort(new Error('the kind is no longer watched'));
+    this.#cancellation.abort(new Error('the kind is no longer watched'));
   }
 
   /** A terminating server may keep a watch open long after its successor has started to accept writes. */
-  giveUpWatch(why: string): void {
+  abortWatch(why: string): void {
     this.#watching.abort(new Error(why));
   }
 
@@ -60,23 +60,23 @@ export class KindMirror implements Disposable {
 
   async #run(): Promise<void> {
     const { log, world } = this.#options;
-    const { signal } = this.#ending;
+    const { signal } = this.#cancellation;
     let pauseMs = pauseMsMin;
     let from: string | undefined;
-    let told: string | undefined;
+    let lastError: string | undefined;
     while (!signal.aborted) {
       try {
         from = await this.#watch(from ?? (await this.#list()));
         pauseMs = pauseMsMin;
-        told = undefined;
+        lastError = undefined;
       } catch (error) {
         if (signal.aborted) return;
         from = undefined;
-        if (told !== String(error))
+        if (lastError !== String(error))
           log.warn({ resource: this.client.kind.resource, err: error }, 'the garbage collector cannot watch a kind');
-        told = String(error);
-        pauseMs = error instanceof Overfull ? overfullPauseMs : Math.min(pauseMs * 2, pauseMsMax);
-        if (error instanceof Overfull) this.forget();
+        lastError = String(error);
+        pauseMs = error instanceof TooManyObjectsError ? tooManyObjectsDelayMs : Math.min(pauseMs * 2, pauseMsMax);
+        if (error instanceof TooManyObjectsError) this.forget();
       }
       await world.timers.sleep(pauseMs, signal).catch(() => undefined);
     }
@@ -108,11 +108,11 @@ export class KindMirror implements Disposable {
   }
 
   #take(object: StoredObject): string {
-    this.#ending.signal.throwIfAborted();
+    this.#cancellation.signal.throwIfAborted();
     const key = objectKey(object.metadata);
     const known = this.index.get(key)?.metadata;
     if (known === undefined && this.index.size >= objectsMax)
-      throw new Overfull(`the kind has more than ${objectsMax} objects`);
+      throw new TooManyObjectsError(`the kind has more than ${objectsMax} objects`);
     if (known?.resourceVersion !== object.metadata.resourceVersion || known.uid !== object.metadata.uid)
       this.#set(key, object);
     return key;

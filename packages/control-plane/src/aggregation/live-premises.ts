@@ -26,7 +26,7 @@ export interface LiveSources {
 }
 
 /** Verifies with live reads the assumptions of a plan that span two API servers. A failed read counts as unverified. */
-export async function doubtOf(
+export async function verifyPlan(
   { orphaning, premises = [], writes }: Plan,
   sources: LiveSources,
 ): Promise<Doubt | undefined> {
@@ -34,18 +34,18 @@ export async function doubtOf(
     const kind = 'resource' in write ? sources.clients.get(write.resource)?.kind : undefined;
     const api = sources.apis.find(({ group, version }) => group === kind?.group && version === kind.version);
     const why = api && outageOf(api);
-    if (why !== undefined) return orphaning === undefined ? { why } : heldUp(orphaning, why);
+    if (why !== undefined) return orphaning === undefined ? { why } : orphaningBlocked(orphaning, why);
   }
   for (const premise of premises) {
     const doubt = await (premise.kind === 'ownerIsOver'
-      ? doubtOwner(premise, sources)
-      : doubtRelease(premise, sources));
+      ? verifyOwnerGone(premise, sources)
+      : verifyNoDependents(premise, sources));
     if (doubt !== undefined) return doubt;
   }
   return undefined;
 }
 
-async function doubtOwner(premise: OwnerIsOver, sources: LiveSources): Promise<Doubt | undefined> {
+async function verifyOwnerGone(premise: OwnerIsOver, sources: LiveSources): Promise<Doubt | undefined> {
   const { dependent, place, resource } = premise;
   const client = sources.clients.get(resource);
   if (client === undefined && !sources.clients.has(dependent)) return undefined;
@@ -70,7 +70,7 @@ async function readOwn({ place, resource }: OwnerIsOver, { registry }: LiveSourc
  * An overlooked dependent is deleted after its owner. In foreground deletion that only delays it, so an unavailable
  * server is skipped. In orphan deletion the dependent would be lost, so the owner waits.
  */
-async function doubtRelease(premise: NobodyHolds, sources: LiveSources): Promise<Doubt | undefined> {
+async function verifyNoDependents(premise: NobodyHolds, sources: LiveSources): Promise<Doubt | undefined> {
   const { apis, cache, catchUp, clients } = sources;
   const { object: about, resource } = premise.owner;
   const unseen = { why: 'a dependent has not been seen yet' };
@@ -80,24 +80,24 @@ async function doubtRelease(premise: NobodyHolds, sources: LiveSources): Promise
   for (const client of clients.values()) {
     if (isSettled()) break;
     try {
-      if (await hasHolder(premise, client)) return unseen;
+      if (await hasBlockingDependent(premise, client)) return unseen;
     } catch (error) {
       failures.push(messageOf(error));
     }
   }
-  if (isSettled()) return heldUp(about, failures.join('; '));
+  if (isSettled()) return orphaningBlocked(about, failures.join('; '));
   // A built-in owner came from the same cache as its dependents, so that cache is recent enough.
   if (!clients.has(resource)) return undefined;
   await catchUp();
   return cache.dependentsOf(about.metadata.uid).some(({ object }) => holdsOwner(premise, object)) ? unseen : undefined;
 }
 
-function heldUp(about: AnyObject, why: string): Doubt {
+function orphaningBlocked(about: AnyObject, why: string): Doubt {
   const message = `cannot orphan all dependents: ${why}; restore the extension API server, or delete its APIService`;
   return { why, event: { about, type: 'Warning', reason: 'OrphaningWaits', message } };
 }
 
-async function hasHolder(premise: NobodyHolds, client: KindClient): Promise<boolean> {
+async function hasBlockingDependent(premise: NobodyHolds, client: KindClient): Promise<boolean> {
   const { namespace } = premise.owner.object.metadata;
   if (namespace !== undefined && !client.kind.namespaced) return false;
   let count = 0;

@@ -7,7 +7,7 @@ import {
   type ExtensionApi,
   type ExtensionApis,
   type ExtensionResource,
-  keepsObjects,
+  storesObjects,
 } from './extension-apis.ts';
 import { documentOf } from './extension-server.ts';
 
@@ -29,7 +29,7 @@ const nothing: ExtensionContent = { remaining: [], unavailable: [], failures: []
 const metadataOnly = 'application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json';
 
 interface Sweep {
-  readonly ending: AbortController;
+  readonly cancellation: AbortController;
   content: ExtensionContent | undefined;
 }
 
@@ -66,24 +66,24 @@ export class NamespaceSweeps implements Disposable {
   }
 
   get #apis(): readonly ExtensionApi[] {
-    return this.#options.extensions.all.filter(keepsObjects);
+    return this.#options.extensions.all.filter(storesObjects);
   }
 
   #begin(namespace: Stored<Namespace>): void {
     const { deletionTimestamp, uid } = namespace.metadata;
     if (deletionTimestamp === undefined || this.#sweeps.has(uid)) return;
-    const sweep: Sweep = { ending: new AbortController(), content: undefined };
+    const sweep: Sweep = { cancellation: new AbortController(), content: undefined };
     this.#sweeps.set(uid, sweep);
     void this.#run(namespace, sweep);
   }
 
   #end(uid: string): void {
-    this.#sweeps.get(uid)?.ending.abort(new Error('the namespace cleanup was canceled'));
+    this.#sweeps.get(uid)?.cancellation.abort(new Error('the namespace cleanup was canceled'));
     this.#sweeps.delete(uid);
   }
 
   async #run(namespace: Stored<Namespace>, sweep: Sweep): Promise<void> {
-    const { signal } = sweep.ending;
+    const { signal } = sweep.cancellation;
     let pauseMs = pauseMsMin;
     while (!signal.aborted) {
       if (await this.#isDue(namespace)) {
@@ -141,18 +141,18 @@ export class NamespaceSweeps implements Disposable {
     ended: AbortSignal,
   ): Promise<readonly ObjectMeta[]> {
     const { extensions, world } = this.#options;
-    const ending = new AbortController();
+    const cancellation = new AbortController();
     using closing = new DisposableStack();
-    closing.defer(() => ending.abort());
-    closing.use(world.timers.after(kindMs, () => ending.abort(new Error(`timed out after ${kindMs / 1000} s`))));
-    const signal = AbortSignal.any([ending.signal, ended]);
+    closing.defer(() => cancellation.abort());
+    closing.use(world.timers.after(kindMs, () => cancellation.abort(new Error(`timed out after ${kindMs / 1000} s`))));
+    const signal = AbortSignal.any([cancellation.signal, ended]);
     const collection = `/apis/${api.group}/${api.version}/namespaces/${namespace}/${encodeURIComponent(name)}`;
     const ask = (method: string, path: string, accept: string) =>
       extensions.ask(api, aggregator, { method, path, headers: { accept }, body: undefined }, signal);
     const remove = async (path: string): Promise<void> => {
-      const answer = await ask('DELETE', `${path}?propagationPolicy=Background`, 'application/json');
-      if ([200, 202, 204, 404].includes(answer.message.statusCode ?? 0)) answer.message.resume();
-      else await documentOf(answer);
+      const response = await ask('DELETE', `${path}?propagationPolicy=Background`, 'application/json');
+      if ([200, 202, 204, 404].includes(response.message.statusCode ?? 0)) response.message.resume();
+      else await documentOf(response);
     };
     const list = async (): Promise<readonly ObjectMeta[]> => {
       if (!verbs.includes('list')) return [];

@@ -23,7 +23,7 @@ export function metadataOf({ apiVersion, kind, namespaced }: OwnerKind, sent: un
     resourceVersion,
     uid,
   } = (sent as SentEvent['object'])?.metadata ?? {};
-  if (![name, uid, resourceVersion, ...(namespaced ? [namespace] : [])].every(isWord)) return undefined;
+  if (![name, uid, resourceVersion, ...(namespaced ? [namespace] : [])].every(isNonEmptyString)) return undefined;
   const owners = ownerReferences ?? [];
   if (!Array.isArray(owners) || !owners.every(isReference) || !Array.isArray(finalizers ?? [])) return undefined;
   const metadata = {
@@ -32,7 +32,7 @@ export function metadataOf({ apiVersion, kind, namespaced }: OwnerKind, sent: un
     resourceVersion,
     creationTimestamp,
     ...(namespaced ? { namespace } : {}),
-    ...(isWord(deletionTimestamp) ? { deletionTimestamp } : {}),
+    ...(isNonEmptyString(deletionTimestamp) ? { deletionTimestamp } : {}),
     ...(finalizers ? { finalizers } : {}),
     ...(owners.length > 0 ? { ownerReferences: owners } : {}),
   };
@@ -52,10 +52,10 @@ export async function* watchEvents(body: AsyncIterable<Uint8Array>): AsyncGenera
   }
 }
 
-function isWord(value: unknown): boolean {
+function isNonEmptyString(value: unknown): boolean {
   return typeof value === 'string' && value !== '';
 }
 
 function isReference(owner: OwnerReference | null): boolean {
-  return [owner?.apiVersion, owner?.kind, owner?.name, owner?.uid].every(isWord);
+  return [owner?.apiVersion, owner?.kind, owner?.name, owner?.uid].every(isNonEmptyString);
 }

@@ -7,8 +7,8 @@ import type { AuditSettings } from './audit-settings.ts';
 /** The buffer limit for a slow disk. Beyond it, new events are dropped and the server logs an error. */
 const waitingBytesMax = 16 * 1024 * 1024;
 /** Events are batched by time and size, because one write per event would cost more than creating the event. */
-const gatherMs = 10;
-const gatheredLengthMax = 64 * 1024;
+const batchMs = 10;
+const batchLengthMax = 64 * 1024;
 
 /**
  * A size-limited JSON Lines file that only its owner can read. It is rotated to `audit.log.1`, `audit.log.2` and so on.
@@ -19,7 +19,7 @@ export class AuditFile implements Disposable {
   readonly #timers: Timers;
   #bytes: number;
   #isClosed = false;
-  #gathered = '';
+  #batch = '';
   #due: Disposable | undefined;
 
   constructor(settings: Omit<AuditSettings, 'policy'>, timers: Timers, log: Pick<Logger, 'error'>) {
@@ -29,44 +29,44 @@ export class AuditFile implements Disposable {
     mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
     this.#bytes = statSync(path, { throwIfNoEntry: false })?.size ?? 0;
     this.#file = pino.destination({ dest: path, sync: false, mode: 0o600, maxLength: waitingBytesMax });
-    let isTold = false;
-    const tell = (err: unknown, what: string): void => {
-      if (!isTold) log.error({ err, path }, what);
-      isTold = true;
+    let isReported = false;
+    const reportOnce = (err: unknown, what: string): void => {
+      if (!isReported) log.error({ err, path }, what);
+      isReported = true;
     };
-    this.#file.on('drop', () => tell(undefined, 'dropping audit events because the disk is too slow'));
-    this.#file.on('error', (error) => tell(error, 'failed to write the audit log'));
+    this.#file.on('drop', () => reportOnce(undefined, 'dropping audit events because the disk is too slow'));
+    this.#file.on('error', (error) => reportOnce(error, 'failed to write the audit log'));
   }
 
   write(event: object): void {
     if (this.#isClosed) return;
-    this.#gathered += `${JSON.stringify(event)}\n`;
-    if (this.#gathered.length >= gatheredLengthMax) this.#writeGathered();
-    else this.#due ??= this.#timers.after(gatherMs, () => this.#writeGathered());
+    this.#batch += `${JSON.stringify(event)}\n`;
+    if (this.#batch.length >= batchLengthMax) this.#flushBatch();
+    else this.#due ??= this.#timers.after(batchMs, () => this.#flushBatch());
   }
 
   [Symbol.dispose](): void {
-    this.#handOver();
+    this.#writeBatch();
     this.#file.flushSync();
     this.#file.end();
     this.#isClosed = true;
   }
 
-  #handOver(): void {
+  #writeBatch(): void {
     this.#due?.[Symbol.dispose]();
     this.#due = undefined;
-    if (this.#gathered === '') return;
-    this.#file.write(this.#gathered);
-    this.#bytes += Buffer.byteLength(this.#gathered);
-    this.#gathered = '';
+    if (this.#batch === '') return;
+    this.#file.write(this.#batch);
+    this.#bytes += Buffer.byteLength(this.#batch);
+    this.#batch = '';
   }
 
-  #writeGathered(): void {
-    this.#handOver();
-    if (this.#bytes >= this.#settings.bytesMax) this.#putAside();
+  #flushBatch(): void {
+    this.#writeBatch();
+    if (this.#bytes >= this.#settings.bytesMax) this.#rotate();
   }
 
-  #putAside(): void {
+  #rotate(): void {
     const { keep, path } = this.#settings;
     this.#file.flushSync();
     rmSync(`${path}.${keep}`, { force: true });

@@ -30,9 +30,9 @@ export function parseAuditPolicy(text: string): AuditPolicy {
   const [mistyped] = typeFaults;
   if (mistyped !== undefined) throw new Error(mistyped.message);
   applyDefaults(auditPolicyMessage, value);
-  const faults = new FaultList();
-  validateFields(auditPolicyMessage, value, faults);
-  if (faults.faults.length > 0) throw new Error(faults.faults.map(faultText).join(', '));
+  const errors = new FaultList();
+  validateFields(auditPolicyMessage, value, errors);
+  if (errors.faults.length > 0) throw new Error(errors.faults.map(faultText).join(', '));
   return value;
 }
 

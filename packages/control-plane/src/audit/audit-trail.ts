@@ -12,7 +12,7 @@ import {
 import type { KindDirectory, Requester } from '@berth/registry';
 import type { Clock } from '@berth/world';
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { notesText } from '../http/access-log.ts';
+import { annotationsText } from '../http/access-log.ts';
 import { readBodyText } from '../http/body-text.ts';
 import { bodyBounds } from '../http/json-text.ts';
 import { parseMediaType } from '../http/media-type.ts';
@@ -37,14 +37,14 @@ const sentNameLengthMax = 253;
 /** Writes one `audit.k8s.io/v1` event per line, according to the audit policy. */
 export class AuditTrail {
   readonly #options: AuditTrailOptions;
-  readonly #answers = new WeakMap<FastifyRequest, unknown>();
+  readonly #responses = new WeakMap<FastifyRequest, unknown>();
 
   constructor(options: AuditTrailOptions) {
     this.#options = options;
   }
 
   /** Whether any rule logs response bodies. */
-  get wantsAnswers(): boolean {
+  get logsResponses(): boolean {
     return this.#options.policy.rules.some((rule) => wants(rule, 'RequestResponse'));
   }
 
@@ -54,9 +54,9 @@ export class AuditTrail {
   }
 
   /** Keeps the response body until the request completes, if the matching rule logs it. */
-  answering(request: FastifyRequest, payload: unknown): void {
+  captureResponse(request: FastifyRequest, payload: unknown): void {
     const rule = this.#ruleOf(request);
-    if (rule !== undefined && wants(rule, 'RequestResponse')) this.#answers.set(request, payload);
+    if (rule !== undefined && wants(rule, 'RequestResponse')) this.#responses.set(request, payload);
   }
 
   finished(request: FastifyRequest, reply: FastifyReply): void {
@@ -73,13 +73,13 @@ export class AuditTrail {
     const { clock, file, policy } = this.#options;
     const rule = this.#ruleOf(request);
     if (rule === undefined || policy.omitStages?.includes(stage) || rule.omitStages?.includes(stage)) return;
-    const { impersonator, notes, requester, sentName, startedMs, target } = stateOf(request);
+    const { impersonator, auditAnnotations, requester, sentName, startedMs, target } = stateOf(request);
     const nowMs = clock.wallMs();
     const { resource, verb } = target.attributes;
     const { plural, subresource } = resource ?? {};
     const isConfidential = confidential.has(subresource === undefined ? (plural ?? '') : `${plural}/${subresource}`);
-    const omitsOwners = rule.omitManagedFields ?? policy.omitManagedFields ?? false;
-    const shown = (value: unknown): unknown => (omitsOwners ? withoutOwners(value) : value);
+    const omitsManagedFields = rule.omitManagedFields ?? policy.omitManagedFields ?? false;
+    const filtered = (value: unknown): unknown => (omitsManagedFields ? withoutManagedFields(value) : value);
     const hasBodies = !isConfidential && stage === 'ResponseComplete' && wants(rule, 'Request');
     file.write({
       kind: 'Event',
@@ -95,11 +95,11 @@ export class AuditTrail {
       userAgent: request.headers['user-agent'],
       objectRef: resource === undefined ? undefined : objectRefOf(resource, sentName),
       responseStatus: code === undefined ? undefined : { metadata: {}, code },
-      requestObject: hasBodies ? shown(this.#sentIn(request)) : undefined,
-      responseObject: hasBodies ? shown(parsed(this.#answers.get(request))) : undefined,
+      requestObject: hasBodies ? filtered(this.#sentIn(request)) : undefined,
+      responseObject: hasBodies ? filtered(parsed(this.#responses.get(request))) : undefined,
       requestReceivedTimestamp: formatMicroTime(nowMs - (clock.monotonicMs() - startedMs)),
       stageTimestamp: formatMicroTime(nowMs),
-      annotations: notes.size === 0 ? undefined : notesText(notes),
+      annotations: auditAnnotations.size === 0 ? undefined : annotationsText(auditAnnotations),
     });
   }
 
@@ -164,7 +164,7 @@ function parsed(payload: unknown): unknown {
   }
 }
 
-function withoutOwners(value: unknown): unknown {
+function withoutManagedFields(value: unknown): unknown {
   if (typeof value !== 'object' || value === null || !('metadata' in value)) return value;
   const { managedFields: _owners, ...metadata } = (value.metadata ?? {}) as Readonly<Record<string, unknown>>;
   return { ...value, metadata };

@@ -5,24 +5,24 @@ import type { Authenticate, Credentials } from '../http/access.ts';
 import { parseResourcePath } from '../http/resource-path.ts';
 import type { ApiDoor } from '../security/authentication.ts';
 import type { FailureLimiter } from '../security/failure-limiter.ts';
-import type { OpenSession, SessionLedger } from './session-ledger.ts';
+import type { OpenSession, BrowserSessionStore } from './session-ledger.ts';
 
 /** Marks a session that is just the user's own bearer token. The server stores nothing for such a session. */
-const tokenMark = 'token.';
+const tokenPrefix = 'token.';
 
 export function sessionOfToken(token: string): string {
-  return tokenMark + token;
+  return tokenPrefix + token;
 }
 
-export interface BrowserDoor extends Disposable {
+export interface BrowserAuthenticator extends Disposable {
   readonly authenticate: Authenticate;
   /** Authenticates by the session only, ignoring other credentials on the connection. */
-  enter(session: string, asked: Pick<Credentials, 'path' | 'socket'>): Promise<Requester | undefined>;
+  authenticateSession(session: string, asked: Pick<Credentials, 'path' | 'socket'>): Promise<Requester | undefined>;
 }
 
-export interface BrowserDoorOptions {
+export interface BrowserAuthenticatorOptions {
   readonly door: ApiDoor;
-  readonly ledger: SessionLedger;
+  readonly ledger: BrowserSessionStore;
   readonly limiter: FailureLimiter;
   readonly world: Pick<World, 'clock' | 'timers'>;
 }
@@ -37,7 +37,7 @@ interface Connection {
  * again on every request, so revocation and authorization apply as for any other client. Connections are closed when
  * their session ends.
  */
-export function openBrowserDoor({ door, ledger, limiter, world }: BrowserDoorOptions): BrowserDoor {
+export function openBrowserDoor({ door, ledger, limiter, world }: BrowserAuthenticatorOptions): BrowserAuthenticator {
   const connections = new Map<TLSSocket, Connection>();
   const following = new DisposableStack();
   following.use(
@@ -71,9 +71,9 @@ export function openBrowserDoor({ door, ledger, limiter, world }: BrowserDoorOpt
     return found;
   };
 
-  const enter: BrowserDoor['enter'] = async (session, { path, socket }) => {
-    if (session.startsWith(tokenMark)) {
-      const authorization = `Bearer ${session.slice(tokenMark.length)}`;
+  const authenticateSession: BrowserAuthenticator['authenticateSession'] = async (session, { path, socket }) => {
+    if (session.startsWith(tokenPrefix)) {
+      const authorization = `Bearer ${session.slice(tokenPrefix.length)}`;
       return await door.authenticate({ socket, authorization, path });
     }
     const found = (await ledger.find(session, 'local')) ?? (await newest(session, socket));
@@ -83,12 +83,12 @@ export function openBrowserDoor({ door, ledger, limiter, world }: BrowserDoorOpt
   };
 
   return {
-    enter,
+    authenticateSession,
     async authenticate({ session, ...credentials }) {
-      const isMeant = session !== undefined && credentials.authorization === undefined;
+      const usesSession = session !== undefined && credentials.authorization === undefined;
       // Proxied content from pods must never be served with the viewer's session.
       const isAllowed = parseResourcePath(credentials.path)?.subresource !== 'proxy';
-      const requester = isMeant && isAllowed ? await enter(session, credentials) : undefined;
+      const requester = usesSession && isAllowed ? await authenticateSession(session, credentials) : undefined;
       return requester ?? (await door.authenticate(credentials));
     },
     [Symbol.dispose]: () => following[Symbol.dispose](),

@@ -11,19 +11,19 @@ const tagBytes = 16;
 const nonce = Buffer.alloc(12);
 
 /** Encrypts a credential with a secret of which the store keeps only a hash. */
-export function seal(credential: Credential, secret: string): string {
+export function encrypt(credential: Credential, secret: string): string {
   const plain = credential.kind === 'token' ? credential.text : credential.der.toString('base64');
-  const sealing = createCipheriv(cipher, keyOf(secret), nonce);
-  const sealed = [sealing.update(`${credential.kind}:${plain}`, 'utf8'), sealing.final(), sealing.getAuthTag()];
+  const encryptor = createCipheriv(cipher, keyOf(secret), nonce);
+  const sealed = [encryptor.update(`${credential.kind}:${plain}`, 'utf8'), encryptor.final(), encryptor.getAuthTag()];
   return Buffer.concat(sealed).toString('base64');
 }
 
 /** Throws if the credential was encrypted with another secret. */
-export function unseal(sealed: string, secret: string): Credential {
+export function decrypt(sealed: string, secret: string): Credential {
   const bytes = Buffer.from(sealed, 'base64');
-  const opening = createDecipheriv(cipher, keyOf(secret), nonce, { authTagLength: tagBytes });
-  opening.setAuthTag(bytes.subarray(-tagBytes));
-  const plain = Buffer.concat([opening.update(bytes.subarray(0, -tagBytes)), opening.final()]).toString('utf8');
+  const decryptor = createDecipheriv(cipher, keyOf(secret), nonce, { authTagLength: tagBytes });
+  decryptor.setAuthTag(bytes.subarray(-tagBytes));
+  const plain = Buffer.concat([decryptor.update(bytes.subarray(0, -tagBytes)), decryptor.final()]).toString('utf8');
   const [, kind, text = ''] = /^(certificate|token):([\s\S]*)$/.exec(plain) ?? [];
   return kind === 'token' ? { kind, text } : { kind: 'certificate', der: Buffer.from(text, 'base64') };
 }

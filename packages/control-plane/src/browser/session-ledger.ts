@@ -1,7 +1,7 @@
 import { type KeyValue, type Operation, prefixRange, requestLimits, type Store } from '@berth/store';
 import type { World } from '@berth/world';
 import { secretHash, secretMatches } from '../security/join-token.ts';
-import { type Credential, seal, unseal } from './sealed-credential.ts';
+import { type Credential, encrypt, decrypt } from './sealed-credential.ts';
 
 const prefix = '/berth/browsers/';
 const linkPrefix = `${prefix}links/`;
@@ -42,16 +42,16 @@ export interface OpenSession {
 }
 
 /** The result of using a login link: a session, or the token with which the link was created. */
-type Entrance =
+type LoginResult =
   | { readonly kind: 'session'; readonly text: string; readonly session: OpenSession }
   | { readonly kind: 'token'; readonly text: string };
 
 /** Browser sessions in the replicated store. A session is valid on all servers, and ending it takes effect on all. */
-export interface SessionLedger {
+export interface BrowserSessionStore {
   /** Creates a single-use login code for the credential. It counts against the limit of `holder`. */
   createLink(credential: Credential, holder: string): Promise<{ readonly code: string; readonly endsMs: number }>;
   /** Resolves to undefined if the link is used, expired or unknown. */
-  follow(code: string): Promise<Entrance | undefined>;
+  redeemLink(code: string): Promise<LoginResult | undefined>;
   /** Use `linearizable` to find a session that another server has just created. */
   find(text: string, consistency: 'local' | 'linearizable'): Promise<OpenSession | undefined>;
   end(id: string): Promise<void>;
@@ -62,13 +62,13 @@ export interface SessionLedger {
 const pattern = /^([0-9a-f]{16})\.([0-9a-f]{32})$/;
 
 /** All methods but `onEnd` reject with a `StoreError` when the store cannot answer. */
-export function sessionLedger(store: Pick<Store, 'range' | 'txn' | 'watch'>, world: World): SessionLedger {
+export function sessionLedger(store: Pick<Store, 'range' | 'txn' | 'watch'>, world: World): BrowserSessionStore {
   const hex = (bytes: number): string => Buffer.from(world.random.bytes(bytes)).toString('hex');
   const read = async <T>(key: string, kind: 'local' | 'linearizable') => {
     const [kv] = (await store.range({ from: key, consistency: { kind } })).kvs;
     return kv === undefined ? undefined : { kv, entry: parsed<T>(kv) };
   };
-  const roomFor = async (
+  const evictionsFor = async (
     kindPrefix: string,
     holder: string,
   ): Promise<readonly { readonly kind: 'delete'; readonly from: string }[]> => {
@@ -80,19 +80,19 @@ export function sessionLedger(store: Pick<Store, 'range' | 'txn' | 'watch'>, wor
     async createLink(credential, holder) {
       const [id, secret] = [hex(8), hex(16)];
       const endsMs = world.clock.wallMs() + linkLifetimeMs;
-      const link: StoredLink = { secretHash: secretHash(secret), sealed: seal(credential, secret), endsMs, holder };
-      const success = [...(await roomFor(linkPrefix, holder)), put(linkPrefix + id, link)];
+      const link: StoredLink = { secretHash: secretHash(secret), sealed: encrypt(credential, secret), endsMs, holder };
+      const success = [...(await evictionsFor(linkPrefix, holder)), put(linkPrefix + id, link)];
       await store.txn({ compare: [], success, cause: 'browser:link' });
       return { code: `${id}.${secret}`, endsMs };
     },
-    async follow(code) {
+    async redeemLink(code) {
       const [, id, secret] = pattern.exec(code) ?? [];
       if (id === undefined || secret === undefined) return undefined;
       const found = await read<StoredLink>(linkPrefix + id, 'linearizable');
       const openedMs = world.clock.wallMs();
       if (found === undefined || !secretMatches(secret, found.entry.secretHash) || openedMs >= found.entry.endsMs)
         return undefined;
-      const credential = unseal(found.entry.sealed, secret);
+      const credential = decrypt(found.entry.sealed, secret);
       const used: Operation = { kind: 'delete', from: found.kv.key };
       const [sessionId, sessionSecret] = [hex(8), hex(16)];
       const session: OpenSession = {
@@ -117,7 +117,7 @@ export function sessionLedger(store: Pick<Store, 'range' | 'txn' | 'watch'>, wor
             ? [used]
             : [
                 used,
-                ...(await roomFor(sessionPrefix, holder)).filter((other) => other.from !== found.kv.key),
+                ...(await evictionsFor(sessionPrefix, holder)).filter((other) => other.from !== found.kv.key),
                 put(sessionPrefix + sessionId, stored),
               ],
         cause: 'browser:enter',
@@ -142,7 +142,7 @@ export function sessionLedger(store: Pick<Store, 'range' | 'txn' | 'watch'>, wor
         cause: 'browser:leave',
       });
     },
-    onEnd: (listener) => followEnds(store, world, listener),
+    onEnd: (listener) => watchSessionEnds(store, world, listener),
   };
 }
 
@@ -165,7 +165,7 @@ function displaced(kvs: readonly KeyValue[], kindPrefix: string, holder: string,
 
 const retryMs = 1_000;
 
-function followEnds(store: Pick<Store, 'watch'>, { timers }: World, listener: (id: string) => void): Disposable {
+function watchSessionEnds(store: Pick<Store, 'watch'>, { timers }: World, listener: (id: string) => void): Disposable {
   let watch: Disposable | undefined;
   let pause: Disposable | undefined;
   let isOver = false;

@@ -6,17 +6,17 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { HourlyBudget } from '../fairness/hourly-budget.ts';
 import { holderOf } from '../fairness/shared-capacity.ts';
 import { tlsSocket } from '../http/request-hooks.ts';
-import { isAlmighty } from '../security/authorization.ts';
+import { isSuperuser } from '../security/authorization.ts';
 import type { FailureLimiter } from '../security/failure-limiter.ts';
 import { groups } from '../security/identity.ts';
-import { type BrowserDoor, sessionOfToken } from './browser-door.ts';
+import { type BrowserAuthenticator, sessionOfToken } from './browser-door.ts';
 import type { Credential } from './sealed-credential.ts';
 import { isFromOwnPage, ownPageSession, sessionCookie, sessionLengthMax } from './session-cookie.ts';
-import { type SessionLedger, sessionLifetimeMs } from './session-ledger.ts';
+import { type BrowserSessionStore, sessionLifetimeMs } from './session-ledger.ts';
 
 export interface SessionRoutesOptions {
-  readonly door: BrowserDoor;
-  readonly ledger: SessionLedger;
+  readonly door: BrowserAuthenticator;
+  readonly ledger: BrowserSessionStore;
   readonly limiter: FailureLimiter;
   readonly serverName: string;
   readonly clock: Clock;
@@ -47,15 +47,15 @@ export function sessionRoutes(app: FastifyInstance, options: SessionRoutesOption
     if (requester === undefined) throw unauthorized();
     if (requester.groups.includes(groups.nodes)) throw new ApiError('Forbidden', 'a node cannot open the dashboard');
     const holder = holderOf(requester);
-    const waitSeconds = isAlmighty(requester) ? 0 : linkBudget.waitSeconds(holder);
+    const waitSeconds = isSuperuser(requester) ? 0 : linkBudget.waitSeconds(holder);
     if (waitSeconds > 0)
       throw tooManyRequests(
         `${holder} has created more than ${linksPerHourMax} dashboard links in an hour`,
         waitSeconds,
       );
     linkBudget.spend(holder, 1);
-    const credential = shownCredential(socket, authorization);
-    const link = await inTurn(creating, holder, () => ledger.createLink(credential, holder));
+    const credential = presentedCredential(socket, authorization);
+    const link = await serialized(creating, holder, () => ledger.createLink(credential, holder));
     void reply.code(201);
     return { code: link.code, expiresAt: formatTime(link.endsMs) };
   });
@@ -68,8 +68,8 @@ export function sessionRoutes(app: FastifyInstance, options: SessionRoutesOption
       void reply.header('retry-after', String(Math.ceil(waitMs / 1000)));
       throw new ApiError('TooManyRequests', 'too many failed attempts from this address: try again in a minute');
     }
-    const session = await entered(request, options);
-    const requester = await door.enter(session, { socket: tlsSocket(request), path });
+    const session = await sessionFromLogin(request, options);
+    const requester = await door.authenticateSession(session, { socket: tlsSocket(request), path });
     if (requester === undefined) {
       limiter.fail(request.ip);
       throw new ApiError('Unauthorized', 'the token is not valid: it has expired or belongs to another cluster');
@@ -99,7 +99,7 @@ export function sessionRoutes(app: FastifyInstance, options: SessionRoutesOption
 }
 
 /** Runs one user's work in order, so that each link is counted before the next is created. */
-async function inTurn<T>(turns: Map<string, Promise<unknown>>, holder: string, work: () => Promise<T>): Promise<T> {
+async function serialized<T>(turns: Map<string, Promise<unknown>>, holder: string, work: () => Promise<T>): Promise<T> {
   const turn = (turns.get(holder) ?? Promise.resolve()).then(work, work);
   turns.set(holder, turn);
   try {
@@ -110,7 +110,7 @@ async function inTurn<T>(turns: Map<string, Promise<unknown>>, holder: string, w
 }
 
 /** The credential with which the user who requests a link has authenticated. */
-function shownCredential(socket: TLSSocket | undefined, authorization: string | undefined): Credential {
+function presentedCredential(socket: TLSSocket | undefined, authorization: string | undefined): Credential {
   if (authorization !== undefined) return { kind: 'token', text: authorization.replace(/^Bearer +/i, '') };
   if (socket === undefined) throw unauthorized();
   return { kind: 'certificate', der: socket.getPeerCertificate().raw };
@@ -121,12 +121,12 @@ function described(requester: Requester, { namespacesOf, serverName }: SessionRo
 }
 
 /** Returns the session for a login code or a token. A token is not verified here. */
-async function entered(request: FastifyRequest, { ledger, limiter }: SessionRoutesOptions): Promise<string> {
+async function sessionFromLogin(request: FastifyRequest, { ledger, limiter }: SessionRoutesOptions): Promise<string> {
   const { code, token } = (request.body ?? {}) as Readonly<Record<string, unknown>>;
   if (typeof code === 'string') {
-    const entrance = await ledger.follow(code);
-    if (entrance?.kind === 'session') return entrance.text;
-    if (entrance?.kind === 'token') return sessionOfToken(entrance.text);
+    const login = await ledger.redeemLink(code);
+    if (login?.kind === 'session') return login.text;
+    if (login?.kind === 'token') return sessionOfToken(login.text);
     limiter.fail(request.ip);
     throw new ApiError('Unauthorized', 'this login link has expired or was already used: run "berth dashboard" to create a new one');
   }

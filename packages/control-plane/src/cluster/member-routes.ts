@@ -3,7 +3,7 @@ import { toApiError } from '@berth/registry';
 import { type EmbeddedStore, type MemberAddress, type MemberStatus, type Store, StoreError } from '@berth/store';
 import type { FastifyInstance } from 'fastify';
 import { stateOf } from '../http/request-state.ts';
-import type { IdentityLedger } from '../security/identity-ledger.ts';
+import type { IdentityCache } from '../security/identity-ledger.ts';
 import { serversOwnAdmin } from '../security/identity-records.ts';
 import type { IdentityRegistrar } from '../security/identity-registrar.ts';
 import { readServerRecords, type ServerRecord } from './server-records.ts';
@@ -16,7 +16,7 @@ export interface MemberRoutesOptions {
   readonly group: ConsensusGroup | undefined;
   readonly store: Pick<Store, 'range'>;
   readonly self: MemberAddress;
-  readonly ledger: IdentityLedger;
+  readonly ledger: IdentityCache;
   readonly registrar: IdentityRegistrar;
 }
 
@@ -52,13 +52,13 @@ export function memberRoutes(
     const { params } = request;
     const action = actionOf(params.action);
     if (action === 'remove' && stateOf(request).requester?.user === serversOwnAdmin(params.name).name)
-      throw new ApiError('Conflict', ownKubeconfigSentence(params.name));
+      throw new ApiError('Conflict', ownKubeconfigMessage(params.name));
     const records = await readServerRecords(store);
     // With etcd there is no membership, so only a certificate makes a machine a server.
     const members = group === undefined && action === 'remove' ? undefined : groupOf(group).members;
-    if (action === 'remove' && isOutside(params.name, { ledger, members: members?.list() ?? [], records })) {
-      if (params.name === self.name) throw new ApiError('Conflict', askAnotherSentence(params.name));
-      await shutOut(params.name, registrar);
+    if (action === 'remove' && isKnownNonMember(params.name, { ledger, members: members?.list() ?? [], records })) {
+      if (params.name === self.name) throw new ApiError('Conflict', selfRemovalMessage(params.name));
+      await revokeServer(params.name, registrar);
       return done(params.name);
     }
     if (members === undefined) throw unknownServer(params.name, records);
@@ -71,10 +71,10 @@ export function memberRoutes(
       throw toApiError(error, 'write');
     }
     // Two members share a name if a lost server was replaced before it was removed.
-    const hasNamesake = members
+    const isNameInUse = members
       .list()
       .some(({ memberId, name }) => name === member.name && memberId !== member.memberId);
-    if (action === 'remove' && !hasNamesake) await shutOut(member.name, registrar);
+    if (action === 'remove' && !isNameInUse) await revokeServer(member.name, registrar);
     return done(member.name);
   });
 }
@@ -87,30 +87,30 @@ function done(name: string): object {
  * Whether a known server is not a member. It was removed without revocation (by an older version or an interrupted
  * removal), or the cluster uses etcd.
  */
-function isOutside(
+function isKnownNonMember(
   name: string,
   {
     ledger,
     members,
     records,
-  }: { ledger: IdentityLedger; members: readonly MemberStatus[]; records: readonly ServerRecord[] },
+  }: { ledger: IdentityCache; members: readonly MemberStatus[]; records: readonly ServerRecord[] },
 ): boolean {
-  const { record, strike } = ledger.entry({ kind: 'server', name });
-  const isKnown = record !== undefined || strike !== undefined || records.some((each) => each.name === name);
+  const { record, revocation } = ledger.entry({ kind: 'server', name });
+  const isKnown = record !== undefined || revocation !== undefined || records.some((each) => each.name === name);
   return isKnown && !members.some((member) => member.name === name);
 }
 
 /** Revokes the server's certificate and the admin kubeconfig on its disk. */
-async function shutOut(name: string, registrar: IdentityRegistrar): Promise<void> {
-  await registrar.strikeOut({ kind: 'server', name });
-  await registrar.strikeOut(serversOwnAdmin(name));
+async function revokeServer(name: string, registrar: IdentityRegistrar): Promise<void> {
+  await registrar.revoke({ kind: 'server', name });
+  await registrar.revoke(serversOwnAdmin(name));
 }
 
-function ownKubeconfigSentence(name: string): string {
+function ownKubeconfigMessage(name: string): string {
   return `remove ${name}: the request uses the kubeconfig of ${name}, which the removal would revoke; use the kubeconfig of another server or your own ("berth admin add"); nothing was changed`;
 }
 
-function askAnotherSentence(name: string): string {
+function selfRemovalMessage(name: string): string {
   return `remove ${name}: a server cannot remove itself; send the request to another server (berth --server); nothing was changed`;
 }
 

@@ -3,12 +3,12 @@ import type { Registry } from '@berth/registry';
 import type { FastifyInstance } from 'fastify';
 import { stateOf } from '../http/request-state.ts';
 import { groups, type Identity } from '../security/identity.ts';
-import type { IdentityLedger } from '../security/identity-ledger.ts';
+import type { IdentityCache } from '../security/identity-ledger.ts';
 import type { IdentityRegistrar } from '../security/identity-registrar.ts';
 
 export interface NodeRemovalRoutesOptions {
   readonly registry: Pick<Registry, 'delete'>;
-  readonly ledger: IdentityLedger;
+  readonly ledger: IdentityCache;
   readonly registrar: IdentityRegistrar;
 }
 
@@ -28,11 +28,11 @@ export function nodeRemovalRoutes(
     const hadObject = await registry
       .delete(resources.nodes, { name }, {}, { requester, cause: `user:${user}` })
       .then(() => true, ifNotFound);
-    const { record, strike } = ledger.entry(identity);
-    if (!hadObject && record === undefined && strike === undefined)
+    const { record, revocation } = ledger.entry(identity);
+    if (!hadObject && record === undefined && revocation === undefined)
       throw new ApiError('NotFound', `there is no node ${JSON.stringify(name)}: "berth get nodes" lists them`);
     // Revoke even if the Node was deleted earlier, and drop its cordon: the next node with this name is a new machine.
-    await registrar.strikeOut(identity);
+    await registrar.revoke(identity);
     return { kind: 'Status', apiVersion: 'v1', metadata: {}, status: 'Success', details: { name, kind: 'nodes' } };
   });
 }

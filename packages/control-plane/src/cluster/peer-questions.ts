@@ -6,8 +6,8 @@ import type { ServerClients } from './server-clients.ts';
 import type { ClockPeer } from './server-clocks.ts';
 
 /** A newly started agent waits for this response before it receives its welcome message. */
-const rivalsMs = 700;
-const clockMs = 2_000;
+const findRivalsTimeoutMs = 700;
+const readClockTimeoutMs = 2_000;
 
 /**
  * The queries to one other server. They never reject: a server that is down or runs an earlier version yields no
@@ -25,14 +25,14 @@ export function peerQuestions(
       new Promise((resolve) =>
         clients
           .to(gatewayAddress)
-          .readClock({}, new Metadata(), within(clockMs), (_error, answer) => resolve(answer?.wallMs)),
+          .readClock({}, new Metadata(), within(readClockTimeoutMs), (_error, response) => resolve(response?.wallMs)),
       ),
     findRivals: (processes) =>
       new Promise((resolve) =>
         clients
           .to(gatewayAddress)
-          .findRivals({ processes: [...processes] }, new Metadata(), within(rivalsMs), (_error, answer) =>
-            resolve(answer?.processes ?? []),
+          .findRivals({ processes: [...processes] }, new Metadata(), within(findRivalsTimeoutMs), (_error, response) =>
+            resolve(response?.processes ?? []),
           ),
       ),
   };

@@ -8,32 +8,32 @@ import {
 import type { Logger } from 'pino';
 import { callerOf, endWithStatus, type RpcCaller } from '../gateway/rpc-caller.ts';
 import type { ClusterTrust } from '../security/cluster-trust.ts';
-import type { IdentityLedger } from '../security/identity-ledger.ts';
+import type { IdentityCache } from '../security/identity-ledger.ts';
 
-export interface RpcDoorOptions {
-  readonly ledger: IdentityLedger;
-  readonly trust: Pick<ClusterTrust, 'vouchesFor' | 'onChange'>;
+export interface RpcAuthenticatorOptions {
+  readonly ledger: IdentityCache;
+  readonly trust: Pick<ClusterTrust, 'trusts' | 'onChange'>;
   readonly log: Pick<Logger, 'warn'>;
 }
 
-type Refusal = Required<Pick<ServerErrorResponse, 'code' | 'details'>>;
+type Rejection = Required<Pick<ServerErrorResponse, 'code' | 'details'>>;
 
 /**
  * Authenticates all gRPC calls from agents and other servers. It rejects revoked identities and closes their open
  * streams. The handlers do the authorization.
  */
 export class RpcDoor implements Disposable {
-  readonly #options: RpcDoorOptions;
+  readonly #options: RpcAuthenticatorOptions;
   readonly #open = new Map<Pick<ServerDuplexStream<unknown, unknown>, 'emit'>, () => void>();
   readonly #following = new DisposableStack();
 
-  constructor(options: RpcDoorOptions) {
+  constructor(options: RpcAuthenticatorOptions) {
     this.#options = options;
-    const lookAtAll = (): void => {
-      for (const look of [...this.#open.values()]) look();
+    const recheckAll = (): void => {
+      for (const recheck of [...this.#open.values()]) recheck();
     };
-    this.#following.use(options.ledger.onChange(lookAtAll));
-    this.#following.use(options.trust.onChange(lookAtAll));
+    this.#following.use(options.ledger.onChange(recheckAll));
+    this.#following.use(options.trust.onChange(recheckAll));
   }
 
   [Symbol.dispose](): void {
@@ -43,10 +43,10 @@ export class RpcDoor implements Disposable {
   stream<In, Out>(handler: handleBidiStreamingCall<In, Out>): handleBidiStreamingCall<In, Out> {
     return (call) => {
       call.on('error', () => undefined);
-      this.#ask(callerOf(call), (refusal, caller) => {
+      this.#authenticate(callerOf(call), (rejection, caller) => {
         if (call.cancelled || call.destroyed) return;
-        if (refusal !== undefined) {
-          endWithStatus(call, refusal.code, refusal.details);
+        if (rejection !== undefined) {
+          endWithStatus(call, rejection.code, rejection.details);
           return;
         }
         if (caller !== undefined) this.#watch(call, caller);
@@ -56,23 +56,23 @@ export class RpcDoor implements Disposable {
   }
 
   unary<In, Out>(handler: handleUnaryCall<In, Out>): handleUnaryCall<In, Out> {
-    return (call, answer) =>
-      this.#ask(callerOf(call), (refusal) => {
-        if (refusal === undefined) handler(call, answer);
-        else answer(refusal);
+    return (call, respond) =>
+      this.#authenticate(callerOf(call), (rejection) => {
+        if (rejection === undefined) handler(call, respond);
+        else respond(rejection);
       });
   }
 
   /** Decides immediately, unless this server has not loaded the revocations yet. */
-  #ask(
+  #authenticate(
     caller: RpcCaller | undefined,
-    answer: (refusal: Refusal | undefined, caller: RpcCaller | undefined) => void,
+    respond: (rejection: Rejection | undefined, caller: RpcCaller | undefined) => void,
   ): void {
     const { ledger } = this.#options;
     const decide = (): void => {
-      const settle = (): void => answer(caller === undefined ? undefined : this.#refusalOf(caller), caller);
+      const settle = (): void => respond(caller === undefined ? undefined : this.#rejectionOf(caller), caller);
       const isKnown =
-        caller === undefined || ledger.standing(caller.identity, caller.keyHash, caller.issuedMs).kind === 'valid';
+        caller === undefined || ledger.validity(caller.identity, caller.keyHash, caller.issuedMs).kind === 'valid';
       if (isKnown) settle();
       else void ledger.readNewest().then(settle);
     };
@@ -80,26 +80,26 @@ export class RpcDoor implements Disposable {
     else
       void ledger.caughtUp().then((isCurrent) => {
         if (isCurrent) decide();
-        else answer({ code: status.UNAVAILABLE, details: 'this server is still loading its state' }, caller);
+        else respond({ code: status.UNAVAILABLE, details: 'this server is still loading its state' }, caller);
       });
   }
 
-  #refusalOf({ certificate, identity, issuedMs, keyHash }: RpcCaller): Refusal | undefined {
-    if (!this.#options.trust.vouchesFor(certificate))
+  #rejectionOf({ certificate, identity, issuedMs, keyHash }: RpcCaller): Rejection | undefined {
+    if (!this.#options.trust.trusts(certificate))
       return { code: status.UNAVAILABLE, details: 'the CA that issued this certificate has been retired: renew the certificate and reconnect' };
-    const standing = this.#options.ledger.standing(identity, keyHash, issuedMs);
-    if (standing.kind === 'valid') return undefined;
-    const { message: details, isRevoked } = standing;
+    const validity = this.#options.ledger.validity(identity, keyHash, issuedMs);
+    if (validity.kind === 'valid') return undefined;
+    const { message: details, isRevoked } = validity;
     this.#options.log.warn({ caller: `${identity.kind} ${identity.name}` }, `rejected a connection: ${details}`);
     return { code: isRevoked ? status.UNAUTHENTICATED : status.PERMISSION_DENIED, details };
   }
 
   #watch<In, Out>(call: ServerDuplexStream<In, Out>, caller: RpcCaller): void {
     this.#open.set(call, () => {
-      const refusal = this.#refusalOf(caller);
-      if (refusal === undefined) return;
+      const rejection = this.#rejectionOf(caller);
+      if (rejection === undefined) return;
       this.#open.delete(call);
-      endWithStatus(call, refusal.code, refusal.details);
+      endWithStatus(call, rejection.code, rejection.details);
       // Notify the handler now, without waiting for the peer to close the stream.
       call.emit('cancelled', 'cancelled');
     });

@@ -81,7 +81,7 @@ export async function openRpcListener(options: RpcListenerOptions): Promise<RpcL
       unsubscribe(acceptedChannel, note);
       using _limit = world.timers.after(closeMs, () => {
         server.forceShutdown();
-        connections.cutAll();
+        connections.destroyAll();
       });
       await closed;
     },

@@ -41,7 +41,7 @@ export class ServerService implements Disposable {
     this.#options = options;
     this.#following = options.store.onLeadership((leadership) => {
       this.#isLeader = leadership.kind === 'leader';
-      if (!this.#isLeader) this.#dismiss();
+      if (!this.#isLeader) this.#closeReports();
     });
     this.#ticking = options.world.timers.every(tickMs, () => {
       for (const report of [...this.#reports.values()]) if (++report.silentTicks > silentTicksMax) report.end();
@@ -51,7 +51,7 @@ export class ServerService implements Disposable {
   [Symbol.dispose](): void {
     this.#following[Symbol.dispose]();
     this.#ticking[Symbol.dispose]();
-    this.#dismiss();
+    this.#closeReports();
   }
 
   /** The gRPC handler `ReportSessions`. */
@@ -94,46 +94,46 @@ export class ServerService implements Disposable {
   /** The gRPC handler `LocateNode`. */
   readonly locateNode = (
     call: ServerUnaryCall<serverV1.LocateNodeRequest, serverV1.LocateNodeResponse>,
-    answer: sendUnaryData<serverV1.LocateNodeResponse>,
+    respond: sendUnaryData<serverV1.LocateNodeResponse>,
   ): void => {
-    if (serverNameOf(call) === undefined) answer({ code: status.PERMISSION_DENIED, details: 'for servers only' });
-    else answer(null, { found: this.#options.gateway.hasSession(call.request.nodeName) });
+    if (serverNameOf(call) === undefined) respond({ code: status.PERMISSION_DENIED, details: 'for servers only' });
+    else respond(null, { found: this.#options.gateway.hasSession(call.request.nodeName) });
   };
 
   /** The gRPC handler `AskNode`. */
   readonly askNode = (
     call: ServerUnaryCall<serverV1.AskNodeRequest, serverV1.AskNodeResponse>,
-    answer: sendUnaryData<serverV1.AskNodeResponse>,
+    respond: sendUnaryData<serverV1.AskNodeResponse>,
   ): void => {
     const { nodeName, openTunnel } = call.request;
-    if (serverNameOf(call) === undefined) answer({ code: status.PERMISSION_DENIED, details: 'for servers only' });
-    else answer(null, this.#options.gateway.askAgent(nodeName, agentV1.OpenTunnel.decode(openTunnel)));
+    if (serverNameOf(call) === undefined) respond({ code: status.PERMISSION_DENIED, details: 'for servers only' });
+    else respond(null, this.#options.gateway.askAgent(nodeName, agentV1.OpenTunnel.decode(openTunnel)));
   };
 
   /** The gRPC handler `ShareUsage`. */
   readonly shareUsage = (
     call: ServerUnaryCall<serverV1.UsageShare, serverV1.UsageShareAck>,
-    answer: sendUnaryData<serverV1.UsageShareAck>,
+    respond: sendUnaryData<serverV1.UsageShareAck>,
   ): void => {
     if (serverNameOf(call) === undefined) {
-      answer({ code: status.PERMISSION_DENIED, details: 'for servers only' });
+      respond({ code: status.PERMISSION_DENIED, details: 'for servers only' });
       return;
     }
     for (const { nodeName, usage } of call.request.nodes)
       this.#options.usage.put(nodeName, agentV1.NodeUsage.decode(usage));
-    answer(null, {});
+    respond(null, {});
   };
 
   /** The gRPC handler `FindRivals`. */
-  readonly findRivals: handleUnaryCall<serverV1.AgentProcesses, serverV1.AgentProcesses> = (call, answer) => {
-    if (serverNameOf(call) === undefined) answer({ code: status.PERMISSION_DENIED, details: 'for servers only' });
-    else answer(null, { processes: [...this.#options.gateway.duplicates.rivalsOf(call.request.processes)] });
+  readonly findRivals: handleUnaryCall<serverV1.AgentProcesses, serverV1.AgentProcesses> = (call, respond) => {
+    if (serverNameOf(call) === undefined) respond({ code: status.PERMISSION_DENIED, details: 'for servers only' });
+    else respond(null, { processes: [...this.#options.gateway.duplicates.rivalsOf(call.request.processes)] });
   };
 
   /** The gRPC handler `ReadClock`. */
-  readonly readClock: handleUnaryCall<serverV1.ReadClockRequest, serverV1.ClockReading> = (call, answer) => {
-    if (serverNameOf(call) === undefined) answer({ code: status.PERMISSION_DENIED, details: 'for servers only' });
-    else answer(null, { wallMs: this.#options.world.clock.wallMs() });
+  readonly readClock: handleUnaryCall<serverV1.ReadClockRequest, serverV1.ClockReading> = (call, respond) => {
+    if (serverNameOf(call) === undefined) respond({ code: status.PERMISSION_DENIED, details: 'for servers only' });
+    else respond(null, { wallMs: this.#options.world.clock.wallMs() });
   };
 
   /** The gRPC handler `RelayTunnel`. */
@@ -143,7 +143,7 @@ export class ServerService implements Disposable {
     else serveRelay(call, this.#options.gateway, this.#options.world);
   };
 
-  #dismiss(): void {
+  #closeReports(): void {
     const reports = [...this.#reports.values()];
     this.#reports.clear();
     for (const report of reports) report.end();

@@ -29,27 +29,27 @@ type ReportStream = ClientDuplexStream<serverV1.SessionReport, serverV1.SessionR
 /** Reports the agents that are connected to this server to the leader: first all of them, then each change. */
 export function startSessionReporter(options: SessionReporterOptions): Disposable {
   const { directory, gateway, serverName, store } = options;
-  let ending: Disposable | undefined;
-  let reign = '';
+  let reporter: Disposable | undefined;
+  let term = '';
   const following = store.onLeadership((leadership) => {
     // Keep the directory on a repeated notification of the same term: the sessions would not be reported again.
-    if (reignOf(leadership) === reign) return;
-    reign = reignOf(leadership);
-    ending?.[Symbol.dispose]();
-    ending = undefined;
+    if (termKeyOf(leadership) === term) return;
+    term = termKeyOf(leadership);
+    reporter?.[Symbol.dispose]();
+    reporter = undefined;
     directory.clear();
-    if (leadership.kind === 'leader') ending = reportToSelf(directory, gateway, serverName);
-    if (leadership.kind === 'follower') ending = new LeaderReport(options, leadership.leader);
+    if (leadership.kind === 'leader') reporter = reportToSelf(directory, gateway, serverName);
+    if (leadership.kind === 'follower') reporter = new LeaderReport(options, leadership.leader);
   });
   return {
     [Symbol.dispose]: () => {
       following[Symbol.dispose]();
-      ending?.[Symbol.dispose]();
+      reporter?.[Symbol.dispose]();
     },
   };
 }
 
-function reignOf(leadership: Leadership): string {
+function termKeyOf(leadership: Leadership): string {
   switch (leadership.kind) {
     case 'leader':
       return `leader ${leadership.fence.token}`;
@@ -74,7 +74,7 @@ class LeaderReport implements Disposable {
   readonly #options: SessionReporterOptions;
   readonly #leader: MemberAddress;
   readonly #changes: Disposable;
-  readonly #sign: Disposable;
+  readonly #heartbeat: Disposable;
   #stream: ReportStream | undefined;
   #retry: Disposable | undefined;
   #isClosed = false;
@@ -83,14 +83,14 @@ class LeaderReport implements Disposable {
     this.#options = options;
     this.#leader = leader;
     this.#changes = options.gateway.onSession((change) => this.#send(false, [change]));
-    this.#sign = options.world.timers.every(reportIntervalMs, () => this.#send(false, []));
+    this.#heartbeat = options.world.timers.every(reportIntervalMs, () => this.#send(false, []));
     this.#open();
   }
 
   [Symbol.dispose](): void {
     this.#isClosed = true;
     this.#changes[Symbol.dispose]();
-    this.#sign[Symbol.dispose]();
+    this.#heartbeat[Symbol.dispose]();
     this.#retry?.[Symbol.dispose]();
     this.#stream?.cancel();
   }

@@ -14,7 +14,7 @@ export interface FoundRecord<T> {
   readonly record: T | undefined;
 }
 
-const lookMs = 250;
+const pollMs = 250;
 
 /**
  * Coordinates a multi-step procedure across all servers. The record with the current step and each server's progress
@@ -22,17 +22,17 @@ const lookMs = 250;
  */
 export class SharedRecord<T> implements AsyncDisposable {
   readonly #options: SharedRecordOptions;
-  readonly #folder: string;
+  readonly #prefix: string;
   readonly #recordKey: string;
   readonly #closing = new AbortController();
   #watch: Disposable | undefined;
   #running: Promise<void> = Promise.resolve();
   #wake = Promise.withResolvers<void>();
 
-  constructor(options: SharedRecordOptions, folder: string, name: string) {
+  constructor(options: SharedRecordOptions, prefix: string, name: string) {
     this.#options = options;
-    this.#folder = folder;
-    this.#recordKey = folder + name;
+    this.#prefix = prefix;
+    this.#recordKey = prefix + name;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -78,7 +78,7 @@ export class SharedRecord<T> implements AsyncDisposable {
   }
 
   /** Records that this server has reached the step. */
-  async sayReached(step: string): Promise<void> {
+  async reportReached(step: string): Promise<void> {
     const { serverName, store } = this.#options;
     const key = this.#reachedPrefix + serverName;
     const { kvs } = await store.range({ from: key, consistency: { kind: 'local' } });
@@ -99,7 +99,7 @@ export class SharedRecord<T> implements AsyncDisposable {
   }
 
   get #reachedPrefix(): string {
-    return `${this.#folder}reached/`;
+    return `${this.#prefix}reached/`;
   }
 
   async #run(step: () => Promise<'soon' | 'settled' | number>, failed: (error: unknown) => void): Promise<void> {
@@ -112,7 +112,7 @@ export class SharedRecord<T> implements AsyncDisposable {
         return 'soon' as const;
       });
       if (next === 'settled') await wake;
-      else if (next === 'soon') await timers.sleep(lookMs, signal).catch(() => undefined);
+      else if (next === 'soon') await timers.sleep(pollMs, signal).catch(() => undefined);
       else {
         const waiting = new AbortController();
         const ended = AbortSignal.any([signal, waiting.signal]);
@@ -124,7 +124,7 @@ export class SharedRecord<T> implements AsyncDisposable {
 
   #open(): void {
     if (this.#closing.signal.aborted) return;
-    this.#watch = this.#options.store.watch(prefixRange(this.#folder), {
+    this.#watch = this.#options.store.watch(prefixRange(this.#prefix), {
       events: () => {
         this.wake();
         return true;

@@ -24,8 +24,8 @@ const askTimeoutMs = 1_500;
  * Time for an agent to reconnect after its server stops. A single failed connection would end a whole `kubectl
  * port-forward`.
  */
-const returnMs = 5_000;
-const askAgainMs = 250;
+const reconnectTimeoutMs = 5_000;
+const retryMs = 250;
 
 /**
  * Asks a node's agent to connect to this server, through the server that holds its session, which is not needed
@@ -36,7 +36,7 @@ export function streamRouter(options: StreamRouterOptions): OpenStream {
   return (nodeName, request, signal) =>
     exchange.open(nodeName, request, signal, async (asked) => {
       const message = { ...asked, serverAddress: apiAddress };
-      const question = { nodeName, openTunnel: Buffer.from(agentV1.OpenTunnel.encode(message).finish()) };
+      const query = { nodeName, openTunnel: Buffer.from(agentV1.OpenTunnel.encode(message).finish()) };
       const find = async (): Promise<{ readonly asked: boolean } | undefined> => {
         const here = gateway.askAgent(nodeName, message);
         if (here.found) {
@@ -44,19 +44,19 @@ export function streamRouter(options: StreamRouterOptions): OpenStream {
           return here;
         }
         const there = await Promise.any(
-          otherGateways().map((address) => ask(clients.to(address), question, world)),
+          otherGateways().map((address) => ask(clients.to(address), query, world)),
         ).catch(() => undefined);
         if (there !== undefined) gateway.metrics.tunnels.inc({ route: 'relay' });
         return there;
       };
-      const untilMs = world.clock.monotonicMs() + returnMs;
-      let answer = await find();
-      while (answer === undefined && !signal.aborted && world.clock.monotonicMs() < untilMs) {
-        await world.timers.sleep(askAgainMs);
-        answer = await find();
+      const untilMs = world.clock.monotonicMs() + reconnectTimeoutMs;
+      let response = await find();
+      while (response === undefined && !signal.aborted && world.clock.monotonicMs() < untilMs) {
+        await world.timers.sleep(retryMs);
+        response = await find();
       }
-      if (answer === undefined) throw unreachable(nodeName, 'its agent is not connected to any reachable server');
-      if (!answer.asked)
+      if (response === undefined) throw unreachable(nodeName, 'its agent is not connected to any reachable server');
+      if (!response.asked)
         throw new ApiError(
           'NotImplemented',
           `the agent of node ${nodeName} runs an earlier version that does not support this request`,
@@ -67,11 +67,11 @@ export function streamRouter(options: StreamRouterOptions): OpenStream {
 /** Rejects if the server does not have the session or does not respond. */
 function ask(
   client: serverV1.ServerServiceClient,
-  question: serverV1.AskNodeRequest,
+  query: serverV1.AskNodeRequest,
   { clock }: World,
 ): Promise<serverV1.AskNodeResponse> {
   const { promise, resolve, reject } = Promise.withResolvers<serverV1.AskNodeResponse>();
-  client.askNode(question, new Metadata(), { deadline: clock.wallMs() + askTimeoutMs }, (error, response) => {
+  client.askNode(query, new Metadata(), { deadline: clock.wallMs() + askTimeoutMs }, (error, response) => {
     if (error === null && response.found) resolve(response);
     else reject(error ?? new Error('the server has no session for this node'));
   });

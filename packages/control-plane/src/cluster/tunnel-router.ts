@@ -27,8 +27,8 @@ export function tunnelRouter({ clients, gateway, otherGateways, world }: TunnelR
       gateway.metrics.tunnels.inc({ route: 'local' });
       return await gateway.openTunnel(nodeName, request, signal);
     }
-    const questions = otherGateways().map((address) => locate(clients.to(address), nodeName, world));
-    const client = await Promise.any(questions).catch(() => undefined);
+    const queries = otherGateways().map((address) => locate(clients.to(address), nodeName, world));
+    const client = await Promise.any(queries).catch(() => undefined);
     signal.throwIfAborted();
     if (client === undefined) throw unreachable(nodeName, 'its agent is not connected to any reachable server');
     gateway.metrics.tunnels.inc({ route: 'relay' });

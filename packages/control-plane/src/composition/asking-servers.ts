@@ -1,7 +1,7 @@
 import type { MemberAddress } from '@berth/store';
 import { serverIdentityFault } from '../security/grpc-credentials.ts';
 import { exchange } from '../security/join-client.ts';
-import type { ServerGround } from './server-ground.ts';
+import type { ServerContext } from './server-ground.ts';
 
 const timeoutMs = 5_000;
 
@@ -9,8 +9,8 @@ const timeoutMs = 5_000;
  * Requests a server-only path from the other servers in turn, with this server's certificate. Resolves to the first
  * response that `read` accepts, or undefined.
  */
-export async function askServers<T>(
-  { addresses, certificate }: Pick<ServerGround, 'addresses' | 'certificate'>,
+export async function fetchFromPeers<T>(
+  { addresses, certificate }: Pick<ServerContext, 'addresses' | 'certificate'>,
   servers: readonly MemberAddress[],
   path: string,
   read: (body: unknown) => T | undefined,
@@ -18,12 +18,12 @@ export async function askServers<T>(
   const { caCertificate: ca, certificate: cert, privateKey: key } = certificate.current;
   for (const { apiAddress, name } of servers) {
     if (name === addresses.name) continue;
-    const answer = await exchange(new URL(`https://${apiAddress}${path}`), {
+    const response = await exchange(new URL(`https://${apiAddress}${path}`), {
       method: 'GET',
       timeoutMs,
-      trust: { ca, cert, key, checkServerIdentity: (_host, shown) => serverIdentityFault(shown) },
+      trust: { ca, cert, key, checkServerIdentity: (_host, servingCa) => serverIdentityFault(servingCa) },
     }).catch(() => undefined);
-    const found = answer?.status === 200 ? read(answer.body) : undefined;
+    const found = response?.status === 200 ? read(response.body) : undefined;
     if (found !== undefined) return found;
   }
   return undefined;

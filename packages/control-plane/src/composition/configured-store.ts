@@ -2,18 +2,18 @@ import { readFile } from 'node:fs/promises';
 import { openEtcdStore } from '@berth/store';
 import type { StoreChoice } from '../server-options.ts';
 import { openEmbeddedEngine } from './embedded-engine.ts';
-import type { ServerGround } from './server-ground.ts';
+import type { ServerContext } from './server-ground.ts';
 import type { OpenServerStore, ServerStore } from './server-store.ts';
 
 /** Opens the store that the options select. */
-export const openConfiguredStore: OpenServerStore = async (ground) => {
-  const { store } = ground.options;
-  return store.kind === 'etcd' ? await openEtcd(ground, store) : await openEmbeddedEngine(ground);
+export const openConfiguredStore: OpenServerStore = async (context) => {
+  const { store } = context.options;
+  return store.kind === 'etcd' ? await openEtcd(context, store) : await openEmbeddedEngine(context);
 };
 
 /** etcd manages its own membership: a server only needs the endpoints, and there is no leadership transfer. */
 async function openEtcd(
-  { addresses, log, world }: ServerGround,
+  { addresses, log, world }: ServerContext,
   { endpoints, tls }: Extract<StoreChoice, { kind: 'etcd' }>,
 ): Promise<ServerStore> {
   const [first, ...others] = endpoints;

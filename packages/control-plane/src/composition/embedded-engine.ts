@@ -3,18 +3,18 @@ import type { World } from '@berth/world';
 import { hostAndPort } from '../cluster/server-list.ts';
 import { embeddedStoreMetrics } from '../metrics/embedded-store-metrics.ts';
 import type { TlsMaterial } from '../security/server-certificate.ts';
-import type { ServerGround } from './server-ground.ts';
-import type { ServerHome } from './server-home.ts';
+import type { ServerContext } from './server-ground.ts';
+import type { ServerDataDirectory } from './server-home.ts';
 import { type ServerStore, storeFolder } from './server-store.ts';
 
 /** The longest wait for a leadership transfer at shutdown. */
-const abdicationMs = 2_000;
+const transferTimeoutMs = 2_000;
 
 /** Opens the embedded store, which makes this server a member of the Raft group. */
-export async function openEmbeddedEngine(ground: ServerGround): Promise<ServerStore> {
-  const { addresses, certificate, home, log, metrics, options, world } = ground;
+export async function openEmbeddedEngine(context: ServerContext): Promise<ServerStore> {
+  const { addresses, certificate, dataDirectory, log, metrics, options, world } = context;
   const { electionMs, heartbeatMs, tickMs } = options.timings;
-  const found = home.hasStore ? undefined : foundingOf(home);
+  const found = dataDirectory.hasStore ? undefined : initializationOf(dataDirectory);
   const store = await openEmbeddedStore({
     world,
     dataDirectory: storeFolder(options.dataDir),
@@ -35,7 +35,7 @@ export async function openEmbeddedEngine(ground: ServerGround): Promise<ServerSt
       process.abort();
     },
   });
-  await home.noteStore();
+  await dataDirectory.markStoreOpened();
   log.info({ memberId: store.memberId, storage: store.storage }, 'store opened');
   embeddedStoreMetrics(metrics, store);
   const following = certificate.onChange((material) => store.replaceCredentials(peerTls(material)));
@@ -68,7 +68,7 @@ export function storeDirectoryId(dataDir: string, world: World): Promise<string>
  * How to initialize an empty store directory. Only for the first start: a directory that is emptied later must not
  * become a second cluster with the same name.
  */
-function foundingOf({ clusterId, membership, origin }: ServerHome): EmbeddedStoreOptions['found'] {
+function initializationOf({ clusterId, membership, origin }: ServerDataDirectory): EmbeddedStoreOptions['found'] {
   if (origin === 'founded') return { kind: 'bootstrap' };
   if (clusterId === undefined || membership === undefined)
     throw new Error('this server joined a cluster that keeps its state in etcd: start it with --store etcd://...');
@@ -78,16 +78,16 @@ function foundingOf({ clusterId, membership, origin }: ServerHome): EmbeddedStor
 /** Transfers leadership before shutdown, to avoid an election timeout. */
 async function abdicate(store: EmbeddedStore, world: World): Promise<void> {
   if (store.status().leadership.kind !== 'leader') return;
-  const heir = store.members
+  const successor = store.members
     .list()
     .find(
       ({ memberId, role, unreachable }) => role === 'voter' && memberId !== store.memberId && unreachable === undefined,
     );
-  if (heir === undefined) return;
-  const handedOver = new AbortController();
-  const transfer = store.members.transfer(heir.memberId).catch(() => undefined);
-  await Promise.race([transfer, world.timers.sleep(abdicationMs, handedOver.signal).catch(() => undefined)]);
-  handedOver.abort();
+  if (successor === undefined) return;
+  const transferred = new AbortController();
+  const transfer = store.members.transfer(successor.memberId).catch(() => undefined);
+  await Promise.race([transfer, world.timers.sleep(transferTimeoutMs, transferred.signal).catch(() => undefined)]);
+  transferred.abort();
 }
 
 function peerTls({ caCertificate: ca, certificate: cert, privateKey: key }: TlsMaterial): EmbeddedStoreOptions['tls'] {

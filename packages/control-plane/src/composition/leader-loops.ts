@@ -14,7 +14,7 @@ import { AdapterMetrics } from '../usage/adapter-metrics.ts';
 import { ToldMetrics } from '../usage/told-metrics.ts';
 import { usageOfPod } from '../usage/usage-objects.ts';
 import { kubernetesServiceIp } from './cluster-admission.ts';
-import type { ServerGround } from './server-ground.ts';
+import type { ServerContext } from './server-ground.ts';
 import type { ServerNodes } from './server-nodes.ts';
 import type { ServerState } from './server-state.ts';
 
@@ -22,26 +22,26 @@ import type { ServerState } from './server-state.ts';
  * After an outage of all servers, such as a reboot of the only one, the first leader extends its grace period by this
  * factor. Disconnected agents try each server for up to 8 s and then back off for up to 4 s.
  */
-const gracesAfterOutage = 3;
+const outageGraceFactor = 3;
 
 /**
  * Runs the controllers and the scheduler on the leader, with every write fenced by the leadership term. They restart
  * when the CA bundle changes, because it is published in every namespace.
  */
 export function startLeaderLoops(
-  ground: ServerGround,
+  context: ServerContext,
   state: ServerState,
   nodes: ServerNodes,
   extensions: ExtensionApis,
 ): AsyncDisposable {
-  const { trust, world } = ground;
+  const { trust, world } = context;
   const startedMs = world.clock.monotonicMs();
-  const start = (): AsyncDisposable => startLoops(ground, state, nodes, extensions, startedMs);
+  const start = (): AsyncDisposable => startLoops(context, state, nodes, extensions, startedMs);
   let loops = start();
-  let told = trust.trusted;
+  let last = trust.trusted;
   const following = trust.onChange(async () => {
-    if (trust.trusted === told) return;
-    told = trust.trusted;
+    if (trust.trusted === last) return;
+    last = trust.trusted;
     await loops[Symbol.asyncDispose]();
     loops = start();
   });
@@ -54,17 +54,17 @@ export function startLeaderLoops(
 }
 
 function startLoops(
-  ground: ServerGround,
+  context: ServerContext,
   state: ServerState,
   nodes: ServerNodes,
   extensions: ExtensionApis,
   startedMs: number,
 ): AsyncDisposable {
-  const { log, loopMetrics, metrics, options, world } = ground;
+  const { log, loopMetrics, metrics, options, world } = context;
   const { schedulers } = options;
   const { cache, events, registry, self, store } = state;
   const apiServers = apiServerAddresses(store, self);
-  const settings = controllerSettings(ground);
+  const settings = controllerSettings(context);
   return duringReigns(store, (fence: Fence) => {
     const loops = new AsyncDisposableStack();
     const common = { registry, cache, fence, world, log };
@@ -85,7 +85,7 @@ function startLoops(
         extensionContent: (namespace) => sweeps.contentOf(namespace),
         extensions: objects,
         settings,
-        agentsComeFromMs: startedMs + (gracesAfterOutage - 1) * settings.newLeaderGraceMs,
+        agentsComeFromMs: startedMs + (outageGraceFactor - 1) * settings.newLeaderGraceMs,
       }),
     );
     loops.use(
@@ -119,12 +119,12 @@ function schedulingReport({ about, message, reason, type }: SchedulingEvent): Ev
   };
 }
 
-function controllerSettings({ home, options, trust }: ServerGround): ControllerSettings {
+function controllerSettings({ dataDirectory, options, trust }: ServerContext): ControllerSettings {
   return {
     ...defaultTimings,
     ...options.timings,
     rootCaPem: trust.trusted,
-    kubernetesServiceIp: kubernetesServiceIp(home.settings),
-    serviceCidr: home.settings.serviceCidr,
+    kubernetesServiceIp: kubernetesServiceIp(dataDirectory.settings),
+    serviceCidr: dataDirectory.settings.serviceCidr,
   };
 }

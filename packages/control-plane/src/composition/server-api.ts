@@ -13,9 +13,9 @@ import { ExtensionApis } from '../aggregation/extension-apis.ts';
 import { FrontProxy } from '../aggregation/front-proxy.ts';
 import { AuditFile } from '../audit/audit-file.ts';
 import { AuditTrail } from '../audit/audit-trail.ts';
-import { type BrowserDoor, openBrowserDoor } from '../browser/browser-door.ts';
+import { type BrowserAuthenticator, openBrowserDoor } from '../browser/browser-door.ts';
 import { pageRoutes } from '../browser/page-routes.ts';
-import { type SessionLedger, sessionLedger } from '../browser/session-ledger.ts';
+import { type BrowserSessionStore, sessionLedger } from '../browser/session-ledger.ts';
 import { sessionRoutes } from '../browser/session-routes.ts';
 import { memberRoutes } from '../cluster/member-routes.ts';
 import { nodeRemovalRoutes } from '../cluster/node-removal-routes.ts';
@@ -33,24 +33,24 @@ import type { ApiServerOptions, RouteExtension, TlsOptions } from '../http/serve
 import { PlacementQuestions } from '../scheduling/placement-questions.ts';
 import { secretKeyRoutes } from '../secrets/secret-key-routes.ts';
 
-import { openApiDoor } from '../security/authentication.ts';
-import type { AuthorityRotation } from '../security/authority-rotation.ts';
-import { authorityRoutes } from '../security/authority-routes.ts';
+import { createApiAuthenticator } from '../security/authentication.ts';
+import type { CaRotation } from '../security/authority-rotation.ts';
+import { caRoutes } from '../security/authority-routes.ts';
 import { boundNamespaces } from '../security/authorization.ts';
 import { FailureLimiter } from '../security/failure-limiter.ts';
 import { issuerRoutes } from '../security/issuer-routes.ts';
 import { joinRoutes } from '../security/join-routes.ts';
 import { JoinService } from '../security/join-service.ts';
-import { personRoutes } from '../security/person-routes.ts';
-import { tokenLedger } from '../security/token-ledger.ts';
+import { userRoutes } from '../security/person-routes.ts';
+import { joinTokenStore } from '../security/token-ledger.ts';
 import { tokenRoutes } from '../security/token-routes.ts';
 import { ToldMetrics } from '../usage/told-metrics.ts';
 import { toldMetricsRoutes } from '../usage/told-metrics-routes.ts';
 import type { UsageDirectory } from '../usage/usage-directory.ts';
 import { usageRoutes } from '../usage/usage-routes.ts';
 import { clusterDirectory } from './cluster-admission.ts';
-import { openRotation } from './server-authority.ts';
-import type { ServerGround } from './server-ground.ts';
+import { openCaRotation } from './server-authority.ts';
+import type { ServerContext } from './server-ground.ts';
 import type { ServerNodes } from './server-nodes.ts';
 import type { ServerState } from './server-state.ts';
 
@@ -63,14 +63,14 @@ export interface OpenedApi {
 
 /** The HTTPS API. */
 export async function openApi(
-  ground: ServerGround,
+  context: ServerContext,
   state: ServerState,
   { exchange, monitor, openStream, openTunnel, usage }: ServerNodes,
   starting: AsyncDisposableStack,
 ): Promise<OpenedApi> {
-  const { certificate, log, metrics, options, trust, world } = ground;
-  const rotation = starting.use(openRotation(ground, state));
-  const { authorize, cache, identities, judgeToken, readiness, registry, rulesOf, self, store, tokens } = state;
+  const { certificate, log, metrics, options, trust, world } = context;
+  const rotation = starting.use(openCaRotation(context, state));
+  const { authorize, cache, identities, reviewToken, readiness, registry, rulesOf, self, store, tokens } = state;
   for (const kind of [bindingResource, componentStatus, nodeMetrics, podMetrics, ...reviewKinds])
     starting.use(registry.kinds.add<ApiObject>(kind as Kind));
   const converter = conversionWebhook.bind(undefined, { cache, world, openStream });
@@ -81,14 +81,14 @@ export async function openApi(
       world,
       openStream,
       kinds: registry.kinds,
-      frontProxy: new FrontProxy(() => trust.shown, world),
-      looked: (api) => reportAvailability({ registry, store, world, log }, api),
+      frontProxy: new FrontProxy(() => trust.servingCa, world),
+      onProbe: (api) => reportAvailability({ registry, store, world, log }, api),
     }),
   );
   const sessions = sessionLedger(store, world);
   const door = starting.use(
     openBrowserDoor({
-      door: starting.use(openApiDoor({ ...identities, trust, judgeToken, clock: world.clock })),
+      door: starting.use(createApiAuthenticator({ ...identities, trust, reviewToken, clock: world.clock })),
       ledger: sessions,
       limiter: new FailureLimiter(world.clock),
       world,
@@ -109,7 +109,7 @@ export async function openApi(
       authenticate: door.authenticate,
       authorize,
       rulesOf,
-      judgeToken,
+      reviewToken,
       tokens,
       tls: tls(),
       openTunnel,
@@ -121,23 +121,23 @@ export async function openApi(
       log,
       clusterInfo: { serverName: self.name, advertisedAddress: self.apiAddress },
       limits: namespaceWriteBytesPerHour === undefined ? {} : { namespaceWriteBytesPerHour },
-      ...openAudit(ground, state, starting),
-      extend: ownRoutes(ground, state, rotation, { door, exchange, monitor, sessions, usage }),
+      ...openAudit(context, state, starting),
+      extend: ownRoutes(context, state, rotation, { door, exchange, monitor, sessions, usage }),
     }),
   );
   starting.use(certificate.onChange(() => api.replaceCertificate(tls())));
   return { api, extensions };
 }
 
-interface OwnRouteParts extends Pick<StreamRouteOptions, 'exchange'> {
-  readonly door: BrowserDoor;
-  readonly sessions: SessionLedger;
+interface OwnRouteDependencies extends Pick<StreamRouteOptions, 'exchange'> {
+  readonly door: BrowserAuthenticator;
+  readonly sessions: BrowserSessionStore;
   readonly usage: UsageDirectory;
   readonly monitor: ControlPlaneMonitor;
 }
 
 function openAudit(
-  { log, options: { audit: settings }, world: { clock, timers } }: ServerGround,
+  { log, options: { audit: settings }, world: { clock, timers } }: ServerContext,
   { registry: { kinds } }: ServerState,
   starting: AsyncDisposableStack,
 ): Pick<ApiServerOptions, 'audit'> {
@@ -148,13 +148,13 @@ function openAudit(
 
 /** Berth's own routes, in addition to the Kubernetes API. */
 function ownRoutes(
-  { home, metrics, options, trust, world }: ServerGround,
+  { dataDirectory, metrics, options, trust, world }: ServerContext,
   state: ServerState,
-  rotation: AuthorityRotation,
-  { door, exchange, monitor, sessions, usage }: OwnRouteParts,
+  rotation: CaRotation,
+  { door, exchange, monitor, sessions, usage }: OwnRouteDependencies,
 ): RouteExtension {
   const { cache, group, identities, registry, secrets, self, store } = state;
-  const tokens = tokenLedger(store, world, () => trust.shown.hash);
+  const tokens = joinTokenStore(store, world, () => trust.servingCa.hash);
   const service = new JoinService({
     get authority() {
       return trust.issuer;
@@ -163,12 +163,12 @@ function ownRoutes(
     ...identities,
     secretKeys: () => secrets.ring.file,
     limiter: new FailureLimiter(world.clock),
-    cluster: clusterDirectory(state, home.settings, self),
+    cluster: clusterDirectory(state, dataDirectory.settings, self),
     clock: world.clock,
   });
   return {
     open(app) {
-      joinRoutes(app, { service, shown: () => trust.shown });
+      joinRoutes(app, { service, servingCa: () => trust.servingCa });
       streamRoute(app, { authenticate: door.authenticate, exchange });
       const limiter = new FailureLimiter(world.clock);
       sessionRoutes(app, {
@@ -183,8 +183,8 @@ function ownRoutes(
     },
     guarded(app, server) {
       tokenRoutes(app, { tokenStore: tokens, clock: world.clock });
-      personRoutes(app, { issuer: () => trust.issuer, clock: world.clock, ...identities });
-      authorityRoutes(app, {
+      userRoutes(app, { issuer: () => trust.issuer, clock: world.clock, ...identities });
+      caRoutes(app, {
         rotation,
         trust,
         ...identities,

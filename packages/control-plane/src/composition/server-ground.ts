@@ -12,7 +12,7 @@ import { serverNames } from '../security/join-service.ts';
 import { isNotYetValid, openServerCertificate, type ServerCertificate } from '../security/server-certificate.ts';
 import type { ServerOptions } from '../server-options.ts';
 import { commonServerNames } from './cluster-admission.ts';
-import { openServerHome, pkiFolder, type ServerHome } from './server-home.ts';
+import { openDataDirectory, pkiDirectory, type ServerDataDirectory } from './server-home.ts';
 import { serverJoining } from './server-joining.ts';
 import type { OpenServerStore } from './server-store.ts';
 
@@ -28,14 +28,14 @@ export interface ServerEnvironment {
 export type OwnAddresses = Omit<MemberAddress, 'memberId'>;
 
 /** The dependencies that all parts of a server share. */
-export interface ServerGround {
+export interface ServerContext {
   readonly options: ServerOptions;
   readonly world: World;
   readonly resources: MachineResources;
   readonly log: Logger;
   readonly metrics: MetricsRegistry;
   readonly loopMetrics: LoopMetrics;
-  readonly home: ServerHome;
+  readonly dataDirectory: ServerDataDirectory;
   readonly trust: ClusterTrust;
   readonly addresses: OwnAddresses;
   readonly certificate: ServerCertificate;
@@ -45,11 +45,11 @@ export interface ServerGround {
  * Creates the server's identity at the first start, by bootstrapping or joining a cluster, and loads it at later
  * starts.
  */
-export async function openGround(
+export async function openServerContext(
   options: ServerOptions,
   environment: ServerEnvironment,
   starting: AsyncDisposableStack,
-): Promise<ServerGround> {
+): Promise<ServerContext> {
   const { world = realWorld, resources = machineResources, logDestination: destination } = environment;
   const { dataDir, logLevel, name, settings } = options;
   const log = openLog({ level: logLevel, serverName: name, ...(destination === undefined ? {} : { destination }) });
@@ -59,7 +59,7 @@ export async function openGround(
     options.join === undefined
       ? undefined
       : serverJoining({ ...options.join, dataDir, addresses, alternativeNames: ownNames, world, log });
-  const home = await openServerHome({
+  const dataDirectory = await openDataDirectory({
     world,
     dataDir,
     name,
@@ -69,21 +69,21 @@ export async function openGround(
     markerFile: options.markerFile,
     hasExternalStore: options.store.kind === 'etcd',
   });
-  const trust = await ClusterTrust.open(world, pkiFolder(dataDir), home.authority);
-  log.info({ origin: home.origin, caHash: trust.shown.hash }, 'identity opened');
-  if (isNotYetValid(trust.shown.certificate, world.clock.wallMs()))
+  const trust = await ClusterTrust.open(world, pkiDirectory(dataDir), dataDirectory.authority);
+  log.info({ origin: dataDirectory.origin, caHash: trust.servingCa.hash }, 'identity opened');
+  if (isNotYetValid(trust.servingCa.certificate, world.clock.wallMs()))
     log.error(
       'the CA certificate is not valid yet, so clients will not trust this server: check the clock of this machine',
     );
   const certificate = starting.use(
     await openServerCertificate({
       world,
-      folder: pkiFolder(dataDir),
+      directory: pkiDirectory(dataDir),
       get authority() {
-        return trust.shown;
+        return trust.servingCa;
       },
       identity: { kind: 'server', name },
-      alternativeNames: serverNames(name, ownNames, commonServerNames(home.settings)),
+      alternativeNames: serverNames(name, ownNames, commonServerNames(dataDirectory.settings)),
       report({ kind, detail }) {
         if (kind === 'renewed') log.info({ detail }, 'certificate renewed');
         else if (kind === 'repaired') log.warn({ detail }, 'a damaged file was replaced');
@@ -100,7 +100,7 @@ export async function openGround(
     log,
     metrics,
     loopMetrics: loopMetrics(metrics),
-    home,
+    dataDirectory,
     trust,
     addresses,
     certificate,

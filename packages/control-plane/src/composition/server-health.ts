@@ -2,7 +2,7 @@ import { clusterHealth } from '@berth/api';
 import type { ServerClients } from '../cluster/server-clients.ts';
 import { ControlPlaneMonitor } from '../health/control-plane-monitor.ts';
 import { healthMetrics } from '../health/health-metrics.ts';
-import { askServerHealth } from '../health/health-rpc.ts';
+import { fetchServerHealth } from '../health/health-rpc.ts';
 import {
   certificateCheck,
   diskCheck,
@@ -11,12 +11,12 @@ import {
   readinessCheck,
   storeCheck,
 } from '../health/server-checks.ts';
-import type { ServerGround } from './server-ground.ts';
+import type { ServerContext } from './server-ground.ts';
 import type { ServerState } from './server-state.ts';
 
 /** Creates the control plane monitor with this server's checks, and registers the health metric. */
 export function openHealth(
-  { certificate, metrics, options, resources, trust, world }: ServerGround,
+  { certificate, metrics, options, resources, trust, world }: ServerContext,
   { admissionFailures, cache, faults, readiness, self, store }: ServerState,
   clients: ServerClients,
   starting: AsyncDisposableStack,
@@ -26,7 +26,7 @@ export function openHealth(
     self,
     world,
     observedProblems: () => admissionFailures.problems(),
-    askServer: (server) => askServerHealth(clients, server),
+    fetchProblems: (server) => fetchServerHealth(clients, server),
   });
   monitor.add(
     readinessCheck(readiness),

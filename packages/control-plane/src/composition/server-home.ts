@@ -26,11 +26,11 @@ import type { ClusterSettings, Membership } from '../security/join-messages.ts';
 import { readFileIfPresent, setAside, unlessUnreadable, writeSecretFile } from '../security/secret-file.ts';
 import { serverCertificatePath, serverKeyPath } from '../security/server-certificate.ts';
 import { generateKeyPair, type KeyPairPem, keyPairOf } from '../security/x509.ts';
-import { refuseIfMarked } from './server-marker.ts';
+import { assertNoMarker } from './server-marker.ts';
 import { storeFolder } from './server-store.ts';
 
 /** The server's identity and cluster settings from the data directory, available before the store is opened. */
-export interface ServerHome {
+export interface ServerDataDirectory {
   readonly dataDir: string;
   /** Fixed at the first start. */
   readonly name: string;
@@ -45,10 +45,10 @@ export interface ServerHome {
   /** Whether a store was opened here before. If so, an empty store directory means data loss, not a first start. */
   readonly hasStore: boolean;
   /** Call after the store has been opened. */
-  noteStore(): Promise<void>;
+  markStoreOpened(): Promise<void>;
 }
 
-interface HomeFile {
+interface ServerFile {
   readonly version: 1;
   readonly name: string;
   readonly origin: 'founded' | 'joined';
@@ -58,7 +58,7 @@ interface HomeFile {
   readonly hasStore: boolean;
 }
 
-export interface ServerHomeOptions {
+export interface ServerDataDirectoryOptions {
   readonly world: World;
   readonly dataDir: string;
   readonly name: string;
@@ -83,14 +83,14 @@ const defaultSettings: ClusterSettings = {
  * last, so that a crash leaves a directory that starts from scratch. If the file is missing or damaged but a store
  * exists, as after a restore, it is recreated from the store.
  */
-export async function openServerHome(options: ServerHomeOptions): Promise<ServerHome> {
+export async function openDataDirectory(options: ServerDataDirectoryOptions): Promise<ServerDataDirectory> {
   const { dataDir, log, world } = options;
-  const path = homePath(dataDir);
+  const path = serverFilePath(dataDir);
   const text = await readFileIfPresent(path);
-  const file = text === undefined ? undefined : parseHomeFile(text);
+  const file = text === undefined ? undefined : parseServerFile(text);
   if (file !== undefined) return await reopen(options, file);
-  const fault = nameFault(options.name);
-  if (fault !== undefined) throw new Error(`--name: ${fault}`);
+  const error = nameFault(options.name);
+  if (error !== undefined) throw new Error(`--name: ${error}`);
   const stored = await readStoppedMember(world, storeFolder(dataDir), storedSettings);
   const hasAuthority = existsSync(keyPath(dataDir));
   if (text !== undefined) {
@@ -103,28 +103,28 @@ export async function openServerHome(options: ServerHomeOptions): Promise<Server
   if (options.join !== undefined && (stored === undefined || !hasAuthority))
     return await joinExisting(options, options.join);
   const hasCluster = options.hasExternalStore === true ? hasAuthority : stored !== undefined;
-  if (!hasCluster) await refuseIfMarked(options.markerFile, dataDir);
-  return await foundCluster(options, stored);
+  if (!hasCluster) await assertNoMarker(options.markerFile, dataDir);
+  return await bootstrapCluster(options, stored);
 }
 
 /** Undefined when the text is damaged. */
-function parseHomeFile(text: string): HomeFile | undefined {
-  const file = unlessUnreadable(() => JSON.parse(text) as Partial<HomeFile> | null);
+function parseServerFile(text: string): ServerFile | undefined {
+  const file = unlessUnreadable(() => JSON.parse(text) as Partial<ServerFile> | null);
   if (typeof file?.version !== 'number') return undefined;
   const isWhole =
     typeof file.name === 'string' && settingNames.every((name) => typeof file.settings?.[name] === 'string');
-  return isWhole || file.version !== 1 ? (file as HomeFile) : undefined;
+  return isWhole || file.version !== 1 ? (file as ServerFile) : undefined;
 }
 
 /** Throws when the store belongs to a cluster with other networks or another domain than this server has. */
-export async function checkAgainstStore({ dataDir, settings }: ServerHome, store: Pick<Store, 'range'>): Promise<void> {
+export async function checkAgainstStore({ dataDir, settings }: ServerDataDirectory, store: Pick<Store, 'range'>): Promise<void> {
   const [kv] = (await store.range({ from: settingsKey, consistency: { kind: 'local' } })).kvs;
   const stored = kv === undefined ? settings : parsed<ClusterSettings>(kv);
   const field = differingSetting(settings, stored);
   if (field === undefined) return;
   const flags = settingNames.map((name) => `${settingFlags[name]} ${stored[name]}`).join(' ');
   throw new Error(
-    `${homePath(dataDir)} has ${field} ${settings[field]}, but the store has ${stored[field]}: delete that file and start the server with ${flags}`,
+    `${serverFilePath(dataDir)} has ${field} ${settings[field]}, but the store has ${stored[field]}: delete that file and start the server with ${flags}`,
   );
 }
 
@@ -136,45 +136,45 @@ export async function setAsideDifferingHome(
   dataDir: string,
   { settings }: StoredSettings,
 ): Promise<string | undefined> {
-  const file = parseHomeFile((await readFileIfPresent(homePath(dataDir))) ?? '');
+  const file = parseServerFile((await readFileIfPresent(serverFilePath(dataDir))) ?? '');
   if (file?.version !== 1 || differingSetting(file.settings, settings) === undefined) return undefined;
-  return await setAside(homePath(dataDir), 'replaced');
+  return await setAside(serverFilePath(dataDir), 'replaced');
 }
 
 /** Whether a server has bootstrapped or joined a cluster with this data directory. */
 export function hasServerHome(dataDir: string): boolean {
-  return existsSync(homePath(dataDir));
+  return existsSync(serverFilePath(dataDir));
 }
 
-async function reopen(options: ServerHomeOptions, file: HomeFile): Promise<ServerHome> {
+async function reopen(options: ServerDataDirectoryOptions, file: ServerFile): Promise<ServerDataDirectory> {
   const { dataDir, name, settings, world } = options;
   if (file.version !== 1)
-    throw new Error(`${homePath(dataDir)} has version ${file.version}: it was written by a newer Berth`);
+    throw new Error(`${serverFilePath(dataDir)} has version ${file.version}: it was written by a newer Berth`);
   if (file.name !== name)
     throw new Error(
       `${dataDir} belongs to server ${file.name}, not to ${name}: a server keeps its name and its data directory`,
     );
-  refuseChange(file.settings, settings);
-  const authority = await keptAuthority(dataDir, world);
+  assertUnchanged(file.settings, settings);
+  const authority = await readExistingCa(dataDir, world);
   if (authority === undefined)
     throw new Error(
-      `the certificate authority is missing in ${pkiFolder(dataDir)}: restore ca.crt and ca.key from a backup or another server`,
+      `the certificate authority is missing in ${pkiDirectory(dataDir)}: restore ca.crt and ca.key from a backup or another server`,
     );
-  return serverHome(dataDir, file, authority);
+  return toDataDirectory(dataDir, file, authority);
 }
 
-function refuseChange(fixed: Partial<ClusterSettings>, given: Partial<ClusterSettings>): void {
+function assertUnchanged(fixed: Partial<ClusterSettings>, given: Partial<ClusterSettings>): void {
   const field = differingSetting(fixed, given);
   if (field === undefined) return;
   throw new Error(`${field} was set to ${fixed[field]} when the cluster was created and cannot be changed to ${given[field]}`);
 }
 
 /** Bootstraps a cluster, or adopts the existing store whose settings are in `stored`. */
-async function foundCluster(
-  { dataDir, name, settings: given, world }: ServerHomeOptions,
+async function bootstrapCluster(
+  { dataDir, name, settings: given, world }: ServerDataDirectoryOptions,
   stored: StoredSettings | undefined,
-): Promise<ServerHome> {
-  refuseChange(stored?.settings ?? {}, given);
+): Promise<ServerDataDirectory> {
+  assertUnchanged(stored?.settings ?? {}, given);
   const settings = { ...defaultSettings, ...given, ...stored?.settings };
   const pods = rangeOf('--pod-cidr', settings.podCidr);
   const outside = stored?.nodeCidrs.find((cidr) => !containsAddress(pods, parseIpv4Range(cidr).first));
@@ -183,14 +183,14 @@ async function foundCluster(
       `a node in the store has the pod network ${outside}, which is not within ${settings.podCidr}: start the server with the --pod-cidr of the cluster`,
     );
   checkSettings(settings);
-  const authority = (await keptAuthority(dataDir, world)) ?? (await createCertificateAuthority(world));
-  const file: HomeFile = { version: 1, name, origin: 'founded', settings, hasStore: stored !== undefined };
+  const authority = (await readExistingCa(dataDir, world)) ?? (await createCertificateAuthority(world));
+  const file: ServerFile = { version: 1, name, origin: 'founded', settings, hasStore: stored !== undefined };
   await write(dataDir, file, authority);
-  return serverHome(dataDir, file, authority);
+  return toDataDirectory(dataDir, file, authority);
 }
 
 /** Reads an existing CA. A restored server is given the original CA, so that clients and nodes keep trusting it. */
-async function keptAuthority(dataDir: string, world: World): Promise<CertificateAuthority | undefined> {
+async function readExistingCa(dataDir: string, world: World): Promise<CertificateAuthority | undefined> {
   const issuer = await readIssuer(certificatePath(dataDir), keyPath(dataDir));
   return issuer === undefined ? undefined : certificateAuthority(world, issuer);
 }
@@ -201,8 +201,8 @@ function checkSettings({ clusterDomain, podCidr, serviceCidr }: ClusterSettings)
   const services = rangeOf('--service-cidr', serviceCidr);
   if (containsAddress(pods, services.first) || containsAddress(services, pods.first))
     throw new Error(`--pod-cidr ${podCidr} and --service-cidr ${serviceCidr} must not overlap`);
-  const fault = nameFault(clusterDomain);
-  if (fault !== undefined) throw new Error(`--cluster-domain: ${fault}`);
+  const error = nameFault(clusterDomain);
+  if (error !== undefined) throw new Error(`--cluster-domain: ${error}`);
 }
 
 function rangeOf(flag: string, text: string): Ipv4Range {
@@ -214,13 +214,13 @@ function rangeOf(flag: string, text: string): Ipv4Range {
 }
 
 async function joinExisting(
-  { dataDir, name, world }: ServerHomeOptions,
-  join: NonNullable<ServerHomeOptions['join']>,
-): Promise<ServerHome> {
-  const joined = await join(await keptKeys(pkiFolder(dataDir)));
+  { dataDir, name, world }: ServerDataDirectoryOptions,
+  join: NonNullable<ServerDataDirectoryOptions['join']>,
+): Promise<ServerDataDirectory> {
+  const joined = await join(await loadOrCreateKeys(pkiDirectory(dataDir)));
   if (joined.server === undefined) throw new Error('the join response does not contain the credentials for a server');
   const { caKey, membership, secretKeys } = joined.server;
-  const file: HomeFile = {
+  const file: ServerFile = {
     version: 1,
     name,
     origin: 'joined',
@@ -230,51 +230,51 @@ async function joinExisting(
     hasStore: false,
   };
   const authority = certificateAuthority(world, { certificate: joined.caCertificate, privateKey: caKey });
-  await writeSecretFile(serverCertificatePath(pkiFolder(dataDir)), joined.certificate);
+  await writeSecretFile(serverCertificatePath(pkiDirectory(dataDir)), joined.certificate);
   if (secretKeys !== undefined) await writeKeyRing(dataDir, secretKeys);
   await write(dataDir, file, authority);
-  return serverHome(dataDir, file, authority);
+  return toDataDirectory(dataDir, file, authority);
 }
 
 /** A retry after a crash must use the same key, because the server name is reserved for it. */
-async function keptKeys(folder: string): Promise<KeyPairPem> {
-  const kept = await readFileIfPresent(serverKeyPath(folder));
+async function loadOrCreateKeys(directory: string): Promise<KeyPairPem> {
+  const kept = await readFileIfPresent(serverKeyPath(directory));
   const pair = kept === undefined ? undefined : unlessUnreadable(() => keyPairOf(kept));
   if (pair !== undefined) return pair;
   const keys = await generateKeyPair();
-  await writeSecretFile(serverKeyPath(folder), keys.privateKey);
+  await writeSecretFile(serverKeyPath(directory), keys.privateKey);
   return keys;
 }
 
-function serverHome(dataDir: string, file: HomeFile, authority: CertificateAuthority): ServerHome {
-  const noteStore = async (): Promise<void> => {
-    if (!file.hasStore) await writeHomeFile(dataDir, { ...file, hasStore: true });
+function toDataDirectory(dataDir: string, file: ServerFile, authority: CertificateAuthority): ServerDataDirectory {
+  const markStoreOpened = async (): Promise<void> => {
+    if (!file.hasStore) await writeServerFile(dataDir, { ...file, hasStore: true });
   };
-  return { ...file, dataDir, authority, noteStore };
+  return { ...file, dataDir, authority, markStoreOpened };
 }
 
-async function write(dataDir: string, file: HomeFile, authority: CertificateAuthority): Promise<void> {
+async function write(dataDir: string, file: ServerFile, authority: CertificateAuthority): Promise<void> {
   await writeSecretFile(keyPath(dataDir), authority.privateKey);
   await writeSecretFile(certificatePath(dataDir), authority.certificate);
-  await writeHomeFile(dataDir, file);
+  await writeServerFile(dataDir, file);
 }
 
-function writeHomeFile(dataDir: string, file: HomeFile): Promise<void> {
-  return writeSecretFile(homePath(dataDir), `${JSON.stringify(file, null, 2)}\n`);
+function writeServerFile(dataDir: string, file: ServerFile): Promise<void> {
+  return writeSecretFile(serverFilePath(dataDir), `${JSON.stringify(file, null, 2)}\n`);
 }
 
-function homePath(dataDir: string): string {
+function serverFilePath(dataDir: string): string {
   return join(dataDir, 'server.json');
 }
 
-export function pkiFolder(dataDir: string): string {
+export function pkiDirectory(dataDir: string): string {
   return join(dataDir, 'pki');
 }
 
 function certificatePath(dataDir: string): string {
-  return join(pkiFolder(dataDir), 'ca.crt');
+  return join(pkiDirectory(dataDir), 'ca.crt');
 }
 
 function keyPath(dataDir: string): string {
-  return join(pkiFolder(dataDir), 'ca.key');
+  return join(pkiDirectory(dataDir), 'ca.key');
 }

@@ -1,28 +1,28 @@
 import type { RestrictedServers } from '@berth/store';
-import { type IdentityLedger, StoredIdentities } from '../security/identity-ledger.ts';
+import { type IdentityCache, StoredIdentities } from '../security/identity-ledger.ts';
 import { type IdentityRegistrar, identityRegistrar, untilWritten } from '../security/identity-registrar.ts';
 import { certifiedKeyHash } from '../security/x509.ts';
-import type { ServerGround } from './server-ground.ts';
+import type { ServerContext } from './server-ground.ts';
 import type { ServerStore } from './server-store.ts';
 
 /** The identity records of nodes, servers and users. Authenticators read them, and joins and revocations write them. */
 export interface ServerIdentities {
-  readonly ledger: IdentityLedger;
+  readonly ledger: IdentityCache;
   readonly registrar: IdentityRegistrar;
 }
 
 export function openIdentities(
   { restrictServers, store }: ServerStore,
-  { certificate, log, options, trust, world }: ServerGround,
+  { certificate, log, options, trust, world }: ServerContext,
   starting: AsyncDisposableStack,
 ): ServerIdentities {
   const ledger = starting.use(new StoredIdentities({ store, world }));
-  let told = '';
+  let last = '';
   const restrict = (): void => {
     const servers = restrictedServers(ledger);
     const text = JSON.stringify([...servers]);
-    if (text === told) return;
-    told = text;
+    if (text === last) return;
+    last = text;
     restrictServers?.(servers);
   };
   starting.use(ledger.onChange(restrict));
@@ -30,8 +30,8 @@ export function openIdentities(
   const closing = new AbortController();
   const key = certifiedKeyHash(certificate.current.certificate);
   const entered = untilWritten(world, closing.signal, async () => {
-    const standing = await registrar.extend({ kind: 'server', name: options.name }, key, key);
-    if (standing.kind === 'rejected') log.error(`the other servers reject this server: ${standing.message}`);
+    const validity = await registrar.extend({ kind: 'server', name: options.name }, key, key);
+    if (validity.kind === 'rejected') log.error(`the other servers reject this server: ${validity.message}`);
   });
   starting.defer(async () => {
     closing.abort(new Error('the server is shutting down'));
@@ -41,11 +41,11 @@ export function openIdentities(
 }
 
 /** The restrictions for the Raft worker thread, which authenticates peers itself but cannot read the records. */
-function restrictedServers(ledger: IdentityLedger): RestrictedServers {
+function restrictedServers(ledger: IdentityCache): RestrictedServers {
   const restricted = new Map<string, readonly string[]>();
   for (const name of ledger.names('server')) {
-    const { record, strike } = ledger.entry({ kind: 'server', name });
-    if (strike !== undefined) restricted.set(name, []);
+    const { record, revocation } = ledger.entry({ kind: 'server', name });
+    if (revocation !== undefined) restricted.set(name, []);
     else if (record?.exact === true) restricted.set(name, record.keys);
   }
   return restricted;

@@ -16,7 +16,7 @@ export function markerFileOf(dataDir: string): string {
 }
 
 /** Call before bootstrapping a cluster in `dataDir`. Throws if a server has run there before. */
-export async function refuseIfMarked(markerFile: string | undefined, dataDir: string): Promise<void> {
+export async function assertNoMarker(markerFile: string | undefined, dataDir: string): Promise<void> {
   const text = markerFile === undefined ? undefined : await readFileIfPresent(markerFile);
   if (text === undefined) return;
   throw new Error(

@@ -22,11 +22,11 @@ import { checkHealthHandler } from '../health/health-rpc.ts';
 import { clockCheck } from '../health/server-checks.ts';
 import type { OpenStream } from '../http/stream-port.ts';
 import type { OpenTunnel } from '../http/tunnel-port.ts';
-import { openApiDoor } from '../security/authentication.ts';
+import { createApiAuthenticator } from '../security/authentication.ts';
 import { grpcChannelCredentials, grpcServerCredentials } from '../security/grpc-credentials.ts';
 import { UsageDirectory } from '../usage/usage-directory.ts';
 import { UsageSharing } from '../usage/usage-sharing.ts';
-import type { ServerGround } from './server-ground.ts';
+import type { ServerContext } from './server-ground.ts';
 import { openHealth } from './server-health.ts';
 import type { ServerState } from './server-state.ts';
 
@@ -45,15 +45,15 @@ export interface ServerNodes {
 
 /** Starts the gRPC services for agents and other servers. */
 export async function openNodes(
-  ground: ServerGround,
+  context: ServerContext,
   state: ServerState,
   starting: AsyncDisposableStack,
 ): Promise<ServerNodes> {
-  const { certificate, home, log, metrics, options, trust, world } = ground;
+  const { certificate, dataDirectory, log, metrics, options, trust, world } = context;
   const { cache, events, identities, readiness, registry, self, store, tokens, nodeStreams } = state;
   const { ledger } = identities;
   const clients = starting.use(new ServerClients(grpcChannelCredentials(certificate, ledger)));
-  const monitor = openHealth(ground, state, clients, starting);
+  const monitor = openHealth(context, state, clients, starting);
   const others = (): readonly string[] =>
     serverList(store, self)
       .filter(({ name }) => name !== self.name)
@@ -76,7 +76,7 @@ export async function openNodes(
     metrics,
     recordEvent: events.record,
     serverName: self.name,
-    clusterDomain: home.settings.clusterDomain,
+    clusterDomain: dataDirectory.settings.clusterDomain,
     servers: () => serverList(store, self),
     authorities: () => trust.trusted,
     removal: readiness.removal,
@@ -100,7 +100,7 @@ export async function openNodes(
       gateway,
       issuePodToken: podTokens({ cache, tokens }),
       requestPodCertificate: podKeyProofs({ cache, registry }),
-      ...kubeletCalls(ground, state, starting),
+      ...kubeletCalls(context, state, starting),
       servers,
       checkHealth: checkHealthHandler(() => monitor.ownProblems()),
       world,
@@ -141,15 +141,15 @@ export async function openNodes(
 
 /** What agents need for their kubelet ports. */
 function kubeletCalls(
-  { certificate, home, trust, world }: ServerGround,
-  { authorize, cache, identities, judgeToken, self, store }: ServerState,
+  { certificate, dataDirectory, trust, world }: ServerContext,
+  { authorize, cache, identities, reviewToken, self, store }: ServerState,
   starting: AsyncDisposableStack,
 ): Pick<RpcListenerOptions, 'issueServingCertificate' | 'reviewKubeletRequest'> {
-  const door = starting.use(openApiDoor({ ledger: identities.ledger, trust, judgeToken, clock: world.clock }));
+  const door = starting.use(createApiAuthenticator({ ledger: identities.ledger, trust, reviewToken, clock: world.clock }));
   const isServerAddress = (ip: string): boolean =>
     serverList(store, self).some(({ apiAddress }) => apiAddress.startsWith(`${ip}:`)) ||
     new X509Certificate(certificate.current.certificate).checkIP(ip) !== undefined;
-  const { serviceCidr } = home.settings;
+  const { serviceCidr } = dataDirectory.settings;
   return {
     issueServingCertificate: servingCertificates({
       cache,

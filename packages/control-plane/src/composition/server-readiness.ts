@@ -20,17 +20,17 @@ export interface ServerReadinessOptions {
   readonly cache: Pick<ObjectCache, 'synced' | 'revision'>;
   readonly world: World;
   /** Whether this server's identity was revoked by its removal. */
-  isShutOut(): boolean;
+  isRevoked(): boolean;
 }
 
 /** The non-blocking checks behind `/livez` and `/readyz`. */
-export function serverReadiness({ store, cache, isShutOut, world }: ServerReadinessOptions): ServerReadiness {
+export function serverReadiness({ store, cache, isRevoked, world }: ServerReadinessOptions): ServerReadiness {
   let lastBeatMs = world.clock.monotonicMs();
   const beat = world.timers.every(beatMs, () => {
     lastBeatMs = world.clock.monotonicMs();
   });
   const removal = (): string | undefined => {
-    if (isShutOut()) return 'this server was removed from its cluster';
+    if (isRevoked()) return 'this server was removed from its cluster';
     const { leadership } = store.status();
     return leadership.kind === 'leaderless' && leadership.removed === true ? leadership.reason : undefined;
   };

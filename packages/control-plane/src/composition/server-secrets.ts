@@ -2,11 +2,11 @@ import type { MemberAddress, Store } from '@berth/store';
 import { serverList } from '../cluster/server-list.ts';
 import { KeyRing, setAsideDamagedKeyRing } from '../secrets/key-ring.ts';
 import { KeyRotation } from '../secrets/key-rotation.ts';
-import { sealedStore } from '../secrets/sealed-store.ts';
+import { encryptedStore } from '../secrets/sealed-store.ts';
 import { newSecretKey, secretKey } from '../secrets/sealed-value.ts';
-import { SecretSealing } from '../secrets/secret-sealing.ts';
-import { askServers } from './asking-servers.ts';
-import type { ServerGround } from './server-ground.ts';
+import { SecretEncryption } from '../secrets/secret-sealing.ts';
+import { fetchFromPeers } from './asking-servers.ts';
+import type { ServerContext } from './server-ground.ts';
 
 /** Encryption of Secrets at rest. */
 export interface ServerSecrets {
@@ -17,22 +17,22 @@ export interface ServerSecrets {
 }
 
 export async function openSecrets(
-  ground: ServerGround,
+  context: ServerContext,
   store: Store,
   self: MemberAddress,
   starting: AsyncDisposableStack,
 ): Promise<ServerSecrets> {
-  const { home, log, options, world } = ground;
-  const keptAs = store.status().members.length > 1 ? await setAsideDamagedKeyRing(home.dataDir) : undefined;
+  const { dataDirectory, log, options, world } = context;
+  const keptAs = store.status().members.length > 1 ? await setAsideDamagedKeyRing(dataDirectory.dataDir) : undefined;
   if (keptAs !== undefined)
     log.warn({ keptAs }, 'secret-keys.json is damaged: its keys are fetched from the other servers');
-  const ring = await KeyRing.open(home.dataDir);
-  if (home.origin === 'founded' && ring.writing === undefined && (await isEmpty(store))) {
+  const ring = await KeyRing.open(dataDirectory.dataDir);
+  if (dataDirectory.origin === 'founded' && ring.writing === undefined && (await isEmpty(store))) {
     const key = newSecretKey(world.random);
-    await ring.learn(key);
+    await ring.addKey(key);
     await ring.writeWith(key.id);
   }
-  const sealing = new SecretSealing(ring, world.random);
+  const encryption = new SecretEncryption(ring, world.random);
   const members = () => serverList(store, self);
   const { everyMs = 0, keep = 0 } = options.snapshots ?? {};
   const rotation = starting.use(
@@ -40,19 +40,19 @@ export async function openSecrets(
       store,
       world,
       ring,
-      sealing,
+      encryption,
       log,
       formerKeyMs: everyMs * keep,
       serverName: self.name,
       servers: () => members().map(({ name }) => name),
       fetchKey: (id) =>
-        askServers(ground, members(), `/berth/v1/secret-keys/${id}`, (body) => {
+        fetchFromPeers(context, members(), `/berth/v1/secret-keys/${id}`, (body) => {
           const key = secretKey(Buffer.from((body as { readonly key: string }).key, 'base64'));
           return key.id === id ? key : undefined;
         }),
     }),
   );
-  return { ring, rotation, store: sealedStore(store, sealing) };
+  return { ring, rotation, store: encryptedStore(store, encryption) };
 }
 
 /** In a new cluster, encryption can start immediately, because no other server lacks the key. */

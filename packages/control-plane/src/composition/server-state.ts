@@ -1,7 +1,7 @@
 import { createRegistry, type ObjectCache, openObjectCache, type Registry } from '@berth/registry';
 import type { MemberAddress } from '@berth/store';
 import { admissionMetrics } from '../admission/admission-metrics.ts';
-import { peopleAdmission } from '../admission/people-admission.ts';
+import { dynamicAdmission } from '../admission/people-admission.ts';
 import { serverList } from '../cluster/server-list.ts';
 import { dnsSettingsAdmission } from '../gateway/dns-settings.ts';
 import { AdmissionFailures } from '../health/admission-failures.ts';
@@ -12,10 +12,10 @@ import { storeMetrics } from '../metrics/store-metrics.ts';
 import { nodeCapacity } from '../scheduling/binding-reservations.ts';
 import { deviceTaints } from '../scheduling/device-taints.ts';
 import { volumeBinding } from '../scheduling/volume-admission.ts';
-import { accountAuthentication, type JudgeToken } from '../security/account-authentication.ts';
+import { accountAuthentication, type ReviewToken } from '../security/account-authentication.ts';
 import { accountSecrets } from '../security/account-secrets.ts';
 import { annotationRights } from '../security/annotation-rights.ts';
-import { authorityOf, type RulesOf, roleAuthority, rulesByRoles } from '../security/authorization.ts';
+import { cachedAuthorizer, type RulesOf, rbacAuthorizer, rulesByRoles } from '../security/authorization.ts';
 import { certificateRequests } from '../security/certificate-requests.ts';
 import { newestState } from '../security/newest-state.ts';
 import { oidcAuthentication } from '../security/oidc.ts';
@@ -26,7 +26,7 @@ import { ServiceAccountTokens } from '../security/service-account-tokens.ts';
 import { loadBalancerPorts, serviceAddressOwners } from '../security/service-address-owners.ts';
 import { trustBundles } from '../security/trust-bundles.ts';
 import { NodeStreams } from '../streams/node-streams.ts';
-import type { ServerGround } from './server-ground.ts';
+import type { ServerContext } from './server-ground.ts';
 import { openIdentities, type ServerIdentities } from './server-identities.ts';
 import { type ServerReadiness, serverReadiness } from './server-readiness.ts';
 import { openSecrets, type ServerSecrets } from './server-secrets.ts';
@@ -41,7 +41,7 @@ export interface ServerState extends ServerStore {
   readonly authorize: Authorize;
   readonly rulesOf: RulesOf;
   readonly tokens: ServiceAccountTokens;
-  readonly judgeToken: JudgeToken;
+  readonly reviewToken: ReviewToken;
   readonly events: EventRecorder;
   readonly nodeStreams: NodeStreams;
   readonly identities: ServerIdentities;
@@ -51,43 +51,43 @@ export interface ServerState extends ServerStore {
 }
 
 export async function openState(
-  ground: ServerGround,
+  context: ServerContext,
   openStore: OpenServerStore,
   starting: AsyncDisposableStack,
 ): Promise<ServerState> {
-  const { addresses, home, log, loopMetrics, metrics, trust, world } = ground;
-  const opened = await openStore(ground);
+  const { addresses, dataDirectory, log, loopMetrics, metrics, trust, world } = context;
+  const opened = await openStore(context);
   starting.use(opened.store);
   const self: MemberAddress = { memberId: opened.memberId, ...addresses };
-  const secrets = await openSecrets(ground, opened.store, self, starting);
+  const secrets = await openSecrets(context, opened.store, self, starting);
   const { store } = secrets;
   storeMetrics(metrics, store);
-  const identities = openIdentities(opened, ground, starting);
-  let told = '';
+  const identities = openIdentities(opened, context, starting);
+  let last = '';
   const onRestart = (reason: string): void => {
-    if (reason !== told) log.warn({ reason }, 'relisting the object cache');
-    told = reason;
+    if (reason !== last) log.warn({ reason }, 'relisting the object cache');
+    last = reason;
   };
   const cache = starting.use(openObjectCache({ store, world, onRestart }));
-  const { podCidr, serviceCidr } = home.settings;
+  const { podCidr, serviceCidr } = dataDirectory.settings;
   const newest = newestState({ store, cache, world });
-  const authorize = roleAuthority({ cache, newest });
+  const authorize = rbacAuthorizer({ cache, newest });
   const rulesOf = rulesByRoles({ cache, newest });
-  const { clusterDomain } = home.settings;
+  const { clusterDomain } = dataDirectory.settings;
   const tokens = new ServiceAccountTokens({ authorities: () => trust.authorities, clusterDomain, world });
   const nodeStreams = new NodeStreams();
-  const dynamicAdmission = peopleAdmission({
+  const admission = dynamicAdmission({
     cache,
     world,
     newest,
     kinds: () => registry.kinds,
-    authority: (requester) => authorityOf(cache, requester),
-    reach: { cache, world, openStream: nodeStreams.open },
+    authority: (requester) => cachedAuthorizer(cache, requester),
+    webhooks: { cache, world, openStream: nodeStreams.open },
     metrics: admissionMetrics(metrics),
   });
   const admissionFailures = new AdmissionFailures(cache, world.clock);
   const registry: Registry = createRegistry({
-    dynamicAdmission: admissionFailures.observe(dynamicAdmission),
+    dynamicAdmission: admissionFailures.observe(admission),
     mayOverrideAnnotation: annotationRights(authorize),
     store,
     world,
@@ -111,13 +111,13 @@ export async function openState(
     ],
   });
   const events: EventRecorder = starting.use(createEventRecorder({ registry, world, log, metrics: loopMetrics }));
-  const isShutOut = (): boolean =>
-    identities.ledger.entry({ kind: 'server', name: addresses.name }).strike !== undefined;
-  const readiness = starting.use(serverReadiness({ store, cache, world, isShutOut }));
+  const isRevoked = (): boolean =>
+    identities.ledger.entry({ kind: 'server', name: addresses.name }).revocation !== undefined;
+  const readiness = starting.use(serverReadiness({ store, cache, world, isRevoked }));
   const accounts = accountAuthentication({ cache, tokens, newest });
-  const { oidc: settings } = ground.options;
+  const { oidc: settings } = context.options;
   const provider = settings === undefined ? undefined : oidcAuthentication({ settings, world, log });
-  const judgeToken: JudgeToken = async (token, audiences) =>
+  const reviewToken: ReviewToken = async (token, audiences) =>
     (await accounts(token, audiences)) ?? (await provider?.(token, audiences));
   return {
     ...opened,
@@ -130,7 +130,7 @@ export async function openState(
     authorize,
     rulesOf,
     tokens,
-    judgeToken,
+    reviewToken,
     events,
     identities,
     readiness,

@@ -3,7 +3,7 @@ import type { RestrictedServers, Store } from '@berth/store';
 import type { ConsensusGroup } from '../cluster/member-routes.ts';
 import type { StoreFaults } from '../health/server-checks.ts';
 import type { Membership, ServerAddresses } from '../security/join-messages.ts';
-import type { ServerGround } from './server-ground.ts';
+import type { ServerContext } from './server-ground.ts';
 
 /** The store of one server, and the cluster operations that its engine supports. */
 export interface ServerStore {
@@ -25,7 +25,7 @@ export interface ServerStore {
 }
 
 /** Opens the store engine that the options select. The caller closes the store. */
-export type OpenServerStore = (ground: ServerGround) => Promise<ServerStore>;
+export type OpenServerStore = (context: ServerContext) => Promise<ServerStore>;
 
 /** Where the embedded engine keeps its log and state. */
 export function storeFolder(dataDir: string): string {

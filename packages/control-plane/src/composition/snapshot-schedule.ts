@@ -5,19 +5,19 @@ import { Gauge } from 'prom-client';
 import type { ConsensusGroup } from '../cluster/member-routes.ts';
 import type { ControlPlaneMonitor } from '../health/control-plane-monitor.ts';
 import { CountedSum } from '../metrics/counted-metric.ts';
-import type { ServerGround } from './server-ground.ts';
+import type { ServerContext } from './server-ground.ts';
 
-const lookMs = 1_000;
+const pollMs = 1_000;
 /** Saving takes time of its own, which matters with short intervals. */
 const overdueMarginMs = 60_000;
 
 /** Saves periodic snapshots of the embedded store. Does nothing with etcd. */
 export function startSnapshotSchedule(
-  ground: ServerGround,
+  context: ServerContext,
   group: ConsensusGroup | undefined,
   monitor: Pick<ControlPlaneMonitor, 'add'>,
 ): AsyncDisposable {
-  const { log, metrics, options, world } = ground;
+  const { log, metrics, options, world } = context;
   const { snapshots: wanted } = options;
   if (group === undefined || wanted === undefined) return { [Symbol.asyncDispose]: async () => undefined };
   const lastSuccess = new Gauge({
@@ -58,7 +58,7 @@ export function startSnapshotSchedule(
     // A cluster that is still bootstrapping has nothing to save.
     const hasNothing = (): boolean => group.status().leadership.kind === 'leaderless' || group.status().revision === 0;
     while (!closing.signal.aborted && hasNothing())
-      await world.timers.sleep(lookMs, closing.signal).catch(() => undefined);
+      await world.timers.sleep(pollMs, closing.signal).catch(() => undefined);
     if (!closing.signal.aborted) schedule = begin();
   })();
   new CountedSum(metrics, 'berth_snapshot_failures_total', 'Scheduled snapshots that could not be saved.', () => [

@@ -1,5 +1,5 @@
 import { type ApiObject, type AskForVersion, type CustomResourceDefinition, internalError } from '@berth/api';
-import { callWebhook, type WebhookReach } from '../webhooks/webhook-client.ts';
+import { callWebhook, type WebhookDependencies } from '../webhooks/webhook-client.ts';
 
 /** Kubernetes' limit. */
 const timeoutMs = 30_000;
@@ -14,7 +14,7 @@ interface ConversionResponse {
 
 /** Returns a function that calls the CRD's conversion webhook, or undefined if the CRD has none. */
 export function conversionWebhook(
-  reach: WebhookReach,
+  dependencies: WebhookDependencies,
   { metadata, spec }: CustomResourceDefinition,
 ): AskForVersion | undefined {
   const { strategy, webhook } = spec.conversion ?? { strategy: 'None' };
@@ -24,13 +24,13 @@ export function conversionWebhook(
   return async (objects, apiVersion) => {
     const fail = (why: string, cause?: unknown): Error =>
       internalError(`conversion webhook for ${metadata.name} failed: ${why}`, cause);
-    const uid = reach.world.random.uuid();
+    const uid = dependencies.world.random.uuid();
     const review = {
       kind: 'ConversionReview',
       apiVersion: `apiextensions.k8s.io/${version}`,
       request: { uid, desiredAPIVersion: apiVersion, objects },
     };
-    const answer = await callWebhook(reach, clientConfig, review, { timeoutMs, query: 'timeout=30s' }).catch(
+    const response = await callWebhook(dependencies, clientConfig, review, { timeoutMs, query: 'timeout=30s' }).catch(
       (error: unknown) => {
         throw fail(error instanceof Error ? error.message : String(error), error);
       },
@@ -39,7 +39,7 @@ export function conversionWebhook(
       convertedObjects = [],
       result,
       uid: answered,
-    } = (answer as { readonly response?: ConversionResponse } | null)?.response ?? {};
+    } = (response as { readonly response?: ConversionResponse } | null)?.response ?? {};
     if (answered !== uid) throw fail('the response uid does not match the request');
     if (result?.status !== 'Success') throw fail(result?.message ?? 'the response gives no reason');
     if (convertedObjects.length !== objects.length)

@@ -14,7 +14,7 @@ import {
 import type { ObjectCache, Requester } from '@berth/registry';
 import type { World } from '@berth/world';
 import type { Registry as MetricsRegistry } from 'prom-client';
-import { isAlmighty } from '../security/authorization.ts';
+import { isSuperuser } from '../security/authorization.ts';
 import { type FlowCounts, type FlowMetrics, flowMetrics } from './flow-metrics.ts';
 import { type Flow, type PriorityLevel, PriorityLevels } from './priority-levels.ts';
 import { holderOf } from './shared-capacity.ts';
@@ -73,10 +73,10 @@ export class FlowControl implements Disposable {
   /** Administrators and servers are exempt regardless of the stored objects. */
   classify(requester: Requester, access: Access): Classification {
     const schemas = this.#current();
-    const matched = isAlmighty(requester)
+    const matched = isSuperuser(requester)
       ? undefined
       : schemas.find(({ spec }) => matchesFlowSchema(spec, requester, access));
-    const fallback = isAlmighty(requester) ? 'exempt' : 'catch-all';
+    const fallback = isSuperuser(requester) ? 'exempt' : 'catch-all';
     const schema = matched ?? (schemas.find(({ name }) => name === fallback) as ActiveSchema);
     const method = schema.spec.distinguisherMethod?.type;
     const distinguisher =

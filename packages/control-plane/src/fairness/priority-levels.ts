@@ -13,7 +13,7 @@ export interface Flow {
   readonly hasShare: boolean;
 }
 
-export type SeatRefusal = Exclude<WaitOutcome, Disposable> | 'concurrency-limit' | 'queue-full';
+export type SeatRejection = Exclude<WaitOutcome, Disposable> | 'concurrency-limit' | 'queue-full';
 
 /** The seats and the queue of one priority level on this server. A seat is one request that is being served. */
 export class PriorityLevel {
@@ -93,7 +93,7 @@ export class PriorityLevels {
   }
 
   /** Queues a request for which `take` had no seat. */
-  async wait(level: PriorityLevel, flow: Flow, signal: AbortSignal): Promise<Disposable | SeatRefusal> {
+  async wait(level: PriorityLevel, flow: Flow, signal: AbortSignal): Promise<Disposable | SeatRejection> {
     const { queue, waitingMax } = level;
     if (waitingMax.level === 0) return 'concurrency-limit';
     if (queue.length >= waitingMax.level || queue.lengthOf(flow.key) >= waitingMax.flow) return 'queue-full';

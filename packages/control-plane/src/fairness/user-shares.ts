@@ -37,7 +37,7 @@ export class UserShares {
   readonly #nodeStreams = new Map<string, SharedCapacity>();
   readonly #explanations = new SharedCapacity(explanationsMax);
   readonly #writes: HourlyBudget;
-  readonly #refusals: Counter<'limit'>;
+  readonly #rejections: Counter<'limit'>;
 
   constructor(options: UserSharesOptions) {
     const { limits, metrics, world } = options;
@@ -46,12 +46,12 @@ export class UserShares {
     this.#longRunning = both(() => new SharedCapacity(limits.longRunningRequests));
     const bytes = {
       bodies: both(() => new BytesInFlight(limits.bodyBytesInFlight, world.timers)),
-      answers: both(() => new BytesInFlight(limits.answerBytesInFlight, world.timers)),
+      answers: both(() => new BytesInFlight(limits.responseBytesInFlight, world.timers)),
     };
     this.#bytes = bytes;
     this.#writes = new HourlyBudget(limits.namespaceWriteBytesPerHour, world.clock);
     const registers = [metrics];
-    this.#refusals = new Counter({
+    this.#rejections = new Counter({
       name: 'berth_api_share_rejections_total',
       help: 'Requests rejected because a user or a namespace had used up its share of a limit.',
       labelNames: ['limit'],
@@ -73,7 +73,7 @@ export class UserShares {
   takeLongRunning({ isExempt, name }: ShareHolder): Disposable {
     const taken = isExempt ? this.#longRunning.exempt.takeUnshared(name) : this.#longRunning.limited.take(name);
     if (taken === undefined)
-      throw this.#refusal('long-running', `${name} has too many watches and streams open on this server`);
+      throw this.#rejection('long-running', `${name} has too many watches and streams open on this server`);
     return taken;
   }
 
@@ -84,7 +84,7 @@ export class UserShares {
     streams.capacity = Math.ceil(nodeStreamsMax / Math.max(1, this.#options.store.status().members.length));
     const taken = streams.take(name);
     if (taken === undefined)
-      throw this.#refusal('node-streams', `${name} has too many streams open to the node ${nodeName}`);
+      throw this.#rejection('node-streams', `${name} has too many streams open to the node ${nodeName}`);
     this.#nodeStreams.set(nodeName, streams);
     return {
       [Symbol.dispose]: () => {
@@ -97,7 +97,7 @@ export class UserShares {
   takeExplanation({ isExempt, name }: ShareHolder): Disposable | undefined {
     if (isExempt) return undefined;
     const taken = this.#explanations.take(name);
-    if (taken === undefined) throw this.#refusal('explanations', `${name} has too many pending scheduling explanations`);
+    if (taken === undefined) throw this.#rejection('explanations', `${name} has too many pending scheduling explanations`);
     return taken;
   }
 
@@ -110,7 +110,7 @@ export class UserShares {
   ): Promise<Disposable> {
     const outcome = await this.#bytes[direction][isExempt ? 'exempt' : 'limited'].reserve(name, bytes, signal);
     if (typeof outcome !== 'string') return outcome;
-    throw this.#refusal(
+    throw this.#rejection(
       direction,
       `${name} has too many large ${direction === 'bodies' ? 'request bodies' : 'responses'} in flight`,
     );
@@ -131,13 +131,13 @@ export class UserShares {
     const waitSeconds = isDeletion ? 0 : this.#writes.waitSeconds(budget);
     if (waitSeconds > 0) {
       const message = `the users of the namespace ${namespace} have written more than ${limitBytes / 2 ** 20} MiB in an hour (server flag --namespace-write-limit)`;
-      throw this.#refusal('namespace-writes', message, waitSeconds);
+      throw this.#rejection('namespace-writes', message, waitSeconds);
     }
     this.#writes.spend(budget, bytes);
   }
 
-  #refusal(limit: Limit, reason: string, retryAfterSeconds = 1): ApiError {
-    this.#refusals.inc({ limit });
+  #rejection(limit: Limit, reason: string, retryAfterSeconds = 1): ApiError {
+    this.#rejections.inc({ limit });
     return tooManyRequests(`Too many requests, please try again later: ${reason}.`, retryAfterSeconds);
   }
 }

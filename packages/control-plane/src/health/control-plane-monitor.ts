@@ -20,7 +20,7 @@ export interface ControlPlaneMonitorOptions {
   /** Problems that this server has observed in other components, such as admission. */
   observedProblems(): readonly HealthProblem[];
   /** Fetches another server's own problems. Rejects on a timeout. */
-  askServer(server: MemberAddress): Promise<readonly HealthProblem[]>;
+  fetchProblems(server: MemberAddress): Promise<readonly HealthProblem[]>;
 }
 
 const writeTimeoutMs = 5_000;
@@ -90,10 +90,10 @@ export class ControlPlaneMonitor {
   }
 
   async #problemsOf(member: MemberAddress): Promise<readonly HealthProblem[]> {
-    const { askServer, self } = this.#options;
+    const { fetchProblems, self } = this.#options;
     if (member.name === self.name) return await this.ownProblems();
     try {
-      return await askServer(member);
+      return await fetchProblems(member);
     } catch (error) {
       const message = `${self.name} cannot reach it at ${member.gatewayAddress}: ${messageOf(error)}`;
       return [healthProblem('ServerUnreachable', { kind: 'Server', name: member.name }, message)];

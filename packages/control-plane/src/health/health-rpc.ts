@@ -5,33 +5,33 @@ import { type handleUnaryCall, Metadata, status } from '@grpc/grpc-js';
 import type { ServerClients } from '../cluster/server-clients.ts';
 import { callerOf } from '../gateway/rpc-caller.ts';
 
-const answerTimeoutMs = 3_000;
+const responseTimeoutMs = 3_000;
 
 /** The gRPC handler `CheckHealth`. */
 export function checkHealthHandler(
   ownProblems: () => Promise<readonly HealthProblem[]>,
 ): handleUnaryCall<serverV1.CheckHealthRequest, serverV1.CheckHealthResponse> {
-  return (call, answer) => {
+  return (call, respond) => {
     if (callerOf(call)?.identity.kind !== 'server') {
-      answer({ code: status.PERMISSION_DENIED, details: 'for servers only' });
+      respond({ code: status.PERMISSION_DENIED, details: 'for servers only' });
       return;
     }
-    void ownProblems().then((problems) => answer(null, { problemsJson: JSON.stringify(problems) }));
+    void ownProblems().then((problems) => respond(null, { problemsJson: JSON.stringify(problems) }));
   };
 }
 
 /** Calls `CheckHealth`. A server of an earlier version is reachable but reports no problems. */
-export function askServerHealth(
+export function fetchServerHealth(
   clients: Pick<ServerClients, 'to'>,
   { gatewayAddress }: MemberAddress,
 ): Promise<readonly HealthProblem[]> {
   const { promise, resolve, reject } = Promise.withResolvers<readonly HealthProblem[]>();
   // gRPC compares deadlines with the system clock.
-  const deadline = Date.now() + answerTimeoutMs;
+  const deadline = Date.now() + responseTimeoutMs;
   clients.to(gatewayAddress).checkHealth({}, new Metadata(), { deadline }, (error, response) => {
     if (error === null) resolve(JSON.parse(response.problemsJson) as readonly HealthProblem[]);
     else if (error.code === status.UNIMPLEMENTED) resolve([]);
-    else if (error.code === status.DEADLINE_EXCEEDED) reject(new Error(`no response within ${answerTimeoutMs / 1_000} s`));
+    else if (error.code === status.DEADLINE_EXCEEDED) reject(new Error(`no response within ${responseTimeoutMs / 1_000} s`));
     else reject(new Error(error.code === status.UNAVAILABLE ? 'the connection failed' : error.details));
   });
   return promise;

@@ -23,7 +23,7 @@ const diskLowShare = 0.1;
 const heapHighShare = 0.85;
 /** Certificates are renewed after two thirds of their lifetime, so this share is left only when renewal fails. */
 const certificateLeftShare = 1 / 6;
-const authorityLeftMs = 90 * 86_400_000;
+const caLeftMs = 90 * 86_400_000;
 
 const mebibytes = (bytes: number): string => `${Math.round(bytes / mebibyte)} MiB`;
 
@@ -112,7 +112,7 @@ export function certificateCheck(
     };
     return [
       ...expiring("the server's certificate", server, (lifetimeMs) => lifetimeMs * certificateLeftShare),
-      ...expiring('the CA certificate', authority, () => authorityLeftMs),
+      ...expiring('the CA certificate', authority, () => caLeftMs),
     ];
   };
 }

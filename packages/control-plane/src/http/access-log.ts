@@ -12,20 +12,20 @@ const noteLengthMax = 2_000;
  * errors at `error`. Bodies are never logged.
  */
 export function logAccess(request: FastifyRequest, code: number, elapsedMs: number): void {
-  const { impersonator, notes, requester, target } = stateOf(request);
+  const { impersonator, auditAnnotations, requester, target } = stateOf(request);
   const { verb, path, resource } = target.attributes;
   const entry = {
     user: requester?.user,
     ...(impersonator === undefined ? {} : { impersonatedBy: impersonator.user }),
     verb,
     ...(resource === undefined
-      ? { path: cut(path) }
-      : { resource: cut(resourceText(resource)), namespace: cut(resource.namespace), name: cut(resource.name) }),
+      ? { path: truncate(path) }
+      : { resource: truncate(resourceText(resource)), namespace: truncate(resource.namespace), name: truncate(resource.name) }),
     code,
     ms: Math.round(elapsedMs * 10) / 10,
-    agent: cut(request.headers['user-agent']),
+    agent: truncate(request.headers['user-agent']),
     from: request.ip,
-    ...(notes.size === 0 ? {} : { ["NOTES"]: notesText(notes) }),
+    ...(auditAnnotations.size === 0 ? {} : { notes: annotationsText(auditAnnotations) }),
   };
   if (code >= 500 && code !== 501) request.log.error(entry, 'request failed');
   else if (target.kind === 'mutating' && code !== 401) request.log.info(entry, 'request');
@@ -33,11 +33,11 @@ export function logAccess(request: FastifyRequest, code: number, elapsedMs: numb
 }
 
 /** Truncates audit annotations in number and length to fit a log line. */
-export function notesText(notes: ReadonlyMap<string, string>): Readonly<Record<string, string | undefined>> {
-  return Object.fromEntries([...notes].slice(0, notesMax).map(([key, value]) => [key, value.slice(0, noteLengthMax)]));
+export function annotationsText(auditAnnotations: ReadonlyMap<string, string>): Readonly<Record<string, string | undefined>> {
+  return Object.fromEntries([...auditAnnotations].slice(0, notesMax).map(([key, value]) => [key, value.slice(0, noteLengthMax)]));
 }
 
-function cut(text: string | undefined): string | undefined {
+function truncate(text: string | undefined): string | undefined {
   return text === undefined || text.length <= textLengthMax ? text : `${text.slice(0, textLengthMax)}…`;
 }
 

@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 
 /** Reads the whole response body from another server. Rejects if it exceeds `bytesMax`. */
-export async function answerText(message: IncomingMessage, bytesMax: number): Promise<string> {
+export async function responseText(message: IncomingMessage, bytesMax: number): Promise<string> {
   const parts: Buffer[] = [];
   let length = 0;
   for await (const part of message as AsyncIterable<Buffer>) {

@@ -1,7 +1,7 @@
 import type { ApiError } from '@berth/api';
 
 /** The result of a handler. `streamed` means that the handler has written the response itself. */
-export type Answer =
+export type ApiResponse =
   | {
       readonly kind: 'whole';
       readonly code: number;
@@ -16,25 +16,25 @@ export function jsonBytes(value: unknown): Buffer {
   return Buffer.from(`${JSON.stringify(value)}\n`);
 }
 
-function jsonAnswer(value: unknown, code = 200): Answer {
+function jsonResponse(value: unknown, code = 200): ApiResponse {
   return { kind: 'whole', code, contentType: 'application/json', body: jsonBytes(value) };
 }
 
 /** An error as a Kubernetes `Status`. It is always JSON, regardless of the Accept header. */
-export function statusAnswer(error: ApiError): Answer {
+export function statusResponse(error: ApiError): ApiResponse {
   const retryAfterSeconds = error.status.details?.retryAfterSeconds;
   return {
-    ...(jsonAnswer(error.status, error.code) as Extract<Answer, { kind: 'whole' }>),
+    ...(jsonResponse(error.status, error.code) as Extract<ApiResponse, { kind: 'whole' }>),
     ...(retryAfterSeconds === undefined ? {} : { headers: { 'retry-after': String(retryAfterSeconds) } }),
   };
 }
 
 /** A `Success` status, for operations that return no object. */
-export function successAnswer(
+export function successResponse(
   code: number,
   details?: { readonly name: string; readonly group?: string; readonly kind: string; readonly uid?: string },
-): Answer {
-  return jsonAnswer(
+): ApiResponse {
+  return jsonResponse(
     {
       kind: 'Status',
       apiVersion: 'v1',

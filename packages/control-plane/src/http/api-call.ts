@@ -6,11 +6,11 @@ import type { BodyText } from './body-text.ts';
 import { acceptAsJson } from './protobuf-answer.ts';
 import type { ReadScope } from './read-scope.ts';
 import type { ResourcePath } from './resource-path.ts';
-import type { ServerParts } from './server-parts.ts';
+import type { HandlerDependencies } from './server-parts.ts';
 
 /** An authenticated and authorized resource request. */
 export interface ApiCall {
-  readonly server: ServerParts;
+  readonly server: HandlerDependencies;
   readonly kind: Kind;
   readonly path: ResourcePath;
   readonly query: Query;
@@ -28,13 +28,13 @@ export interface ApiCall {
 }
 
 /** The response format that the client accepts. Throws 406 if none is supported. */
-export function formOf(call: ApiCall): AnswerForm {
+export function formatOf(call: ApiCall): AnswerForm {
   const form = chooseForm(acceptAsJson(call) ?? call.request.headers.accept);
   if (form === undefined) throw notAcceptable(answerMediaTypes);
   return form;
 }
 
-/** Like `formOf`, for responses that are never a table, such as a Scale. */
+/** Like `formatOf`, for responses that are never a table, such as a Scale. */
 export function plainEncodingOf(call: ApiCall): AnswerForm['encoding'] {
   const form = chooseForm(acceptAsJson(call) ?? call.request.headers.accept, { transformed: false });
   if (form === undefined) throw notAcceptable(answerMediaTypes);

@@ -2,16 +2,16 @@ import type { AddressInfo } from 'node:net';
 import type { Server as TlsServer } from 'node:tls';
 import { ApiError, routeNotFound } from '@berth/api';
 import type { FastifyInstance, FastifyPluginCallback } from 'fastify';
-import { passOnExtensions } from '../aggregation/extension-requests.ts';
+import { proxyExtensionRequests } from '../aggregation/extension-requests.ts';
 import { FlowControl } from '../fairness/flow-control.ts';
 import { UserShares } from '../fairness/user-shares.ts';
 import { proxyRoutes } from '../streams/proxy/proxy-routes.ts';
 import { ActiveRequests } from './active-requests.ts';
 import { discoveryRoutes } from './discovery-routes.ts';
-import { answerError } from './error-answer.ts';
+import { sendError } from './error-answer.ts';
 import { EventEncodings } from './event-encoding.ts';
 import { healthMetricsRoute, healthRoutes } from './health-routes.ts';
-import { sendInPieces, zipForBrowsers } from './large-answer.ts';
+import { sendInChunks, compressForBrowsers } from './large-answer.ts';
 import { LargeBodies } from './large-bodies.ts';
 import { listeningApp, secureContext, trackSessions } from './listening-app.ts';
 import { OpenConnections } from './open-connections.ts';
@@ -21,9 +21,9 @@ import { type RequestHooks, requestHooks } from './request-hooks.ts';
 import { createRequestMetrics } from './request-metrics.ts';
 import { resourceRoutes } from './resource-routes.ts';
 import { type ApiServerOptions, defaultLimits, type ServerLimits, type TlsOptions } from './server-options.ts';
-import type { ServerParts } from './server-parts.ts';
+import type { HandlerDependencies } from './server-parts.ts';
 import { serverVersion } from './server-version.ts';
-import { StandingAccess } from './standing-access.ts';
+import { Reauthorizer } from './standing-access.ts';
 import { timelineRoutes } from './timeline-routes.ts';
 import { routeUpgrades } from './upgrade.ts';
 
@@ -53,7 +53,7 @@ export async function createApiServer(options: ApiServerOptions): Promise<ApiSer
   const largeBodies = new LargeBodies(options.world.timers);
   const shares = new UserShares({ ...options, limits });
   const flowControl = new FlowControl({ ...options, seats: limits.requestSeats });
-  const server: ServerParts = {
+  const server: HandlerDependencies = {
     ...options,
     limits,
     shares,
@@ -63,13 +63,13 @@ export async function createApiServer(options: ApiServerOptions): Promise<ApiSer
     largeBodies,
   };
   const { kinds } = options.registry;
-  const standing = new StandingAccess({ ...options, isRefusal });
+  const reauthorizer = new Reauthorizer({ ...options, isDenial });
   const hooks = requestHooks({
     ...options,
     kinds,
     metrics,
     active,
-    standing,
+    reauthorizer,
     streams,
     limits,
     flowControl,
@@ -80,8 +80,8 @@ export async function createApiServer(options: ApiServerOptions): Promise<ApiSer
 
   routeUpgrades(app);
   app.addHook('onRequest', hooks.begin);
-  const errorParts = { bodyBytesMax: limits.bodyBytes, timers: options.world.timers };
-  app.setErrorHandler((error, request, reply) => answerError(error, request, reply, errorParts));
+  const errorOptions = { bodyBytesMax: limits.bodyBytes, timers: options.world.timers };
+  app.setErrorHandler((error, request, reply) => sendError(error, request, reply, errorOptions));
   app.setNotFoundHandler(async (request, reply) => {
     await hooks.admit(request, reply);
     throw routeNotFound();
@@ -95,12 +95,12 @@ export async function createApiServer(options: ApiServerOptions): Promise<ApiSer
   app.addHook('preClose', async () => {
     streams.endAll();
     sessions.endAll();
-    const patience = Promise.withResolvers<void>();
-    using _limit = options.world.timers.after(closingGraceMs, patience.resolve);
-    await Promise.race([active.whenIdle(), patience.promise]);
+    const gracePeriod = Promise.withResolvers<void>();
+    using _limit = options.world.timers.after(closingGraceMs, gracePeriod.resolve);
+    await Promise.race([active.whenIdle(), gracePeriod.promise]);
   });
   app.addHook('onClose', async () => {
-    standing[Symbol.dispose]();
+    reauthorizer[Symbol.dispose]();
     flowControl[Symbol.dispose]();
     await largeBodies[Symbol.asyncDispose]();
   });
@@ -115,13 +115,13 @@ export async function createApiServer(options: ApiServerOptions): Promise<ApiSer
     replaceCertificate: (tls) => (app.server as unknown as TlsServer).setSecureContext(secureContext(tls)),
     async [Symbol.asyncDispose]() {
       // Repeat, because on a busy machine the port may stay open and accept more connections.
-      using _limit = options.world.timers.every(closingLimitMs, () => connections.cutAll());
+      using _limit = options.world.timers.every(closingLimitMs, () => connections.destroyAll());
       await app.close();
     },
   };
 }
 
-function isRefusal(error: unknown): boolean {
+function isDenial(error: unknown): boolean {
   return error instanceof ApiError && (error.status.code === 401 || error.status.code === 403);
 }
 
@@ -136,21 +136,21 @@ async function openRoutes(app: FastifyInstance, options: ApiServerOptions): Prom
 async function guardedRoutes(
   app: FastifyInstance,
   options: ApiServerOptions,
-  server: ServerParts,
+  server: HandlerDependencies,
   hooks: RequestHooks,
 ): Promise<void> {
   const { kinds } = server.registry;
   app.addHook('onRequest', hooks.admit);
   const { audit } = options;
-  if (audit?.wantsAnswers === true)
+  if (audit?.logsResponses === true)
     app.addHook('onSend', async (request, _reply, payload) => {
-      audit.answering(request, payload);
+      audit.captureResponse(request, payload);
       return payload;
     });
-  app.addHook('onSend', zipForBrowsers);
-  app.addHook('onSend', sendInPieces);
+  app.addHook('onSend', compressForBrowsers);
+  app.addHook('onSend', sendInChunks);
   const { extensions } = options;
-  if (extensions !== undefined) passOnExtensions(app, extensions, server.streams);
+  if (extensions !== undefined) proxyExtensionRequests(app, extensions, server.streams);
   discoveryRoutes(app, kinds, options.clusterInfo.advertisedAddress, extensions);
   healthMetricsRoute(app, options.readiness);
   openApiRoutes(app, kinds, extensions);

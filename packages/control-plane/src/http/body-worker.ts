@@ -2,11 +2,11 @@ import { parentPort } from 'node:worker_threads';
 import { ApiError } from '@berth/api';
 import { keepCompiledCode } from '@berth/world';
 import { type BodyText, readBodyText } from './body-text.ts';
-import type { BodyQuestion, BodyReply } from './large-bodies.ts';
+import type { BodyRequest, BodyReply } from './large-bodies.ts';
 
 /** The worker thread of `LargeBodies`. It replies to each request in order. */
 function serve(port: NonNullable<typeof parentPort>): void {
-  port.on('message', ({ bytes, format, id }: BodyQuestion) => {
+  port.on('message', ({ bytes, format, id }: BodyRequest) => {
     const reply = replyTo(id, () => ({ text: readBodyText(format, bytes), bytes }));
     port.postMessage(reply, 'bytes' in reply ? [bytes.buffer] : []);
   });
@@ -19,7 +19,7 @@ function replyTo(
   try {
     return { id, ...read() };
   } catch (error) {
-    if (error instanceof ApiError) return { id, fault: error.message };
+    if (error instanceof ApiError) return { id, error: error.message };
     throw error;
   }
 }

@@ -1,9 +1,9 @@
 import type { Requester } from '@berth/registry';
 import type { ResourcePath } from './resource-path.ts';
-import type { ServerParts } from './server-parts.ts';
+import type { HandlerDependencies } from './server-parts.ts';
 
 export interface ConnectionRequest {
-  readonly server: Pick<ServerParts, 'registry'>;
+  readonly server: Pick<HandlerDependencies, 'registry'>;
   readonly path: ResourcePath;
   readonly requester: Requester;
   warn?(message: string): void;

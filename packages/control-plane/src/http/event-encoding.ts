@@ -2,7 +2,7 @@ import type { Transition } from '@berth/registry';
 import type { StoreEvent } from '@berth/store';
 
 /** Encodes a watch event in one format, such as JSON or a one-row table. */
-export interface EventForm {
+export interface EventFormat {
   /** Distinguishes formats that encode the same event differently. */
   readonly key: string;
   encode(transition: Transition): Buffer;
@@ -24,7 +24,7 @@ export class EventEncodings {
     return this.#encoded;
   }
 
-  of(event: StoreEvent, transition: Transition, form: EventForm): Buffer {
+  of(event: StoreEvent, transition: Transition, form: EventFormat): Buffer {
     const forms = this.#formsOf(event);
     const key = `${transition.type} ${form.key}`;
     let bytes = forms.get(key);

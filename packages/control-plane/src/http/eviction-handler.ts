@@ -1,13 +1,13 @@
 import { evictionKind } from '@berth/registry';
-import { type Answer, successAnswer } from './answer.ts';
+import { type ApiResponse, successResponse } from './answer.ts';
 import type { ApiCall } from './api-call.ts';
 import { objectNameOf } from './object-handlers.ts';
 import { readBody } from './sub-resource-body.ts';
 import { writeContext } from './write-context.ts';
 
 /** `POST …/pods/NAME/eviction`: a deletion that respects disruption budgets, used by `kubectl drain`. */
-export async function evict(call: ApiCall): Promise<Answer> {
+export async function evict(call: ApiCall): Promise<ApiResponse> {
   const context = writeContext(call);
   await call.server.registry.evict(objectNameOf(call), readBody(call, evictionKind, context), context);
-  return successAnswer(201);
+  return successResponse(201);
 }

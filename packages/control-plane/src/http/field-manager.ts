@@ -14,19 +14,19 @@ export function fieldManagerOf(call: ApiCall): { readonly name: string; readonly
 /** Server-side apply requires an explicit field manager, which owns the applied fields. */
 export function applierOf(call: ApiCall): { readonly manager: string; readonly force: boolean } {
   const manager = checkedName(queryText(call.query, 'fieldManager') ?? '');
-  if (manager === '') throw faulty((faults) => faults.required('fieldManager', 'is required for apply patch'));
+  if (manager === '') throw invalidPatchOptions((errors) => errors.required('fieldManager', 'is required for apply patch'));
   return { manager, force: queryFlag(call.query, 'force') ?? false };
 }
 
-export function refuseForce(call: ApiCall): void {
+export function rejectForce(call: ApiCall): void {
   if (queryText(call.query, 'force') !== undefined)
-    throw faulty((faults) => faults.forbidden('force', 'may not be specified for non-apply patch'));
+    throw invalidPatchOptions((errors) => errors.forbidden('force', 'may not be specified for non-apply patch'));
 }
 
 function checkedName(name: string): string {
-  if (Buffer.byteLength(name) > nameBytesMax) throw faulty((faults) => faults.tooLong('fieldManager', nameBytesMax));
+  if (Buffer.byteLength(name) > nameBytesMax) throw invalidPatchOptions((errors) => errors.tooLong('fieldManager', nameBytesMax));
   if (/\p{C}/u.test(name))
-    throw faulty((faults) => faults.invalid('fieldManager', name, 'should only contain printable characters'));
+    throw invalidPatchOptions((errors) => errors.invalid('fieldManager', name, 'should only contain printable characters'));
   return name;
 }
 
@@ -35,8 +35,8 @@ function programOf({ request }: ApiCall): string {
   return program.replaceAll(/\p{C}/gu, '').slice(0, nameBytesMax) || 'unknown';
 }
 
-function faulty(find: (faults: FaultList) => void): Error {
-  const faults = new FaultList();
-  find(faults);
-  return invalid({ group: 'meta.k8s.io', kind: 'PatchOptions' }, '', faults.faults);
+function invalidPatchOptions(find: (errors: FaultList) => void): Error {
+  const errors = new FaultList();
+  find(errors);
+  return invalid({ group: 'meta.k8s.io', kind: 'PatchOptions' }, '', errors.faults);
 }

@@ -2,9 +2,9 @@ import { componentStatus, encodeObject, notFound, routeNotFound } from '@berth/a
 import { decodeStored, parseListOptions, selectionOf } from '@berth/registry';
 import { type KeyValue, revision } from '@berth/store';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import type { Answer } from './answer.ts';
+import type { ApiResponse } from './answer.ts';
 import type { ApiCall } from './api-call.ts';
-import { listAnswer, objectAnswer } from './object-answer.ts';
+import { listResponse, objectResponse } from './object-answer.ts';
 import type { HealthCheck, Readiness } from './readiness.ts';
 
 /**
@@ -13,13 +13,13 @@ import type { HealthCheck, Readiness } from './readiness.ts';
  */
 export function healthRoutes(app: FastifyInstance, readiness: Readiness): void {
   for (const [path, checksNow] of Object.entries(probes(readiness))) {
-    app.get(`/${path}`, (request, reply) => answer(path, checksNow(), request, reply));
+    app.get(`/${path}`, (request, reply) => respond(path, checksNow(), request, reply));
     app.get<{ Params: { check: string } }>(`/${path}/:check`, (request, reply) => {
       const { check } = request.params;
       // Probes written for Kubernetes use this name for the store check.
       const found = check === 'etcd' ? [storeCheck(readiness)] : checksNow().filter(({ name }) => name === check);
       if (found.length === 0) throw routeNotFound();
-      return answer(path, found, request, reply);
+      return respond(path, found, request, reply);
     });
   }
 }
@@ -46,7 +46,7 @@ export function healthMetricsRoute(app: FastifyInstance, readiness: Readiness): 
 }
 
 /** `kubectl get componentstatuses`. The scheduler and the controllers run on the leader of the store, so all three share one check. */
-export async function componentStatuses(call: ApiCall): Promise<Answer> {
+export async function componentStatuses(call: ApiCall): Promise<ApiResponse> {
   const { ok } = storeCheck(call.server.readiness);
   const health = ok ? { status: 'True', message: 'ok' } : { status: 'False', error: 'this server has no leader' };
   const { apiVersion, kind, plural } = componentStatus;
@@ -57,12 +57,12 @@ export async function componentStatuses(call: ApiCall): Promise<Answer> {
     .map((each) => ({ apiVersion, kind, metadata: { name: each }, conditions: [{ type: 'Healthy', ...health }] }))
     .map((status) => ({ value: encodeObject(componentStatus, status), modRevision: revision(0) }) as KeyValue)
     .filter((item) => selects?.(decodeStored(item)) ?? true);
-  if (name === undefined) return listAnswer(call, { revision: revision(0), items });
+  if (name === undefined) return listResponse(call, { revision: revision(0), items });
   if (items[0] === undefined) throw notFound({ group: '', resource: plural }, name);
-  return objectAnswer(call, items[0]);
+  return objectResponse(call, items[0]);
 }
 
-function answer(
+function respond(
   path: string,
   checks: readonly HealthCheck[],
   request: FastifyRequest,

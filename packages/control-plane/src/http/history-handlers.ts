@@ -12,13 +12,13 @@ import {
   type Selects,
 } from '@berth/registry';
 import { type KeyRange, type Revision, revision, type StoreEvent } from '@berth/store';
-import { type Answer, jsonBytes } from './answer.ts';
+import { type ApiResponse, jsonBytes } from './answer.ts';
 import type { ApiCall } from './api-call.ts';
 import { readConsistency } from './read-consistency.ts';
 import { recordedChanges } from './recorded-history.ts';
-import { reserveAnswer } from './request-shares.ts';
-import type { ServerParts } from './server-parts.ts';
-import { toldChange, withheld } from './told-change.ts';
+import { reserveResponse } from './request-shares.ts';
+import type { HandlerDependencies } from './server-parts.ts';
+import { changeRecordOf, redacted } from './told-change.ts';
 import { Visibility } from './visibility.ts';
 
 const changesDefault = 50;
@@ -26,9 +26,9 @@ const changesMax = 500;
 const apiVersion = 'berth.dev/v1';
 
 /** `?history=true`: the changes of an object or a collection, newest first, including deleted objects. */
-export async function changeHistory(call: ApiCall): Promise<Answer> {
+export async function changeHistory(call: ApiCall): Promise<ApiResponse> {
   const { path, query, scope, server } = call;
-  await reserveAnswer(call, foundBytesMax);
+  await reserveResponse(call, foundBytesMax);
   const [labelSelector = '', fieldSelector = ''] = ['labelSelector', 'fieldSelector'].map((name) =>
     queryText(query, name),
   );
@@ -41,7 +41,7 @@ export async function changeHistory(call: ApiCall): Promise<Answer> {
     range,
     namespace: scope.namespace,
     firstRevision: await scope.firstRevision(),
-    shows: (key) => scope.contains(key),
+    isVisible: (key) => scope.contains(key),
     ...(isByValue && selects !== undefined ? { selects } : {}),
   };
   return whole(await changeList(server, query, filter));
@@ -51,9 +51,9 @@ export async function changeHistory(call: ApiCall): Promise<Answer> {
  * `?causes=true`: the last change of an object and the chain of its causes. For objects that the user may not read,
  * only the kind is shown.
  */
-export async function objectCauses(call: ApiCall, name: ObjectName): Promise<Answer> {
+export async function objectCauses(call: ApiCall, name: ObjectName): Promise<ApiResponse> {
   const { kind, query, requester, scope, server } = call;
-  await reserveAnswer(call, foundBytesMax);
+  await reserveResponse(call, foundBytesMax);
   const { until } = await boundsOf(server, query);
   if (until?.expired !== undefined) throw until.expired;
   const { origin, steps } = await server.registry.past.causes(kind, name, {
@@ -63,13 +63,13 @@ export async function objectCauses(call: ApiCall, name: ObjectName): Promise<Ans
   });
   const visibility = new Visibility(server, requester, 'get');
   const items: ToldChange[] = [];
-  let isOriginShown = false;
+  let isOriginVisible = false;
   for (const step of steps) {
     await server.registry.steps.next(valueBytes(step.event));
-    isOriginShown = await visibility.showsChange(keyOf(step.event), step.revision);
-    items.push(isOriginShown ? toldChange(step) : withheld(toldChange(step)));
+    isOriginVisible = await visibility.isChangeVisible(keyOf(step.event), step.revision);
+    items.push(isOriginVisible ? changeRecordOf(step) : redacted(changeRecordOf(step)));
   }
-  return whole({ kind: 'CauseList', apiVersion, origin: isOriginShown ? origin : { kind: origin.kind }, items });
+  return whole({ kind: 'CauseList', apiVersion, origin: isOriginVisible ? origin : { kind: origin.kind }, items });
 }
 
 export interface ChangeList {
@@ -89,7 +89,7 @@ export interface ChangeFilter {
   readonly firstRevision: Revision;
   /** The one namespace of the changes, if there is one. */
   readonly namespace: string | undefined;
-  shows(key: string, revision: number): boolean | Promise<boolean>;
+  isVisible(key: string, revision: number): boolean | Promise<boolean>;
   /** Only changes of objects that match before or after the change. */
   readonly selects?: Selects;
 }
@@ -98,7 +98,7 @@ export interface ChangeFilter {
  * Lists changes according to the query: `limit`, `by` (writer type), `before` (revision), `since` and `until` (revision
  * or time).
  */
-export async function changeList(server: ServerParts, query: Query, filter: ChangeFilter): Promise<ChangeList> {
+export async function changeList(server: HandlerDependencies, query: Query, filter: ChangeFilter): Promise<ChangeList> {
   const limit = queryInteger(query, 'limit') ?? changesDefault;
   if (limit < 1 || limit > changesMax) throw badRequest(`limit: must be between 1 and ${changesMax}, got ${limit}`);
   const { since, until } = await boundsOf(server, query);
@@ -107,15 +107,15 @@ export async function changeList(server: ServerParts, query: Query, filter: Chan
   const search = { fresh: readConsistency(query), limit, after, ...(by === undefined ? {} : { by }) };
   const kept: Pick<ChangeList, 'before' | 'items'> =
     until?.expired === undefined
-      ? await keptChanges(server, filter, {
+      ? await retainedChanges(server, filter, {
           ...search,
           ...(until?.revision === undefined ? {} : { before: until.revision }),
         })
       : { items: [] };
   const { compactRevision } = server.store.status();
-  const goesOn =
+  const includesRecords =
     kept.before === undefined && after < compactRevision && (by ?? 'user') === 'user' && filter.selects === undefined;
-  const recorded: typeof kept = goesOn
+  const recorded: typeof kept = includesRecords
     ? await recordedChanges(server, {
         ...filter,
         after,
@@ -143,13 +143,13 @@ export async function changeList(server: ServerParts, query: Query, filter: Chan
   };
 }
 
-async function keptChanges(
-  { registry: { past, steps } }: ServerParts,
-  { range, selects, shows }: ChangeFilter,
+async function retainedChanges(
+  { registry: { past, steps } }: HandlerDependencies,
+  { range, selects, isVisible }: ChangeFilter,
   search: Omit<Parameters<Past['changes']>[0], 'from'>,
 ): Promise<Pick<ChangeList, 'before' | 'items'>> {
   const wants = async ({ event, revision: at }: PastChange): Promise<boolean> => {
-    if (!(await shows(keyOf(event), at))) return false;
+    if (!(await isVisible(keyOf(event), at))) return false;
     if (selects === undefined) return true;
     await steps.next(valueBytes(event));
     const versions = [event.previous, event.kind === 'put' ? event.kv : undefined];
@@ -159,7 +159,7 @@ async function keptChanges(
   const items: ToldChange[] = [];
   for (const change of changes) {
     await steps.next(valueBytes(change.event));
-    items.push(toldChange(change));
+    items.push(changeRecordOf(change));
   }
   return { items, ...next };
 }
@@ -174,7 +174,7 @@ interface Bound {
 
 /** The revision of `until` is exclusive. */
 async function boundsOf(
-  { registry: { past } }: ServerParts,
+  { registry: { past } }: HandlerDependencies,
   query: Query,
 ): Promise<{ readonly since: Bound | undefined; readonly until: Bound | undefined }> {
   const fresh = readConsistency(query);
@@ -206,6 +206,6 @@ function valueBytes(event: StoreEvent): number {
   return (event.previous?.value.length ?? 0) + (event.kind === 'put' ? event.kv.value.length : 0);
 }
 
-function whole(value: unknown): Answer {
+function whole(value: unknown): ApiResponse {
   return { kind: 'whole', code: 200, contentType: 'application/json', body: jsonBytes(value) };
 }

@@ -11,7 +11,7 @@ const unauthenticated = 'system:unauthenticated';
 const serviceAccountPattern = /^system:serviceaccount:([^:]+):([^:]+)$/;
 
 /** The identity in the `Impersonate-*` headers, as `kubectl --as` sends them. */
-interface Wish {
+interface ImpersonationRequest {
   readonly user: string;
   readonly groups: readonly string[];
   readonly uid: string | undefined;
@@ -27,9 +27,9 @@ export async function impersonated(
   requester: Requester,
   headers: IncomingHttpHeaders,
 ): Promise<Requester> {
-  const wish = wishOf(headers);
-  if (wish === undefined) return requester;
-  for (const resource of neededFor(wish)) {
+  const requested = impersonationOf(headers);
+  if (requested === undefined) return requester;
+  for (const resource of requiredResources(requested)) {
     if ((await authorize(requester, { verb: 'impersonate', path: '', resource })).allowed) continue;
     const { group, name = '', namespace, plural, subresource } = resource;
     throw accessDenied({
@@ -41,25 +41,25 @@ export async function impersonated(
       ...(namespace === undefined ? {} : { namespace }),
     });
   }
-  const { extra, uid, user } = wish;
+  const { extra, uid, user } = requested;
   const account = serviceAccountPattern.exec(user);
-  const own = wish.groups.length > 0 || account === null ? wish.groups : serviceAccountGroups(account[1] ?? '');
+  const own = requested.groups.length > 0 || account === null ? requested.groups : serviceAccountGroups(account[1] ?? '');
   return {
     user,
-    groups: withStanding(user, own),
+    groups: withAuthenticationGroup(user, own),
     ...(uid === undefined ? {} : { uid }),
     ...(Object.keys(extra).length === 0 ? {} : { extra }),
   };
 }
 
 /** Adds `system:authenticated`, or `system:unauthenticated` for `--as system:anonymous`. */
-function withStanding(user: string, groups: readonly string[]): readonly string[] {
-  const standing = user === 'system:anonymous' || groups.includes(unauthenticated) ? unauthenticated : authenticated;
-  return groups.includes(standing) ? groups : [...groups, standing];
+function withAuthenticationGroup(user: string, groups: readonly string[]): readonly string[] {
+  const group = user === 'system:anonymous' || groups.includes(unauthenticated) ? unauthenticated : authenticated;
+  return groups.includes(group) ? groups : [...groups, group];
 }
 
 /** The resources on which the `impersonate` verb is required. */
-function neededFor({ extra, groups, uid, user }: Wish): readonly AccessedResource[] {
+function requiredResources({ extra, groups, uid, user }: ImpersonationRequest): readonly AccessedResource[] {
   const [, namespace, name] = serviceAccountPattern.exec(user) ?? [];
   const core = { group: '', version: 'v1' } as const;
   const other = { group: 'authentication.k8s.io', version: 'v1' } as const;
@@ -75,7 +75,7 @@ function neededFor({ extra, groups, uid, user }: Wish): readonly AccessedResourc
   ];
 }
 
-function wishOf(headers: IncomingHttpHeaders): Wish | undefined {
+function impersonationOf(headers: IncomingHttpHeaders): ImpersonationRequest | undefined {
   const names = Object.keys(headers).filter((name) => name.startsWith(prefix));
   if (names.length === 0) return undefined;
   const values = (name: string): readonly string[] => valuesOf(headers[name]);

@@ -5,7 +5,7 @@ import { gzip } from 'node:zlib';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 
 /** Encrypting and writing a chunk of this size takes one or two milliseconds. */
-const pieceBytes = 256 * 1024;
+const chunkBytes = 256 * 1024;
 
 /** Smaller responses fit in a few packets anyway. */
 const zippedFromBytes = 16 * 1024;
@@ -15,7 +15,7 @@ const zip = promisify(gzip);
  * An `onSend` hook that compresses large responses for browsers, which may be remote. Other clients are usually close,
  * so compression would only add latency.
  */
-export async function zipForBrowsers(request: FastifyRequest, reply: FastifyReply, payload: unknown): Promise<unknown> {
+export async function compressForBrowsers(request: FastifyRequest, reply: FastifyReply, payload: unknown): Promise<unknown> {
   const { 'accept-encoding': accepted = '', 'sec-fetch-mode': mode } = request.headers;
   const isBrowser = mode !== undefined && /\bgzip\b/.test(String(accepted));
   if (!isBrowser || !(payload instanceof Uint8Array) || payload.length < zippedFromBytes) return payload;
@@ -25,20 +25,20 @@ export async function zipForBrowsers(request: FastifyRequest, reply: FastifyRepl
 }
 
 /** An `onSend` hook that writes a large response in chunks and yields to the event loop between them. */
-export async function sendInPieces(_request: FastifyRequest, reply: FastifyReply, payload: unknown): Promise<unknown> {
-  if (!(payload instanceof Uint8Array) || payload.length <= pieceBytes) return payload;
+export async function sendInChunks(_request: FastifyRequest, reply: FastifyReply, payload: unknown): Promise<unknown> {
+  if (!(payload instanceof Uint8Array) || payload.length <= chunkBytes) return payload;
   reply.header('content-length', payload.length);
-  return piecesOf(payload);
+  return chunksOf(payload);
 }
 
-function piecesOf(bytes: Uint8Array): Readable {
+function chunksOf(bytes: Uint8Array): Readable {
   let written = 0;
   return new Readable({
-    highWaterMark: pieceBytes,
+    highWaterMark: chunkBytes,
     read() {
       setImmediate(() => {
-        this.push(written < bytes.length ? bytes.subarray(written, written + pieceBytes) : null);
-        written += pieceBytes;
+        this.push(written < bytes.length ? bytes.subarray(written, written + chunkBytes) : null);
+        written += chunkBytes;
       });
     },
   });

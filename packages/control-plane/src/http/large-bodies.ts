@@ -5,7 +5,7 @@ import { badRequest } from '@berth/api';
 import type { Timers } from '@berth/world';
 import type { BodyText, TextFormat } from './body-text.ts';
 
-export interface BodyQuestion {
+export interface BodyRequest {
   readonly id: number;
   readonly format: TextFormat;
   readonly bytes: Uint8Array<ArrayBuffer>;
@@ -13,7 +13,7 @@ export interface BodyQuestion {
 
 export type BodyReply = { readonly id: number } & (
   | { readonly text: BodyText; readonly bytes: Uint8Array<ArrayBuffer> }
-  | { readonly fault: string }
+  | { readonly error: string }
 );
 
 /** A decoded body, with its bytes transferred back from the worker. */
@@ -36,8 +36,8 @@ export class LargeBodies implements AsyncDisposable {
   readonly #waiting = new Map<number, PromiseWithResolvers<ReadBody>>();
   #thread: Worker | undefined;
   #idle: Disposable | undefined;
-  #questions = 0;
-  #underWay = 0;
+  #lastId = 0;
+  #inUse = 0;
 
   constructor(timers: Timers) {
     this.#timers = timers;
@@ -46,11 +46,11 @@ export class LargeBodies implements AsyncDisposable {
   /** Marks a large body of any format as in use until the result is disposed of. */
   begin(): Disposable {
     this.#idle?.[Symbol.dispose]();
-    this.#underWay += 1;
+    this.#inUse += 1;
     return {
       [Symbol.dispose]: () => {
-        this.#underWay -= 1;
-        if (this.#underWay === 0) this.#idle = this.#timers.after(idleMs, () => void this.#rest());
+        this.#inUse -= 1;
+        if (this.#inUse === 0) this.#idle = this.#timers.after(idleMs, () => void this.#stopWorker());
       },
     };
   }
@@ -61,11 +61,11 @@ export class LargeBodies implements AsyncDisposable {
    */
   read(format: TextFormat, bytes: Uint8Array<ArrayBuffer>): Promise<ReadBody> {
     this.#thread ??= this.#start();
-    const id = ++this.#questions;
-    const answer = Promise.withResolvers<ReadBody>();
-    this.#waiting.set(id, answer);
-    this.#thread.postMessage({ id, format, bytes } satisfies BodyQuestion, [bytes.buffer]);
-    return answer.promise;
+    const id = ++this.#lastId;
+    const pending = Promise.withResolvers<ReadBody>();
+    this.#waiting.set(id, pending);
+    this.#thread.postMessage({ id, format, bytes } satisfies BodyRequest, [bytes.buffer]);
+    return pending.promise;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -76,17 +76,17 @@ export class LargeBodies implements AsyncDisposable {
   #start(): Worker {
     const thread = new Worker(new URL('./body-worker.ts', import.meta.url), { name: 'bodies' });
     thread.on('message', (reply: BodyReply) => {
-      const answer = this.#waiting.get(reply.id);
+      const pending = this.#waiting.get(reply.id);
       this.#waiting.delete(reply.id);
-      if ('text' in reply) answer?.resolve({ text: reply.text, bytes: Buffer.from(reply.bytes.buffer) });
-      else answer?.reject(badRequest(reply.fault));
+      if ('text' in reply) pending?.resolve({ text: reply.text, bytes: Buffer.from(reply.bytes.buffer) });
+      else pending?.reject(badRequest(reply.error));
     });
-    thread.on('error', (error) => this.#lose(thread, error));
-    thread.on('exit', (code) => this.#lose(thread, new Error(`the body decoding worker exited with code ${code}`)));
+    thread.on('error', (error) => this.#onWorkerLost(thread, error));
+    thread.on('exit', (code) => this.#onWorkerLost(thread, new Error(`the body decoding worker exited with code ${code}`)));
     return thread;
   }
 
-  async #rest(): Promise<void> {
+  async #stopWorker(): Promise<void> {
     const thread = this.#thread;
     this.#thread = undefined;
     await thread?.terminate();
@@ -94,10 +94,10 @@ export class LargeBodies implements AsyncDisposable {
   }
 
   /** The next large body starts a new worker. */
-  #lose(thread: Worker, error: unknown): void {
+  #onWorkerLost(thread: Worker, error: unknown): void {
     if (this.#thread !== thread) return;
     this.#thread = undefined;
-    for (const answer of this.#waiting.values()) answer.reject(error);
+    for (const pending of this.#waiting.values()) pending.reject(error);
     this.#waiting.clear();
   }
 }

@@ -43,9 +43,9 @@ function limitBodyTime(request: FastifyRequest, reply: FastifyReply, timers: Tim
   )
     return;
   const timer = timers.every(requestTimeoutMs, () => {
-    const isAnswered = reply.raw.writableEnded;
+    const hasResponded = reply.raw.writableEnded;
     const { group, subresource } = stateOf(request).target.path ?? {};
-    if (!isAnswered && (subresource === 'proxy' || (group === nodeImages.group && subresource === 'load'))) return;
+    if (!hasResponded && (subresource === 'proxy' || (group === nodeImages.group && subresource === 'load'))) return;
     timer[Symbol.dispose]();
     if (raw.complete || (raw as unknown as Partial<Http2ServerRequest>).stream?.endAfterHeaders === true) return;
     if (reply.raw.headersSent) raw.destroy();

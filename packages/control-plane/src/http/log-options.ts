@@ -8,11 +8,11 @@ export function logOptions(
   podName: string,
   nowMs: number,
 ): Omit<LogsTunnel, 'kind' | 'podUid' | 'container'> {
-  const faults = new FaultList();
-  const tailLines = atLeast(0, 'tailLines', query, faults);
-  const limitBytes = atLeast(1, 'limitBytes', query, faults);
-  const sinceTime = sinceOf(query, nowMs, faults);
-  if (faults.faults.length > 0) throw invalid({ group: '', kind: 'PodLogOptions' }, podName, faults.faults);
+  const errors = new FaultList();
+  const tailLines = atLeast(0, 'tailLines', query, errors);
+  const limitBytes = atLeast(1, 'limitBytes', query, errors);
+  const sinceTime = sinceOf(query, nowMs, errors);
+  if (errors.faults.length > 0) throw invalid({ group: '', kind: 'PodLogOptions' }, podName, errors.faults);
   return {
     follow: queryFlag(query, 'follow') ?? false,
     previous: queryFlag(query, 'previous') ?? false,
@@ -23,18 +23,18 @@ export function logOptions(
   };
 }
 
-function atLeast(min: number, name: string, query: Query, faults: FaultList): number | undefined {
+function atLeast(min: number, name: string, query: Query, errors: FaultList): number | undefined {
   const value = queryInteger(query, name);
-  if (value !== undefined && value < min) faults.invalid(name, value, `must be greater than or equal to ${min}`);
+  if (value !== undefined && value < min) errors.invalid(name, value, `must be greater than or equal to ${min}`);
   return value;
 }
 
-function sinceOf(query: Query, nowMs: number, faults: FaultList): string | undefined {
-  const seconds = atLeast(1, 'sinceSeconds', query, faults);
+function sinceOf(query: Query, nowMs: number, errors: FaultList): string | undefined {
+  const seconds = atLeast(1, 'sinceSeconds', query, errors);
   const time = queryText(query, 'sinceTime');
   if (seconds !== undefined && time !== undefined)
-    faults.forbidden('', 'at most one of `sinceTime` or `sinceSeconds` may be specified');
+    errors.forbidden('', 'at most one of `sinceTime` or `sinceSeconds` may be specified');
   if (time !== undefined && parseTime(time) === undefined)
-    faults.invalid('sinceTime', time, 'must be an RFC 3339 time, e.g. "2006-01-02T15:04:05Z"');
+    errors.invalid('sinceTime', time, 'must be an RFC 3339 time, e.g. "2006-01-02T15:04:05Z"');
   return time ?? (seconds === undefined ? undefined : formatTime(nowMs - seconds * 1000));
 }

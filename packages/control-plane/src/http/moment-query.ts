@@ -11,7 +11,7 @@ export async function momentOf({ query, scope, server }: ApiCall): Promise<Momen
     throw badRequest('at: cannot be combined with resourceVersion');
   const moment = await server.registry.past.moment(at, readConsistency(query));
   const limit = await scope.limitAfter(moment.revision);
-  if (limit !== undefined) throw limit.refusal;
+  if (limit !== undefined) throw limit.error;
   return moment;
 }
 

@@ -8,14 +8,14 @@ import {
   type StoredObject,
   withResourceVersion,
 } from '@berth/registry';
-import { type Answer, jsonBytes } from './answer.ts';
+import { type ApiResponse, jsonBytes } from './answer.ts';
 import { type AnswerForm, contentTypes, type Encoding } from './answer-form.ts';
-import { type ApiCall, formOf, includedObject } from './api-call.ts';
+import { type ApiCall, formatOf, includedObject } from './api-call.ts';
 import { partialOf, rowOf, tableOf } from './object-table.ts';
 
 /** One stored object in the format that the client accepts. Plain JSON uses the stored bytes. */
-export function objectAnswer(call: ApiCall, bytes: StoredBytes, code = 200): Answer {
-  const form = formOf(call);
+export function objectResponse(call: ApiCall, bytes: StoredBytes, code = 200): ApiResponse {
+  const form = formatOf(call);
   if (form.kind === 'object' && form.encoding === 'json')
     return whole(call, form, withResourceVersion(bytes), code, bytes.modRevision);
   const value = shaped(call, form, decodeStored(bytes));
@@ -39,8 +39,8 @@ function shaped(call: ApiCall, form: AnswerForm, object: StoredObject): unknown 
 }
 
 /** A page of a list in the format that the client accepts. Plain JSON concatenates the stored bytes. */
-export function listAnswer(call: ApiCall, page: ObjectPage): Answer {
-  const form = formOf(call);
+export function listResponse(call: ApiCall, page: ObjectPage): ApiResponse {
+  const form = formatOf(call);
   const metadata = {
     resourceVersion: String(page.revision),
     ...continuation(call, form, page),
@@ -107,11 +107,11 @@ function withoutKind({ kind: _kind, apiVersion: _apiVersion, ...object }: Stored
 }
 
 /** A response for a value that is not a stored object, such as a Scale. */
-export function valueAnswer(value: unknown, encoding: Encoding, code = 200): Answer {
+export function valueAnswer(value: unknown, encoding: Encoding, code = 200): ApiResponse {
   return { kind: 'whole', code, contentType: contentTypes[encoding], body: write(value, encoding) };
 }
 
-function whole(call: ApiCall, form: AnswerForm, body: Uint8Array, code: number, revision: number): Answer {
+function whole(call: ApiCall, form: AnswerForm, body: Uint8Array, code: number, revision: number): ApiResponse {
   const headers = { 'berth-revision': String(revision), ...momentHeader(call) };
   return { kind: 'whole', code, contentType: contentTypes[form.encoding], body, headers };
 }

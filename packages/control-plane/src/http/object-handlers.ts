@@ -20,18 +20,18 @@ import {
 } from '@berth/registry';
 import type { Consistency } from '@berth/store';
 import { withoutIssuedToken } from '../security/account-secrets.ts';
-import { type Answer, successAnswer } from './answer.ts';
+import { type ApiResponse, successResponse } from './answer.ts';
 import { type ApiCall, nameOf } from './api-call.ts';
 import { deleteOptions } from './delete-options.ts';
-import { refuseForce } from './field-manager.ts';
+import { rejectForce } from './field-manager.ts';
 import { changeHistory, objectCauses } from './history-handlers.ts';
 import { momentOf, optionsAt } from './moment-query.ts';
-import { listAnswer, objectAnswer } from './object-answer.ts';
+import { listResponse, objectResponse } from './object-answer.ts';
 import { applyOf, isApply, patchOf } from './patch-body.ts';
 import { getConsistency, readConsistency } from './read-consistency.ts';
 import { parsedBody } from './request-body.ts';
 import { permit } from './request-hooks.ts';
-import { reserveAnswer } from './request-shares.ts';
+import { reserveResponse } from './request-shares.ts';
 import { stateOf } from './request-state.ts';
 import { writeContext } from './write-context.ts';
 
@@ -40,7 +40,7 @@ import { writeContext } from './write-context.ts';
  * part.
  */
 
-export async function getObject(call: ApiCall): Promise<Answer> {
+export async function getObject(call: ApiCall): Promise<ApiResponse> {
   const { kind, query, server } = call;
   const name = objectNameOf(call);
   if (queryFlag(query, 'history') === true) return await changeHistory(call);
@@ -50,11 +50,11 @@ export async function getObject(call: ApiCall): Promise<Answer> {
   const found = await (moment === undefined
     ? registry.read(kind, name, getConsistency(query))
     : registry.past.read(kind, name, moment.revision));
-  await reserveAnswer(call, found.value.length);
-  return objectAnswer(moment === undefined ? call : { ...call, moment }, found);
+  await reserveResponse(call, found.value.length);
+  return objectResponse(moment === undefined ? call : { ...call, moment }, found);
 }
 
-export async function listObjects(call: ApiCall): Promise<Answer> {
+export async function listObjects(call: ApiCall): Promise<ApiResponse> {
   if (queryFlag(call.query, 'history') === true) return await changeHistory(call);
   const asked = parseListOptions(call.query);
   const moment = await momentOf(call);
@@ -62,30 +62,30 @@ export async function listObjects(call: ApiCall): Promise<Answer> {
   const selection = call.scope.select(options);
   const fresh: Consistency = readConsistency(call.query);
   const page = await call.server.registry.list(call.kind, selection, options, fresh);
-  await reserveAnswer(
+  await reserveResponse(
     call,
     page.items.reduce((bytes, { value }) => bytes + value.length, 0),
   );
-  return listAnswer(moment === undefined ? call : { ...call, moment }, page);
+  return listResponse(moment === undefined ? call : { ...call, moment }, page);
 }
 
-export async function createObject(call: ApiCall): Promise<Answer> {
+export async function createObject(call: ApiCall): Promise<ApiResponse> {
   const { kind, path, server } = call;
   const { value, ...text } = parsedBody(call, kind);
   stateOf(call.request).sentName = (value as { readonly metadata?: ObjectMeta } | null)?.metadata?.name;
   const context = { ...writeContext(call), ...text };
-  return createdAnswer(call, await server.registry.create(kind, path.namespace, value, context));
+  return createdResponse(call, await server.registry.create(kind, path.namespace, value, context));
 }
 
 /** The permission to create a Secret does not include reading what the server has written into it. */
-function createdAnswer(call: ApiCall, created: StoredBytes): Answer {
-  return objectAnswer(call, withoutIssuedToken(call.kind, created), 201);
+function createdResponse(call: ApiCall, created: StoredBytes): ApiResponse {
+  return objectResponse(call, withoutIssuedToken(call.kind, created), 201);
 }
 
 type SentPart = Exclude<ChangedPart, 'status'>;
 
 export function updateObject(part: SentPart) {
-  return async (call: ApiCall): Promise<Answer> => {
+  return async (call: ApiCall): Promise<ApiResponse> => {
     const { kind, server } = call;
     const { value, ...text } = parsedBody(call, kind);
     const context = { ...writeContext(call), ...text };
@@ -93,7 +93,7 @@ export function updateObject(part: SentPart) {
       const wantsVersion = kind.isCustom === true ? part === 'object' : conditionalKinds.includes(kind);
       const make = (): unknown => (wantsVersion ? versioned(kind, nameOf(call), value) : value);
       const { written } = await server.registry.modify(kind, objectNameOf(call), part, make, context);
-      return objectAnswer(call, written);
+      return objectResponse(call, written);
     } catch (error) {
       const creates = part === 'object' && kind.createdByUpdate === true;
       if (!creates || !(error instanceof ApiError) || error.reason !== 'NotFound') throw error;
@@ -128,13 +128,13 @@ const conditionalKinds: readonly Kind[] = [
 function versioned(kind: Kind, name: string, sent: unknown): unknown {
   const { resourceVersion = '' } = (sent as { readonly metadata?: ObjectMeta } | null)?.metadata ?? {};
   if (resourceVersion !== '' && resourceVersion !== '0') return sent;
-  const faults = new FaultList();
-  faults.within('metadata', () => faults.invalid('resourceVersion', 0, 'must be specified for an update'));
-  throw invalid(kind, name, faults.faults);
+  const errors = new FaultList();
+  errors.within('metadata', () => errors.invalid('resourceVersion', 0, 'must be specified for an update'));
+  throw invalid(kind, name, errors.faults);
 }
 
 /** Creates an object on PUT. As in Kubernetes, the resourceVersion of the deleted object is ignored. */
-async function createMissing(call: ApiCall, sent: unknown, context: WriteContext, missing: ApiError): Promise<Answer> {
+async function createMissing(call: ApiCall, sent: unknown, context: WriteContext, missing: ApiError): Promise<ApiResponse> {
   const name = nameOf(call);
   const { metadata = {}, ...rest } = (sent ?? {}) as { readonly metadata?: ObjectMeta };
   const { resourceVersion: _version, ...given } = metadata ?? {};
@@ -145,7 +145,7 @@ async function createMissing(call: ApiCall, sent: unknown, context: WriteContext
   await permitCreation(call);
   const value = { ...rest, metadata: { ...given, name } };
   const { path, server } = call;
-  return createdAnswer(call, await server.registry.create(call.kind, path.namespace, value, context));
+  return createdResponse(call, await server.registry.create(call.kind, path.namespace, value, context));
 }
 
 /** An update or an apply that creates the object also needs the permission to `create`, as in Kubernetes. */
@@ -154,18 +154,18 @@ async function permitCreation({ request, requester, server }: ApiCall): Promise<
 }
 
 export function patchObject(part: SentPart) {
-  return async (call: ApiCall): Promise<Answer> => {
+  return async (call: ApiCall): Promise<ApiResponse> => {
     if (isApply(call)) return await applyPatch(call, part);
-    refuseForce(call);
+    rejectForce(call);
     const { repeatedKeys, ...patch } = patchOf(call);
     const context = { ...writeContext(call), repeatedKeys };
     const { written } = await call.server.registry.patch(call.kind, objectNameOf(call), part, patch, context);
-    return objectAnswer(call, written);
+    return objectResponse(call, written);
   };
 }
 
 /** Server-side apply: the body is the field manager's complete intent for the object. */
-async function applyPatch(call: ApiCall, part: SentPart): Promise<Answer> {
+async function applyPatch(call: ApiCall, part: SentPart): Promise<ApiResponse> {
   const { kind, server } = call;
   const { context, patch } = applyOf(call);
   const name = objectNameOf(call);
@@ -176,21 +176,21 @@ async function applyPatch(call: ApiCall, part: SentPart): Promise<Answer> {
     { ...patch, permitCreation: () => permitCreation(call) },
     context,
   );
-  return isNew ? createdAnswer(call, written) : objectAnswer(call, written);
+  return isNew ? createdResponse(call, written) : objectResponse(call, written);
 }
 
 /**
  * Returns the object if it is only marked for deletion. Otherwise returns the object or a Success status, depending on
  * the kind.
  */
-export async function deleteObject(call: ApiCall): Promise<Answer> {
+export async function deleteObject(call: ApiCall): Promise<ApiResponse> {
   const { request, dryRun } = deleteOptions(call);
   const outcome = await call.server.registry.delete(call.kind, objectNameOf(call), request, writeContext(call, dryRun));
-  if (outcome.kind !== 'deleted') return objectAnswer(call, outcome.written);
-  if (call.kind.deletionShowsObject === true) return objectAnswer(call, asDeleted(call, outcome.written));
+  if (outcome.kind !== 'deleted') return objectResponse(call, outcome.written);
+  if (call.kind.deletionShowsObject === true) return objectResponse(call, asDeleted(call, outcome.written));
   const { group, plural } = call.kind;
   const { uid } = outcome.written.object().metadata;
-  return successAnswer(200, { name: nameOf(call), ...(group === '' ? {} : { group }), kind: plural, uid });
+  return successResponse(200, { name: nameOf(call), ...(group === '' ? {} : { group }), kind: plural, uid });
 }
 
 /** Kubernetes marks a pod for deletion even when it removes it immediately, and the response shows that. */
@@ -208,12 +208,12 @@ function asDeleted({ kind, server }: ApiCall, written: Written): StoredBytes {
 }
 
 /** Deletes the selected objects one by one and returns them. */
-export async function deleteCollection(call: ApiCall): Promise<Answer> {
+export async function deleteCollection(call: ApiCall): Promise<ApiResponse> {
   const options = parseListOptions(call.query);
   const { request, dryRun } = deleteOptions(call);
   const selection = call.scope.select(options);
   const page = await call.server.registry.deleteAll(call.kind, selection, options, request, writeContext(call, dryRun));
-  return listAnswer(call, page);
+  return listResponse(call, page);
 }
 
 export function objectNameOf(call: ApiCall): ObjectName {

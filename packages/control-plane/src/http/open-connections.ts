@@ -12,7 +12,7 @@ export class OpenConnections {
     socket.once('close', () => this.#sockets.delete(socket));
   }
 
-  cutAll(): void {
+  destroyAll(): void {
     for (const socket of this.#sockets) socket.destroy();
   }
 }

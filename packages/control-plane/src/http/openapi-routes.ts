@@ -30,12 +30,12 @@ interface Documents {
  */
 export function openApiRoutes(app: FastifyInstance, kinds: KindDirectory, extensions?: ExtensionApis): void {
   const documents = kinds.derived(makeDocuments);
-  const olderJson = kinds.derived((all) => hashed(Buffer.from(JSON.stringify(openApiV2Document(all)))));
-  const olderProtobuf = kinds.derived((all) => hashed(openApiV2Message(openApiV2Document(all))));
+  const v2Json = kinds.derived((all) => hashed(Buffer.from(JSON.stringify(openApiV2Document(all)))));
+  const v2Protobuf = kinds.derived((all) => hashed(openApiV2Message(openApiV2Document(all))));
 
   app.get('/openapi/v2', ({ headers }, reply) => {
     const wantsProtobuf = parseAccept(headers.accept).some(({ type }) => type.endsWith('+protobuf'));
-    const { bytes, hash } = wantsProtobuf ? olderProtobuf() : olderJson();
+    const { bytes, hash } = wantsProtobuf ? v2Protobuf() : v2Json();
     const tag = JSON.stringify(hash);
     void reply.header('etag', tag);
     if (headers['if-none-match'] === tag) return reply.code(304).send();

@@ -91,7 +91,7 @@ const schema: (value: Fields) => Part = fields(
   31,
 );
 
-const answer = fields(
+const responseMessage = fields(
   { description: [1, text], schema: [2, (field, value) => message(field, message(1, schema(value as Fields)))] },
   5,
 );
@@ -151,7 +151,7 @@ const operation = fields(
       (field, value) =>
         message(
           field,
-          byName(1, value as Readonly<Record<string, Fields>>, (told) => message(1, answer(told))),
+          byName(1, value as Readonly<Record<string, Fields>>, (response) => message(1, responseMessage(response))),
         ),
     ],
     schemes: [10, each(text)],

@@ -19,7 +19,7 @@ export function openApiV2Document(kinds: readonly Kind[]): OpenApiV2Document {
     swagger: '2.0',
     info: { title: 'Berth', version: 'v1' },
     paths: Object.fromEntries(paths.map(([path, item]) => [path, pathItem(item as Fields)])),
-    definitions: Object.fromEntries(definitions.map(([name, schema]) => [name, olderSchema(schema)])),
+    definitions: Object.fromEntries(definitions.map(([name, schema]) => [name, v2Schema(schema)])),
   };
 }
 
@@ -37,7 +37,7 @@ function operation({ parameters = [], requestBody, responses, ...facts }: Fields
   const [sent] = Object.values(content);
   const answers = Object.entries(responses as Readonly<Record<string, Fields & Content>>);
   const body =
-    sent === undefined ? [] : [{ name: 'body', in: 'body', required: true, schema: olderSchema(sent.schema) }];
+    sent === undefined ? [] : [{ name: 'body', in: 'body', required: true, schema: v2Schema(sent.schema) }];
   return {
     ...facts,
     schemes: ['https'],
@@ -45,63 +45,63 @@ function operation({ parameters = [], requestBody, responses, ...facts }: Fields
     produces: Object.keys(answers[0]?.[1].content ?? {}),
     parameters: [...body, ...(parameters as readonly Fields[]).map(parameter)],
     responses: Object.fromEntries(
-      answers.map(([code, { content: answered, ...told }]) => [code, { ...told, ...answerSchema(answered) }]),
+      answers.map(([code, { content: answered, ...response }]) => [code, { ...response, ...responseSchema(answered) }]),
     ),
   };
 }
 
-function answerSchema(content: Content['content'] = {}): Fields {
+function responseSchema(content: Content['content'] = {}): Fields {
   const [answered] = Object.values(content);
-  return answered === undefined ? {} : { schema: olderSchema(answered.schema) };
+  return answered === undefined ? {} : { schema: v2Schema(answered.schema) };
 }
 
 /** Most operations share parameter objects, so the converted ones are shared too. */
-const olderParameters = new WeakMap<Fields, Fields>();
+const v2Parameters = new WeakMap<Fields, Fields>();
 
 function parameter(newer: Fields): Fields {
-  const known = olderParameters.get(newer);
+  const known = v2Parameters.get(newer);
   if (known !== undefined) return known;
   const { schema, ...facts } = newer;
   const older = { ...facts, ...(schema as Fields) };
-  olderParameters.set(newer, older);
+  v2Parameters.set(newer, older);
   return older;
 }
 
 /** Keywords that v2 lacks, and `default`, which v2 clients would apply themselves. The server still enforces them. */
-const unknownWords: ReadonlySet<string> = new Set(['allOf', 'anyOf', 'default', 'not', 'nullable', 'oneOf']);
+const unsupportedKeywords: ReadonlySet<string> = new Set(['allOf', 'anyOf', 'default', 'not', 'nullable', 'oneOf']);
 
 /** Where these keywords are present, v2 clients reject null and unknown fields. */
-const openWords: ReadonlySet<string> = new Set(['items', 'properties', 'type']);
+const typeKeywords: ReadonlySet<string> = new Set(['items', 'properties', 'type']);
 
 /** In v2, `$ref` may have sibling keywords, and a value has at most one type. */
-function olderSchema({ allOf, ...schema }: Fields): Fields {
+function v2Schema({ allOf, ...schema }: Fields): Fields {
   const [only] = (allOf ?? []) as readonly Fields[];
-  if (only !== undefined && '$ref' in only) return { ...olderSchema(schema), ...olderSchema(only) };
+  if (only !== undefined && '$ref' in only) return { ...v2Schema(schema), ...v2Schema(only) };
   const keepsAll = schema['x-kubernetes-preserve-unknown-fields'] === true;
   const isObject = 'x-kubernetes-group-version-kind' in schema;
   if (keepsAll && isObject)
     return { type: 'object', 'x-kubernetes-group-version-kind': schema['x-kubernetes-group-version-kind'] };
   const isOpen = keepsAll || schema['nullable'] === true;
-  const entries = Object.entries(schema).flatMap(([word, fact]): readonly (readonly [string, unknown])[] => {
-    if (unknownWords.has(word) || (isOpen && openWords.has(word))) return [];
-    const older = olderFact(word, fact, schema);
-    return older === undefined ? [] : [[word, older]];
+  const entries = Object.entries(schema).flatMap(([keyword, fact]): readonly (readonly [string, unknown])[] => {
+    if (unsupportedKeywords.has(keyword) || (isOpen && typeKeywords.has(keyword))) return [];
+    const older = v2Keyword(keyword, fact, schema);
+    return older === undefined ? [] : [[keyword, older]];
   });
   return { ...(isTextOrNumber(schema) ? { type: 'string' } : {}), ...Object.fromEntries(entries) };
 }
 
 /** Returns undefined if v2 cannot express the keyword. */
-function olderFact(word: string, fact: unknown, { properties = {} }: Fields): unknown {
+function v2Keyword(keyword: string, fact: unknown, { properties = {} }: Fields): unknown {
   const named = properties as Readonly<Record<string, Fields>>;
-  switch (word) {
+  switch (keyword) {
     case '$ref':
       return String(fact).replace('#/components/schemas/', '#/definitions/');
     case 'items':
-      return olderSchema(fact as Fields);
+      return v2Schema(fact as Fields);
     case 'additionalProperties':
-      return typeof fact === 'object' ? olderSchema(fact as Fields) : fact;
+      return typeof fact === 'object' ? v2Schema(fact as Fields) : fact;
     case 'properties':
-      return Object.fromEntries(Object.entries(named).map(([name, property]) => [name, olderSchema(property)]));
+      return Object.fromEntries(Object.entries(named).map(([name, property]) => [name, v2Schema(property)]));
     case 'required': {
       // v2 clients treat null as a missing value.
       const needed = (fact as readonly string[]).filter((name) => named[name]?.['nullable'] !== true);

@@ -4,18 +4,18 @@ import type { FastifyInstance } from 'fastify';
 import type { PlacementQuestions } from '../scheduling/placement-questions.ts';
 import { shareHolderOf } from './request-shares.ts';
 import { stateOf } from './request-state.ts';
-import type { ServerParts } from './server-parts.ts';
+import type { HandlerDependencies } from './server-parts.ts';
 import { Visibility } from './visibility.ts';
 
 /** The default number of nodes that are reported in detail. */
 const nodesDefault = 20;
 const movesDefault = 10;
-const copiesDefault = 1_000;
+const replicasDefault = 1_000;
 /** A tenth of the score range. A smaller gain is not worth evicting a pod. */
 const gainDefault = 100;
 
 /** The read-only routes for `berth explain` and `berth rebalance --plan`. They require authorization. */
-export function placementRoutes(app: FastifyInstance, server: ServerParts, questions: PlacementQuestions): void {
+export function placementRoutes(app: FastifyInstance, server: HandlerDependencies, questions: PlacementQuestions): void {
   app.get<{ Params: { namespace: string; name: string } }>('/berth/v1/explain/:namespace/:name', async (request) => {
     const { params, query } = request;
     const { requester } = stateOf(request);
@@ -26,13 +26,13 @@ export function placementRoutes(app: FastifyInstance, server: ServerParts, quest
     if (answered === undefined) throw notFound({ group: '', resource: 'pods' }, params.name);
     const { revision, answer } = answered;
     const suggestions = await visibleSuggestions(server, new Visibility(server, requester, 'get'), answer.suggestions);
-    return { ...params, revision, ...told({ ...answer, suggestions }, nodesMax) };
+    return { ...params, revision, ...summarize({ ...answer, suggestions }, nodesMax) };
   });
 
   app.get<{ Params: { namespace: string; name: string } }>(
     '/berth/v1/headroom/:namespace/:name',
     async ({ params, query }) => {
-      const answered = await questions.headroom(params.namespace, params.name, countIn(query, 'copies', copiesDefault));
+      const answered = await questions.headroom(params.namespace, params.name, countIn(query, 'copies', replicasDefault));
       if (answered === undefined) throw notFound({ group: '', resource: 'pods' }, params.name);
       const { revision, answer } = answered;
       return { ...params, revision, ...answer, byNode: Object.fromEntries(answer.byNode) };
@@ -54,7 +54,7 @@ export function placementRoutes(app: FastifyInstance, server: ServerParts, quest
 
 /** Suggestions name only the pods that the user may read. */
 async function visibleSuggestions(
-  { cache }: ServerParts,
+  { cache }: HandlerDependencies,
   visibility: Visibility,
   suggestions: readonly Suggestion[],
 ): Promise<readonly Suggestion[]> {
@@ -69,7 +69,7 @@ async function visibleSuggestions(
 }
 
 /** Returns the best nodes or the nearest misses in detail. The others appear only in the counts. */
-function told({ nodes, node, state, suggestions }: Explanation, nodesMax: number) {
+function summarize({ nodes, node, state, suggestions }: Explanation, nodesMax: number) {
   const reasons = new Map<string, number>();
   for (const { refusals } of nodes)
     for (const reason of new Set(refusals.flatMap((refusal) => refusal.reasons)))

@@ -2,7 +2,7 @@ import { badRequest, type ContainerStatus, type Pod, resources } from '@berth/ap
 import { queryText, toApiError } from '@berth/registry';
 import { clientPresence } from '../streams/client-presence.ts';
 import { openResponse } from '../streams/open-response.ts';
-import type { Answer } from './answer.ts';
+import type { ApiResponse } from './answer.ts';
 import type { ApiCall } from './api-call.ts';
 import { logOptions } from './log-options.ts';
 import { objectNameOf } from './object-handlers.ts';
@@ -17,17 +17,17 @@ const protocols = ['binary.k8s.io', 'base64.binary.k8s.io', ''];
  * The response for an unscheduled pod, so that requesting the logs of several pods does not fail because one is
  * pending.
  */
-const nothingYet: Answer = { kind: 'whole', code: 204, contentType: 'text/plain', body: Buffer.alloc(0) };
+const noContent: ApiResponse = { kind: 'whole', code: 204, contentType: 'text/plain', body: Buffer.alloc(0) };
 
 /** `pods/log`: streams the output of one container from its node. */
-export async function podLog(call: ApiCall): Promise<Answer> {
+export async function podLog(call: ApiCall): Promise<ApiResponse> {
   const { registry, openTunnel, world } = call.server;
   const pod = (await registry.read(resources.pods, objectNameOf(call), getConsistency(call.query))).object();
   const name = pod.metadata.name ?? '';
   const container = chosenContainer(pod, queryText(call.query, 'container'));
   const options = logOptions(call.query, name, world.clock.wallMs());
   const nodeName = pod.spec.nodeName ?? '';
-  if (nodeName === '') return nothingYet;
+  if (nodeName === '') return noContent;
   if (options.previous && !hasPrevious(pod, container))
     throw badRequest(`previous terminated container "${container}" in pod "${name}" not found`);
   using _share = takeNodeStream(call, nodeName);

@@ -1,19 +1,19 @@
 import { bodyMessages, type Kind, listMeta, parseExactJson, statusMessage } from '@berth/api';
-import type { Answer } from './answer.ts';
+import type { ApiResponse } from './answer.ts';
 import { chooseForm } from './answer-form.ts';
 import type { ApiCall } from './api-call.ts';
 import { encoded, field, inEnvelope } from './protobuf-writer.ts';
-import type { WatchForm } from './watch-form.ts';
+import type { WatchFormat } from './watch-form.ts';
 
 // Objects are stored as JSON, so a client that accepts JSON gets that. For other clients, the JSON is converted.
 
 const protobufType = 'application/vnd.kubernetes.protobuf';
 export const protobufWatchType: string = `${protobufType};stream=watch`;
 
-type Asked = Pick<ApiCall, 'kind' | 'request'>;
+type RequestedKind = Pick<ApiCall, 'kind' | 'request'>;
 
 /** If the client accepts only protobuf, returns its `Accept` header with JSON substituted. Otherwise undefined. */
-export function acceptAsJson({ kind, request }: Asked): string | undefined {
+export function acceptAsJson({ kind, request }: RequestedKind): string | undefined {
   const { accept = '' } = request.headers;
   if (kind.jsonOnly === true || !accept.includes(protobufType) || chooseForm(accept) !== undefined) return undefined;
   // A table has no protobuf encoding.
@@ -22,15 +22,15 @@ export function acceptAsJson({ kind, request }: Asked): string | undefined {
 }
 
 /** Converts a response to protobuf if the client requires that and the response is an API object. */
-export function inAcceptedEncoding(call: Asked, answer: Answer): Answer {
-  if (answer.kind !== 'whole' || answer.contentType !== 'application/json' || acceptAsJson(call) === undefined)
-    return answer;
-  const body = protobufOf(call.kind, parsed(answer.body) as Typed);
-  return body === undefined ? answer : { ...answer, contentType: protobufType, body };
+export function inAcceptedEncoding(call: RequestedKind, response: ApiResponse): ApiResponse {
+  if (response.kind !== 'whole' || response.contentType !== 'application/json' || acceptAsJson(call) === undefined)
+    return response;
+  const body = protobufOf(call.kind, parsed(response.body) as Typed);
+  return body === undefined ? response : { ...response, contentType: protobufType, body };
 }
 
 /** Events as `WatchEvent { 1: type, 2: RawExtension { 1: object } }`. Over HTTP, each has its length in four bytes before it. */
-export function protobufWatchForm(kind: Kind, form: WatchForm, { framed }: { readonly framed: boolean }): WatchForm {
+export function protobufWatchFormat(kind: Kind, form: WatchFormat, { framed }: { readonly framed: boolean }): WatchFormat {
   const convert = (line: Buffer): Buffer => {
     const { type, object } = parsed(line) as { readonly type: string; readonly object: Typed };
     const event = Buffer.concat([

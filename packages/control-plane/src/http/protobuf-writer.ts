@@ -3,12 +3,12 @@ import type { Int64, Kind } from '@berth/api';
 type Message = Pick<Kind['message'], 'fieldList'>;
 type NamedField = Message['fieldList'][number];
 
-export type MadeKind = Pick<Kind, 'apiVersion' | 'kind'> & { readonly message: Message };
+export type ProtobufKind = Pick<Kind, 'apiVersion' | 'kind'> & { readonly message: Message };
 
 const magic = Buffer.from('k8s\0');
 
 /** An object in Kubernetes' protobuf encoding: `k8s`, a zero byte, and an envelope with its kind. */
-export function protobufBody(kind: MadeKind, value: object): Buffer {
+export function protobufBody(kind: ProtobufKind, value: object): Buffer {
   return inEnvelope(kind, encoded(kind.message, value));
 }
 

@@ -10,12 +10,12 @@ import {
 } from '@berth/registry';
 import { type Revision, revision } from '@berth/store';
 import type { Decision } from './access.ts';
-import type { ServerParts } from './server-parts.ts';
+import type { HandlerDependencies } from './server-parts.ts';
 
 /** Every user who may read a Secret may read the values that it had for this long, so that watches and paged lists can resume. */
 const recentSecretsMs = 5 * 60_000;
 
-export type ScopeParts = Pick<ServerParts, 'authorize' | 'cache' | 'store' | 'world'>;
+export type ScopeDependencies = Pick<HandlerDependencies, 'authorize' | 'cache' | 'store' | 'world'>;
 
 /** A request that authorization has allowed. */
 export interface AllowedAccess {
@@ -28,7 +28,7 @@ export interface AllowedAccess {
 /** The oldest revision that a user may read, and the error for a request for an older one. */
 export interface PastLimit {
   readonly revision: Revision;
-  readonly refusal: ApiError;
+  readonly error: ApiError;
 }
 
 /**
@@ -36,11 +36,11 @@ export interface PastLimit {
  * object takes both from here, never from the path or the query.
  */
 export class ReadScope {
-  readonly #parts: ScopeParts;
+  readonly #parts: ScopeDependencies;
   readonly #allowed: AllowedAccess;
   #firstRevision: Promise<Revision> | undefined;
 
-  constructor(parts: ScopeParts, allowed: AllowedAccess) {
+  constructor(parts: ScopeDependencies, allowed: AllowedAccess) {
     this.#parts = parts;
     this.#allowed = allowed;
   }
@@ -89,7 +89,7 @@ export class ReadScope {
     if (at >= first) return undefined;
     const namespace = JSON.stringify(this.#allowed.access.resource?.namespace);
     const message = `revision ${at} is before the creation of the namespace ${namespace}: its history begins at revision ${first}`;
-    return { revision: first, refusal: new ApiError('Expired', message) };
+    return { revision: first, error: new ApiError('Expired', message) };
   }
 
   async #beginningFor({ isNamespaced }: Decision): Promise<Revision> {
@@ -114,6 +114,6 @@ export class ReadScope {
     const message =
       `User ${JSON.stringify(requester.user)} cannot read Secrets as they were more than ${recentSecretsMs / 60_000} minutes ago: ` +
       `that needs the permission to ${verb} the resource "secrets/history"`;
-    return { revision: recent, refusal: new ApiError('Forbidden', message) };
+    return { revision: recent, error: new ApiError('Forbidden', message) };
   }
 }

@@ -2,12 +2,12 @@ import type { ToldChange } from '@berth/api';
 import { parseStorageKey } from '@berth/registry';
 import { defaultRetention } from '@berth/store';
 import { changedKey, changesIn, type RecordedChange, readRecords } from '../audit/change-records.ts';
-import type { ServerParts } from './server-parts.ts';
+import type { HandlerDependencies } from './server-parts.ts';
 
 export interface RecordedChangesRequest {
   /** Only this namespace's record is read; undefined: all. */
   readonly namespace: string | undefined;
-  shows(key: string, revision: number): boolean | Promise<boolean>;
+  isVisible(key: string, revision: number): boolean | Promise<boolean>;
   /** Only changes between these revisions, and between these times. The revisions and `sinceMs` are excluded. */
   readonly after: number;
   readonly before: number;
@@ -18,7 +18,7 @@ export interface RecordedChangesRequest {
 
 /** The changes by users from before the retained history, newest first. `before` is set if there is another page. */
 export async function recordedChanges(
-  { registry, store, world }: ServerParts,
+  { registry, store, world }: HandlerDependencies,
   request: RecordedChangesRequest,
 ): Promise<{ readonly items: readonly ToldChange[]; readonly before?: number }> {
   const sinceMs = Math.max(request.sinceMs, world.clock.wallMs() - defaultRetention.historyMs);
@@ -29,7 +29,7 @@ export async function recordedChanges(
       const [at, wallMs] = change;
       if (at <= request.after || at >= request.before || wallMs <= sinceMs || wallMs > request.untilMs) continue;
       const key = changedKey(record, change);
-      if (await request.shows(key, at)) found.push({ key, change });
+      if (await request.isVisible(key, at)) found.push({ key, change });
     }
   }
   found.sort((left, right) => right.change[0] - left.change[0]);

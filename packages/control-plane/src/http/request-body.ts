@@ -7,7 +7,7 @@ import { bodyBounds, parseJson } from './json-text.ts';
 import { largeBytes } from './large-bodies.ts';
 import { parseMediaType } from './media-type.ts';
 import { stateOf } from './request-state.ts';
-import type { ServerParts } from './server-parts.ts';
+import type { HandlerDependencies } from './server-parts.ts';
 
 /** The expected type of a body: its name for error messages, and its schema for protobuf. */
 interface ExpectedBody {
@@ -46,7 +46,7 @@ export const bodyMediaTypes: readonly string[] = Object.keys(parsers);
  * Decodes a large JSON or YAML body in the worker thread. Resolves to undefined for other formats. The result is safe
  * to parse on the main thread.
  */
-export async function largeText(server: ServerParts, request: FastifyRequest): Promise<BodyText | undefined> {
+export async function largeText(server: HandlerDependencies, request: FastifyRequest): Promise<BodyText | undefined> {
   const { body, headers } = request;
   const { type } = parseMediaType(headers['content-type'] ?? 'application/json');
   const format = /^application\/(?:[-\w.]+\+)?yaml$/.test(type)

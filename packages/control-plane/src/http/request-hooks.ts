@@ -23,7 +23,7 @@ import { setState, stateOf, type Wait, waitedMs } from './request-state.ts';
 import { type RequestTarget, requestTarget } from './request-target.ts';
 import type { ResourcePath } from './resource-path.ts';
 import type { ClusterInfo, ServerLimits } from './server-options.ts';
-import type { StandingAccess } from './standing-access.ts';
+import type { Reauthorizer } from './standing-access.ts';
 
 export interface RequestHooks {
   /**
@@ -49,7 +49,7 @@ export interface RequestHooksOptions {
   readonly clusterInfo: ClusterInfo;
   readonly audit?: AuditTrail;
   readonly extensions?: Pick<ExtensionApis, 'at'>;
-  readonly standing: StandingAccess;
+  readonly reauthorizer: Reauthorizer;
   readonly streams: OpenStreams;
   readonly world: World;
 }
@@ -62,14 +62,14 @@ export function requestHooks(options: RequestHooksOptions): RequestHooks {
     async begin(request, reply) {
       const target = requestTarget(request.method, request.url, request.query as Query, {
         isServed: (path) => isServed(options.kinds, path),
-        isPassedOn: (group, version) => options.extensions?.at(group, version) !== undefined,
+        isAggregated: (group, version) => options.extensions?.at(group, version) !== undefined,
       });
       const state = {
         startedMs: world.clock.monotonicMs(),
         target,
         requester: undefined,
         holds: new RequestHolds(),
-        notes: new Map(),
+        auditAnnotations: new Map(),
         waits: [],
       };
       setState(request, state);
@@ -112,7 +112,7 @@ export function requestHooks(options: RequestHooksOptions): RequestHooks {
       // Long-running handlers write their own headers, bypassing Fastify.
       for (const [name, value] of Object.entries(classification.schema.headers)) reply.raw.setHeader(name, value);
       options.audit?.started(request);
-      keepAdmitted(options, own, request, reply);
+      reauthorizeWhileOpen(options, own, request, reply);
     },
     inflight: () => inflight,
   };
@@ -154,15 +154,15 @@ async function sender(
 }
 
 /** Keeps a long-running request open only while it would still be authorized. */
-function keepAdmitted(
+function reauthorizeWhileOpen(
   options: RequestHooksOptions,
   own: Requester,
   request: FastifyRequest,
   reply: FastifyReply,
 ): void {
-  const { standing, streams } = options;
+  const { reauthorizer, streams } = options;
   const { raw } = reply;
-  const kept = standing.add({
+  const kept = reauthorizer.add({
     sender: own,
     async admit() {
       const { requester } = await sender(options, request);
@@ -224,12 +224,12 @@ export async function permit(
   if (decision.allowed) return decision;
   const byPath = equivalent === undefined ? decision : await authorize(requester, attributes, 'cached');
   if (byPath.allowed) return byPath;
-  const refusal = refusalOf(requester, equivalent ?? attributes);
-  if (decision.reason === undefined) throw refusal;
-  throw new ApiError('Forbidden', `${refusal.message}: ${decision.reason}`, refusal.status.details);
+  const denial = denialOf(requester, equivalent ?? attributes);
+  if (decision.reason === undefined) throw denial;
+  throw new ApiError('Forbidden', `${denial.message}: ${decision.reason}`, denial.status.details);
 }
 
-function refusalOf({ user }: Requester, { verb, path, resource }: Access): ApiError {
+function denialOf({ user }: Requester, { verb, path, resource }: Access): ApiError {
   if (resource === undefined) return pathDenied(user, verb, path);
   const { group, plural, subresource, namespace, name } = resource;
   return accessDenied({

@@ -2,14 +2,14 @@ import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { ShareHolder } from '../fairness/user-shares.ts';
 import { largeBytes } from './large-bodies.ts';
 import { stateOf } from './request-state.ts';
-import type { ServerParts } from './server-parts.ts';
+import type { HandlerDependencies } from './server-parts.ts';
 
 /** A client that reads nothing of a large response for this long is disconnected, to free the memory. */
-const stalledAnswerMs = 60_000;
+const stalledResponseMs = 60_000;
 
 /** A request that is being served. */
 export interface ServedRequest {
-  readonly server: Pick<ServerParts, 'registry' | 'shares'>;
+  readonly server: Pick<HandlerDependencies, 'registry' | 'shares'>;
   readonly request: FastifyRequest;
   readonly reply: FastifyReply;
 }
@@ -21,12 +21,12 @@ export function shareHolderOf(request: FastifyRequest): ShareHolder {
 }
 
 /** Waits until the user may hold a response of this size in memory. It stays reserved until the client has read it. */
-export async function reserveAnswer({ reply, request, server }: ServedRequest, bytes: number): Promise<void> {
+export async function reserveResponse({ reply, request, server }: ServedRequest, bytes: number): Promise<void> {
   if (bytes <= largeBytes) return;
   const { holds } = stateOf(request);
   const holder = shareHolderOf(request);
   holds.add(await server.shares.reserveBytes(holder, 'answers', bytes, holds.signal));
-  reply.raw.setTimeout(stalledAnswerMs, () => reply.raw.destroy());
+  reply.raw.setTimeout(stalledResponseMs, () => reply.raw.destroy());
   // Large responses are encoded one at a time, so that node heartbeats and small requests are served between them.
   if (!holder.isExempt) await server.registry.steps.next(bytes);
 }

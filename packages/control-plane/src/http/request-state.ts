@@ -22,7 +22,7 @@ export interface RequestState {
   /** The authenticated user, if the request uses impersonation. */
   impersonator?: Requester;
   /** Audit annotations from webhooks and policies. */
-  readonly notes: Map<string, string>;
+  readonly auditAnnotations: Map<string, string>;
   /** Waits that the server is not responsible for: in a flow control queue, and for webhooks. They may overlap. */
   readonly waits: Wait[];
   /** The body, once its handler has read it as text. Not known to be valid. */

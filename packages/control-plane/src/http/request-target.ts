@@ -20,18 +20,18 @@ export interface ServedPaths {
   /** Whether a path names a served kind and subresource. Only those become metric labels. */
   isServed(path: ResourcePath): boolean;
   /** Whether a group version is aggregated. Its subresources may have additional path segments. */
-  isPassedOn(group: string, version: string): boolean;
+  isAggregated(group: string, version: string): boolean;
 }
 
 export function requestTarget(
   method: string,
   url: string,
   query: Query,
-  { isPassedOn, isServed }: ServedPaths,
+  { isAggregated, isServed }: ServedPaths,
 ): RequestTarget {
   const path = url.split('?', 1)[0] as string;
-  const resource = parseResourcePath(path) ?? parseLongPath(path, isPassedOn);
-  if (resource === undefined) return besideTheApi(method, path);
+  const resource = parseResourcePath(path) ?? parseLongPath(path, isAggregated);
+  if (resource === undefined) return nonResourceTarget(method, path);
   const verb = verbOf(method, resource, query);
   const labelled = verb === 'get' || verb === 'list' || verb === 'watch' ? verb.toUpperCase() : method;
   return {
@@ -43,10 +43,10 @@ export function requestTarget(
 }
 
 /** Parses an aggregated API path up to the subresource. The rest does not affect authorization. */
-function parseLongPath(path: string, isPassedOn: ServedPaths['isPassedOn']): ResourcePath | undefined {
+function parseLongPath(path: string, isAggregated: ServedPaths['isAggregated']): ResourcePath | undefined {
   const segments = path.split('/');
   const [, root, group = '', version = '', first] = segments;
-  if (root !== 'apis' || !isPassedOn(group, version)) return undefined;
+  if (root !== 'apis' || !isAggregated(group, version)) return undefined;
   return parseResourcePath(segments.slice(0, first === 'namespaces' ? 9 : 7).join('/'));
 }
 
@@ -81,7 +81,7 @@ function resourceLabels(path: ResourcePath): Omit<RequestLabels, 'verb'> {
   return { group, version, resource: plural, subresource, scope };
 }
 
-function besideTheApi(method: string, path: string): RequestTarget {
+function nonResourceTarget(method: string, path: string): RequestTarget {
   const equivalent = method === 'GET' ? explainedPod(path) : undefined;
   return {
     attributes: { verb: method.toLowerCase(), path },

@@ -4,8 +4,8 @@ import { isStorableName } from '@berth/registry';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { podPortForward } from '../streams/port-forward-handler.ts';
 import { podAttach, podExec } from '../streams/program-handlers.ts';
-import type { Answer } from './answer.ts';
-import { type ApiCall, formOf } from './api-call.ts';
+import type { ApiResponse } from './answer.ts';
+import { type ApiCall, formatOf } from './api-call.ts';
 import { bindNamed, bindPosted } from './binding-handlers.ts';
 import { send } from './error-answer.ts';
 import { evict } from './eviction-handler.ts';
@@ -29,12 +29,12 @@ import { stateOf } from './request-state.ts';
 import type { ResourcePath } from './resource-path.ts';
 import { reviewHandlers } from './review-handlers.ts';
 import { getScale, patchScale, updateScale } from './scale-handlers.ts';
-import type { ServerParts } from './server-parts.ts';
+import type { HandlerDependencies } from './server-parts.ts';
 import { createToken } from './token-handler.ts';
 import { warningHeader } from './warning-header.ts';
 import { watchObjects } from './watch-handler.ts';
 
-type Handler = (call: ApiCall) => Promise<Answer>;
+type Handler = (call: ApiCall) => Promise<ApiResponse>;
 type Handlers = Readonly<Partial<Record<string, Handler>>>;
 
 /** The handlers for a collection such as `…/pods`, by verb. */
@@ -75,7 +75,7 @@ const subresources: Readonly<Record<string, Handlers>> = {
 };
 
 /** Serves all kinds below `/api` and `/apis`. The kind is looked up for each request. */
-export function resourceRoutes(app: FastifyInstance, server: ServerParts): void {
+export function resourceRoutes(app: FastifyInstance, server: HandlerDependencies): void {
   app.removeAllContentTypeParsers();
   app.addContentTypeParser('*', receiveBody(server.limits.bodyBytes));
   const serve = async (request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> => {
@@ -104,7 +104,7 @@ export function resourceRoutes(app: FastifyInstance, server: ServerParts): void 
       throw methodNotAllowed({ group: call.kind.group, resource: call.kind.plural }, 'HEAD');
     const handler = handlerFor(call, verb);
     // Before anything is changed: 406 must not come after a write.
-    if (request.method !== 'GET' && target.kind !== 'longRunning') formOf(call);
+    if (request.method !== 'GET' && target.kind !== 'longRunning') formatOf(call);
     send(reply, inAcceptedEncoding(call, await handler(call)));
     return reply;
   };
@@ -113,7 +113,7 @@ export function resourceRoutes(app: FastifyInstance, server: ServerParts): void 
   app.route({ method, url: '/apis/:group/:version/*', handler: serve });
 }
 
-function kindAt(server: ServerParts, path: ResourcePath): Kind {
+function kindAt(server: HandlerDependencies, path: ResourcePath): Kind {
   const binding = path.plural === 'bindings' && path.group === '' ? 'pods' : path.plural;
   const kind = server.registry.kinds.at(path.group, path.version, binding);
   if (kind === undefined) throw routeNotFound(otherVersion(server, path));
@@ -124,7 +124,7 @@ function kindAt(server: ServerParts, path: ResourcePath): Kind {
 }
 
 /** Tells a client that requests a version which Kubernetes has removed which version to use. */
-function otherVersion({ registry }: ServerParts, { group, plural, version }: ResourcePath): string | undefined {
+function otherVersion({ registry }: HandlerDependencies, { group, plural, version }: ResourcePath): string | undefined {
   const served = registry.kinds.all.find(
     (kind) => kind.plural === plural && (kind.group === group || group === 'extensions'),
   );

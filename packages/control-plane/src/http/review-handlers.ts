@@ -15,7 +15,7 @@ import {
   type UserInfo,
 } from '@berth/api';
 import type { Requester } from '@berth/registry';
-import type { Answer } from './answer.ts';
+import type { ApiResponse } from './answer.ts';
 import { type ApiCall, plainEncodingOf } from './api-call.ts';
 import { valueAnswer } from './object-answer.ts';
 import { readBody } from './sub-resource-body.ts';
@@ -35,41 +35,41 @@ export const reviewKinds: readonly Kind[] = [
 ].map((kind) => kind as Kind<ApiObject>);
 
 /** By resource. */
-export const reviewHandlers: Readonly<Record<string, (call: ApiCall) => Promise<Answer>>> = {
+export const reviewHandlers: Readonly<Record<string, (call: ApiCall) => Promise<ApiResponse>>> = {
   async [selfSubjectAccessReview.resource](call) {
     const { spec } = read(call, selfSubjectAccessReview);
-    return await accessAnswer(call, spec, call.requester, spec);
+    return await accessResponse(call, spec, call.requester, spec);
   },
   async [subjectAccessReview.resource](call) {
     const { spec } = read(call, subjectAccessReview);
-    return await accessAnswer(call, spec, somebody(spec), spec);
+    return await accessResponse(call, spec, subjectOf(spec), spec);
   },
   async [localSubjectAccessReview.resource](call) {
     const { spec } = read(call, localSubjectAccessReview);
     const { namespace } = call.path;
     if (spec.resourceAttributes?.namespace !== namespace)
       throw badRequest(`spec.resourceAttributes.namespace must match namespace: ${namespace}`);
-    return await accessAnswer(call, spec, somebody(spec), spec);
+    return await accessResponse(call, spec, subjectOf(spec), spec);
   },
   async [selfSubjectRulesReview.resource](call) {
     const { spec } = read(call, selfSubjectRulesReview);
     const { namespace = '' } = spec;
     if (namespace === '') throw badRequest('no namespace on request');
     const { isComplete, rules } = await call.server.rulesOf(call.requester, namespace);
-    return answer(call, { spec, status: { ...sorted(rules), incomplete: !isComplete } });
+    return respond(call, { spec, status: { ...sorted(rules), incomplete: !isComplete } });
   },
   async [selfSubjectReview.resource](call) {
     read(call, selfSubjectReview);
-    return answer(call, { status: { userInfo: userInfoOf(call.requester) } });
+    return respond(call, { status: { userInfo: userInfoOf(call.requester) } });
   },
   async [tokenReview.resource](call) {
     const { spec } = read(call, tokenReview);
-    const verdict = await call.server.judgeToken(spec.token, spec.audiences);
+    const verdict = await call.server.reviewToken(spec.token, spec.audiences);
     const status =
       verdict?.kind === 'accepted'
         ? { authenticated: true, user: userInfoOf(verdict.requester), audiences: verdict.audiences }
         : { authenticated: false, error: verdict?.reason ?? 'the token has expired or was not issued by this cluster' };
-    return answer(call, { spec, status });
+    return respond(call, { spec, status });
   },
 };
 
@@ -77,7 +77,7 @@ function read<T extends ApiObject>(call: ApiCall, kind: Kind<T>): T {
   return readBody(call, { ...kind, defaulted: true }, writeContext(call));
 }
 
-function answer(call: ApiCall, content: object): Answer {
+function respond(call: ApiCall, content: object): ApiResponse {
   const { apiVersion, kind } = call.kind;
   return valueAnswer(
     { kind, apiVersion, metadata: { creationTimestamp: null }, ...content },
@@ -86,9 +86,9 @@ function answer(call: ApiCall, content: object): Answer {
   );
 }
 
-async function accessAnswer(call: ApiCall, spec: object, who: Requester, asked: AskedAttributes): Promise<Answer> {
+async function accessResponse(call: ApiCall, spec: object, who: Requester, asked: AskedAttributes): Promise<ApiResponse> {
   const { allowed, reason } = await call.server.authorize(who, accessOf(asked));
-  return answer(call, { spec, status: { allowed, ...(reason === undefined ? {} : { reason }) } });
+  return respond(call, { spec, status: { allowed, ...(reason === undefined ? {} : { reason }) } });
 }
 
 function accessOf({ nonResourceAttributes, resourceAttributes }: AskedAttributes): Access {
@@ -109,7 +109,7 @@ function given<K extends string>(texts: Readonly<Record<K, string | undefined>>)
   >;
 }
 
-function somebody({ extra, groups = [], uid, user = '' }: SubjectAccessReviewSpec): Requester {
+function subjectOf({ extra, groups = [], uid, user = '' }: SubjectAccessReviewSpec): Requester {
   return { user, groups, ...(uid === undefined ? {} : { uid }), ...(extra === undefined ? {} : { extra }) };
 }
 

@@ -1,10 +1,10 @@
 import { encodeObject, type Scale, scaleMessage, scaleResource } from '@berth/api';
 import { applyPatch, readValue, scaleKind, scaleOf } from '@berth/registry';
 import { revision } from '@berth/store';
-import type { Answer } from './answer.ts';
+import type { ApiResponse } from './answer.ts';
 import type { ApiCall } from './api-call.ts';
-import { refuseForce } from './field-manager.ts';
-import { objectAnswer } from './object-answer.ts';
+import { rejectForce } from './field-manager.ts';
+import { objectResponse } from './object-answer.ts';
 import { objectNameOf } from './object-handlers.ts';
 import { applyOf, isApply, patchOf } from './patch-body.ts';
 import { getConsistency } from './read-consistency.ts';
@@ -13,34 +13,34 @@ import { writeContext } from './write-context.ts';
 
 /** `…/scale`: the number of replicas of any workload in one common form. */
 
-export async function getScale(call: ApiCall): Promise<Answer> {
+export async function getScale(call: ApiCall): Promise<ApiResponse> {
   const { kind, query, server } = call;
   const workload = await server.registry.read(kind, objectNameOf(call), getConsistency(query));
-  return scaleAnswer(call, scaleOf(kind, workload.object()));
+  return scaleResponse(call, scaleOf(kind, workload.object()));
 }
 
-export function updateScale(call: ApiCall): Promise<Answer> {
+export function updateScale(call: ApiCall): Promise<ApiResponse> {
   const wanted = readBody(call, scaleKind, writeContext(call));
-  return answer(call, () => wanted);
+  return respond(call, () => wanted);
 }
 
-export async function patchScale(call: ApiCall): Promise<Answer> {
+export async function patchScale(call: ApiCall): Promise<ApiResponse> {
   if (isApply(call)) {
     const { context, patch } = applyOf(call);
-    return scaleAnswer(call, await call.server.registry.applyScale(call.kind, objectNameOf(call), patch, context));
+    return scaleResponse(call, await call.server.registry.applyScale(call.kind, objectNameOf(call), patch, context));
   }
-  refuseForce(call);
+  rejectForce(call);
   const patch = patchOf(call);
   const context = writeContext(call);
-  return await answer(call, (current) => readValue(scaleKind, applyPatch(scaleMessage, patch, current), context));
+  return await respond(call, (current) => readValue(scaleKind, applyPatch(scaleMessage, patch, current), context));
 }
 
-async function answer(call: ApiCall, make: (current: Scale) => Scale): Promise<Answer> {
+async function respond(call: ApiCall, make: (current: Scale) => Scale): Promise<ApiResponse> {
   const scale = await call.server.registry.scale(call.kind, objectNameOf(call), make, writeContext(call));
-  return scaleAnswer(call, scale);
+  return scaleResponse(call, scale);
 }
 
-function scaleAnswer(call: ApiCall, scale: Scale): Answer {
+function scaleResponse(call: ApiCall, scale: Scale): ApiResponse {
   const modRevision = revision(Number(scale.metadata.resourceVersion ?? 0));
-  return objectAnswer({ ...call, kind: scaleResource }, { value: encodeObject(scaleResource, scale), modRevision });
+  return objectResponse({ ...call, kind: scaleResource }, { value: encodeObject(scaleResource, scale), modRevision });
 }

@@ -6,12 +6,12 @@ import type { Logger } from 'pino';
 import type { Registry as MetricsRegistry } from 'prom-client';
 import type { ExtensionApis } from '../aggregation/extension-apis.ts';
 import type { AuditTrail } from '../audit/audit-trail.ts';
-import type { JudgeToken } from '../security/account-authentication.ts';
+import type { ReviewToken } from '../security/account-authentication.ts';
 import type { RulesOf } from '../security/authorization.ts';
 import type { ServiceAccountTokens } from '../security/service-account-tokens.ts';
 import type { Authenticate, Authorize } from './access.ts';
 import type { Readiness } from './readiness.ts';
-import type { ServerParts } from './server-parts.ts';
+import type { HandlerDependencies } from './server-parts.ts';
 import type { OpenStream } from './stream-port.ts';
 import type { OpenTunnel } from './tunnel-port.ts';
 
@@ -24,7 +24,7 @@ export interface ApiServerOptions {
   readonly authorize: Authorize;
   readonly rulesOf: RulesOf;
   /** Identifies the user of a bearer token, regardless of who presents it. */
-  readonly judgeToken: JudgeToken;
+  readonly reviewToken: ReviewToken;
   readonly tokens: ServiceAccountTokens;
   /** Absent only in tests that inject requests. */
   readonly tls?: TlsOptions;
@@ -52,7 +52,7 @@ export interface RouteExtension {
   /** Routes without authentication. They must identify the client themselves (join, renewal). */
   open?(app: FastifyInstance): void | Promise<void>;
   /** Routes behind authentication and path-based authorization. */
-  guarded?(app: FastifyInstance, server: ServerParts): void | Promise<void>;
+  guarded?(app: FastifyInstance, server: HandlerDependencies): void | Promise<void>;
 }
 
 /** PEM texts. */
@@ -85,7 +85,7 @@ export interface ServerLimits {
   /** Bytes of large request bodies that are being received or stored. Further requests wait. */
   readonly bodyBytesInFlight: number;
   /** Bytes of large responses that clients have not read yet. Further requests wait. */
-  readonly answerBytesInFlight: number;
+  readonly responseBytesInFlight: number;
   /**
    * Bytes that users may write to a namespace with permissions from its RoleBindings. Further writes get 429. Infinity
    * disables the limit.
@@ -102,7 +102,7 @@ export const defaultLimits: ServerLimits = {
   requestSeats: 600,
   longRunningRequests: 10_000,
   bodyBytesInFlight: 32 * 1024 * 1024,
-  answerBytesInFlight: 128 * 1024 * 1024,
+  responseBytesInFlight: 128 * 1024 * 1024,
   namespaceWriteBytesPerHour: 128 * 1024 * 1024,
   watchBufferBytes: 4 * 1024 * 1024,
   watchSecondsMin: 1_800,

@@ -6,12 +6,12 @@ import type { RequestMetrics } from './request-metrics.ts';
 import type { ApiServerOptions, ServerLimits } from './server-options.ts';
 
 /** The dependencies of the handlers. */
-export interface ServerParts
+export interface HandlerDependencies
   extends Pick<
     ApiServerOptions,
     | 'authorize'
     | 'rulesOf'
-    | 'judgeToken'
+    | 'reviewToken'
     | 'readiness'
     | 'registry'
     | 'store'

@@ -3,7 +3,7 @@ import type { ObjectCache, ObjectChange, Requester } from '@berth/registry';
 import type { World } from '@berth/world';
 
 /** An authorized long-running request. */
-export interface StandingRequest {
+export interface LongRunningRequest {
   /** The authenticated user. */
   readonly sender: Requester;
   /** Rejects if the user no longer has access. */
@@ -11,11 +11,11 @@ export interface StandingRequest {
   readonly end: () => void;
 }
 
-export interface StandingAccessOptions {
+export interface ReauthorizerOptions {
   readonly cache: Pick<ObjectCache, 'onChange'>;
   readonly world: Pick<World, 'timers'>;
   /** Whether an error is a definite denial and not a temporary failure. */
-  isRefusal(error: unknown): boolean;
+  isDenial(error: unknown): boolean;
 }
 
 const { clusterRoleBindings, clusterRoles, pods, roleBindings, roles, secrets, serviceAccounts } = resources;
@@ -26,77 +26,77 @@ const podNameKey = 'authentication.kubernetes.io/pod-name';
 const tokenSecret = 'kubernetes.io/service-account-token';
 
 /** A replaced binding is briefly absent, so changes are batched for this long. */
-const lookAfterMs = 250;
+const recheckDelayMs = 250;
 
 /**
  * Closes watches, logs and streams whose user has lost access. All are reauthorized when roles change, and those of a
  * service account when an object that its token may be bound to is deleted.
  */
-export class StandingAccess implements Disposable {
-  readonly #options: StandingAccessOptions;
-  readonly #requests = new Set<StandingRequest>();
+export class Reauthorizer implements Disposable {
+  readonly #options: ReauthorizerOptions;
+  readonly #requests = new Set<LongRunningRequest>();
   /** Deleted objects that tokens may be bound to. */
   readonly #gone = new Set<string>();
   readonly #following: Disposable;
-  #isEverybodyDoubtful = false;
-  #look: Disposable | undefined;
+  #recheckEveryRequest = false;
+  #recheckTimer: Disposable | undefined;
 
-  constructor(options: StandingAccessOptions) {
+  constructor(options: ReauthorizerOptions) {
     this.#options = options;
     this.#following = options.cache.onChange((change) => this.#take(change));
   }
 
   /** Dispose of the result when the request ends normally. */
-  add(request: StandingRequest): Disposable {
+  add(request: LongRunningRequest): Disposable {
     this.#requests.add(request);
     return { [Symbol.dispose]: () => this.#requests.delete(request) };
   }
 
   [Symbol.dispose](): void {
     this.#following[Symbol.dispose]();
-    this.#look?.[Symbol.dispose]();
+    this.#recheckTimer?.[Symbol.dispose]();
     this.#requests.clear();
   }
 
   #take({ after, before, key, resource }: ObjectChange): void {
     if (this.#requests.size === 0) return;
-    if (rolesAndBindings.has(resource)) this.#isEverybodyDoubtful = true;
+    if (rolesAndBindings.has(resource)) this.#recheckEveryRequest = true;
     else if (after !== undefined) return;
     else if (resource === pods.resource || resource === serviceAccounts.resource) this.#gone.add(`${resource}/${key}`);
     else if (resource === secrets.resource && before?.['type'] === tokenSecret)
       this.#gone.add(`${resource}/${key.split('/', 1)[0]}`);
     else return;
-    this.#look ??= this.#options.world.timers.after(lookAfterMs, () => void this.#lookAtAll());
+    this.#recheckTimer ??= this.#options.world.timers.after(recheckDelayMs, () => void this.#recheckAll());
   }
 
-  async #lookAtAll(): Promise<void> {
-    const [isEverybody, gone] = [this.#isEverybodyDoubtful, new Set(this.#gone)];
-    this.#look = undefined;
-    this.#isEverybodyDoubtful = false;
+  async #recheckAll(): Promise<void> {
+    const [isAll, gone] = [this.#recheckEveryRequest, new Set(this.#gone)];
+    this.#recheckTimer = undefined;
+    this.#recheckEveryRequest = false;
     this.#gone.clear();
-    const doubtful = [...this.#requests].filter(
-      ({ sender }) => isEverybody || groundsOf(sender).some((ground) => gone.has(ground)),
+    const affected = [...this.#requests].filter(
+      ({ sender }) => isAll || boundObjectsOf(sender).some((key) => gone.has(key)),
     );
-    await Promise.all(doubtful.map((request) => this.#admitAgain(request)));
+    await Promise.all(affected.map((request) => this.#admitAgain(request)));
   }
 
-  async #admitAgain(request: StandingRequest): Promise<void> {
+  async #admitAgain(request: LongRunningRequest): Promise<void> {
     try {
       await request.admit();
     } catch (error) {
       if (!this.#requests.has(request)) return;
-      if (this.#options.isRefusal(error)) request.end();
+      if (this.#options.isDenial(error)) request.end();
       else {
         // Without a quorum there is no decision, so retry until there is one.
-        this.#isEverybodyDoubtful = true;
-        this.#look ??= this.#options.world.timers.after(lookAfterMs, () => void this.#lookAtAll());
+        this.#recheckEveryRequest = true;
+        this.#recheckTimer ??= this.#options.world.timers.after(recheckDelayMs, () => void this.#recheckAll());
       }
     }
   }
 }
 
 /** The objects that a service account token may be bound to: the account, a pod, or a Secret in its namespace. */
-function groundsOf({ extra = {}, user }: Requester): readonly string[] {
+function boundObjectsOf({ extra = {}, user }: Requester): readonly string[] {
   const [, namespace, name] = /^system:serviceaccount:([^:]+):([^:]+)$/.exec(user) ?? [];
   if (namespace === undefined) return [];
   const ofPods = (extra[podNameKey] ?? []).map((pod) => `${pods.resource}/${namespace}/${pod}`);

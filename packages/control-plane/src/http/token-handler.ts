@@ -12,7 +12,7 @@ import {
 } from '@berth/api';
 import type { BodyKind } from '@berth/registry';
 import type { AccountClaims, NamedObject } from '../security/service-account-tokens.ts';
-import type { Answer } from './answer.ts';
+import type { ApiResponse } from './answer.ts';
 import { type ApiCall, plainEncodingOf } from './api-call.ts';
 import { valueAnswer } from './object-answer.ts';
 import { objectNameOf } from './object-handlers.ts';
@@ -30,7 +30,7 @@ const tokenRequestKind: BodyKind<TokenRequest> = {
 const fresh = { kind: 'linearizable' } as const;
 
 /** `POST …/serviceaccounts/NAME/token`, used by `kubectl create token`. */
-export async function createToken(call: ApiCall): Promise<Answer> {
+export async function createToken(call: ApiCall): Promise<ApiResponse> {
   const { metadata, spec } = readBody(call, tokenRequestKind, writeContext(call));
   const { registry, tokens } = call.server;
   const name = objectNameOf(call);

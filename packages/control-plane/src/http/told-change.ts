@@ -3,23 +3,23 @@ import { decodeStored, type PastChange, parseCause, type StoredObject } from '@b
 
 const fieldsMax = 10;
 
-export function toldChange({ cause, event, revision, wallMs }: PastChange): ToldChange {
+export function changeRecordOf({ cause, event, revision, wallMs }: PastChange): ToldChange {
   const before = event.previous === undefined ? undefined : decodeStored(event.previous);
   const after = event.kind === 'put' ? decodeStored(event.kv) : undefined;
-  const shown = after ?? before;
-  if (shown === undefined) throw new Error(`the change at revision ${revision} has neither an old nor a new object`);
+  const object = after ?? before;
+  if (object === undefined) throw new Error(`the change at revision ${revision} has neither an old nor a new object`);
   const { kind, name, trigger } = parseCause(cause);
   const client = kind === 'user' && after !== undefined ? clientOf(before, after) : undefined;
   const isChange = before !== undefined && after !== undefined;
   const { fields, more } = isChange ? objectDifference(before, after, fieldsMax) : { fields: [], more: 0 };
-  const { metadata } = shown;
+  const { metadata } = object;
   return {
     revision,
     time: new Date(wallMs).toISOString(),
     type: isChange ? 'changed' : after === undefined ? 'deleted' : 'created',
     object: {
-      apiVersion: shown.apiVersion,
-      kind: shown.kind,
+      apiVersion: object.apiVersion,
+      kind: object.kind,
       ...(metadata.namespace === undefined ? {} : { namespace: metadata.namespace }),
       name: metadata.name,
     },
@@ -31,7 +31,7 @@ export function toldChange({ cause, event, revision, wallMs }: PastChange): Told
 }
 
 /** Redacts a change for a user who may not read the object, leaving the time, the kind and the type of writer. */
-export function withheld({ by, object, revision, time, type }: ToldChange): ToldChange {
+export function redacted({ by, object, revision, time, type }: ToldChange): ToldChange {
   const { apiVersion, kind } = object;
   return { revision, time, type, object: { apiVersion, kind }, by: { kind: by.kind }, fields: [], moreFields: 0 };
 }

@@ -1,29 +1,29 @@
 import type { Kind } from '@berth/api';
 import { type KindDirectory, type ObjectName, parseStorageKey, type Requester } from '@berth/registry';
-import { ReadScope, type ScopeParts } from './read-scope.ts';
+import { ReadScope, type ScopeDependencies } from './read-scope.ts';
 
-type VisibilityParts = ScopeParts & { readonly registry: { readonly kinds: KindDirectory } };
+type VisibilityDependencies = ScopeDependencies & { readonly registry: { readonly kinds: KindDirectory } };
 
 /**
  * Authorizes the other objects that a response mentions: by name for `get`, by kind and namespace for `list`. An
  * instance serves one request and caches its decisions.
  */
 export class Visibility {
-  readonly #parts: VisibilityParts;
+  readonly #parts: VisibilityDependencies;
   readonly #requester: Requester;
   readonly #verb: 'get' | 'list';
   readonly #scopes = new Map<string, Promise<ReadScope | undefined>>();
   /** The first denial has brought the roles up to date, so further ones need no quorum read. */
   #freshness: 'cached' | undefined;
 
-  constructor(parts: VisibilityParts, requester: Requester, verb: 'get' | 'list') {
+  constructor(parts: VisibilityDependencies, requester: Requester, verb: 'get' | 'list') {
     this.#parts = parts;
     this.#requester = requester;
     this.#verb = verb;
   }
 
   /** Whether the user may see the change of a storage key at a revision. */
-  async showsChange(key: string, at: number): Promise<boolean> {
+  async isChangeVisible(key: string, at: number): Promise<boolean> {
     const place = parseStorageKey(key);
     const scope = place === undefined ? undefined : await this.scopeOf(place.resource, place);
     return scope !== undefined && at >= (await scope.firstRevision());
@@ -35,12 +35,12 @@ export class Visibility {
       ...(namespace === undefined ? {} : { namespace }),
       ...(this.#verb === 'list' || name === undefined ? {} : { name }),
     };
-    const question = `${resource}/${namespace ?? ''}/${place.name ?? ''}`;
-    let scope = this.#scopes.get(question);
+    const key = `${resource}/${namespace ?? ''}/${place.name ?? ''}`;
+    let scope = this.#scopes.get(key);
     if (scope === undefined) {
       const kind = this.#parts.registry.kinds.all.find((each) => each.resource === resource);
       scope = kind === undefined ? Promise.resolve(undefined) : this.#authorize(kind, place);
-      this.#scopes.set(question, scope);
+      this.#scopes.set(key, scope);
     }
     return scope;
   }

@@ -3,24 +3,24 @@ import type { Transition } from '@berth/registry';
 import { framed } from '@berth/registry';
 import type { World } from '@berth/world';
 import type { AnswerForm, MetaVersion } from './answer-form.ts';
-import type { EventForm } from './event-encoding.ts';
+import type { EventFormat } from './event-encoding.ts';
 import { partialOf, rowOf, tableOf } from './object-table.ts';
 
 /** Encodes the events, bookmarks and final error of a watch, as one JSON document per line. */
-export interface WatchForm extends EventForm {
+export interface WatchFormat extends EventFormat {
   bookmark(revision: number, annotations?: Readonly<Record<string, string>>): Buffer;
   /** An ERROR event with a Status, after which the watch ends. */
   error(status: unknown): Buffer;
 }
 
-export function watchForm(kind: Kind, form: AnswerForm, included: IncludeObject, world: World): WatchForm {
+export function watchFormat(kind: Kind, form: AnswerForm, included: IncludeObject, world: World): WatchFormat {
   switch (form.kind) {
     case 'object':
-      return objectForm(kind);
+      return objectFormat(kind);
     case 'metadata':
-      return metadataForm(form.version);
+      return metadataFormat(form.version);
     case 'table':
-      return tableForm(kind, form.version, included, world);
+      return tableFormat(kind, form.version, included, world);
     default:
       return form satisfies never;
   }
@@ -38,7 +38,7 @@ const opening = {
 } as const;
 
 /** Stored bytes between a prefix and a suffix. */
-function objectForm({ kind, apiVersion }: Kind): WatchForm {
+function objectFormat({ kind, apiVersion }: Kind): WatchFormat {
   return {
     key: 'object',
     error: errorLine,
@@ -47,7 +47,7 @@ function objectForm({ kind, apiVersion }: Kind): WatchForm {
   };
 }
 
-function metadataForm(version: MetaVersion): WatchForm {
+function metadataFormat(version: MetaVersion): WatchFormat {
   const head = { kind: 'PartialObjectMetadata', apiVersion: `meta.k8s.io/${version}` };
   return {
     key: `metadata ${version}`,
@@ -58,7 +58,7 @@ function metadataForm(version: MetaVersion): WatchForm {
 }
 
 /** Every line includes the column definitions, so that watchers can share it even as their first event. */
-function tableForm(kind: Kind, version: MetaVersion, included: IncludeObject, world: World): WatchForm {
+function tableFormat(kind: Kind, version: MetaVersion, included: IncludeObject, world: World): WatchFormat {
   const encode = (transition: Transition): Buffer => {
     const object = transition.object();
     const row = rowOf(kind, version, object, included, world.clock.wallMs());

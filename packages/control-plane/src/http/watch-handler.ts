@@ -8,15 +8,15 @@ import {
 } from '@berth/registry';
 import type { Revision, WatchEnd } from '@berth/store';
 import { openResponse } from '../streams/open-response.ts';
-import type { Answer } from './answer.ts';
+import type { ApiResponse } from './answer.ts';
 import { contentTypes } from './answer-form.ts';
-import { type ApiCall, formOf, includedObject } from './api-call.ts';
-import { acceptAsJson, protobufWatchForm, protobufWatchType } from './protobuf-answer.ts';
+import { type ApiCall, formatOf, includedObject } from './api-call.ts';
+import { acceptAsJson, protobufWatchFormat, protobufWatchType } from './protobuf-answer.ts';
 import { readConsistency } from './read-consistency.ts';
 import { reserveInitialEvents } from './request-shares.ts';
 import { lingerMs, type StreamedResponse } from './response-stream.ts';
 import { upgradeOf } from './upgrade.ts';
-import { type WatchForm, watchForm } from './watch-form.ts';
+import { type WatchFormat, watchFormat } from './watch-form.ts';
 import { startWatch, type WatchStart } from './watch-start.ts';
 import { WatchStream } from './watch-stream.ts';
 
@@ -25,11 +25,11 @@ const bookmarkIntervalMs = 30_000;
 const initialEventsEnd = { 'k8s.io/initial-events-end': 'true' } as const;
 
 /** Streams changes until the client disconnects, the watch times out or the server shuts down. */
-export async function watchObjects(call: ApiCall): Promise<Answer> {
+export async function watchObjects(call: ApiCall): Promise<ApiResponse> {
   const { server, kind, query, request, scope } = call;
   const options = parseWatchOptions(query);
   const selection = scope.select(options);
-  const form = formOf(call);
+  const form = formatOf(call);
   const { initial, ...from } = await startWatch(server.store, selection, options, readConsistency(query));
   // A watch that begins with a state has not asked for the past.
   const limit = from.resumes ? await scope.limitAfter(from.revision) : undefined;
@@ -43,8 +43,8 @@ export async function watchObjects(call: ApiCall): Promise<Answer> {
     protocols: 'any',
     messages: isProtobuf ? 'binary' : 'text',
   });
-  const json = watchForm(kind, form, includedObject(query), server.world);
-  const lines = isProtobuf ? protobufWatchForm(kind, json, { framed: upgradeOf(request.raw) === undefined }) : json;
+  const json = watchFormat(kind, form, includedObject(query), server.world);
+  const lines = isProtobuf ? protobufWatchFormat(kind, json, { framed: upgradeOf(request.raw) === undefined }) : json;
   await followUntilEnd(call, response, lines, selection, options, { ...start, sending }).catch((error: unknown) => {
     request.log.error({ err: error }, 'a watch failed');
     response.abort();
@@ -62,7 +62,7 @@ interface AuthorizedStart extends WatchStart {
 async function followUntilEnd(
   call: ApiCall,
   response: StreamedResponse,
-  form: WatchForm,
+  form: WatchFormat,
   selection: Selection,
   options: WatchOptions,
   start: AuthorizedStart,
@@ -79,7 +79,7 @@ async function followUntilEnd(
   using _open = streams.add(call.reply.raw, close);
   let sink: WatchStream | undefined;
   using _deadline = world.timers.after(watchMs(call, options, limits.watchSecondsMin), () => {
-    sink?.sayPlace();
+    sink?.sendBookmark();
     close();
   });
   if (!(await sendState(response, form, start)) || response.isGone) return;
@@ -108,11 +108,11 @@ async function followUntilEnd(
   const reason = await ended.promise;
   if (reason.kind === 'slow') metrics.watcherTerminated(call.kind.resource);
   response.end();
-  if (reason.kind === 'slow') cutIfStuck(call, response);
+  if (reason.kind === 'slow') abortIfStuck(call, response);
 }
 
 /** Sends the initial objects with backpressure. Resolves to false if the client disconnected. */
-async function sendState(response: StreamedResponse, form: WatchForm, start: WatchStart): Promise<boolean> {
+async function sendState(response: StreamedResponse, form: WatchFormat, start: WatchStart): Promise<boolean> {
   for (const kv of start.initial) {
     const line = form.encode({ type: 'ADDED', bytes: kv, object: () => decodeStored(kv) });
     if (!(await response.send(line))) return false;
@@ -121,7 +121,7 @@ async function sendState(response: StreamedResponse, form: WatchForm, start: Wat
 }
 
 /** Disconnects a client that does not read the buffered data, to free the memory. */
-function cutIfStuck(call: ApiCall, response: StreamedResponse): void {
+function abortIfStuck(call: ApiCall, response: StreamedResponse): void {
   const timer = call.server.world.timers.after(lingerMs, () => response.abort());
   call.reply.raw.once('close', () => timer[Symbol.dispose]());
 }

@@ -3,12 +3,12 @@ import { HistoryGoneError, type Selects, transitionOf } from '@berth/registry';
 import type { Revision, StoreEvent, WatchEnd, WatchSink } from '@berth/store';
 import type { EventEncodings } from './event-encoding.ts';
 import type { StreamedResponse } from './response-stream.ts';
-import type { WatchForm } from './watch-form.ts';
+import type { WatchFormat } from './watch-form.ts';
 
 export interface WatchStreamOptions {
   readonly response: StreamedResponse;
   readonly encodings: EventEncodings;
-  readonly form: WatchForm;
+  readonly form: WatchFormat;
   readonly selects: Selects | undefined;
   readonly bookmarks: boolean;
   /** The revision that the client already has. */
@@ -28,12 +28,12 @@ export interface WatchStreamOptions {
 export class WatchStream implements WatchSink {
   readonly #options: WatchStreamOptions;
   /** The last revision that the client has been sent. */
-  #place: Revision;
+  #lastRevision: Revision;
   #isExpired = false;
 
   constructor(options: WatchStreamOptions) {
     this.#options = options;
-    this.#place = options.start;
+    this.#lastRevision = options.start;
   }
 
   /**
@@ -49,31 +49,31 @@ export class WatchStream implements WatchSink {
     this.#isExpired ||= lines.length > 0 && revision <= hiddenUpTo;
     if (this.#isExpired) return false;
     if (lines.length > 0 && !response.offer(...lines)) return false;
-    this.#place = revision;
+    this.#lastRevision = revision;
     onSent(lines.length);
     return true;
   }
 
   bookmark(revision: Revision): boolean {
     const { response, form, bookmarks } = this.#options;
-    this.#place = revision;
+    this.#lastRevision = revision;
     return bookmarks ? response.offer(form.bookmark(revision)) : true;
   }
 
   /** Tells a client whose watch has timed out where to resume. */
-  sayPlace(): void {
-    this.bookmark(this.#place);
+  sendBookmark(): void {
+    this.bookmark(this.#lastRevision);
   }
 
   end(reason: WatchEnd): void {
-    const error = this.#isExpired ? expired() : refusalOf(reason);
+    const error = this.#isExpired ? expired() : errorOf(reason);
     if (error !== undefined) this.#options.response.offer(this.#options.form.error(error.status));
     this.#options.onEnd(this.#isExpired ? { kind: 'closed' } : reason);
   }
 }
 
 /** The error event that ends the stream. There is none at shutdown or for a client that is too slow. */
-function refusalOf(reason: WatchEnd): ApiError | undefined {
+function errorOf(reason: WatchEnd): ApiError | undefined {
   switch (reason.kind) {
     case 'compacted':
       return expired();

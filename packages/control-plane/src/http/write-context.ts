@@ -28,7 +28,7 @@ export function writeContext(call: ApiCall, bodyDryRun: readonly string[] = []):
     sentBytes: bodyBytes(call).length,
     beforeStoring: (bytes) => countWrite(call, bytes),
     warn: (message) => call.warn(message),
-    annotate: (key, value) => void stateOf(call.request).notes.set(key, value),
+    annotate: (key, value) => void stateOf(call.request).auditAnnotations.set(key, value),
     onWebhookWait: (fromMs, toMs) => void stateOf(call.request).waits.push({ fromMs, toMs }),
   };
 }

@@ -6,9 +6,9 @@ export function parseYaml(bytes: Uint8Array): { readonly value: unknown; readonl
   const [document, second] = documentsIn(bytes);
   if (document === undefined) throw badRequest('error parsing YAML: the body is empty');
   if (second !== undefined) throw badRequest('error parsing YAML: expected one document, got several');
-  const sentence = ({ key, place }: YamlDocument['duplicates'][number]): string =>
+  const message = ({ key, place }: YamlDocument['duplicates'][number]): string =>
     `line ${place.line}: key ${JSON.stringify(key)} already set in map`;
-  return { value: document.value, repeated: document.duplicates.map(sentence) };
+  return { value: document.value, repeated: document.duplicates.map(message) };
 }
 
 function documentsIn(bytes: Uint8Array): readonly YamlDocument[] {

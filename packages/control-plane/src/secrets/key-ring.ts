@@ -90,7 +90,7 @@ export class KeyRing {
   }
 
   /** Adds a key for decryption. */
-  learn(key: SecretKey): Promise<void> {
+  addKey(key: SecretKey): Promise<void> {
     return this.#change((file) => {
       if (this.#keys.has(key.id)) return file;
       return { ...file, keys: [...file.keys, Buffer.from(key.bytes).toString('base64')] };

@@ -5,8 +5,8 @@ import type { Logger } from 'pino';
 import { type FoundRecord, SharedRecord, type SharedRecordOptions } from '../cluster/shared-record.ts';
 import type { KeyRing } from './key-ring.ts';
 import { newSecretKey, type SecretKey } from './sealed-value.ts';
-import { countSecrets, resealSecrets, type SecretCount } from './secret-rewriting.ts';
-import type { SecretSealing } from './secret-sealing.ts';
+import { countSecrets, reencryptSecrets, type SecretCount } from './secret-rewriting.ts';
+import type { SecretEncryption } from './secret-sealing.ts';
 
 /**
  * - `spreading`: the key is distributed to all servers. Nothing is encrypted with it yet.
@@ -36,7 +36,7 @@ export interface KeyRotationOptions extends SharedRecordOptions {
   readonly store: Store;
   readonly world: World;
   readonly ring: KeyRing;
-  readonly sealing: SecretSealing;
+  readonly encryption: SecretEncryption;
   readonly log: Pick<Logger, 'info' | 'warn' | 'debug'>;
   /** The minimum time for which an old key is kept, for scheduled snapshots. */
   readonly formerKeyMs: number;
@@ -45,7 +45,7 @@ export interface KeyRotationOptions extends SharedRecordOptions {
 }
 
 /** How often to check whether the history still needs an old key. */
-const formerLookMs = 60_000;
+const oldKeyCheckMs = 60_000;
 
 /**
  * Distributes and rotates the encryption key for Secrets while the cluster runs. Keys are sent from server to server
@@ -57,17 +57,17 @@ export class KeyRotation implements AsyncDisposable {
   readonly #shared: SharedRecord<KeyRecord>;
   readonly #following: Disposable;
   /** The id of a new key that is not in the record yet. */
-  #coming: string | undefined;
+  #pendingKey: string | undefined;
 
   constructor(options: KeyRotationOptions) {
     this.#options = options;
     this.#shared = new SharedRecord(options, '/berth/secret-keys/', 'rotation');
-    let told = '';
+    let last = '';
     this.#shared.follow(
       () => this.#step(),
       (error) => {
-        if (String(error) !== told) options.log.warn({ err: error }, 'a step of the Secret key rotation failed and will be retried');
-        told = String(error);
+        if (String(error) !== last) options.log.warn({ err: error }, 'a step of the Secret key rotation failed and will be retried');
+        last = String(error);
       },
     );
     this.#following = options.store.onLeadership(() => this.#shared.wake());
@@ -86,7 +86,7 @@ export class KeyRotation implements AsyncDisposable {
     const found = await this.#shared.read('linearizable');
     if (found.record?.phase === 'rewriting')
       throw new ApiError('Conflict', 'a key rotation is already in progress: run "berth secrets status" to see its state');
-    if (!(await this.#spread(found))) throw new ApiError('Conflict', 'another key rotation was started at the same time');
+    if (!(await this.#distribute(found))) throw new ApiError('Conflict', 'another key rotation was started at the same time');
   }
 
   async status(): Promise<KeyStatus | undefined> {
@@ -105,16 +105,16 @@ export class KeyRotation implements AsyncDisposable {
       return 'soon';
     }
     if (ring.isLost(record.key)) {
-      await this.#spread(found);
+      await this.#distribute(found);
       return 'soon';
     }
-    if (ring.key(record.key) === undefined && !(await this.#learn(found, record))) return 'soon';
+    if (ring.key(record.key) === undefined && !(await this.#addKey(found, record))) return 'soon';
     if (record.phase !== 'spreading' && ring.writing?.id !== record.key) {
       await ring.writeWith(record.key);
       log.info({ key: record.key }, 'new Secret writes are encrypted with this key');
     }
-    await this.#shared.sayReached(reached(record));
-    if (record.phase === 'resting') return await this.#rest(found, record);
+    await this.#shared.reportReached(reached(record));
+    if (record.phase === 'resting') return await this.#pruneOldKeys(found, record);
     if ((await this.#shared.behind(reached(record))).length > 0) return 'soon';
     if (record.phase === 'spreading') await this.#write(kv, { ...record, phase: 'rewriting' });
     else await this.#rewrite(found, record, { phase: 'resting' });
@@ -125,16 +125,16 @@ export class KeyRotation implements AsyncDisposable {
   async #first(found: FoundRecord<KeyRecord>): Promise<void> {
     const { ring, world } = this.#options;
     const key = ring.writing?.id;
-    if (key === undefined) await this.#spread(found);
+    if (key === undefined) await this.#distribute(found);
     else await this.#write(found.kv, { phase: 'resting', key, former: [], startedMs: world.clock.wallMs() });
   }
 
-  async #spread({ kv, record }: FoundRecord<KeyRecord>): Promise<boolean> {
+  async #distribute({ kv, record }: FoundRecord<KeyRecord>): Promise<boolean> {
     const { ring, world } = this.#options;
     const next = newSecretKey(world.random);
-    this.#coming = next.id;
+    this.#pendingKey = next.id;
     try {
-      await ring.learn(next);
+      await ring.addKey(next);
       const inUse = record?.phase === 'spreading' ? ring.writing?.id : record?.key;
       const former = new Set([...(inUse === undefined ? [] : [inUse]), ...(record?.former ?? [])]);
       return await this.#write(kv, {
@@ -144,16 +144,16 @@ export class KeyRotation implements AsyncDisposable {
         startedMs: world.clock.wallMs(),
       });
     } finally {
-      this.#coming = undefined;
+      this.#pendingKey = undefined;
     }
   }
 
   /** Fetches the key. Resolves to false if it was lost with the server that created it and is being replaced. */
-  async #learn(found: FoundRecord<KeyRecord>, record: KeyRecord): Promise<boolean> {
+  async #addKey(found: FoundRecord<KeyRecord>, record: KeyRecord): Promise<boolean> {
     const { fetchKey, ring, servers, store } = this.#options;
     const key = await fetchKey(record.key);
     if (key !== undefined) {
-      await ring.learn(key);
+      await ring.addKey(key);
       return true;
     }
     const isNeeded =
@@ -164,22 +164,22 @@ export class KeyRotation implements AsyncDisposable {
       throw new Error(
         `no reachable server has the key ${record.key}, with which Secrets are encrypted: restore pki/secret-keys.json from a backup into the data directory and restart the server`,
       );
-    await this.#spread(found);
+    await this.#distribute(found);
     return false;
   }
 
   /** Removes old keys once nothing needs them. */
-  async #rest(found: FoundRecord<KeyRecord>, record: KeyRecord): Promise<'settled' | number> {
+  async #pruneOldKeys(found: FoundRecord<KeyRecord>, record: KeyRecord): Promise<'settled' | number> {
     const { formerKeyMs, ring, store, world } = this.#options;
     const { compactRevision, leadership } = store.status();
-    const coming = this.#coming === undefined ? [] : [this.#coming];
-    await ring.keepOnly([record.key, ...record.former, ...coming]);
+    const pendingKey = this.#pendingKey === undefined ? [] : [this.#pendingKey];
+    await ring.keepOnly([record.key, ...record.former, ...pendingKey]);
     if (record.former.length === 0 || leadership.kind !== 'leader') return 'settled';
     const { atMs = record.startedMs, revision = 0 } = record.rewritten ?? {};
-    if (compactRevision <= revision || world.clock.wallMs() < atMs + formerKeyMs) return formerLookMs;
+    if (compactRevision <= revision || world.clock.wallMs() < atMs + formerKeyMs) return oldKeyCheckMs;
     // A write with an unknown outcome may have been committed with an old key.
     await this.#rewrite(found, record, { former: [] });
-    return formerLookMs;
+    return oldKeyCheckMs;
   }
 
   /**
@@ -191,10 +191,10 @@ export class KeyRotation implements AsyncDisposable {
     record: KeyRecord,
     next: Pick<Partial<KeyRecord>, 'phase' | 'former'>,
   ): Promise<void> {
-    const { log, sealing, serverName, store, world } = this.#options;
+    const { log, encryption, serverName, store, world } = this.#options;
     const { leadership } = store.status();
     if (leadership.kind !== 'leader') return;
-    const count = await resealSecrets({ store, sealing, key: record.key, fence: leadership.fence, serverName });
+    const count = await reencryptSecrets({ store, encryption, key: record.key, fence: leadership.fence, serverName });
     const rewritten = { revision: store.status().revision, atMs: world.clock.wallMs() };
     if (count > 0) log.info({ key: record.key, count }, 're-encrypted Secrets with the current key');
     const isLate = count > 0 && record.phase === 'resting';

@@ -1,6 +1,6 @@
 import type { KeyValue } from '@berth/store';
 import { KeyRing, readKeyRing, writeKeyRing } from './key-ring.ts';
-import { sealedWith } from './sealed-value.ts';
+import { encryptionKeyId } from './sealed-value.ts';
 import { secretRange } from './secret-sealing.ts';
 
 /** The ids of keys that the Secrets in a restored state need and that are missing from the data directory. */
@@ -9,7 +9,7 @@ export async function missingSecretKeys(
   valuesIn: (range: typeof secretRange) => readonly KeyValue[],
 ): Promise<readonly string[]> {
   const ring = await KeyRing.open(dataDir);
-  const needed = new Set(valuesIn(secretRange).map(({ value }) => sealedWith(value)));
+  const needed = new Set(valuesIn(secretRange).map(({ value }) => encryptionKeyId(value)));
   return [...needed].filter((id) => id !== undefined && ring.key(id) === undefined && !ring.isLost(id)) as string[];
 }
 

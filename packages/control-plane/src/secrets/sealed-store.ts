@@ -11,54 +11,54 @@ import type {
   Transaction,
   WatchSink,
 } from '@berth/store';
-import { isSecretKey, type SecretSealing, secretRange } from './secret-sealing.ts';
+import { isSecretKey, type SecretEncryption, secretRange } from './secret-sealing.ts';
 
 /**
  * Wraps a store to encrypt Secrets at rest. The log, state, history and snapshots contain only the ciphertext, which is
  * the same on all members. Other values pass through unchanged.
  */
-export function sealedStore(store: Store, sealing: SecretSealing): Store {
+export function encryptedStore(store: Store, encryption: SecretEncryption): Store {
   const events = new WeakMap<StoreEvent, StoreEvent>();
-  const openAll = (kvs: readonly KeyValue[]): readonly KeyValue[] =>
-    kvs.some(({ key }) => isSecretKey(key)) ? kvs.map((kv) => sealing.open(kv)) : kvs;
-  const openEvent = (event: StoreEvent): StoreEvent => {
+  const decryptAll = (kvs: readonly KeyValue[]): readonly KeyValue[] =>
+    kvs.some(({ key }) => isSecretKey(key)) ? kvs.map((kv) => encryption.open(kv)) : kvs;
+  const decryptEvent = (event: StoreEvent): StoreEvent => {
     if (!isSecretKey(event.kind === 'put' ? event.kv.key : event.key)) return event;
     const known = events.get(event);
     if (known !== undefined) return known;
-    const previous = event.previous && sealing.open(event.previous);
-    const opened = event.kind === 'put' ? { ...event, kv: sealing.open(event.kv), previous } : { ...event, previous };
+    const previous = event.previous && encryption.open(event.previous);
+    const opened = event.kind === 'put' ? { ...event, kv: encryption.open(event.kv), previous } : { ...event, previous };
     events.set(event, opened);
     return opened;
   };
-  const openEvents = (all: readonly StoreEvent[]): readonly StoreEvent[] =>
-    all.some((event) => openEvent(event) !== event) ? all.map(openEvent) : all;
+  const decryptEvents = (all: readonly StoreEvent[]): readonly StoreEvent[] =>
+    all.some((event) => decryptEvent(event) !== event) ? all.map(decryptEvent) : all;
 
   return {
     clusterId: store.clusterId,
     async range(request): Promise<RangeResponse> {
       const response = await store.range(request);
       if (request.keysOnly === true || !touchesSecrets(request)) return response;
-      return { ...response, kvs: openAll(response.kvs) };
+      return { ...response, kvs: decryptAll(response.kvs) };
     },
     async txn(request) {
       const { failure, success } = request;
-      const sealed = (operation: Operation): Operation => sealedOperation(operation, sealing);
+      const sealed = (operation: Operation): Operation => encryptedOperation(operation, encryption);
       const response = await store.txn({
         ...request,
         success: success.map(sealed),
         ...(failure === undefined ? {} : { failure: failure.map(sealed) }),
       });
-      return { ...response, responses: response.responses.map((each) => openResponse(each, openAll)) };
+      return { ...response, responses: response.responses.map((each) => decryptResponse(each, decryptAll)) };
     },
     watch: (request, sink) =>
-      touchesSecrets(request) ? openedWatch(store, request, sink, openEvents) : store.watch(request, sink),
+      touchesSecrets(request) ? decryptingWatch(store, request, sink, decryptEvents) : store.watch(request, sink),
     compact: (revision) => store.compact(revision),
     status: () => store.status(),
     onLeadership: (listener) => store.onLeadership(listener),
     revisionAt: (wallMs) => store.revisionAt(wallMs),
     async history(request): Promise<HistoryPage> {
       const page = await store.history(request);
-      const open = (change: Transaction): Transaction => ({ ...change, events: openEvents(change.events) });
+      const open = (change: Transaction): Transaction => ({ ...change, events: decryptEvents(change.events) });
       return { ...page, transactions: page.transactions.map(open) };
     },
     [Symbol.asyncDispose]: () => store[Symbol.asyncDispose](),
@@ -66,7 +66,7 @@ export function sealedStore(store: Store, sealing: SecretSealing): Store {
 }
 
 /** An event that cannot be decrypted ends the watch and is never skipped. */
-function openedWatch(
+function decryptingWatch(
   store: Store,
   request: Parameters<Store['watch']>[0],
   sink: WatchSink,
@@ -90,12 +90,12 @@ function openedWatch(
   });
 }
 
-function sealedOperation(operation: Operation, sealing: SecretSealing): Operation {
+function encryptedOperation(operation: Operation, encryption: SecretEncryption): Operation {
   if (operation.kind !== 'put' || !isSecretKey(operation.key)) return operation;
-  return { ...operation, value: sealing.seal(operation.key, operation.value) };
+  return { ...operation, value: encryption.encrypt(operation.key, operation.value) };
 }
 
-function openResponse(
+function decryptResponse(
   response: OperationResponse,
   open: (kvs: readonly KeyValue[]) => readonly KeyValue[],
 ): OperationResponse {

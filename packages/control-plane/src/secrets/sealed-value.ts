@@ -9,7 +9,7 @@ export interface SecretKey {
 }
 
 /** No JSON starts with this byte, which distinguishes encrypted values from older plaintext ones. */
-const formByte = 1;
+const formatByte = 1;
 const idBytes = 8;
 const nonceBytes = 12;
 const tagBytes = 16;
@@ -36,24 +36,24 @@ export function secretKey(bytes: Uint8Array): SecretKey {
  * Encrypts a value as format byte, key id, nonce, ciphertext and tag. The storage key is authenticated, so the value
  * cannot be decrypted under another one.
  */
-export function seal(place: string, value: Uint8Array, key: SecretKey, random: Pick<Random, 'bytes'>): Uint8Array {
+export function encrypt(storageKey: string, value: Uint8Array, key: SecretKey, random: Pick<Random, 'bytes'>): Uint8Array {
   const nonce = random.bytes(nonceBytes);
-  const sealing = createCipheriv(cipher, key.bytes, nonce).setAAD(Buffer.from(place));
-  const head = Buffer.concat([Uint8Array.of(formByte), Buffer.from(key.id, 'hex'), nonce]);
-  return Buffer.concat([head, sealing.update(value), sealing.final(), sealing.getAuthTag()]);
+  const encryptor = createCipheriv(cipher, key.bytes, nonce).setAAD(Buffer.from(storageKey));
+  const head = Buffer.concat([Uint8Array.of(formatByte), Buffer.from(key.id, 'hex'), nonce]);
+  return Buffer.concat([head, encryptor.update(value), encryptor.final(), encryptor.getAuthTag()]);
 }
 
 /** Throws if the value was modified or moved to another storage key. */
-export function unseal(place: string, value: Uint8Array, key: SecretKey): Uint8Array {
-  const opening = createDecipheriv(cipher, key.bytes, value.subarray(1 + idBytes, headBytes), {
+export function decrypt(storageKey: string, value: Uint8Array, key: SecretKey): Uint8Array {
+  const decryptor = createDecipheriv(cipher, key.bytes, value.subarray(1 + idBytes, headBytes), {
     authTagLength: tagBytes,
   });
-  opening.setAAD(Buffer.from(place)).setAuthTag(value.subarray(-tagBytes));
-  return Buffer.concat([opening.update(value.subarray(headBytes, -tagBytes)), opening.final()]);
+  decryptor.setAAD(Buffer.from(storageKey)).setAuthTag(value.subarray(-tagBytes));
+  return Buffer.concat([decryptor.update(value.subarray(headBytes, -tagBytes)), decryptor.final()]);
 }
 
 /** The id of the key that encrypted a stored value, or undefined if it is plaintext. */
-export function sealedWith(value: Uint8Array): string | undefined {
-  if (value[0] !== formByte || value.length < headBytes + tagBytes) return undefined;
+export function encryptionKeyId(value: Uint8Array): string | undefined {
+  if (value[0] !== formatByte || value.length < headBytes + tagBytes) return undefined;
   return Buffer.from(value.subarray(1, 1 + idBytes)).toString('hex');
 }

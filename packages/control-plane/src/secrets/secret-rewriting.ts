@@ -1,6 +1,6 @@
 import type { Fence, KeyValue, Store } from '@berth/store';
-import { sealedWith } from './sealed-value.ts';
-import { type SecretSealing, secretRange } from './secret-sealing.ts';
+import { encryptionKeyId } from './sealed-value.ts';
+import { type SecretEncryption, secretRange } from './secret-sealing.ts';
 
 export interface SecretCount {
   readonly all: number;
@@ -8,10 +8,10 @@ export interface SecretCount {
   readonly encrypted: number;
 }
 
-export interface ResealingOptions {
+export interface ReencryptionOptions {
   /** The underlying store, in which Secrets are encrypted. */
   readonly store: Store;
-  readonly sealing: SecretSealing;
+  readonly encryption: SecretEncryption;
   /** The id of the target key, which must be the key for new writes. */
   readonly key: string;
   readonly fence: Fence;
@@ -25,22 +25,22 @@ export async function countSecrets(store: Store, key: string): Promise<SecretCou
   let encrypted = 0;
   for await (const kv of storedSecrets(store)) {
     all += 1;
-    if (sealedWith(kv.value) === key) encrypted += 1;
+    if (encryptionKeyId(kv.value) === key) encrypted += 1;
   }
   return { all, encrypted };
 }
 
 /** Re-encrypts, one by one, every Secret that does not use the key. Resolves to their number. */
-export async function resealSecrets({ fence, key, sealing, serverName, store }: ResealingOptions): Promise<number> {
+export async function reencryptSecrets({ fence, key, encryption, serverName, store }: ReencryptionOptions): Promise<number> {
   let count = 0;
   for await (const kv of storedSecrets(store)) {
-    if (sealedWith(kv.value) === key) continue;
+    if (encryptionKeyId(kv.value) === key) continue;
     count += 1;
-    const { value } = sealing.open(kv);
+    const { value } = encryption.open(kv);
     // A failed comparison is harmless: a concurrent write uses the same key.
     await store.txn({
       compare: [{ key: kv.key, target: 'mod', is: '=', revision: kv.modRevision }],
-      success: [{ kind: 'put', key: kv.key, value: sealing.seal(kv.key, value) }],
+      success: [{ kind: 'put', key: kv.key, value: encryption.encrypt(kv.key, value) }],
       fence,
       cause: `server:${serverName}`,
     });

@@ -3,7 +3,7 @@ import { parseStorageKey, storageRange } from '@berth/registry';
 import type { KeyValue } from '@berth/store';
 import type { Random } from '@berth/world';
 import type { KeyRing } from './key-ring.ts';
-import { seal, sealedWith, unseal } from './sealed-value.ts';
+import { encrypt, encryptionKeyId, decrypt } from './sealed-value.ts';
 
 /** Where Secrets are stored. */
 export const secretRange: { readonly from: string; readonly to?: string } = storageRange(resources.secrets);
@@ -13,7 +13,7 @@ export function isSecretKey(key: string): boolean {
 }
 
 /** Encrypts Secrets when they are written and decrypts them when they are read. */
-export class SecretSealing {
+export class SecretEncryption {
   readonly #ring: KeyRing;
   readonly #random: Pick<Random, 'bytes'>;
   /** Stored buffers are shared, so each is decrypted once and the plaintext is shared too. */
@@ -25,13 +25,13 @@ export class SecretSealing {
   }
 
   /** Returns the plaintext while some server could not decrypt it. */
-  seal(key: string, value: Uint8Array): Uint8Array {
+  encrypt(key: string, value: Uint8Array): Uint8Array {
     const { writing } = this.#ring;
-    return writing === undefined ? value : seal(key, value, writing, this.#random);
+    return writing === undefined ? value : encrypt(key, value, writing, this.#random);
   }
 
   open<T extends KeyValue>(kv: T): KeyValue {
-    const id = isSecretKey(kv.key) ? sealedWith(kv.value) : undefined;
+    const id = isSecretKey(kv.key) ? encryptionKeyId(kv.value) : undefined;
     if (id === undefined) return kv;
     const { createRevision, key, modRevision, version } = kv;
     return { key, value: this.#valueOf(kv, id), createRevision, modRevision, version };
@@ -42,7 +42,7 @@ export class SecretSealing {
     if (known !== undefined) return known;
     const found = this.#ring.key(id);
     if (found === undefined && !this.#ring.isLost(id)) throw missingKey(key, id);
-    const opened = found === undefined ? lostSecret(key, id) : unseal(key, value, found);
+    const opened = found === undefined ? lostSecret(key, id) : decrypt(key, value, found);
     this.#opened.set(value, opened);
     return opened;
   }

@@ -18,13 +18,13 @@ export type TokenVerdict =
  * Identifies the user of a bearer token. Resolves to undefined for an unknown token. Without audiences, the token must
  * be for the API server.
  */
-export type JudgeToken = (token: string, audiences?: readonly string[]) => Promise<TokenVerdict | undefined>;
+export type ReviewToken = (token: string, audiences?: readonly string[]) => Promise<TokenVerdict | undefined>;
 
 /**
  * Authenticates service account tokens. A token is rejected before it expires if its service account or its bound pod,
  * Secret or node was deleted or recreated.
  */
-export function accountAuthentication({ cache, newest, tokens }: AccountAuthenticationOptions): JudgeToken {
+export function accountAuthentication({ cache, newest, tokens }: AccountAuthenticationOptions): ReviewToken {
   return async (token, audiences = []) => {
     const verified = await tokens.verify(token);
     if (verified === undefined) return undefined;

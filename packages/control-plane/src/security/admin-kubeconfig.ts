@@ -4,7 +4,7 @@ import type { World } from '@berth/world';
 import { parse } from 'yaml';
 import type { CertificateAuthority } from './certificate-authority.ts';
 import { adminIdentity, type Identity, identityOf, requesterOf } from './identity.ts';
-import type { IdentityLedger } from './identity-ledger.ts';
+import type { IdentityCache } from './identity-ledger.ts';
 import { serversOwnAdmin } from './identity-records.ts';
 import { type IdentityRegistrar, untilWritten } from './identity-registrar.ts';
 import { printKubeconfig } from './kubeconfig.ts';
@@ -16,7 +16,7 @@ export interface AdminKubeconfigOptions {
   readonly world: World;
   readonly dataDir: string;
   readonly authority: CertificateAuthority;
-  readonly ledger: Pick<IdentityLedger, 'standing' | 'onChange'>;
+  readonly ledger: Pick<IdentityCache, 'validity' | 'onChange'>;
   readonly registrar: Pick<IdentityRegistrar, 'enter' | 'extend'>;
   readonly serverName: string;
   /** `https://host:port` of this server. */
@@ -29,18 +29,18 @@ export interface AdminKubeconfig extends AsyncDisposable {
   follow(): Promise<void>;
 }
 
-const lookMs = 3_600_000;
+const checkIntervalMs = 3_600_000;
 
 /**
  * Maintains an admin kubeconfig in the data directory, readable only by its owner, and checks it every hour. It is
  * rewritten when the certificate is past two thirds of its lifetime or the server address changes, and immediately when
  * it is revoked.
  */
-export async function keepAdminKubeconfig(
+export async function manageAdminKubeconfig(
   options: AdminKubeconfigOptions,
   report: (error: unknown) => void,
 ): Promise<AdminKubeconfig> {
-  const kept = new KeptKubeconfig(options, report);
+  const kept = new ManagedKubeconfig(options, report);
   await kept.renewIfDue();
   kept.begin();
   return kept;
@@ -59,7 +59,7 @@ interface Contents {
   readonly privateKey: string;
 }
 
-class KeptKubeconfig implements AdminKubeconfig {
+class ManagedKubeconfig implements AdminKubeconfig {
   readonly path: string;
   readonly #options: AdminKubeconfigOptions;
   readonly #report: (error: unknown) => void;
@@ -76,10 +76,10 @@ class KeptKubeconfig implements AdminKubeconfig {
 
   begin(): void {
     const { ledger, world } = this.#options;
-    this.#following.use(world.timers.every(lookMs, () => this.#look()));
+    this.#following.use(world.timers.every(checkIntervalMs, () => this.#check()));
     this.#following.use(
       ledger.onChange(() => {
-        if (this.#present !== undefined && !this.#isGood(this.#present)) this.#look();
+        if (this.#present !== undefined && !this.#isValid(this.#present)) this.#check();
       }),
     );
     this.#then(() => this.#record());
@@ -117,11 +117,11 @@ class KeptKubeconfig implements AdminKubeconfig {
   }
 
   follow(): Promise<void> {
-    this.#look();
+    this.#check();
     return this.#working;
   }
 
-  #look(): void {
+  #check(): void {
     this.#then(async () => {
       await this.renewIfDue();
       await this.#record();
@@ -157,14 +157,14 @@ class KeptKubeconfig implements AdminKubeconfig {
   }
 
   #isOwn(contents: Contents): boolean {
-    return contents.identity?.name === serversOwnAdmin(this.#options.serverName).name && this.#isGood(contents);
+    return contents.identity?.name === serversOwnAdmin(this.#options.serverName).name && this.#isValid(contents);
   }
 
-  #isGood({ certificate, identity }: Contents): boolean {
+  #isValid({ certificate, identity }: Contents): boolean {
     if (identity === undefined) return false;
-    const standing = this.#options.ledger.standing(identity, certifiedKeyHash(certificate));
+    const validity = this.#options.ledger.validity(identity, certifiedKeyHash(certificate));
     // An unregistered key is about to be registered.
-    return standing.kind === 'valid' || !standing.isRevoked;
+    return validity.kind === 'valid' || !validity.isRevoked;
   }
 
   #isFresh({ certificate, trusted }: Contents): boolean {

@@ -4,10 +4,10 @@ import { ApiError, serviceUnavailable } from '@berth/api';
 import type { Requester } from '@berth/registry';
 import type { Clock } from '@berth/world';
 import type { Authenticate, Credentials } from '../http/access.ts';
-import type { JudgeToken } from './account-authentication.ts';
+import type { ReviewToken } from './account-authentication.ts';
 import { type ClusterTrust, isSignedBy } from './cluster-trust.ts';
 import { type Identity, identityOf, requesterOf } from './identity.ts';
-import type { IdentityLedger } from './identity-ledger.ts';
+import type { IdentityCache } from './identity-ledger.ts';
 import type { PresentedCertificate } from './join-service.ts';
 import { certifiedKeyHash, issuedMsOf } from './x509.ts';
 
@@ -36,25 +36,25 @@ export interface ApiDoor extends Disposable {
   admit(certificate: Buffer, asked: Pick<Credentials, 'path' | 'socket'>): Promise<Requester | undefined>;
 }
 
-export interface ApiDoorOptions {
-  readonly ledger: IdentityLedger;
-  readonly trust: Pick<ClusterTrust, 'vouchesFor' | 'onChange'>;
+export interface ApiAuthenticatorOptions {
+  readonly ledger: IdentityCache;
+  readonly trust: Pick<ClusterTrust, 'trusts' | 'onChange'>;
   readonly clock: Pick<Clock, 'wallMs'>;
-  readonly judgeToken: JudgeToken;
+  readonly reviewToken: ReviewToken;
 }
 
 /**
  * Paths that work before the revocations are up to date. After permanent quorum loss an administrator must compare the
  * servers, and a removed server must be able to report its removal.
  */
-const toldWhileBehind: ReadonlySet<string> = new Set(['/berth/v1/members', '/berth/v1/servers']);
+const servedWhileStale: ReadonlySet<string> = new Set(['/berth/v1/members', '/berth/v1/servers']);
 
 /**
  * Authenticates a client by its certificate, which must be verified by TLS against the cluster CA, unexpired and not
  * revoked. Revocation closes the client's connections immediately. A bearer token takes precedence: if it is invalid,
  * the certificate is not considered.
  */
-export function openApiDoor({ clock, judgeToken, ledger, trust }: ApiDoorOptions): ApiDoor {
+export function createApiAuthenticator({ clock, reviewToken, ledger, trust }: ApiAuthenticatorOptions): ApiDoor {
   const peers = new WeakMap<TLSSocket, Peer | null>();
   const connected = new Map<TLSSocket, Peer>();
   const connect = (socket: TLSSocket, peer: Peer): void => {
@@ -67,59 +67,59 @@ export function openApiDoor({ clock, judgeToken, ledger, trust }: ApiDoorOptions
     if (peer !== null) connect(socket, peer);
     return peer;
   };
-  const judge = async (peer: Peer | null, path: string): Promise<Requester | undefined> => {
+  const verify = async (peer: Peer | null, path: string): Promise<Requester | undefined> => {
     if (peer === null || clock.wallMs() > peer.notAfterMs) return undefined;
-    if (!ledger.isCurrent && !toldWhileBehind.has(path) && !(await ledger.caughtUp())) throw stillBehind();
-    if (refusalOf(peer, ledger) !== undefined) await ledger.readNewest();
-    const refusal = refusalOf(peer, ledger);
-    if (refusal !== undefined) throw new ApiError('Unauthorized', refusal);
+    if (!ledger.isCurrent && !servedWhileStale.has(path) && !(await ledger.caughtUp())) throw revocationsNotLoaded();
+    if (rejectionOf(peer, ledger) !== undefined) await ledger.readNewest();
+    const rejection = rejectionOf(peer, ledger);
+    if (rejection !== undefined) throw new ApiError('Unauthorized', rejection);
     return peer.requester;
   };
   const following = new DisposableStack();
   following.use(
     ledger.onChange(() => {
-      for (const [socket, peer] of connected) if (refusalOf(peer, ledger) !== undefined) socket.destroy();
+      for (const [socket, peer] of connected) if (rejectionOf(peer, ledger) !== undefined) socket.destroy();
     }),
   );
   // Certificates of a retired CA also become invalid on open connections.
   following.use(
     trust.onChange(() => {
-      for (const [socket, { certificate }] of connected) if (!trust.vouchesFor(certificate)) socket.destroy();
+      for (const [socket, { certificate }] of connected) if (!trust.trusts(certificate)) socket.destroy();
     }),
   );
   return {
     async authenticate({ authorization, path, socket }: Credentials) {
       if (authorization !== undefined) {
-        if (!ledger.isCurrent && !(await ledger.caughtUp())) throw stillBehind();
-        return await bearerOf(authorization, judgeToken);
+        if (!ledger.isCurrent && !(await ledger.caughtUp())) throw revocationsNotLoaded();
+        return await bearerOf(authorization, reviewToken);
       }
       if (socket === undefined || !socket.authorized) return undefined;
-      return await judge(peers.get(socket) ?? enter(socket), path);
+      return await verify(peers.get(socket) ?? enter(socket), path);
     },
     async admit(certificate, { path, socket }) {
-      if (!trust.vouchesFor(certificate)) return undefined;
+      if (!trust.trusts(certificate)) return undefined;
       const peer = peerOf(certificate);
       if (peer !== null && socket !== undefined) connect(socket, peer);
-      return await judge(peer, path);
+      return await verify(peer, path);
     },
     [Symbol.dispose]: () => following[Symbol.dispose](),
   };
 }
 
-async function bearerOf(authorization: string, judgeToken: JudgeToken): Promise<Requester | undefined> {
+async function bearerOf(authorization: string, reviewToken: ReviewToken): Promise<Requester | undefined> {
   const token = /^Bearer +(\S+)$/i.exec(authorization)?.[1];
-  const verdict = token === undefined ? undefined : await judgeToken(token);
+  const verdict = token === undefined ? undefined : await reviewToken(token);
   if (verdict?.kind === 'rejected') throw new ApiError('Unauthorized', verdict.reason);
   return verdict?.requester;
 }
 
-function refusalOf({ identity, issuedMs, keyHash }: Peer, ledger: IdentityLedger): string | undefined {
+function rejectionOf({ identity, issuedMs, keyHash }: Peer, ledger: IdentityCache): string | undefined {
   if (identity === undefined) return undefined;
-  const standing = ledger.standing(identity, keyHash, issuedMs);
-  return standing.kind === 'valid' ? undefined : standing.message;
+  const validity = ledger.validity(identity, keyHash, issuedMs);
+  return validity.kind === 'valid' ? undefined : validity.message;
 }
 
-function stillBehind(): ApiError {
+function revocationsNotLoaded(): ApiError {
   return serviceUnavailable(
     'this server cannot reach a quorum to load the list of revoked certificates: try another server',
   );

@@ -6,12 +6,12 @@ import { certificateHash, createCertificateAuthority } from './certificate-autho
 import type { ClusterTrust, RotationPhase } from './cluster-trust.ts';
 import type { Issuer } from './x509.ts';
 
-export interface AuthorityRotationOptions extends SharedRecordOptions {
+export interface CaRotationOptions extends SharedRecordOptions {
   readonly world: World;
   readonly trust: ClusterTrust;
   readonly log: Pick<Logger, 'info' | 'debug'>;
   /** Fetches a CA and its key from the other servers. Resolves to undefined if none has it. */
-  fetchAuthority(hash: string): Promise<Issuer | undefined>;
+  fetchCa(hash: string): Promise<Issuer | undefined>;
 }
 
 /** The replicated state of a CA rotation. */
@@ -41,11 +41,11 @@ const successors: Readonly<Partial<Record<RotationPhase, RotationPhase>>> = {
  * the first to see that all are done starts the next phase. The new key is sent from server to server and never written
  * to the store.
  */
-export class AuthorityRotation implements AsyncDisposable {
-  readonly #options: AuthorityRotationOptions;
+export class CaRotation implements AsyncDisposable {
+  readonly #options: CaRotationOptions;
   readonly #shared: SharedRecord<RotationRecord>;
 
-  constructor(options: AuthorityRotationOptions) {
+  constructor(options: CaRotationOptions) {
     this.#options = options;
     this.#shared = new SharedRecord(options, '/berth/authority/', 'rotation');
     this.#shared.follow(
@@ -71,7 +71,7 @@ export class AuthorityRotation implements AsyncDisposable {
     await trust.learn({ certificate: next.certificate, privateKey: next.privateKey });
     const begun = {
       phase: 'spreading',
-      former: trust.shown.hash,
+      former: trust.servingCa.hash,
       next: next.hash,
       startedMs: world.clock.wallMs(),
     } as const;
@@ -99,13 +99,13 @@ export class AuthorityRotation implements AsyncDisposable {
     if (record === undefined) return 'settled';
     // This server was down when the previous rotation finished.
     if (trust.next?.hash === record.former) await trust.enter('ended');
-    const isDone = trust.shown.hash === record.next && trust.next === undefined;
+    const isDone = trust.servingCa.hash === record.next && trust.next === undefined;
     if (!isDone && trust.next?.hash !== record.next) await this.#learn(record.next);
     if (!isDone && trust.phase !== record.phase) {
       await trust.enter(record.phase);
       log.info({ phase: record.phase, next: record.next }, 'the CA rotation has entered a new phase');
     }
-    await this.#shared.sayReached(reached(record));
+    await this.#shared.reportReached(reached(record));
     const phase = successors[record.phase];
     if (phase === undefined) return 'settled';
     if ((await this.#shared.behind(reached(record))).length > 0) return 'soon';
@@ -115,7 +115,7 @@ export class AuthorityRotation implements AsyncDisposable {
   }
 
   async #learn(hash: string): Promise<void> {
-    const next = await this.#options.fetchAuthority(hash);
+    const next = await this.#options.fetchCa(hash);
     if (next === undefined) throw new Error(`no server has the key of the CA ${hash}`);
     if (certificateHash(next.certificate) !== hash) throw new Error(`a server sent a CA that does not match the hash ${hash}`);
     await this.#options.trust.learn(next);

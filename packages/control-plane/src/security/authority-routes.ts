@@ -1,15 +1,15 @@
 import { ApiError, formatTime } from '@berth/api';
 import type { FastifyInstance } from 'fastify';
 import { stateOf } from '../http/request-state.ts';
-import type { AuthorityRotation, RotationStatus } from './authority-rotation.ts';
+import type { CaRotation, RotationStatus } from './authority-rotation.ts';
 import type { ClusterTrust } from './cluster-trust.ts';
 import { adminIdentity, groups, type Identity } from './identity.ts';
-import type { IdentityLedger } from './identity-ledger.ts';
+import type { IdentityCache } from './identity-ledger.ts';
 
-export interface AuthorityRoutesOptions {
-  readonly rotation: AuthorityRotation;
+export interface CaRoutesOptions {
+  readonly rotation: CaRotation;
   readonly trust: Pick<ClusterTrust, 'next'>;
-  readonly ledger: IdentityLedger;
+  readonly ledger: IdentityCache;
   /** The names of all Node objects. */
   nodes(): readonly string[];
   /** Whether there are pods, which may hold service account tokens. */
@@ -18,15 +18,15 @@ export interface AuthorityRoutesOptions {
 }
 
 /** The routes for `berth ca` and for key exchange between servers during a CA rotation. */
-export function authorityRoutes(app: FastifyInstance, options: AuthorityRoutesOptions): void {
+export function caRoutes(app: FastifyInstance, options: CaRoutesOptions): void {
   const { rotation, trust } = options;
 
   app.get('/berth/v1/authority', async () => {
     const status = await rotation.status();
-    if (status === undefined) return { phase: 'ended', waitingFor: [], dependents: nobody };
+    if (status === undefined) return { phase: 'ended', waitingFor: [], dependents: noDependents };
     const tokensUntil = formerTokensUntil(status, options);
     const { next, phase, startedMs, waitingFor } = status;
-    const dependents = phase === 'ended' ? nobody : dependentsOf(next, options);
+    const dependents = phase === 'ended' ? noDependents : dependentsOf(next, options);
     return { phase, next, startedAt: formatTime(startedMs), waitingFor, dependents, ...tokensUntil };
   });
 
@@ -68,7 +68,7 @@ const tokenReadingMs = 600_000;
 /** Until when pods may still use a token of the old CA, although their token file has been updated. */
 function formerTokensUntil(
   { overlappingMs = 0, phase }: RotationStatus,
-  { hasPods, wallMs }: AuthorityRoutesOptions,
+  { hasPods, wallMs }: CaRoutesOptions,
 ): { readonly tokensUntil?: string } {
   const untilMs = overlappingMs + tokenReadingMs;
   return phase === 'overlapping' && untilMs > wallMs() && hasPods() ? { tokensUntil: formatTime(untilMs) } : {};
@@ -77,13 +77,13 @@ function formerTokensUntil(
 /** The names of the clients that have no certificate from the new CA yet. */
 type Dependents = Readonly<Record<'nodes' | 'administrators' | 'users', readonly string[]>>;
 
-const nobody: Dependents = { nodes: [], administrators: [], users: [] };
+const noDependents: Dependents = { nodes: [], administrators: [], users: [] };
 
 /** The servers' own kubeconfigs are excluded, because servers renew them. */
-function dependentsOf(next: string, { ledger, nodes, wallMs }: AuthorityRoutesOptions): Dependents {
+function dependentsOf(next: string, { ledger, nodes, wallMs }: CaRoutesOptions): Dependents {
   const depends = (kind: Identity['kind']) => (name: string) => {
-    const { record, strike } = ledger.entry({ kind, name });
-    return strike === undefined && record?.issuer !== next && (record?.endsMs ?? Number.POSITIVE_INFINITY) > wallMs();
+    const { record, revocation } = ledger.entry({ kind, name });
+    return revocation === undefined && record?.issuer !== next && (record?.endsMs ?? Number.POSITIVE_INFINITY) > wallMs();
   };
   const isPerson = (name: string): boolean => !name.startsWith(`${adminIdentity.name}@`);
   return {

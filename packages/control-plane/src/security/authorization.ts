@@ -11,11 +11,11 @@ export const everything: readonly PolicyRule[] = [
 ];
 
 /** Administrators and the cluster's own servers bypass RBAC. */
-export function isAlmighty({ groups: own }: Requester): boolean {
+export function isSuperuser({ groups: own }: Requester): boolean {
   return own.includes(groups.masters) || own.includes(groups.servers);
 }
 
-export interface RoleAuthorityOptions {
+export interface RbacAuthorizerOptions {
   readonly cache: RoleCache & Pick<ObjectCache, 'synced'>;
   /** Waits until the cache is linearizable, if there is a quorum. */
   newest(): Promise<void>;
@@ -25,9 +25,9 @@ export interface RoleAuthorityOptions {
  * The RBAC authorizer. It denies a request only after a linearizable read, so that a role just stored through another
  * server applies. Nodes are always denied: an agent gets what it needs through its session, filtered to its own pods.
  */
-export function roleAuthority({ cache, newest }: RoleAuthorityOptions): Authorize {
+export function rbacAuthorizer({ cache, newest }: RbacAuthorizerOptions): Authorize {
   return async (requester, access, freshness) => {
-    if (isAlmighty(requester)) return { allowed: true };
+    if (isSuperuser(requester)) return { allowed: true };
     if (requester.groups.includes(groups.nodes))
       return { allowed: false, reason: 'a node is served by the agent gateway, not by the API' };
     if (cache.synced) {
@@ -49,9 +49,9 @@ export interface HeldRules {
 /** All rules that apply to a user in a namespace. */
 export type RulesOf = (requester: Requester, namespace: string) => Promise<HeldRules>;
 
-export function rulesByRoles({ cache, newest }: RoleAuthorityOptions): RulesOf {
+export function rulesByRoles({ cache, newest }: RbacAuthorizerOptions): RulesOf {
   return async (requester, namespace) => {
-    if (isAlmighty(requester)) return { rules: everything, isComplete: true };
+    if (isSuperuser(requester)) return { rules: everything, isComplete: true };
     if (requester.groups.includes(groups.nodes)) return { rules: [], isComplete: true };
     await newest();
     const grants = [...grantsOf(cache, requester, namespace)];
@@ -63,16 +63,16 @@ export function rulesByRoles({ cache, newest }: RoleAuthorityOptions): RulesOf {
 }
 
 /** A synchronous authorizer over the cached roles, for CEL expressions in policies. */
-export function authorityOf(cache: RoleCache, requester: Requester): Authority {
+export function cachedAuthorizer(cache: RoleCache, requester: Requester): Authority {
   return (access, account) => {
     const who = account === undefined ? requester : accountNamed(account);
-    return isAlmighty(who) ? { allowed: true } : decide(cache, who, access);
+    return isSuperuser(who) ? { allowed: true } : decide(cache, who, access);
   };
 }
 
 /** The namespaces in which a RoleBinding lets a user list pods. Empty for a user who may list them everywhere. */
 export function boundNamespaces(cache: RoleCache, requester: Requester): readonly string[] {
-  if (isAlmighty(requester)) return [];
+  if (isSuperuser(requester)) return [];
   const names = cache
     .of(resources.namespaces)
     .list()

@@ -3,14 +3,14 @@ import type { World } from '@berth/world';
 import { type Identity, subjectOf } from './identity.ts';
 import {
   type CertificateProfile,
-  createAuthorityCertificate,
+  createCaCertificate,
   generateKeyPair,
   type Issuer,
   issueCertificate,
 } from './x509.ts';
 
 const dayMs = 24 * 3_600_000;
-const authorityLifetimeMs = 10 * 365 * dayMs;
+const caLifetimeMs = 10 * 365 * dayMs;
 export const leafLifetimeMs: number = 90 * dayMs;
 
 /** The cluster CA. Every server holds its key, and every client trusts its certificate. */
@@ -31,10 +31,10 @@ export interface CertificateAuthority extends Issuer {
 export async function createCertificateAuthority(world: World): Promise<CertificateAuthority> {
   const keys = await generateKeyPair();
   const suffix = Buffer.from(world.random.bytes(4)).toString('hex');
-  const certificate = await createAuthorityCertificate(world, keys, {
+  const certificate = await createCaCertificate(world, keys, {
     // A unique name per cluster, so that the CAs of two clusters on one machine cannot be confused.
     commonName: `berth-ca-${suffix}`,
-    lifetimeMs: authorityLifetimeMs,
+    lifetimeMs: caLifetimeMs,
   });
   return certificateAuthority(world, { certificate, privateKey: keys.privateKey });
 }

@@ -15,9 +15,9 @@ import type { AdmissionRequest, AdmissionStep, ObjectDraft } from '@berth/regist
 import type { World } from '@berth/world';
 import type { Authorize } from '../http/access.ts';
 import type { CertificateAuthority } from './certificate-authority.ts';
-import { type Identity, isRanked } from './identity.ts';
+import { type Identity, hasPrivilegedGroup } from './identity.ts';
 import type { IdentityRegistrar } from './identity-registrar.ts';
-import { needSignerRight } from './signer-rights.ts';
+import { requireSignerPermission } from './signer-rights.ts';
 import { type ClientRequest, publicKeyHash, readClientRequest } from './x509.ts';
 
 export interface CertificateRequestsOptions {
@@ -57,8 +57,8 @@ export function certificateRequests(options: CertificateRequestsOptions): Admiss
       };
       draft['spec'] = { ...asked, ...who };
     },
-    async admit(draft, request, faults) {
-      if (request.operation === 'create') await checkRequest(draftOf(draft), faults);
+    async admit(draft, request, errors) {
+      if (request.operation === 'create') await checkRequest(draftOf(draft), errors);
       else await decide(options, draft, request);
     },
   };
@@ -69,10 +69,10 @@ function draftOf(draft: ObjectDraft): Draft<CertificateSigningRequest> {
   return draft as Draft<ApiObject> as Draft<CertificateSigningRequest>;
 }
 
-async function checkRequest({ metadata, spec }: CertificateSigningRequest, faults: FaultList): Promise<void> {
+async function checkRequest({ metadata, spec }: CertificateSigningRequest, errors: FaultList): Promise<void> {
   const found = await readClientRequest(pemOf(spec.request)).catch((error: Error) => error);
-  if (found instanceof Error) faults.invalid('spec.request', '<PEM>', found.message);
-  else if (spec.signerName === ownSigner && isRanked(found.organizations))
+  if (found instanceof Error) errors.invalid('spec.request', '<PEM>', found.message);
+  else if (spec.signerName === ownSigner && hasPrivilegedGroup(found.organizations))
     throw forbidden(
       groupResource,
       metadata.name ?? '',
@@ -89,9 +89,9 @@ async function decide(
   const before = request.before as ApiObject as CertificateSigningRequest;
   const decided = decisionsOf(next);
   if (!deepEqual(decided, decisionsOf(before)))
-    await needSignerRight(options.authorize, request, 'approve', next.spec.signerName);
+    await requireSignerPermission(options.authorize, request, 'approve', next.spec.signerName);
   if (next.status.certificate !== before.status?.certificate)
-    await needSignerRight(options.authorize, request, 'sign', next.spec.signerName);
+    await requireSignerPermission(options.authorize, request, 'sign', next.spec.signerName);
   const now = formatTime(options.world.clock.wallMs());
   const conditions = (next.status.conditions ?? []).map((condition) => ({
     lastUpdateTime: now,
@@ -117,7 +117,7 @@ async function sign(
   { context }: AdmissionRequest,
 ): Promise<Signed> {
   const request = await readClientRequest(pemOf(spec.request));
-  const why = faultOf(request, spec.usages ?? []);
+  const why = validationError(request, spec.usages ?? []);
   if (why !== undefined)
     return { failure: { type: 'Failed', status: 'True', reason: 'SignerValidationFailure', message: why } };
   if (context.dryRun === true) return {};
@@ -129,10 +129,10 @@ async function sign(
   return { certificate: Buffer.from(certificate).toString('base64') };
 }
 
-function faultOf({ commonName, organizations }: ClientRequest, usages: readonly string[]): string | undefined {
+function validationError({ commonName, organizations }: ClientRequest, usages: readonly string[]): string | undefined {
   if (commonName === '') return 'the subject of the request must have a common name';
   if (commonName === frontProxyName) return `the name ${frontProxyName} is reserved for the servers of the cluster`;
-  if (isRanked(organizations)) return `the groups ${organizations.join(', ')} are privileged and cannot be requested`;
+  if (hasPrivilegedGroup(organizations)) return `the groups ${organizations.join(', ')} are privileged and cannot be requested`;
   const unknown = usages.filter((usage) => !usagesAllowed.has(usage));
   if (unknown.length > 0) return `usages: ${ownSigner} does not issue certificates for ${unknown.join(', ')}`;
   return usages.includes('client auth') ? undefined : 'usages: must contain "client auth"';

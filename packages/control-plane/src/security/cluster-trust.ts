@@ -25,24 +25,24 @@ type Listener = () => Promise<void> | void;
  */
 export class ClusterTrust {
   readonly #world: World;
-  readonly #folder: string;
+  readonly #directory: string;
   readonly #listeners = new Set<Listener>();
   #present: Issuer;
   #next: Issuer | undefined;
   #phase: Exclude<RotationPhase, 'ended'> | undefined;
 
-  private constructor(world: World, folder: string, present: Issuer) {
+  private constructor(world: World, directory: string, present: Issuer) {
     this.#world = world;
-    this.#folder = folder;
+    this.#directory = directory;
     this.#present = present;
   }
 
   /** The directory holds `ca.crt` and `ca.key`, which are `present`, and the files of an unfinished rotation. */
-  static async open(world: World, folder: string, present: Issuer): Promise<ClusterTrust> {
-    const trust = new ClusterTrust(world, folder, present);
-    trust.#next = await readIssuer(join(folder, 'next-ca.crt'), join(folder, 'next-ca.key'));
+  static async open(world: World, directory: string, present: Issuer): Promise<ClusterTrust> {
+    const trust = new ClusterTrust(world, directory, present);
+    trust.#next = await readIssuer(join(directory, 'next-ca.crt'), join(directory, 'next-ca.key'));
     if (trust.#next === undefined) return trust;
-    const phase = await readFileIfPresent(join(folder, 'rotation'));
+    const phase = await readFileIfPresent(join(directory, 'rotation'));
     if (phase === 'ended') await trust.#finish(trust.#next);
     else trust.#phase = openPhases.find((known) => known === phase);
     return trust;
@@ -54,7 +54,7 @@ export class ClusterTrust {
   }
 
   /** Signs the certificates of servers. Join tokens pin it. */
-  get shown(): CertificateAuthority {
+  get servingCa(): CertificateAuthority {
     return this.#authority(this.#phase === 'ending');
   }
 
@@ -81,7 +81,7 @@ export class ClusterTrust {
   }
 
   /** Whether a certificate (DER or PEM) was signed by a trusted CA. */
-  vouchesFor(certificate: Buffer | string): boolean {
+  trusts(certificate: Buffer | string): boolean {
     return isSignedBy(certificate, this.trusted);
   }
 
@@ -125,7 +125,7 @@ export class ClusterTrust {
   }
 
   #path(name: string): string {
-    return join(this.#folder, name);
+    return join(this.#directory, name);
   }
 }
 

@@ -2,7 +2,7 @@ import type { PeerCertificate } from 'node:tls';
 import { withAeadCipherSuites } from '@berth/wire';
 import { type ChannelCredentials, experimental, type ServerCredentials } from '@grpc/grpc-js';
 import { groups, identityOf, requesterOf } from './identity.ts';
-import type { IdentityLedger } from './identity-ledger.ts';
+import type { IdentityCache } from './identity-ledger.ts';
 import type { TlsMaterial, TlsSource } from './server-certificate.ts';
 import { certifiedKeyHash } from './x509.ts';
 
@@ -18,11 +18,11 @@ export function grpcServerCredentials(source: TlsSource): ServerCredentials {
  */
 export function grpcChannelCredentials(
   source: TlsSource,
-  ledger: Pick<IdentityLedger, 'standing'>,
+  ledger: Pick<IdentityCache, 'validity'>,
 ): ChannelCredentials {
   const provider = new FollowingCertificateProvider(source);
   return experimental.createCertificateProviderChannelCredentials(provider, provider, {
-    checkServerIdentity: (_host, certificate) => serverIdentityFault(certificate) ?? faultOnRecord(certificate, ledger),
+    checkServerIdentity: (_host, certificate) => serverIdentityFault(certificate) ?? revocationError(certificate, ledger),
   });
 }
 
@@ -33,12 +33,12 @@ export function serverIdentityFault(certificate: Parameters<typeof requesterOf>[
   return new Error(`${requester?.user ?? 'a certificate without a name'} is not a server of the cluster`);
 }
 
-function faultOnRecord(certificate: PeerCertificate, ledger: Pick<IdentityLedger, 'standing'>): Error | undefined {
+function revocationError(certificate: PeerCertificate, ledger: Pick<IdentityCache, 'validity'>): Error | undefined {
   const requester = requesterOf(certificate);
   const identity = requester === undefined ? undefined : identityOf(requester);
   if (identity === undefined) return undefined;
-  const standing = ledger.standing(identity, certifiedKeyHash(certificate.raw));
-  return standing.kind === 'valid' ? undefined : new Error(standing.message);
+  const validity = ledger.validity(identity, certifiedKeyHash(certificate.raw));
+  return validity.kind === 'valid' ? undefined : new Error(validity.message);
 }
 
 type CaListener = experimental.CaCertificateUpdateListener;
@@ -71,10 +71,10 @@ class FollowingCertificateProvider implements experimental.CertificateProvider {
     this.#forget(listener);
   }
 
-  #follow(listener: CaListener | IdentityListener, tell: (material: TlsMaterial) => void): void {
-    this.#following.set(listener, this.#source.onChange(tell));
+  #follow(listener: CaListener | IdentityListener, notify: (material: TlsMaterial) => void): void {
+    this.#following.set(listener, this.#source.onChange(notify));
     // grpc-js ignores updates that arrive before `add…Listener` has returned.
-    process.nextTick(() => tell(this.#source.current));
+    process.nextTick(() => notify(this.#source.current));
   }
 
   #forget(listener: CaListener | IdentityListener): void {

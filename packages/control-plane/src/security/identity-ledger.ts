@@ -6,18 +6,18 @@ import {
   identityPrefix,
   parseIdentityKey,
   parseRecord,
-  parseStrike,
+  parseRevocation,
   recordKey,
-  type Standing,
-  standingOf,
+  type Validity,
+  validityOf,
 } from './identity-records.ts';
 
 /** The cached identity records. Every authenticator must check a certificate here before accepting it. */
-export interface IdentityLedger {
+export interface IdentityCache {
   /**
    * Whether a certificate is still valid according to the cache; see `caughtUp`. `key` is the hash of its public key.
    */
-  standing(identity: Identity, key: string, issuedMs?: number): Standing;
+  validity(identity: Identity, key: string, issuedMs?: number): Validity;
   entry(identity: Identity): IdentityEntry;
   /** The former owner of a revoked key, or undefined if the key is not revoked. */
   formerOwnerOf(key: string): Identity | undefined;
@@ -39,19 +39,19 @@ export interface IdentityLedger {
   onChange(listener: () => void): Disposable;
 }
 
-export interface IdentityLedgerOptions {
+export interface IdentityCacheOptions {
   readonly store: Pick<Store, 'range' | 'watch' | 'onLeadership'>;
   readonly world: Pick<World, 'timers'>;
 }
 
 /** How long a request waits for a server that is catching up. */
-const patienceMs = 3_000;
+const timeoutMs = 3_000;
 const retryMs = 100;
 const everything = prefixRange(identityPrefix);
 
 /** The records of all identities, replicated into the memory of this server. */
-export class StoredIdentities implements IdentityLedger, AsyncDisposable {
-  readonly #options: IdentityLedgerOptions;
+export class StoredIdentities implements IdentityCache, AsyncDisposable {
+  readonly #options: IdentityCacheOptions;
   readonly #entries = new Map<string, IdentityEntry>();
   readonly #revisions = new Map<string, Revision>();
   readonly #listeners = new Set<() => void>();
@@ -63,7 +63,7 @@ export class StoredIdentities implements IdentityLedger, AsyncDisposable {
   #hasLeader = false;
   #confirming = Promise.resolve();
 
-  constructor(options: IdentityLedgerOptions) {
+  constructor(options: IdentityCacheOptions) {
     this.#options = options;
     this.#running = this.#follow();
     this.#leadership = options.store.onLeadership((leadership) => {
@@ -82,22 +82,22 @@ export class StoredIdentities implements IdentityLedger, AsyncDisposable {
   async caughtUp(): Promise<boolean> {
     if (this.#isCurrent) return true;
     const waited = new AbortController();
-    const patience = this.#options.world.timers.sleep(patienceMs, waited.signal).catch(() => undefined);
-    await Promise.race([this.#current.promise, patience]);
+    const timeout = this.#options.world.timers.sleep(timeoutMs, waited.signal).catch(() => undefined);
+    await Promise.race([this.#current.promise, timeout]);
     waited.abort();
     return this.#isCurrent;
   }
 
   async readNewest(): Promise<void> {
     try {
-      await this.#askQuorum();
+      await this.#readFromQuorum();
     } catch {
       // Without a quorum, the cached state applies.
     }
   }
 
-  standing(identity: Identity, key: string, issuedMs?: number): Standing {
-    return standingOf(identity, key, this.entry(identity), issuedMs);
+  validity(identity: Identity, key: string, issuedMs?: number): Validity {
+    return validityOf(identity, key, this.entry(identity), issuedMs);
   }
 
   entry(identity: Identity): IdentityEntry {
@@ -105,9 +105,9 @@ export class StoredIdentities implements IdentityLedger, AsyncDisposable {
   }
 
   formerOwnerOf(key: string): Identity | undefined {
-    for (const [at, { record, strike }] of this.#entries) {
-      const isStruck = record?.struckKeys?.includes(key) === true;
-      if (isStruck || (strike !== undefined && record?.keys.includes(key) === true))
+    for (const [at, { record, revocation }] of this.#entries) {
+      const isRevoked = record?.struckKeys?.includes(key) === true;
+      if (isRevoked || (revocation !== undefined && record?.keys.includes(key) === true))
         return parseIdentityKey(at)?.identity;
     }
     return undefined;
@@ -135,7 +135,7 @@ export class StoredIdentities implements IdentityLedger, AsyncDisposable {
     this.#isCurrent = false;
   }
 
-  async #askQuorum(): Promise<void> {
+  async #readFromQuorum(): Promise<void> {
     const { kvs, revision } = await this.#options.store.range({ ...everything, consistency: { kind: 'linearizable' } });
     this.#replace(kvs, revision);
   }
@@ -146,7 +146,7 @@ export class StoredIdentities implements IdentityLedger, AsyncDisposable {
     const { signal } = this.#closing;
     while (!signal.aborted && this.#hasLeader) {
       try {
-        await this.#askQuorum();
+        await this.#readFromQuorum();
         this.#isCurrent = true;
         this.#current.resolve();
         return;
@@ -207,11 +207,11 @@ export class StoredIdentities implements IdentityLedger, AsyncDisposable {
     const found = parseIdentityKey(key);
     if (found === undefined) return false;
     const at = recordKey(found.identity);
-    const { record, strike } = this.#entries.get(at) ?? {};
+    const { record, revocation } = this.#entries.get(at) ?? {};
     const next =
       found.part === 'record'
-        ? { record: event.kind === 'put' ? parseRecord(event.kv) : undefined, strike }
-        : { record, strike: event.kind === 'put' ? parseStrike(event.kv) : undefined };
+        ? { record: event.kind === 'put' ? parseRecord(event.kv) : undefined, revocation }
+        : { record, revocation: event.kind === 'put' ? parseRevocation(event.kv) : undefined };
     this.#entries.set(at, next);
     return true;
   }

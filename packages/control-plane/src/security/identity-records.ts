@@ -29,7 +29,7 @@ export interface IdentityRecord {
 }
 
 /** Blocks a name until a machine or user is registered under it again. */
-export interface Strike {
+export interface Revocation {
   readonly struckMs: number;
   readonly cordoned?: true;
 }
@@ -37,31 +37,31 @@ export interface Strike {
 /** The record and the revocation of one name. */
 export interface IdentityEntry {
   readonly record?: IdentityRecord | undefined;
-  readonly strike?: Strike | undefined;
+  readonly revocation?: Revocation | undefined;
 }
 
-export type Standing =
+export type Validity =
   | { readonly kind: 'valid' }
   /** `isRevoked` is false if the certificate is rejected only because the name now has another owner. */
   | { readonly kind: 'rejected'; readonly isRevoked: boolean; readonly message: string };
 
 export const identityPrefix = '/berth/names/';
-const strikePrefix = `${identityPrefix}struck/`;
+const revocationPrefix = `${identityPrefix}struck/`;
 
 export function recordKey({ kind, name }: Identity): string {
   return `${identityPrefix}${kind}/${name}`;
 }
 
-export function strikeKey({ kind, name }: Identity): string {
-  return `${strikePrefix}${kind}/${name}`;
+export function revocationKey({ kind, name }: Identity): string {
+  return `${revocationPrefix}${kind}/${name}`;
 }
 
 /** The transaction operation that revokes a name. */
-export function strikeOut(identity: Identity, strike: Strike): Operation {
-  return { kind: 'put', key: strikeKey(identity), value: encoded(strike) };
+export function revoke(identity: Identity, revocation: Revocation): Operation {
+  return { kind: 'put', key: revocationKey(identity), value: encoded(revocation) };
 }
 
-export function encoded(value: IdentityRecord | Strike): Uint8Array {
+export function encoded(value: IdentityRecord | Revocation): Uint8Array {
   return Buffer.from(JSON.stringify(value));
 }
 
@@ -69,16 +69,16 @@ export function parseRecord(kv: KeyValue): IdentityRecord {
   return JSON.parse(Buffer.from(kv.value).toString()) as IdentityRecord;
 }
 
-export function parseStrike(kv: KeyValue): Strike {
-  return JSON.parse(Buffer.from(kv.value).toString()) as Strike;
+export function parseRevocation(kv: KeyValue): Revocation {
+  return JSON.parse(Buffer.from(kv.value).toString()) as Revocation;
 }
 
 /** Parses a storage key into the identity and the entry type. Undefined for keys of a later version. */
 export function parseIdentityKey(
   key: string,
 ): { readonly identity: Identity; readonly part: 'record' | 'revocation' } | undefined {
-  const part = key.startsWith(strikePrefix) ? 'revocation' : 'record';
-  const rest = key.slice((part === 'revocation' ? strikePrefix : identityPrefix).length);
+  const part = key.startsWith(revocationPrefix) ? 'revocation' : 'record';
+  const rest = key.slice((part === 'revocation' ? revocationPrefix : identityPrefix).length);
   const at = rest.indexOf('/');
   const kind = identityKinds.find((known) => known === rest.slice(0, at));
   return kind === undefined ? undefined : { identity: { kind, name: rest.slice(at + 1) }, part };
@@ -92,15 +92,15 @@ const identityKinds: readonly Identity['kind'][] = ['admin', 'node', 'server', '
  * node certificate that was issued (`issuedMs`) after its record is valid too, because the node has renewed it since
  * the restored snapshot.
  */
-export function standingOf(identity: Identity, key: string, { record, strike }: IdentityEntry, issuedMs = 0): Standing {
-  if (strike !== undefined) return { kind: 'rejected', isRevoked: true, message: struckSentence(identity, strike) };
+export function validityOf(identity: Identity, key: string, { record, revocation }: IdentityEntry, issuedMs = 0): Validity {
+  if (revocation !== undefined) return { kind: 'rejected', isRevoked: true, message: revokedNameMessage(identity, revocation) };
   if (record === undefined || record.keys.includes(key)) return { kind: 'valid' };
   if (record.struckKeys?.includes(key) === true)
-    return { kind: 'rejected', isRevoked: true, message: struckKeySentence(identity) };
+    return { kind: 'rejected', isRevoked: true, message: revokedKeyMessage(identity) };
   const isNewerThanRecord = identity.kind === 'node' && issuedMs > (record.renewedMs ?? record.joinedMs);
   return isNewerThanRecord || isOpen(identity, record)
     ? { kind: 'valid' }
-    : { kind: 'rejected', isRevoked: false, message: otherKeySentence(identity) };
+    : { kind: 'rejected', isRevoked: false, message: otherKeyMessage(identity) };
 }
 
 /**
@@ -113,7 +113,7 @@ function isOpen({ kind, name }: Identity, record: IdentityRecord): boolean {
 }
 
 /** How a revoked machine or user regains access. */
-const wayBack: Readonly<Record<Identity['kind'], string>> = {
+const recoveryAdvice: Readonly<Record<Identity['kind'], string>> = {
   node: 'to rejoin the node, create a token with "berth token create --role agent" and start its agent with --token or --token-file',
   server: 'to rejoin the server, empty its data directory and start it with the command that "berth member add" prints',
   admin: 'another administrator can create a new kubeconfig with "berth admin add"',
@@ -124,19 +124,19 @@ function isPerson(kind: Identity['kind']): boolean {
   return kind === 'admin' || kind === 'user';
 }
 
-function struckSentence(identity: Identity, { struckMs }: Strike): string {
+function revokedNameMessage(identity: Identity, { struckMs }: Revocation): string {
   const { kind, name } = identity;
   const when = new Date(struckMs).toISOString();
   const what = isPerson(kind) ? `the kubeconfig of ${name} was revoked` : `${kind} ${name} was removed`;
-  return `${what} at ${when}: ${wayBack[kind]}`;
+  return `${what} at ${when}: ${recoveryAdvice[kind]}`;
 }
 
-export function struckKeySentence({ kind, name }: Identity): string {
+export function revokedKeyMessage({ kind, name }: Identity): string {
   const what = isPerson(kind) ? `this kubeconfig of ${name} was revoked` : `this key of ${kind} ${name} was revoked`;
-  return `${what}: ${wayBack[kind]}`;
+  return `${what}: ${recoveryAdvice[kind]}`;
 }
 
-function otherKeySentence({ kind, name }: Identity): string {
+function otherKeyMessage({ kind, name }: Identity): string {
   if (isPerson(kind)) return `${name} has a newer kubeconfig: this one is no longer valid`;
   return `the name ${name} now belongs to another machine: join again with another name`;
 }

@@ -6,12 +6,12 @@ import {
   type IdentityEntry,
   type IdentityRecord,
   parseRecord,
-  parseStrike,
+  parseRevocation,
   recordKey,
-  type Standing,
-  standingOf,
-  strikeKey,
-  strikeOut,
+  type Validity,
+  validityOf,
+  revocationKey,
+  revoke,
 } from './identity-records.ts';
 
 export type MachineKind = 'node' | 'server';
@@ -25,21 +25,21 @@ const retryMs = 1_000;
 
 const keysMax = 2;
 /** The revoked keys that are kept per name. Older ones are dropped, but still do not match the current record. */
-const struckKeysMax = 16;
+const revokedKeysMax = 16;
 
 /** Writes the identity records. All methods reject with a `StoreError` if the store is unavailable. */
 export interface IdentityRegistrar {
   /** Reserves a name for a joining machine. `isPresent` reports whether its Node object or member exists. */
   claim(kind: MachineKind, name: string, key: string, isPresent: () => Promise<boolean>): Promise<ClaimOutcome>;
   /** Adds the key `next` for a certificate renewal. Changes nothing unless `key` is valid. */
-  extend(identity: Identity, key: string, next: string, issuedMs?: number): Promise<Standing>;
+  extend(identity: Identity, key: string, next: string, issuedMs?: number): Promise<Validity>;
   /**
    * Registers a key that this server has certified for itself or an administrator, and lifts an earlier revocation of
    * the name.
    */
   enter(identity: Identity, key: string, endsMs?: number): Promise<void>;
   /** Revokes the name. Resolves to false if it was already revoked. */
-  strikeOut(identity: Identity): Promise<boolean>;
+  revoke(identity: Identity): Promise<boolean>;
 }
 
 /** `issuer` returns the hash of the CA that currently signs. */ export function identityRegistrar(
@@ -50,41 +50,41 @@ export interface IdentityRegistrar {
   const now = (): number => world.clock.wallMs();
   return {
     claim: (kind, name, key, isPresent) =>
-      decide<ClaimOutcome>(store, { kind, name }, 'name:claim', async ({ record, strike }) => {
+      decide<ClaimOutcome>(store, { kind, name }, 'name:claim', async ({ record, revocation }) => {
         // The response to an earlier, identical request was lost.
-        if (strike === undefined && record?.keys.includes(key) === true) return { outcome: 'claimed' };
+        if (revocation === undefined && record?.keys.includes(key) === true) return { outcome: 'claimed' };
         const joinedMs = now();
         const isFresh = record !== undefined && Math.abs(joinedMs - record.joinedMs) < claimGraceMs;
-        if (strike === undefined && record !== undefined && (isFresh || (await isPresent())))
+        if (revocation === undefined && record !== undefined && (isFresh || (await isPresent())))
           return { outcome: 'taken' };
-        return { outcome: 'claimed', next: successor({ record, strike }, { keys: [key], joinedMs, issuer: issuer() }) };
+        return { outcome: 'claimed', next: successor({ record, revocation }, { keys: [key], joinedMs, issuer: issuer() }) };
       }),
     extend: (identity, key, next, issuedMs) =>
-      decide<Standing>(store, identity, 'name:renew', async (entry) => {
-        const standing = standingOf(identity, key, entry, issuedMs);
-        if (standing.kind === 'rejected' || entry.record?.keys[0] === next) return { outcome: standing };
+      decide<Validity>(store, identity, 'name:renew', async (entry) => {
+        const validity = validityOf(identity, key, entry, issuedMs);
+        if (validity.kind === 'rejected' || entry.record?.keys[0] === next) return { outcome: validity };
         return {
-          outcome: standing,
+          outcome: validity,
           next: { ...extended(entry.record, [next, key], now()), issuer: issuer(), renewedMs: now() },
         };
       }),
     enter: (identity, key, endsMs) =>
-      decide<void>(store, identity, 'name:enter', async ({ record, strike }) => {
+      decide<void>(store, identity, 'name:enter', async ({ record, revocation }) => {
         const ends = endsMs === undefined ? {} : { endsMs };
-        if (strike !== undefined)
+        if (revocation !== undefined)
           return {
             outcome: undefined,
-            next: { ...successor({ record, strike }, { keys: [key], joinedMs: now(), issuer: issuer() }), ...ends },
+            next: { ...successor({ record, revocation }, { keys: [key], joinedMs: now(), issuer: issuer() }), ...ends },
           };
         if (record?.keys.includes(key) === true && record.endsMs === endsMs) return { outcome: undefined };
         return { outcome: undefined, next: { ...extended(record, [key], now()), issuer: issuer(), ...ends } };
       }),
-    async strikeOut(identity) {
+    async revoke(identity) {
       const { succeeded } = await store.txn({
-        compare: [{ key: strikeKey(identity), target: 'version', is: '=', version: 0 }],
-        success: [strikeOut(identity, { struckMs: now() })],
+        compare: [{ key: revocationKey(identity), target: 'version', is: '=', version: 0 }],
+        success: [revoke(identity, { struckMs: now() })],
         // Overwrite an existing revocation, so that the next node with this name is not cordoned.
-        failure: [strikeOut(identity, { struckMs: now() })],
+        failure: [revoke(identity, { struckMs: now() })],
         cause: 'name:strike-out',
       });
       return succeeded;
@@ -109,16 +109,16 @@ export async function untilWritten(
 }
 
 /** The record of a machine that takes over a name. The keys of the previous machine become invalid. */
-function successor({ record, strike }: IdentityEntry, own: IdentityRecord): IdentityRecord {
-  if (record === undefined && strike === undefined) return own;
+function successor({ record, revocation }: IdentityEntry, own: IdentityRecord): IdentityRecord {
+  if (record === undefined && revocation === undefined) return own;
   // The keys of a name that was only unused are not revoked.
-  const lost = strike === undefined ? [] : (record?.keys ?? []);
-  const struckKeys = [...lost, ...(record?.struckKeys ?? [])].slice(0, struckKeysMax);
+  const lost = revocation === undefined ? [] : (record?.keys ?? []);
+  const struckKeys = [...lost, ...(record?.struckKeys ?? [])].slice(0, revokedKeysMax);
   return {
     ...own,
     exact: true,
     ...(struckKeys.length === 0 ? {} : { struckKeys }),
-    ...(strike?.cordoned === true ? { cordoned: true } : {}),
+    ...(revocation?.cordoned === true ? { cordoned: true } : {}),
   };
 }
 
@@ -141,17 +141,17 @@ async function decide<Outcome>(
   cause: string,
   decision: (entry: IdentityEntry) => Promise<Decision<Outcome>>,
 ): Promise<Outcome> {
-  const keys = [recordKey(identity), strikeKey(identity)] as const;
+  const keys = [recordKey(identity), revocationKey(identity)] as const;
   for (let attempt = 1; attempt <= attemptsMax; attempt++) {
-    const [record, strike] = await readBoth(store, keys);
+    const [record, revocation] = await readBoth(store, keys);
     const { outcome, next } = await decision({
       record: record && parseRecord(record),
-      strike: strike && parseStrike(strike),
+      revocation: revocation && parseRevocation(revocation),
     });
     if (next === undefined) return outcome;
     const success: Operation[] = [{ kind: 'put', key: keys[0], value: encoded(next) }];
-    if (strike !== undefined) success.push({ kind: 'delete', from: keys[1] });
-    const compare = [unchanged(keys[0], record), unchanged(keys[1], strike)];
+    if (revocation !== undefined) success.push({ kind: 'delete', from: keys[1] });
+    const compare = [unchanged(keys[0], record), unchanged(keys[1], revocation)];
     if ((await store.txn({ compare, success, cause })).succeeded) return outcome;
   }
   throw new Error(`${keys[0]} was changed concurrently ${attemptsMax} times in a row`);
@@ -159,10 +159,10 @@ async function decide<Outcome>(
 
 async function readBoth(
   store: Pick<Store, 'range'>,
-  [record, strike]: readonly [string, string],
+  [record, revocation]: readonly [string, string],
 ): Promise<readonly [KeyValue | undefined, KeyValue | undefined]> {
   const first = await store.range({ from: record, consistency: { kind: 'linearizable' } });
-  const second = await store.range({ from: strike, consistency: { kind: 'atLeast', revision: first.revision } });
+  const second = await store.range({ from: revocation, consistency: { kind: 'atLeast', revision: first.revision } });
   return [first.kvs[0], second.kvs[0]];
 }
 

@@ -26,9 +26,9 @@ interface SubjectRule {
   readonly prefix: string;
 }
 
-type RankedKind = Exclude<Identity['kind'], 'user'>;
+type PrivilegedKind = Exclude<Identity['kind'], 'user'>;
 
-const subjects: Readonly<Record<RankedKind, SubjectRule>> = {
+const subjects: Readonly<Record<PrivilegedKind, SubjectRule>> = {
   admin: { organization: groups.masters, prefix: '' },
   server: { organization: groups.servers, prefix: 'system:server:' },
   node: { organization: groups.nodes, prefix: 'system:node:' },
@@ -53,11 +53,11 @@ export function identityOf(requester: Requester): Identity | undefined {
     if (!requester.user.startsWith(rule.prefix) || requester.user.length === rule.prefix.length) continue;
     return { kind, name: requester.user.slice(rule.prefix.length) };
   }
-  return isRanked(requester.groups) ? undefined : { kind: 'user', name: requester.user };
+  return hasPrivilegedGroup(requester.groups) ? undefined : { kind: 'user', name: requester.user };
 }
 
 /** Whether one of the groups has privileges outside RBAC. */
-export function isRanked(own: readonly string[]): boolean {
+export function hasPrivilegedGroup(own: readonly string[]): boolean {
   return Object.values(subjects).some(({ organization }) => own.includes(organization));
 }
 

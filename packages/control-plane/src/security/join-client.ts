@@ -55,25 +55,25 @@ export async function joinCluster(options: JoinClusterOptions): Promise<Joined> 
     certificateRequest: await createCertificateRequest(keys, name),
     ...(server === undefined ? {} : { server, readsEncryptedSecrets: true, readsRevisionGaps: true }),
   });
-  const answer = await exchange(new URL('/berth/v1/join', base), {
+  const response = await exchange(new URL('/berth/v1/join', base), {
     method: 'POST',
     body,
     timeoutMs,
     trust: { ca: caCertificate, checkServerIdentity: (_host, certificate) => serverIdentityFault(certificate) },
   });
-  if (answer.status !== 200) throw refusal(answer);
-  return { ...(answer.body as JoinResponse), privateKey: keys.privateKey };
+  if (response.status !== 200) throw rejection(response);
+  return { ...(response.body as JoinResponse), privateKey: keys.privateKey };
 }
 
 async function fetchPinnedCa(base: URL, wantedHash: string, timeoutMs: number): Promise<string> {
   // The server is not verified yet, so nothing secret is sent, and the CA is used only if it matches the token's hash.
-  const answer = await exchange(new URL('/berth/v1/ca', base), {
+  const response = await exchange(new URL('/berth/v1/ca', base), {
     method: 'GET',
     timeoutMs,
     trust: { rejectUnauthorized: false },
   });
-  if (answer.status !== 200) throw refusal(answer);
-  const caCertificate = (answer.body as { readonly caCertificate?: unknown }).caCertificate;
+  if (response.status !== 200) throw rejection(response);
+  const caCertificate = (response.body as { readonly caCertificate?: unknown }).caCertificate;
   const foundHash = typeof caCertificate === 'string' ? hashIfCertificate(caCertificate) : undefined;
   if (foundHash === undefined)
     throw new JoinError(`${base.host} did not respond with a CA certificate: is it a Berth server?`, { retry: false });
@@ -98,16 +98,16 @@ interface Exchange {
   };
 }
 
-interface Answer {
+interface HttpResponse {
   readonly status: number;
   readonly body: unknown;
 }
 
-const answerBytesMax = 1024 * 1024;
+const responseBytesMax = 1024 * 1024;
 
 /** Sends one request on a new connection. Rejects with a `JoinError`. */
-export function exchange(url: URL, { method, body, timeoutMs, trust }: Exchange): Promise<Answer> {
-  const { promise, resolve, reject } = Promise.withResolvers<Answer>();
+export function exchange(url: URL, { method, body, timeoutMs, trust }: Exchange): Promise<HttpResponse> {
+  const { promise, resolve, reject } = Promise.withResolvers<HttpResponse>();
   const unreachable = (error: Error): void =>
     reject(new JoinError(`cannot reach ${url.host}: ${error.message}`, { retry: true, cause: error }));
   const call = request(
@@ -126,7 +126,7 @@ export function exchange(url: URL, { method, body, timeoutMs, trust }: Exchange)
       let size = 0;
       response.on('data', (chunk: Buffer) => {
         size += chunk.length;
-        if (size > answerBytesMax) response.destroy(new Error(`the response is larger than ${answerBytesMax} bytes`));
+        if (size > responseBytesMax) response.destroy(new Error(`the response is larger than ${responseBytesMax} bytes`));
         else chunks.push(chunk);
       });
       response.on('error', unreachable);
@@ -140,10 +140,10 @@ export function exchange(url: URL, { method, body, timeoutMs, trust }: Exchange)
   return promise;
 }
 
-function refusal(answer: Answer): JoinError {
-  const message = (answer.body as { readonly message?: unknown } | undefined)?.message;
-  const sentence = typeof message === 'string' ? message : `the server responded with status ${answer.status}`;
-  return new JoinError(sentence, { retry: answer.status === 429 || answer.status >= 500 });
+function rejection(response: HttpResponse): JoinError {
+  const message = (response.body as { readonly message?: unknown } | undefined)?.message;
+  const text = typeof message === 'string' ? message : `the server responded with status ${response.status}`;
+  return new JoinError(text, { retry: response.status === 429 || response.status >= 500 });
 }
 
 function parseUrl(url: string): URL {

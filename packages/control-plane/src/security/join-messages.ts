@@ -64,13 +64,13 @@ export interface JoinResponse extends RenewResponse {
 }
 
 /** A parsed body or an error message. */
-export type Parsed<T> = { readonly value: T } | { readonly fault: string };
+export type Parsed<T> = { readonly value: T } | { readonly error: string };
 
 const alternativeNamesMax = 32;
 
 export function parseJoinRequest(body: unknown): Parsed<JoinRequest> {
   const fields = record(body);
-  if (fields === undefined) return { fault: 'the body must be a JSON object' };
+  if (fields === undefined) return { error: 'the body must be a JSON object' };
   const { token, name, certificateRequest } = fields;
   if (typeof token !== 'string') return missing('token');
   if (typeof name !== 'string') return missing('name');
@@ -90,17 +90,17 @@ export function parseRenewRequest(body: unknown): Parsed<string> {
 
 function parseServerAddresses(body: unknown): Parsed<ServerAddresses> {
   const fields = record(body);
-  if (fields === undefined) return { fault: 'server: must be an object' };
+  if (fields === undefined) return { error: 'server: must be an object' };
   const { apiAddress, gatewayAddress, peerAddress } = fields;
-  if (!isAddress(apiAddress)) return addressFault('apiAddress', apiAddress);
-  if (!isAddress(gatewayAddress)) return addressFault('gatewayAddress', gatewayAddress);
-  if (!isAddress(peerAddress)) return addressFault('peerAddress', peerAddress);
+  if (!isAddress(apiAddress)) return addressError('apiAddress', apiAddress);
+  if (!isAddress(gatewayAddress)) return addressError('gatewayAddress', gatewayAddress);
+  if (!isAddress(peerAddress)) return addressError('peerAddress', peerAddress);
   const directoryId = fields['directoryId'];
   if (typeof directoryId !== 'string' || !uuidPattern.test(directoryId))
-    return { fault: `server.directoryId: must be a UUID, got ${JSON.stringify(directoryId)}` };
+    return { error: `server.directoryId: must be a UUID, got ${JSON.stringify(directoryId)}` };
   const alternativeNames = fields['alternativeNames'] ?? [];
   if (!isNameList(alternativeNames))
-    return { fault: `server.alternativeNames: must be at most ${alternativeNamesMax} host names or addresses` };
+    return { error: `server.alternativeNames: must be at most ${alternativeNamesMax} host names or addresses` };
   return { value: { apiAddress, gatewayAddress, peerAddress, directoryId, alternativeNames } };
 }
 
@@ -112,8 +112,8 @@ function isAddress(value: unknown): value is string {
   return port !== undefined && Number(port) > 0 && Number(port) <= 65_535;
 }
 
-function addressFault(field: string, found: unknown): { readonly fault: string } {
-  return { fault: `server.${field}: must look like "10.0.0.1:6443", got ${JSON.stringify(found)}` };
+function addressError(field: string, found: unknown): { readonly error: string } {
+  return { error: `server.${field}: must look like "10.0.0.1:6443", got ${JSON.stringify(found)}` };
 }
 
 function isNameList(value: unknown): value is readonly string[] {
@@ -124,8 +124,8 @@ function isNameList(value: unknown): value is readonly string[] {
   );
 }
 
-function missing(field: string): { readonly fault: string } {
-  return { fault: `${field}: must be a string` };
+function missing(field: string): { readonly error: string } {
+  return { error: `${field}: must be a string` };
 }
 
 function record(value: unknown): Readonly<Record<string, unknown>> | undefined {

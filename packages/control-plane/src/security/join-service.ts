@@ -3,8 +3,8 @@ import type { KeyRingFile } from '../secrets/key-ring.ts';
 import type { CertificateAuthority } from './certificate-authority.ts';
 import type { FailureLimiter } from './failure-limiter.ts';
 import { type Identity, nameFault } from './identity.ts';
-import type { IdentityLedger } from './identity-ledger.ts';
-import { struckKeySentence } from './identity-records.ts';
+import type { IdentityCache } from './identity-ledger.ts';
+import { revokedKeyMessage } from './identity-records.ts';
 import type { IdentityRegistrar, MachineKind } from './identity-registrar.ts';
 import type {
   ClusterSettings,
@@ -16,21 +16,21 @@ import type {
   ServerEntry,
 } from './join-messages.ts';
 import { parseJoinToken } from './join-token.ts';
-import type { TokenLedger, TokenRecord } from './token-ledger.ts';
+import type { JoinTokenStore, TokenRecord } from './token-ledger.ts';
 import { publicKeyHash, publicKeyOfRequest } from './x509.ts';
 
 /** Reasons of `metav1.Status`. */
-type RefusalReason = 'BadRequest' | 'Unauthorized' | 'Forbidden' | 'AlreadyExists' | 'TooManyRequests';
+type RejectionReason = 'BadRequest' | 'Unauthorized' | 'Forbidden' | 'AlreadyExists' | 'TooManyRequests';
 
-export interface Refusal {
+export interface Rejection {
   readonly kind: 'rejected';
-  readonly reason: RefusalReason;
+  readonly reason: RejectionReason;
   readonly message: string;
   readonly retryAfterSeconds?: number;
 }
 
-export type JoinOutcome = { readonly kind: 'joined'; readonly response: JoinResponse } | Refusal;
-export type RenewOutcome = { readonly kind: 'renewed'; readonly response: RenewResponse } | Refusal;
+export type JoinOutcome = { readonly kind: 'joined'; readonly response: JoinResponse } | Rejection;
+export type RenewOutcome = { readonly kind: 'renewed'; readonly response: RenewResponse } | Rejection;
 
 /** What joining needs to know about the cluster. */
 export interface ClusterDirectory {
@@ -49,8 +49,8 @@ export interface ClusterDirectory {
 
 export interface JoinServiceOptions {
   readonly authority: CertificateAuthority;
-  readonly tokens: TokenLedger;
-  readonly ledger: Pick<IdentityLedger, 'formerOwnerOf'>;
+  readonly tokens: JoinTokenStore;
+  readonly ledger: Pick<IdentityCache, 'formerOwnerOf'>;
   readonly registrar: IdentityRegistrar;
   readonly limiter: FailureLimiter;
   readonly cluster: ClusterDirectory;
@@ -96,33 +96,33 @@ export class JoinService {
     const { authority, clock, registrar } = this.#options;
     const { identity } = presented;
     if (clock.wallMs() > presented.notAfterMs + renewalGraceMs)
-      return refused('Unauthorized', rejoinSentence(presented));
+      return rejected('Unauthorized', rejoinMessage(presented));
     if (identity.kind === 'server')
-      return refused('Forbidden', 'a server renews its certificate itself: it holds the key of the cluster CA');
+      return rejected('Forbidden', 'a server renews its certificate itself: it holds the key of the cluster CA');
     if (identity.kind === 'admin')
-      return refused('Forbidden', 'an administrator certificate cannot be renewed: another administrator must create a new kubeconfig with "berth admin add"');
+      return rejected('Forbidden', 'an administrator certificate cannot be renewed: another administrator must create a new kubeconfig with "berth admin add"');
     if (identity.kind === 'user')
-      return refused('Forbidden', 'a user certificate cannot be renewed: an administrator must create a new kubeconfig with "berth user add"');
+      return rejected('Forbidden', 'a user certificate cannot be renewed: an administrator must create a new kubeconfig with "berth user add"');
     const key = await requestedKey(certificateRequest);
     if (typeof key !== 'string') return key;
     // A date in the future proves nothing about the order in which certificates were issued.
     const issuedMs = presented.issuedMs <= clock.wallMs() ? presented.issuedMs : undefined;
-    const standing = await registrar.extend(identity, presented.keyHash, publicKeyHash(key), issuedMs);
-    if (standing.kind === 'rejected') return refused('Forbidden', standing.message);
+    const validity = await registrar.extend(identity, presented.keyHash, publicKeyHash(key), issuedMs);
+    if (validity.kind === 'rejected') return rejected('Forbidden', validity.message);
     const certificate = await authority.issue(identity, key);
     return { kind: 'renewed', response: this.#renewResponse(certificate) };
   }
 
   async #join(request: JoinRequest): Promise<JoinOutcome> {
-    const fault = nameFault(request.name);
-    if (fault !== undefined) return refused('BadRequest', fault);
+    const error = nameFault(request.name);
+    if (error !== undefined) return rejected('BadRequest', error);
     const token = parseJoinToken(request.token);
     if (token === undefined)
-      return refused('BadRequest', 'token: must look like "berth1.<role>.<id>.<secret>.<ca-hash>"');
+      return rejected('BadRequest', 'token: must look like "berth1.<role>.<id>.<secret>.<ca-hash>"');
     const verdict = await this.#options.tokens.verify(token);
-    if (verdict.kind === 'rejected') return refused('Unauthorized', verdict.message);
-    const misfit = roleMisfit(verdict.token, request) ?? this.#readingFault(request) ?? this.#gapFault(request);
-    if (misfit !== undefined) return refused('Forbidden', misfit);
+    if (verdict.kind === 'rejected') return rejected('Unauthorized', verdict.message);
+    const mismatch = roleMismatch(verdict.token, request) ?? this.#encryptionSupportError(request) ?? this.#gapSupportError(request);
+    if (mismatch !== undefined) return rejected('Forbidden', mismatch);
     const key = await requestedKey(request.certificateRequest);
     if (typeof key !== 'string') return key;
     return await this.#admit(request, key);
@@ -131,13 +131,13 @@ export class JoinService {
   /**
    * A server of an earlier version may join before encryption starts, and then delays encryption while it is a member.
    */
-  #readingFault({ readsEncryptedSecrets, server }: JoinRequest): string | undefined {
+  #encryptionSupportError({ readsEncryptedSecrets, server }: JoinRequest): string | undefined {
     const isEncrypting = this.#options.secretKeys().writing !== undefined;
     if (server === undefined || readsEncryptedSecrets === true || !isEncrypting) return undefined;
     return 'the Secrets of this cluster are encrypted, which this version of Berth cannot read: install the version of the other servers ("berth status" shows it)';
   }
 
-  #gapFault({ readsRevisionGaps, server }: JoinRequest): string | undefined {
+  #gapSupportError({ readsRevisionGaps, server }: JoinRequest): string | undefined {
     if (server === undefined || readsRevisionGaps === true || this.#options.cluster.hasRevisionGap?.() !== true)
       return undefined;
     return 'this cluster was restored or recovered recently, and this version of Berth cannot read its history: install the version of the other servers';
@@ -150,14 +150,14 @@ export class JoinService {
     // A joining server receives only one CA key, so it could not take part in the rotation.
     if (kind === 'server' && authority.trusted !== authority.certificate)
       return {
-        ...refused('TooManyRequests', 'a CA rotation is in progress: a server can join after it has finished'),
+        ...rejected('TooManyRequests', 'a CA rotation is in progress: a server can join after it has finished'),
         retryAfterSeconds: 30,
       };
     const keyHash = publicKeyHash(publicKeyPem);
     const former = ledger.formerOwnerOf(keyHash);
-    if (former !== undefined) return refused('Forbidden', struckKeySentence(former));
+    if (former !== undefined) return rejected('Forbidden', revokedKeyMessage(former));
     const claim = await registrar.claim(kind, name, keyHash, () => cluster.isPresent(kind, name));
-    if (claim === 'taken') return refused('AlreadyExists', takenSentence(kind, name));
+    if (claim === 'taken') return rejected('AlreadyExists', nameTakenMessage(kind, name));
     const response: JoinResponse = {
       ...this.#renewResponse(await authority.issue({ kind, name }, publicKeyPem, this.#namesOf(request))),
       clusterId: cluster.clusterId,
@@ -194,7 +194,7 @@ export function serverNames(name: string, own: readonly string[], common: readon
   return [...new Set([name, ...own, ...common])];
 }
 
-function roleMisfit(token: TokenRecord, request: JoinRequest): string | undefined {
+function roleMismatch(token: TokenRecord, request: JoinRequest): string | undefined {
   if (token.role === 'agent' && request.server !== undefined)
     return `join token ${token.id} is for agents only: create a token for a server with "berth token create --role server"`;
   if (token.role === 'server' && request.server === undefined)
@@ -202,26 +202,26 @@ function roleMisfit(token: TokenRecord, request: JoinRequest): string | undefine
   return undefined;
 }
 
-function takenSentence(kind: MachineKind, name: string): string {
+function nameTakenMessage(kind: MachineKind, name: string): string {
   return kind === 'node'
     ? `another machine has joined as node ${name}: choose another name, or remove the old one with "berth node remove ${name}"`
     : `another machine has joined as server ${name}: choose another name, or remove the old one with "berth member remove ${name}"`;
 }
 
 /** The message for a machine whose certificate expired too long ago. */
-function rejoinSentence(presented: PresentedCertificate): string {
+function rejoinMessage(presented: PresentedCertificate): string {
   const ended = new Date(presented.notAfterMs).toISOString();
   return `the certificate of ${presented.identity.name} expired at ${ended}, too long ago to be renewed: join again with a new token ("berth token create --role agent")`;
 }
 
-async function requestedKey(certificateRequest: string): Promise<string | Refusal> {
+async function requestedKey(certificateRequest: string): Promise<string | Rejection> {
   try {
     return await publicKeyOfRequest(certificateRequest);
   } catch (error) {
-    return refused('BadRequest', `certificateRequest: ${messageOf(error)}`);
+    return rejected('BadRequest', `certificateRequest: ${messageOf(error)}`);
   }
 }
 
-function refused(reason: RefusalReason, message: string): Refusal {
+function rejected(reason: RejectionReason, message: string): Rejection {
   return { kind: 'rejected', reason, message };
 }

@@ -9,31 +9,31 @@ export interface NewestStateOptions {
 }
 
 /** How long a request waits for a quorum before the local state is used. */
-const patienceMs = 3_000;
+const timeoutMs = 3_000;
 
 /**
  * Returns a function that waits until the cache is linearizable or the attempt fails. It never rejects. Callers share
  * reads: at most one is in flight and one is queued.
  */
 export function newestState({ cache, store, world }: NewestStateOptions): () => Promise<void> {
-  let asking: Promise<void> = Promise.resolve();
+  let inFlight: Promise<void> = Promise.resolve();
   let next: Promise<void> | undefined;
-  const ask = async (): Promise<void> => {
+  const read = async (): Promise<void> => {
     const { revision } = await store.range({ from: '/', countOnly: true, consistency: { kind: 'linearizable' } });
     await cache.waitFor(revision);
   };
-  const askPatiently = async (): Promise<void> => {
+  const readWithTimeout = async (): Promise<void> => {
     const waited = new AbortController();
-    const patience = world.timers.sleep(patienceMs, waited.signal).catch(() => undefined);
-    await Promise.race([ask().catch(() => undefined), patience]);
+    const timeout = world.timers.sleep(timeoutMs, waited.signal).catch(() => undefined);
+    await Promise.race([read().catch(() => undefined), timeout]);
     waited.abort();
   };
   return () => {
     // A read that is already in flight may predate the write that this caller has seen.
-    next ??= asking.then(() => {
+    next ??= inFlight.then(() => {
       next = undefined;
-      asking = askPatiently();
-      return asking;
+      inFlight = readWithTimeout();
+      return inFlight;
     });
     return next;
   };

@@ -2,14 +2,14 @@ import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
 import { messageOf } from '@berth/world';
 import { createLocalJWKSet, type JSONWebKeySet } from 'jose';
-import { answerText } from '../http/answer-text.ts';
+import { responseText } from '../http/answer-text.ts';
 import { connectToUrl } from '../webhooks/outgoing-tls.ts';
 import type { OidcOptions } from './oidc.ts';
 
 type KeySet = ReturnType<typeof createLocalJWKSet>;
 
 const timeoutMs = 5_000;
-const answerBytesMax = 1024 * 1024;
+const responseBytesMax = 1024 * 1024;
 const redirectsMax = 10;
 /** A key that the provider has withdrawn is accepted for at most this long, provided that the provider is reachable. */
 const refreshMs = 600_000;
@@ -71,12 +71,12 @@ async function getJson(address: string, ca: string | undefined): Promise<unknown
     try {
       const headers = { host: url.host, accept: 'application/json', 'user-agent': 'berth' };
       const call = request({ path: url.pathname + url.search, headers, createConnection: () => socket });
-      const [answer] = (await once(call.on('error', () => undefined).end(), 'response')) as [IncomingMessage];
+      const [response] = (await once(call.on('error', () => undefined).end(), 'response')) as [IncomingMessage];
       const {
         statusCode = 0,
         headers: { location },
-      } = answer;
-      if (statusCode === 200) return JSON.parse(await answerText(answer, answerBytesMax));
+      } = response;
+      if (statusCode === 200) return JSON.parse(await responseText(response, responseBytesMax));
       if (statusCode < 300 || statusCode > 399 || location === undefined)
         throw new Error(`${url.href} responded with status ${statusCode}`);
       url = URL.parse(location, url.href);

@@ -1,7 +1,7 @@
 import { messageOf, type World } from '@berth/world';
 import { decodeJwt, errors, type JWTPayload, type JWTVerifyGetKey, type JWTVerifyOptions, jwtVerify } from 'jose';
 import type { Logger } from 'pino';
-import type { JudgeToken, TokenVerdict } from './account-authentication.ts';
+import type { ReviewToken, TokenVerdict } from './account-authentication.ts';
 import { groups } from './identity.ts';
 import { ProviderKeys } from './oidc-keys.ts';
 
@@ -37,10 +37,10 @@ const clockSkewSeconds = 300;
  * Authenticates OIDC ID tokens. The provider's keys are fetched on first use, and again when a token has an unknown
  * key.
  */
-export function oidcAuthentication(options: OidcOptions): JudgeToken {
+export function oidcAuthentication(options: OidcOptions): ReviewToken {
   const { settings, world } = options;
   const keys = new ProviderKeys(options);
-  const refuse = (why: string): TokenVerdict => ({
+  const reject = (why: string): TokenVerdict => ({
     kind: 'rejected',
     reason: `the token from ${settings.issuer} is not valid: ${why}`,
   });
@@ -64,12 +64,12 @@ export function oidcAuthentication(options: OidcOptions): JudgeToken {
           return { kind: 'rejected', reason: `cannot fetch the signing keys of ${settings.issuer}: try again` };
         claims = await signedClaims(token, fetched, rules);
       }
-      if (claims === undefined) return refuse('it is not signed by any key of the provider');
+      if (claims === undefined) return reject('it is not signed by any key of the provider');
       return (claims.exp ?? 0) * 1000 <= nowMs
-        ? refuse('"exp" claim timestamp check failed')
+        ? reject('"exp" claim timestamp check failed')
         : verdictOf(claims, settings);
     } catch (error) {
-      return refuse(messageOf(error));
+      return reject(messageOf(error));
     }
   };
 }
@@ -105,18 +105,18 @@ function issuerOf(token: string): string | undefined {
 
 function verdictOf(claims: JWTPayload, settings: OidcSettings): TokenVerdict {
   const { clientId, groupsClaim, groupsPrefix, requiredClaims, usernameClaim, usernamePrefix } = settings;
-  const refuse = (reason: string): TokenVerdict => ({ kind: 'rejected', reason });
+  const reject = (reason: string): TokenVerdict => ({ kind: 'rejected', reason });
   for (const [name, value] of Object.entries(requiredClaims))
-    if (claims[name] !== value) return refuse(`the claim ${name} of this token must be ${JSON.stringify(value)}`);
+    if (claims[name] !== value) return reject(`the claim ${name} of this token must be ${JSON.stringify(value)}`);
   const name = claims[usernameClaim];
-  if (typeof name !== 'string' || name === '') return refuse(`this token has no claim ${usernameClaim}`);
+  if (typeof name !== 'string' || name === '') return reject(`this token has no claim ${usernameClaim}`);
   // Some providers send it as a string.
   const { email_verified: verified = true } = claims;
   if (usernameClaim === 'email' && verified !== true && verified !== 'true')
-    return refuse('the email of this token is not verified');
+    return reject('the email of this token is not verified');
   const user = usernamePrefix + name;
   // An external provider must not assign the cluster's own `system:` names.
-  if (isOwn(user)) return refuse(`the user name ${JSON.stringify(user)} is reserved for the cluster`);
+  if (isOwn(user)) return reject(`the user name ${JSON.stringify(user)} is reserved for the cluster`);
   const own = groupsClaim === undefined ? [] : [claims[groupsClaim] ?? []].flat();
   const named = own.filter((group) => typeof group === 'string').map((group) => groupsPrefix + group);
   const requester = { user, groups: [...named.filter((group) => !isOwn(group)), groups.authenticated] };

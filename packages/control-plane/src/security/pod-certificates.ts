@@ -13,7 +13,7 @@ import {
 import type { AdmissionStep } from '@berth/registry';
 import type { World } from '@berth/world';
 import type { Authorize } from '../http/access.ts';
-import { needSignerRight } from './signer-rights.ts';
+import { requireSignerPermission } from './signer-rights.ts';
 import { certificateOf } from './trust-bundles.ts';
 import { readPodRequest } from './x509.ts';
 
@@ -38,16 +38,16 @@ export function podCertificates({ authorize, world }: PodCertificatesOptions): A
     name: 'pod-certificates',
     concerns: ({ resource }, operation) =>
       resource === resources.podCertificateRequests.resource && (operation === 'create' || operation === 'status'),
-    async admit(draft, request, faults) {
+    async admit(draft, request, errors) {
       const next = draft as ApiObject as PodCertificateRequest;
       const key = await readPodRequest(Buffer.from(next.spec.stubPKCS10Request, 'base64')).catch(
         (error: Error) => error,
       );
-      if (key instanceof Error) faults.unfit('spec.stubPKCS10Request', key.message);
+      if (key instanceof Error) errors.unfit('spec.stubPKCS10Request', key.message);
       if (key instanceof Error || request.operation === 'create') return;
-      await needSignerRight(authorize, request, 'sign', next.spec.signerName);
+      await requireSignerPermission(authorize, request, 'sign', next.spec.signerName);
       const nowMs = world.clock.wallMs();
-      if (podCertificateAnswer(next) === 'Issued') faults.within('status', () => checkIssued(next, key, nowMs, faults));
+      if (podCertificateAnswer(next) === 'Issued') errors.within('status', () => checkIssued(next, key, nowMs, errors));
       const conditions = next.status.conditions ?? [];
       const lastTransitionTime = formatTime(nowMs);
       draft['status'] = { ...next.status, conditions: conditions.map((each) => ({ lastTransitionTime, ...each })) };
@@ -55,38 +55,38 @@ export function podCertificates({ authorize, world }: PodCertificatesOptions): A
   };
 }
 
-function checkIssued({ spec, status }: PodCertificateRequest, key: KeyObject, nowMs: number, faults: FaultList): void {
+function checkIssued({ spec, status }: PodCertificateRequest, key: KeyObject, nowMs: number, errors: FaultList): void {
   const blocks = pemBlocks(status.certificateChain ?? '');
   const chain = blocks.map(({ body, label }) => (label === 'CERTIFICATE' ? certificateOf(body) : undefined));
   const broken = chain.indexOf(undefined);
   const [leaf] = chain;
-  if (broken !== -1) faults.unfit('certificateChain', `entry ${broken} is not an X.509 certificate in PEM`);
+  if (broken !== -1) errors.unfit('certificateChain', `entry ${broken} is not an X.509 certificate in PEM`);
   else if (leaf === undefined)
-    faults.unfit('certificateChain', 'issued certificate chain must contain at least one certificate');
+    errors.unfit('certificateChain', 'issued certificate chain must contain at least one certificate');
   else if (!leaf.publicKey.equals(key))
-    faults.unfit('certificateChain', 'leaf certificate was not issued to the requested public key');
+    errors.unfit('certificateChain', 'leaf certificate was not issued to the requested public key');
   else {
     const [fromMs, toMs] = [leaf.validFromDate.getTime(), leaf.validToDate.getTime()];
     const secondsMax = spec.maxExpirationSeconds ?? 0;
-    if (toMs - fromMs < lifeMsMin) faults.unfit('certificateChain', 'leaf certificate lifetime must be >= 1 hour');
+    if (toMs - fromMs < lifeMsMin) errors.unfit('certificateChain', 'leaf certificate lifetime must be >= 1 hour');
     if (toMs - fromMs > secondsMax * 1000)
-      faults.unfit(
+      errors.unfit(
         'certificateChain',
         `leaf certificate lifetime must be <= spec.maxExpirationSeconds (${secondsMax})`,
       );
-    checkTimes(status, { fromMs, toMs, nowMs }, faults);
+    checkTimes(status, { fromMs, toMs, nowMs }, errors);
   }
 }
 
 function checkTimes(
   { beginRefreshAt, notAfter, notBefore }: PodCertificateRequestStatus,
   { fromMs, nowMs, toMs }: { readonly fromMs: number; readonly toMs: number; readonly nowMs: number },
-  faults: FaultList,
+  errors: FaultList,
 ): void {
   const check = (field: string, time: string | undefined, wanted: string, isSo: (ms: number) => boolean): void => {
     const ms = time === undefined ? undefined : parseTime(time);
-    if (ms === undefined) faults.required(field, 'must be present and consistent with the issued certificate');
-    else if (!isSo(ms)) faults.invalid(field, time, wanted);
+    if (ms === undefined) errors.required(field, 'must be present and consistent with the issued certificate');
+    else if (!isSo(ms)) errors.invalid(field, time, wanted);
   };
   check(
     'notBefore',
@@ -95,7 +95,7 @@ function checkTimes(
     (ms) => ms === fromMs,
   );
   if (Math.abs(fromMs - nowMs) >= skewMs)
-    faults.invalid('notBefore', notBefore, "must be set to within 5 minutes of the server's current time");
+    errors.invalid('notBefore', notBefore, "must be set to within 5 minutes of the server's current time");
   check('notAfter', notAfter, 'must be set to the NotAfter time encoded in the leaf certificate', (ms) => ms === toMs);
   check(
     'beginRefreshAt',

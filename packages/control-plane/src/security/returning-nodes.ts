@@ -2,7 +2,7 @@ import { type NodeSpec, resources } from '@berth/api';
 import type { AdmissionStep } from '@berth/registry';
 import type { Clock } from '@berth/world';
 import { groups } from './identity.ts';
-import { parseRecord, recordKey, strikeKey, strikeOut } from './identity-records.ts';
+import { parseRecord, recordKey, revocationKey, revoke } from './identity-records.ts';
 
 /**
  * Revokes a node's identity in the transaction that deletes its Node object. When the machine rejoins and registers,
@@ -17,15 +17,15 @@ export function returningNodes(clock: Pick<Clock, 'wallMs'>): AdmissionStep {
       if (operation !== 'create' || !context.requester.groups.includes(groups.nodes)) return;
       const identity = { kind: 'node', name: name.name } as const;
       // A registration that is still in flight must not recreate a node that was deleted in the meantime.
-      companions.suppose({ key: strikeKey(identity), target: 'version', is: '=', version: 0 });
+      companions.suppose({ key: revocationKey(identity), target: 'version', is: '=', version: 0 });
       const record = await reader.get(recordKey(identity));
       if (record !== undefined && parseRecord(record).cordoned === true)
         draft['spec'] = { ...(draft['spec'] as NodeSpec | undefined), unschedulable: true };
     },
     release({ metadata: { name }, spec }, companions) {
       const wasCordoned = (spec as NodeSpec | undefined)?.unschedulable === true;
-      const strike = { struckMs: clock.wallMs(), ...(wasCordoned ? { cordoned: true as const } : {}) };
-      companions.also(strikeOut({ kind: 'node', name }, strike));
+      const revocation = { struckMs: clock.wallMs(), ...(wasCordoned ? { cordoned: true as const } : {}) };
+      companions.also(revoke({ kind: 'node', name }, revocation));
     },
   };
 }

@@ -17,7 +17,7 @@ import {
 } from '@berth/api';
 import { type AdmissionRequest, type AdmissionStep, decodeStored, type ObjectDraft, storageKey } from '@berth/registry';
 import type { Authorize } from '../http/access.ts';
-import { everything, isAlmighty } from './authorization.ts';
+import { everything, isSuperuser } from './authorization.ts';
 import { grantsOf, type RoleCache } from './role-grants.ts';
 
 const { clusterRoleBindings, clusterRoles, roleBindings, roles } = resources;
@@ -35,7 +35,7 @@ export function roleEscalation(cache: RoleCache, authorize: Authorize): Admissio
       (operation === 'create' || operation === 'update') && (roleKinds.has(resource) || bindingKinds.has(resource)),
     async admit(draft, request) {
       const { before, context, kind } = request;
-      if (isAlmighty(context.requester) || (before !== undefined && isOnlyLetGo(draft, before))) return;
+      if (isSuperuser(context.requester) || (before !== undefined && isGarbageCollectionUpdate(draft, before))) return;
       const given = roleKinds.has(kind.resource)
         ? await rulesOfRole(authorize, draft, request)
         : await rulesOfBinding(authorize, draft, request);
@@ -101,11 +101,11 @@ function confirm(cache: RoleCache, { context: { requester }, kind, name }: Admis
 }
 
 /** Whether only owner references and finalizers change, which garbage collection must be able to do. */
-export function isOnlyLetGo(draft: ApiObject, before: ApiObject): boolean {
-  return deepEqual(essence(draft), essence(before));
+export function isGarbageCollectionUpdate(draft: ApiObject, before: ApiObject): boolean {
+  return deepEqual(withoutCollectorFields(draft), withoutCollectorFields(before));
 }
 
-function essence({ metadata, ...rest }: ApiObject): object {
+function withoutCollectorFields({ metadata, ...rest }: ApiObject): object {
   const { finalizers: _f, managedFields: _m, ownerReferences: _o, resourceVersion: _r, ...kept } = metadata;
   return { ...rest, metadata: kept };
 }

@@ -4,9 +4,9 @@ import { dirname, join } from 'node:path';
 
 /** Replaces a file atomically and durably. The file is never readable by anyone but its owner. */
 export async function writeSecretFile(path: string, contents: string): Promise<void> {
-  const folder = dirname(path);
-  await mkdir(folder, { recursive: true, mode: 0o700 });
-  const temporary = join(folder, `.${randomUUID()}.tmp`);
+  const directory = dirname(path);
+  await mkdir(directory, { recursive: true, mode: 0o700 });
+  const temporary = join(directory, `.${randomUUID()}.tmp`);
   try {
     const file = await open(temporary, 'wx', 0o600);
     try {
@@ -20,7 +20,7 @@ export async function writeSecretFile(path: string, contents: string): Promise<v
     await rm(temporary, { force: true });
     throw error;
   }
-  await syncFolder(folder);
+  await syncDirectory(directory);
 }
 
 /** Undefined when there is no such file. */
@@ -49,8 +49,8 @@ export function unlessUnreadable<T>(parse: () => T): T | undefined {
 }
 
 /** Makes the rename itself durable. */
-async function syncFolder(folder: string): Promise<void> {
-  const handle = await open(folder, 'r');
+async function syncDirectory(directory: string): Promise<void> {
+  const handle = await open(directory, 'r');
   try {
     await handle.sync();
   } finally {

@@ -22,7 +22,7 @@ export interface TlsSource {
 
 export interface ServerCertificateOptions {
   readonly world: World;
-  readonly folder: string;
+  readonly directory: string;
   readonly authority: CertificateAuthority;
   readonly identity: Identity;
   readonly alternativeNames: readonly string[];
@@ -30,12 +30,12 @@ export interface ServerCertificateOptions {
   report(event: { readonly kind: 'renewed' | 'repaired' | 'failed'; readonly detail: unknown }): void;
 }
 
-export function serverKeyPath(folder: string): string {
-  return join(folder, 'server.key');
+export function serverKeyPath(directory: string): string {
+  return join(directory, 'server.key');
 }
 
-export function serverCertificatePath(folder: string): string {
-  return join(folder, 'server.crt');
+export function serverCertificatePath(directory: string): string {
+  return join(directory, 'server.crt');
 }
 
 // Poll instead of using one long timer: polling survives suspension, clock corrections and the 24-day timer limit.
@@ -138,8 +138,8 @@ function isNamed(certificate: X509Certificate, name: string): boolean {
 
 async function load(options: ServerCertificateOptions): Promise<TlsMaterial | undefined> {
   const [certificate, privateKey] = await Promise.all([
-    readUnlessDamaged(serverCertificatePath(options.folder), (pem) => new X509Certificate(pem), options),
-    readUnlessDamaged(serverKeyPath(options.folder), createPrivateKey, options),
+    readUnlessDamaged(serverCertificatePath(options.directory), (pem) => new X509Certificate(pem), options),
+    readUnlessDamaged(serverKeyPath(options.directory), createPrivateKey, options),
   ]);
   if (certificate === undefined || privateKey === undefined) return undefined;
   const matches = new X509Certificate(certificate).checkPrivateKey(createPrivateKey(privateKey));
@@ -160,11 +160,11 @@ async function readUnlessDamaged(
 
 /** Reuses the existing key if it is readable, because the cluster has registered it. */
 async function issue(options: ServerCertificateOptions): Promise<TlsMaterial> {
-  const kept = await readFileIfPresent(serverKeyPath(options.folder));
+  const kept = await readFileIfPresent(serverKeyPath(options.directory));
   const keys = kept === undefined ? await generateKeyPair() : keyPairOf(kept);
   const certificate = await options.authority.issue(options.identity, keys.publicKey, options.alternativeNames);
   // A crash between the two writes leaves a mismatched pair, which `load` detects and which is then reissued.
-  if (kept === undefined) await writeSecretFile(serverKeyPath(options.folder), keys.privateKey);
-  await writeSecretFile(serverCertificatePath(options.folder), certificate);
+  if (kept === undefined) await writeSecretFile(serverKeyPath(options.directory), keys.privateKey);
+  await writeSecretFile(serverCertificatePath(options.directory), certificate);
   return { caCertificate: options.authority.trusted, certificate, privateKey: keys.privateKey };
 }

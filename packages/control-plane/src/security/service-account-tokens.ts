@@ -20,7 +20,7 @@ export interface AccountClaims {
   readonly node?: NamedObject;
 }
 
-export interface TokenWish {
+export interface TokenOptions {
   readonly claims: AccountClaims;
   /** Empty: for the API server. */
   readonly audiences: readonly string[];
@@ -73,25 +73,25 @@ export class ServiceAccountTokens {
     this.issuer = `https://kubernetes.default.svc.${options.clusterDomain}`;
   }
 
-  async issue({ audiences, claims, lifeSeconds }: TokenWish): Promise<IssuedToken> {
+  async issue({ audiences, claims, lifeSeconds }: TokenOptions): Promise<IssuedToken> {
     const { clock, random } = this.#options.world;
     const [key] = this.#present();
     if (key === undefined) throw new Error('there is no CA to sign tokens');
     const nowSeconds = Math.floor(clock.wallMs() / 1000);
-    const meant = audiences.length === 0 ? [this.issuer] : audiences;
+    const tokenAudiences = audiences.length === 0 ? [this.issuer] : audiences;
     const signing = new SignJWT({ [claimsKey]: claims })
       .setProtectedHeader({ alg: algorithm, kid: key.id })
       .setIssuer(this.issuer)
       .setSubject(`system:serviceaccount:${claims.namespace}:${claims.serviceaccount.name}`)
-      .setAudience([...meant])
+      .setAudience([...tokenAudiences])
       .setIssuedAt(nowSeconds)
       .setNotBefore(nowSeconds)
       .setJti(random.uuid());
     if (lifeSeconds === undefined)
-      return { token: await signing.sign(key.privateKey), audiences: meant, expiresMs: undefined };
+      return { token: await signing.sign(key.privateKey), audiences: tokenAudiences, expiresMs: undefined };
     const endsSeconds = nowSeconds + Math.min(lifeSeconds, lifeSecondsMax);
     const token = await signing.setExpirationTime(endsSeconds).sign(key.privateKey);
-    return { token, audiences: meant, expiresMs: endsSeconds * 1000 };
+    return { token, audiences: tokenAudiences, expiresMs: endsSeconds * 1000 };
   }
 
   /**

@@ -41,7 +41,7 @@ export function serviceAddressOwners(options: ServiceAddressOptions): AdmissionS
     name: 'service-address-owners',
     concerns: ({ resource }, operation) =>
       resource === resources.services.resource && (operation === 'create' || operation === 'update'),
-    async admit(draft, request, faults) {
+    async admit(draft, request, errors) {
       const service = draft as ApiObject as Service;
       const before = request.before as ApiObject as Service | undefined;
       const held = new Set((before === undefined ? [] : claimsOf(before)).map(claimKey));
@@ -54,12 +54,12 @@ export function serviceAddressOwners(options: ServiceAddressOptions): AdmissionS
       const reported = new Set<string>();
       const holders = otherClaims(options.cache, service);
       for (const claim of added) {
-        const fault =
-          (claim.kind === 'external-ip' ? reservedFault(options, claim, nodeIps) : undefined) ??
-          conflictFault(service, claim, holders.get(claim.port) ?? [], nodeIps);
-        if (fault === undefined || reported.has(claim.field)) continue;
+        const error =
+          (claim.kind === 'external-ip' ? reservedAddressError(options, claim, nodeIps) : undefined) ??
+          conflictError(service, claim, holders.get(claim.port) ?? [], nodeIps);
+        if (error === undefined || reported.has(claim.field)) continue;
         reported.add(claim.field);
-        report(faults, claim, fault);
+        report(errors, claim, error);
       }
     },
   };
@@ -71,8 +71,8 @@ export function loadBalancerPorts(cache: Pick<ObjectCache, 'of'>): ReadonlySet<n
   return new Set(claims.filter(({ kind }) => kind !== 'node-port').map(({ port }) => port));
 }
 
-function report(faults: FaultList, { field, ip, port }: Claim, fault: string): void {
-  faults.invalid(field, ip === '' ? port : ip, fault);
+function report(errors: FaultList, { field, ip, port }: Claim, error: string): void {
+  errors.invalid(field, ip === '' ? port : ip, error);
 }
 
 /** The permission is cluster-wide, so that a role with wildcards in one namespace does not include it. */
@@ -131,7 +131,7 @@ function otherClaims(cache: Pick<ObjectCache, 'of'>, { metadata }: Service): Rea
   return Map.groupBy(claims, ({ port }) => port);
 }
 
-function reservedFault(
+function reservedAddressError(
   options: ServiceAddressOptions,
   { ip, port, protocol }: Claim,
   nodeIps: ReadonlySet<string>,
@@ -152,7 +152,7 @@ function reservedFault(
   return isServerOnly ? 'must not be the address of a server that is not also a node' : undefined;
 }
 
-function conflictFault(
+function conflictError(
   service: Service,
   claim: Claim,
   held: readonly HeldClaim[],

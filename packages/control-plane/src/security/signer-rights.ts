@@ -9,7 +9,7 @@ const what = {
 } as const;
 
 /** Requires the verb on the signer, either by its name or for its whole domain. */
-export async function needSignerRight(
+export async function requireSignerPermission(
   authorize: Authorize,
   { context: { requester }, kind: { group, plural }, name }: AdmissionRequest,
   verb: keyof typeof what,

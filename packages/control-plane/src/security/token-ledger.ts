@@ -45,7 +45,7 @@ export interface NewToken {
 }
 
 /** Join tokens in the replicated store. A token is valid on all servers, and a revocation applies to all. */
-export interface TokenLedger {
+export interface JoinTokenStore {
   /** Undefined when there are too many tokens already. */
   create(request: NewToken): Promise<{ readonly record: TokenRecord; readonly text: string } | undefined>;
   /** Sorted by creation time. */
@@ -56,7 +56,7 @@ export interface TokenLedger {
 }
 
 /** `caHash` is the CA that new tokens pin. All methods reject with a `StoreError` if the store is unavailable. */
-export function tokenLedger(store: Store, world: World, caHash: () => string): TokenLedger {
+export function joinTokenStore(store: Store, world: World, caHash: () => string): JoinTokenStore {
   return {
     async create(request) {
       const tokens = await forgetLongExpired(store, world, await readAll(store));
@@ -101,7 +101,7 @@ export function tokenLedger(store: Store, world: World, caHash: () => string): T
         };
       const { kvs } = await store.range({ from: prefix + token.id, consistency: { kind: 'linearizable' } });
       const stored = kvs[0] === undefined ? undefined : parse(kvs[0]);
-      return judge(token, stored, world.clock.wallMs());
+      return verdictOf(token, stored, world.clock.wallMs());
     },
   };
 }
@@ -110,7 +110,7 @@ export function isExpired(token: TokenRecord, wallMs: number): boolean {
   return wallMs >= token.expiresMs;
 }
 
-function judge(token: JoinToken, stored: StoredToken | undefined, wallMs: number): TokenVerdict {
+function verdictOf(token: JoinToken, stored: StoredToken | undefined, wallMs: number): TokenVerdict {
   if (stored === undefined)
     return {
       kind: 'rejected',

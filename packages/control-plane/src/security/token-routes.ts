@@ -7,13 +7,13 @@ import {
   descriptionLengthMax,
   isExpired,
   type NewToken,
-  type TokenLedger,
+  type JoinTokenStore,
   type TokenRecord,
   tokenTtlSeconds,
 } from './token-ledger.ts';
 
 export interface TokenRoutesOptions {
-  readonly tokenStore: TokenLedger;
+  readonly tokenStore: JoinTokenStore;
   readonly clock: Clock;
 }
 
@@ -21,7 +21,7 @@ export interface TokenRoutesOptions {
 export function tokenRoutes(app: FastifyInstance, { tokenStore, clock }: TokenRoutesOptions): void {
   app.post('/berth/v1/tokens', async (request, reply) => {
     const parsed = parseNewToken(request.body);
-    if ('error' in parsed) throw new ApiError('BadRequest', parsed.fault);
+    if ('error' in parsed) throw new ApiError('BadRequest', parsed.error);
     const created = await tokenStore.create(parsed.value);
     if (created === undefined)
       throw new ApiError('TooManyRequests', 'there are too many join tokens: revoke those that are not needed');
@@ -48,19 +48,19 @@ export function tokenRoutes(app: FastifyInstance, { tokenStore, clock }: TokenRo
 const roles: readonly TokenRole[] = ['server', 'agent'];
 
 function parseNewToken(body: unknown): Parsed<NewToken> {
-  if (typeof body !== 'object' || body === null) return { fault: 'the body must be a JSON object' };
+  if (typeof body !== 'object' || body === null) return { error: 'the body must be a JSON object' };
   const {
     role: roleText,
     ttlSeconds = tokenTtlSeconds.default,
     description = '',
   } = body as Readonly<Record<string, unknown>>;
   const role = roles.find((known) => known === roleText);
-  if (role === undefined) return { fault: `role: must be "server" or "agent", got ${JSON.stringify(roleText)}` };
+  if (role === undefined) return { error: `role: must be "server" or "agent", got ${JSON.stringify(roleText)}` };
   const { min, max } = tokenTtlSeconds;
   if (!Number.isInteger(ttlSeconds) || Number(ttlSeconds) < min || Number(ttlSeconds) > max)
-    return { fault: `ttlSeconds: must be an integer from ${min} to ${max}, got ${JSON.stringify(ttlSeconds)}` };
+    return { error: `ttlSeconds: must be an integer from ${min} to ${max}, got ${JSON.stringify(ttlSeconds)}` };
   if (typeof description !== 'string' || description.length > descriptionLengthMax)
-    return { fault: `description: must be a string of at most ${descriptionLengthMax} characters` };
+    return { error: `description: must be a string of at most ${descriptionLengthMax} characters` };
   return { value: { role, ttlSeconds: Number(ttlSeconds), description } };
 }
 

@@ -2,8 +2,8 @@ import { X509Certificate } from 'node:crypto';
 import { type ApiObject, type ClusterTrustBundle, type FaultList, pemBlocks, resources } from '@berth/api';
 import type { AdmissionStep } from '@berth/registry';
 import type { Authorize } from '../http/access.ts';
-import { isOnlyLetGo } from './role-escalation.ts';
-import { needSignerRight } from './signer-rights.ts';
+import { isGarbageCollectionUpdate } from './role-escalation.ts';
+import { requireSignerPermission } from './signer-rights.ts';
 
 /**
  * Admission for ClusterTrustBundles: the writer needs the `attest` permission for the signer, and the bundle may
@@ -14,21 +14,21 @@ export function trustBundles(authorize: Authorize): AdmissionStep {
     name: 'trust-bundles',
     concerns: ({ resource }, operation) =>
       resource === resources.clusterTrustBundles.resource && (operation === 'create' || operation === 'update'),
-    async admit(draft, request, faults) {
+    async admit(draft, request, errors) {
       const { spec } = draft as ApiObject as ClusterTrustBundle;
       const before = request.before as ApiObject as ClusterTrustBundle | undefined;
-      if (spec.trustBundle !== before?.spec.trustBundle) checkAuthorities(spec.trustBundle, faults);
-      if (request.before !== undefined && isOnlyLetGo(draft, request.before)) return;
-      if (spec.signerName !== undefined) await needSignerRight(authorize, request, 'attest', spec.signerName);
+      if (spec.trustBundle !== before?.spec.trustBundle) checkCaCertificates(spec.trustBundle, errors);
+      if (request.before !== undefined && isGarbageCollectionUpdate(draft, request.before)) return;
+      if (spec.signerName !== undefined) await requireSignerPermission(authorize, request, 'attest', spec.signerName);
     },
   };
 }
 
-function checkAuthorities(bundle: string, faults: FaultList): void {
+function checkCaCertificates(bundle: string, errors: FaultList): void {
   for (const [index, { body }] of pemBlocks(bundle).entries()) {
     const certificate = certificateOf(body);
-    if (certificate === undefined) faults.unfit('spec.trustBundle', `entry ${index} does not parse as X.509`);
-    else if (!certificate.ca) faults.unfit('spec.trustBundle', `entry ${index} does not have the CA bit set`);
+    if (certificate === undefined) errors.unfit('spec.trustBundle', `entry ${index} does not parse as X.509`);
+    else if (!certificate.ca) errors.unfit('spec.trustBundle', `entry ${index} does not have the CA bit set`);
   }
 }
 

@@ -83,7 +83,7 @@ export function keyPairOf(privateKeyPem: string): KeyPairPem {
 }
 
 /** Creates a self-signed CA that may sign leaf certificates but no intermediate CAs. */
-export async function createAuthorityCertificate(
+export async function createCaCertificate(
   world: World,
   keys: KeyPairPem,
   options: { readonly commonName: string; readonly lifetimeMs: number },

@@ -22,9 +22,9 @@ export class NodeConnection extends Duplex {
   }
 
   override _write(chunk: Buffer, _encoding: string, done: () => void): void {
-    const room = this.#node.send(channel.input, chunk);
-    if (room === undefined) done();
-    else void room.then(done);
+    const drain = this.#node.send(channel.input, chunk);
+    if (drain === undefined) done();
+    else void drain.then(done);
   }
 
   override _final(done: () => void): void {

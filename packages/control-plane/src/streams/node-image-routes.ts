@@ -2,7 +2,7 @@ import { text } from 'node:stream/consumers';
 import { ApiError, badRequest, imageNodeOf, nodeImages, notFound, resources, serviceUnavailable } from '@berth/api';
 import { storageKey } from '@berth/registry';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import type { ServerParts } from '../http/server-parts.ts';
+import type { HandlerDependencies } from '../http/server-parts.ts';
 import { clientPresence } from './client-presence.ts';
 import { exchange } from './proxy/proxy-exchange.ts';
 import { connectToTarget } from './proxy/target-connection.ts';
@@ -15,7 +15,7 @@ interface Route {
  * `nodeimages`: the images that one namespace has on the nodes. Authorization has checked the namespace of the path, and the agent confines the request to
  * it. Unlike with `nodes/proxy`, the client chooses neither the path nor the port that the agent is asked for. `app` must leave bodies unread.
  */
-export function nodeImageRoutes(app: FastifyInstance, server: ServerParts): void {
+export function nodeImageRoutes(app: FastifyInstance, server: HandlerDependencies): void {
   const root = `/apis/${nodeImages.group}/v1/namespaces/:namespace/${nodeImages.plural}`;
   app.get(root, async () => ({ items: server.cache.of(resources.nodes).list().map(imageNodeOf) }));
   app.get<Route>(`${root}/:name`, (request, reply) => askAgent(server, request, reply, ''));
@@ -24,7 +24,7 @@ export function nodeImageRoutes(app: FastifyInstance, server: ServerParts): void
 }
 
 async function askAgent(
-  server: ServerParts,
+  server: HandlerDependencies,
   request: FastifyRequest<Route>,
   reply: FastifyReply,
   action: string,
@@ -36,8 +36,8 @@ async function askAgent(
   const given = new URL(request.url, 'http://server').searchParams;
   const query = new URLSearchParams({ uid, name: given.get('name') ?? '', content: given.get('content') ?? 'image' });
   using presence = clientPresence({ reply, server });
-  const way = { kind: 'node', nodeName, podUid: '' } as const;
-  const connection = await connectToTarget(server.openStream, { port: 0, way }, presence.signal);
+  const route = { kind: 'node', nodeName, podUid: '' } as const;
+  const connection = await connectToTarget(server.openStream, { port: 0, route }, presence.signal);
   const body = request.method === 'POST' ? request.raw : undefined;
   const unreachable = (error: Error): never => {
     throw serviceUnavailable(`error trying to reach the agent of ${nodeName}: ${error.message}`);
@@ -49,25 +49,25 @@ async function askAgent(
     headers: {},
     body,
   }).catch(unreachable);
-  const answer = (await text(message).catch(unreachable)).trim();
+  const response = (await text(message).catch(unreachable)).trim();
   // The agent may respond before the upload has finished.
   body?.unpipe().resume();
   switch (message.statusCode) {
     case 200:
-      return reply.type('application/json').send(action === '/load' ? '{}' : answer);
+      return reply.type('application/json').send(action === '/load' ? '{}' : response);
     case 204:
       return reply.code(204).send();
     case 400:
-      throw badRequest(answer);
+      throw badRequest(response);
     case 404:
       throw new ApiError('NotFound', `the agent of ${nodeName} is too old to serve the images of a namespace`);
     default:
-      throw new ApiError('InternalError', `${nodeName}: ${answer}`);
+      throw new ApiError('InternalError', `${nodeName}: ${response}`);
   }
 }
 
 /** A client may have created the namespace a moment ago, through another server. */
-async function namespaceUid({ cache, store }: ServerParts, name: string): Promise<string> {
+async function namespaceUid({ cache, store }: HandlerDependencies, name: string): Promise<string> {
   const from = storageKey(resources.namespaces, { name });
   await cache.waitFor((await store.range({ from, consistency: { kind: 'linearizable' } })).revision);
   const namespace = cache.of(resources.namespaces).get(name);

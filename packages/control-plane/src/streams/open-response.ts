@@ -4,7 +4,7 @@ import { upgradeOf } from '../http/upgrade.ts';
 import { acceptWebSocket, isWebSocket } from './web-socket.ts';
 import { WebSocketResponse } from './web-socket-response.ts';
 
-export interface ResponseForm {
+export interface StreamFormat {
   readonly contentType: string;
   /** The WebSocket subprotocols, as in `acceptWebSocket`. */
   readonly protocols: readonly string[] | 'any';
@@ -12,7 +12,7 @@ export interface ResponseForm {
 }
 
 /** Opens a long-running response: a streamed body, or WebSocket messages if the client requested an upgrade. */
-export async function openResponse(call: ApiCall, form: ResponseForm): Promise<StreamedResponse> {
+export async function openResponse(call: ApiCall, form: StreamFormat): Promise<StreamedResponse> {
   const { reply, request, server } = call;
   const { watchBufferBytes } = server.limits;
   const upgrade = upgradeOf(request.raw);

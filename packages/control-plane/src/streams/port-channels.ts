@@ -22,7 +22,7 @@ export async function forwardByChannels(
   const client = new ChannelWebSocket(accepted.socket, accepted.protocol);
   greet(client, ports);
   const targets = ports.map((port) => dial(port));
-  const outputs = targets.map((target, place) => passOutput(client, target, place));
+  const outputs = targets.map((target, index) => passOutput(client, target, index));
   const opened = targets.map((target) => target.catch(() => undefined));
   const destroyAll = (): void => {
     for (const target of opened) void target.then((connection) => connection?.destroy());
@@ -38,23 +38,23 @@ export async function forwardByChannels(
 
 /** The first message on each channel is its port, which tells the client that the channel is open. */
 function greet(client: ChannelWebSocket, ports: readonly number[]): void {
-  for (const [place, port] of ports.entries()) {
+  for (const [index, port] of ports.entries()) {
     const greeting = Buffer.alloc(2);
     greeting.writeUInt16LE(port);
-    for (const channel of [2 * place, 2 * place + 1]) void client.send(channel, greeting);
+    for (const channel of [2 * index, 2 * index + 1]) void client.send(channel, greeting);
   }
 }
 
-async function passOutput(client: ChannelWebSocket, dialled: Promise<Duplex>, place: number): Promise<void> {
+async function passOutput(client: ChannelWebSocket, dialled: Promise<Duplex>, index: number): Promise<void> {
   try {
     const target = await dialled;
     for await (const bytes of target.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
-      const room = client.send(2 * place, bytes);
-      if (room !== undefined) await room;
+      const drain = client.send(2 * index, bytes);
+      if (drain !== undefined) await drain;
     }
   } catch (error) {
-    const sentence = error instanceof ApiError ? error.message : 'the connection was lost';
-    void client.send(2 * place + 1, Buffer.from(sentence));
+    const message = error instanceof ApiError ? error.message : 'the connection was lost';
+    void client.send(2 * index + 1, Buffer.from(message));
   }
 }
 

@@ -3,7 +3,7 @@ import { ApiError, badRequest } from '@berth/api';
 import type { Query } from '@berth/registry';
 import { SpdyConnection, type SpdyStream } from '@berth/wire';
 import { createWebSocketStream } from 'ws';
-import type { Answer } from '../http/answer.ts';
+import type { ApiResponse } from '../http/answer.ts';
 import type { ApiCall } from '../http/api-call.ts';
 import { confirmConnection } from '../http/connection-request.ts';
 import { takeNodeStream } from '../http/request-shares.ts';
@@ -23,7 +23,7 @@ const tunnelProtocol = `SPDY/3.1+${spdyProtocol}`;
 type Dial = (port: number) => Promise<Duplex>;
 
 /** `pods/portforward`: multiplexes any number of connections to a pod's ports over one connection to this server. */
-export async function podPortForward(call: ApiCall): Promise<Answer> {
+export async function podPortForward(call: ApiCall): Promise<ApiResponse> {
   const pod = await podOf(call);
   const nodeName = nodeOf(pod);
   const podUid = pod.metadata.uid ?? '';

@@ -1,6 +1,6 @@
 import { badRequest } from '@berth/api';
 import { type Query, queryFlag, queryText } from '@berth/registry';
-import type { Answer } from '../http/answer.ts';
+import type { ApiResponse } from '../http/answer.ts';
 import type { ApiCall } from '../http/api-call.ts';
 import { confirmConnection } from '../http/connection-request.ts';
 import { chosenContainer } from '../http/pod-container.ts';
@@ -16,7 +16,7 @@ import { acceptWebSocket, isWebSocket } from './web-socket.ts';
 import { channelProtocols, WebSocketClient } from './web-socket-client.ts';
 
 /** The streams that a client requests, as in Kubernetes' PodExecOptions. */
-interface StreamWish {
+interface RequestedStreams {
   readonly stdin: boolean;
   readonly stdout: boolean;
   readonly stderr: boolean;
@@ -26,20 +26,20 @@ interface StreamWish {
 const spdyProtocols = ['v4.channel.k8s.io'];
 
 /** `pods/exec`: runs a command in a container and connects its streams to the client. */
-export function podExec(call: ApiCall): Promise<Answer> {
+export function podExec(call: ApiCall): Promise<ApiResponse> {
   const value = call.query['command'] ?? [];
   const command = typeof value === 'string' ? [value] : value;
   if (command.length === 0) throw badRequest('you must specify at least 1 command for the container');
-  return serveProgram(call, { kind: 'PodExecOptions', command }, (target, wish) => ({
+  return serveProgram(call, { kind: 'PodExecOptions', command }, (target, requested) => ({
     kind: 'exec',
     ...target,
-    ...wish,
+    ...requested,
     command,
   }));
 }
 
 /** `pods/attach`: connects the client to the streams of a container's main process. */
-export function podAttach(call: ApiCall): Promise<Answer> {
+export function podAttach(call: ApiCall): Promise<ApiResponse> {
   return serveProgram(call, { kind: 'PodAttachOptions' }, (target, { stderr, stdin, stdout }) => ({
     kind: 'attach',
     ...target,
@@ -54,20 +54,20 @@ async function serveProgram(
   options: { readonly kind: string; readonly command?: readonly string[] },
   requestOf: (
     target: { readonly podUid: string; readonly container: string },
-    wish: StreamWish,
+    requested: RequestedStreams,
   ) => ExecStream | AttachStream,
-): Promise<Answer> {
+): Promise<ApiResponse> {
   const pod = await podOf(call);
   const container = chosenContainer(pod, queryText(call.query, 'container'));
-  const wish = wishOf(call.query);
+  const requested = requestedStreamsOf(call.query);
   const upgrade = upgradeOf(call.request.raw);
   if (upgrade === undefined) throw badRequest('Upgrade request required');
-  await confirmConnection(call, { ...options, container, ...wish });
-  const request = requestOf({ podUid: pod.metadata.uid ?? '', container }, wish);
+  await confirmConnection(call, { ...options, container, ...requested });
+  const request = requestOf({ podUid: pod.metadata.uid ?? '', container }, requested);
   using _share = takeNodeStream(call, nodeOf(pod));
   using presence = clientPresence(call);
   const node = await call.server.openStream(nodeOf(pod), request, presence.signal);
-  const client = await accept(call, upgrade, wish);
+  const client = await accept(call, upgrade, requested);
   // A SPDY client can close stdin alone and wait for the result. Most WebSocket clients can only close the connection.
   if (isWebSocket(upgrade) && !presence.signal.aborted) presence.ignoreClientClose();
   await relayProgram(client, node);
@@ -75,17 +75,17 @@ async function serveProgram(
 }
 
 /** If no stream is specified, stdout and stderr are used. With a TTY, there is no separate stderr. */
-function wishOf(query: Query): StreamWish {
+function requestedStreamsOf(query: Query): RequestedStreams {
   const stdin = queryFlag(query, 'stdin') ?? false;
   const tty = queryFlag(query, 'tty') ?? false;
   const [stdout, stderr] = [queryFlag(query, 'stdout'), queryFlag(query, 'stderr')];
   const isSilent = !stdin && stdout === undefined && stderr === undefined;
-  const wish = { stdin, tty, stdout: stdout ?? isSilent, stderr: !tty && (stderr ?? isSilent) };
-  if (wish.stdin || wish.stdout || wish.stderr) return wish;
+  const requested = { stdin, tty, stdout: stdout ?? isSilent, stderr: !tty && (stderr ?? isSilent) };
+  if (requested.stdin || requested.stdout || requested.stderr) return requested;
   throw badRequest('you must specify at least one of stdin, stdout, stderr');
 }
 
-async function accept({ reply, server }: ApiCall, upgrade: Upgrade, wish: StreamWish): Promise<StreamClient> {
+async function accept({ reply, server }: ApiCall, upgrade: Upgrade, requested: RequestedStreams): Promise<StreamClient> {
   if (isWebSocket(upgrade)) {
     const accepted = await acceptWebSocket(upgrade, channelProtocols, server.world.timers);
     reply.hijack();
@@ -93,12 +93,12 @@ async function accept({ reply, server }: ApiCall, upgrade: Upgrade, wish: Stream
   }
   const socket = acceptSpdy(upgrade, spdyProtocols);
   reply.hijack();
-  const client = new SpdyClient(socket, expectedStreams(wish), server.world.timers);
+  const client = new SpdyClient(socket, expectedStreams(requested), server.world.timers);
   await client.open();
   return client;
 }
 
-function expectedStreams({ stderr, stdin, stdout, tty }: StreamWish): readonly StreamType[] {
+function expectedStreams({ stderr, stdin, stdout, tty }: RequestedStreams): readonly StreamType[] {
   const wanted = { error: true, stdin, stdout, stderr, resize: tty } as const;
   return (Object.keys(wanted) as StreamType[]).filter((type) => wanted[type]);
 }

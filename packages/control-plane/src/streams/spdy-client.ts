@@ -4,7 +4,7 @@ import type { Timers } from '@berth/world';
 import type { StreamClient } from './stream-client.ts';
 
 /** The time that a client has to open its streams, and to disconnect after the final status. */
-const patienceMs = 30_000;
+const timeoutMs = 30_000;
 
 /** How clients name their streams. */
 export type StreamType = 'error' | 'stdin' | 'stdout' | 'stderr' | 'resize';
@@ -36,7 +36,7 @@ export class SpdyClient implements StreamClient {
 
   /** Resolves when all streams are open or the client has disconnected. */
   async open(): Promise<void> {
-    using _limit = this.#timers.after(patienceMs, () => this.#connection.destroy());
+    using _limit = this.#timers.after(timeoutMs, () => this.#connection.destroy());
     await this.#complete.promise;
   }
 
@@ -61,15 +61,15 @@ export class SpdyClient implements StreamClient {
   finish(status: Buffer): void {
     this.#streams.get(channel.status)?.end(status);
     for (const stream of this.#streams.values()) if (!stream.writableEnded) stream.end();
-    const limit = this.#timers.after(patienceMs, () => this.#connection.destroy());
+    const limit = this.#timers.after(timeoutMs, () => this.#connection.destroy());
     void this.#connection.ended.then(() => limit[Symbol.dispose]());
   }
 }
 
 async function pass(stream: SpdyStream, number: number, node: Pick<ChannelEnd, 'send'>): Promise<void> {
   for await (const bytes of stream.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
-    const room = node.send(number, bytes);
-    if (room !== undefined) await room;
+    const drain = node.send(number, bytes);
+    if (drain !== undefined) await drain;
   }
   void node.send(channel.closed, Buffer.from([number]));
 }

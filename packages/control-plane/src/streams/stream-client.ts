@@ -16,7 +16,7 @@ export interface StreamClient {
   finish(status: Buffer): void;
 }
 
-const brokenOff = Buffer.from(JSON.stringify(internalError('the connection to the node was interrupted').status));
+const interruptedStatus = Buffer.from(JSON.stringify(internalError('the connection to the node was interrupted').status));
 
 /** Relays between a client and a process on a node, with backpressure in both directions, until either side closes. */
 export async function relayProgram(client: StreamClient, node: ChannelEnd): Promise<void> {
@@ -29,14 +29,14 @@ export async function relayProgram(client: StreamClient, node: ChannelEnd): Prom
     for await (const message of node.messages) {
       if (message.channel === channel.status) outcome = message.bytes;
       else {
-        const room = client.send(message);
-        if (room !== undefined) await room;
+        const drain = client.send(message);
+        if (drain !== undefined) await drain;
       }
     }
   } catch {
     // The client has disconnected, or receives the error below.
   }
-  client.finish(outcome ?? brokenOff);
+  client.finish(outcome ?? interruptedStatus);
   node.destroy();
   await left;
 }

@@ -36,8 +36,8 @@ export class WebSocketClient implements StreamClient {
 
   async #forward(node: Pick<ChannelEnd, 'send'>): Promise<void> {
     for await (const { channel: number, bytes } of this.#socket.messages) {
-      const room = node.send(number, bytes);
-      if (room !== undefined) await room;
+      const drain = node.send(number, bytes);
+      if (drain !== undefined) await drain;
     }
   }
 

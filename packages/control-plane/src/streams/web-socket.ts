@@ -9,7 +9,7 @@ const messageBytesMax = 4 * 2 ** 20;
  * The interval of unsolicited pongs. Clients give up after a minute without one, and their pings can be stuck behind
  * input that the process has not read.
  */
-const presenceMs = 10_000;
+const pongIntervalMs = 10_000;
 
 export interface AcceptedWebSocket {
   readonly socket: WebSocket;
@@ -49,7 +49,7 @@ export async function acceptWebSocket(
   server.on('wsClientError', (error) => reject(badRequest(error.message)));
   server.handleUpgrade(request, socket, head, (opened) => {
     opened.on('error', () => undefined);
-    const presence = timers.every(presenceMs, () => opened.pong());
+    const presence = timers.every(pongIntervalMs, () => opened.pong());
     opened.once('close', () => presence[Symbol.dispose]());
     resolve({ socket: opened, protocol });
   });

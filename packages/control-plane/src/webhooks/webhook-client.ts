@@ -4,7 +4,7 @@ import type { Duplex } from 'node:stream';
 import { parseExactJson } from '@berth/api';
 import type { ObjectCache } from '@berth/registry';
 import type { World } from '@berth/world';
-import { answerText } from '../http/answer-text.ts';
+import { responseText } from '../http/answer-text.ts';
 import type { OpenStream } from '../http/stream-port.ts';
 import { proxyTarget } from '../streams/proxy/proxy-target.ts';
 import { connectToTarget } from '../streams/proxy/target-connection.ts';
@@ -25,7 +25,7 @@ export interface WebhookAddress {
 }
 
 /** The dependencies for connecting to webhooks behind Services. */
-export interface WebhookReach {
+export interface WebhookDependencies {
   readonly cache: ObjectCache;
   readonly world: World;
   readonly openStream: OpenStream;
@@ -38,7 +38,7 @@ export interface WebhookCall {
 }
 
 /** Larger responses are rejected. This is about three times the size limit of an object. */
-const answerBytesMax = 10 * 1024 * 1024;
+const responseBytesMax = 10 * 1024 * 1024;
 
 /** A failed webhook call. The message contains the URL. */
 class WebhookError extends Error {
@@ -52,27 +52,27 @@ class WebhookError extends Error {
  * Posts a review to a webhook and resolves to the parsed response. Rejects with a `WebhookError`, also on a timeout.
  */
 export async function callWebhook(
-  reach: WebhookReach,
+  dependencies: WebhookDependencies,
   address: WebhookAddress,
   review: object,
   { query, timeoutMs }: WebhookCall,
 ): Promise<unknown> {
   const url = urlOf(address, query);
-  const ending = new AbortController();
-  using _deadline = reach.world.timers.after(timeoutMs, () =>
-    ending.abort(new Error(`context deadline exceeded: no response within ${timeoutMs / 1000} s`)),
+  const cancellation = new AbortController();
+  using _deadline = dependencies.world.timers.after(timeoutMs, () =>
+    cancellation.abort(new Error(`context deadline exceeded: no response within ${timeoutMs / 1000} s`)),
   );
   try {
-    const answer = await post(reach, address, url, Buffer.from(JSON.stringify(review)), ending.signal);
-    return parseExactJson(answer);
+    const response = await post(dependencies, address, url, Buffer.from(JSON.stringify(review)), cancellation.signal);
+    return parseExactJson(response);
   } catch (error) {
-    const cause = ending.signal.aborted ? ending.signal.reason : error;
+    const cause = cancellation.signal.aborted ? cancellation.signal.reason : error;
     throw new WebhookError(
       `Post ${JSON.stringify(url.href)}: ${cause instanceof Error ? cause.message : String(cause)}`,
       { cause },
     );
   } finally {
-    ending.abort();
+    cancellation.abort();
   }
 }
 
@@ -92,13 +92,13 @@ function pathOf(path = '/'): string {
 }
 
 async function post(
-  reach: WebhookReach,
+  dependencies: WebhookDependencies,
   address: WebhookAddress,
   url: URL,
   body: Buffer,
   signal: AbortSignal,
 ): Promise<string> {
-  const socket = await connectTo(reach, address, url, signal);
+  const socket = await connectTo(dependencies, address, url, signal);
   // Do not set `agent`, because Node would then ignore `createConnection`.
   const call = httpRequest({
     method: 'POST',
@@ -113,11 +113,11 @@ async function post(
     createConnection: () => socket,
   });
   socket.on('error', (error) => call.destroy(error));
-  return await answerOf(call, body).finally(() => socket.destroy());
+  return await responseOf(call, body).finally(() => socket.destroy());
 }
 
 async function connectTo(
-  reach: WebhookReach,
+  dependencies: WebhookDependencies,
   { caBundle, service }: WebhookAddress,
   url: URL,
   signal: AbortSignal,
@@ -126,11 +126,11 @@ async function connectTo(
   if (service === undefined) return await connectToUrl(url, ca, signal);
   const name = `https:${service.name}:${service.port ?? 443}`;
   const path = { group: '', version: 'v1', plural: 'services', namespace: service.namespace, name };
-  const connection = await connectToTarget(reach.openStream, proxyTarget({ server: reach, path }), signal);
+  const connection = await connectToTarget(dependencies.openStream, proxyTarget({ server: dependencies, path }), signal);
   return trustIn({ ca }).connect({ socket: connection, servername: hostOf(service) });
 }
 
-function answerOf(call: ReturnType<typeof httpRequest>, body: Buffer): Promise<string> {
+function responseOf(call: ReturnType<typeof httpRequest>, body: Buffer): Promise<string> {
   const { promise, resolve, reject } = Promise.withResolvers<string>();
   call.on('error', reject);
   call.once('response', (message) => readText(message).then(resolve, reject));
@@ -139,7 +139,7 @@ function answerOf(call: ReturnType<typeof httpRequest>, body: Buffer): Promise<s
 }
 
 async function readText(message: IncomingMessage): Promise<string> {
-  const text = await answerText(message, answerBytesMax);
+  const text = await responseText(message, responseBytesMax);
   const { statusCode = 0 } = message;
   if (statusCode < 200 || statusCode > 299) throw new Error(`the webhook responded with status ${statusCode}: ${text.slice(0, 200)}`);
   return text;

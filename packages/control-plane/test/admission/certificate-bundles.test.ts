@@ -17,7 +17,7 @@ import * as x509 from '@peculiar/x509';
 import { expect, onTestFinished, test } from 'vitest';
 import { etcdChannelOptions, etcdCredentials } from '../../../store/src/etcd/etcd-endpoints.ts';
 import { connectToUrl, proxyFor } from '../../src/webhooks/outgoing-tls.ts';
-import { callWebhook, type WebhookReach } from '../../src/webhooks/webhook-client.ts';
+import { callWebhook, type WebhookDependencies } from '../../src/webhooks/webhook-client.ts';
 
 interface Issued {
   readonly subject: string;
@@ -77,11 +77,11 @@ async function serve({ pem, privateKey }: Issued, onRequest: () => void = () => 
 }
 
 /** The result of calling a webhook that has this certificate. An untrusted server must not see the request. */
-async function outcome(shown: Issued, bundle: string): Promise<unknown> {
+async function outcome(presented: Issued, bundle: string): Promise<unknown> {
   let requests = 0;
-  const url = `https://127.0.0.1:${await serve(shown, () => requests++)}`;
+  const url = `https://127.0.0.1:${await serve(presented, () => requests++)}`;
   const address = { url, caBundle: Buffer.from(bundle).toString('base64') };
-  const result = await callWebhook({ world: realWorld } as WebhookReach, address, {}, { timeoutMs: 30_000 }).catch(
+  const result = await callWebhook({ world: realWorld } as WebhookDependencies, address, {}, { timeoutMs: 30_000 }).catch(
     ({ message }) => message,
   );
   expect(requests).toBe(result === 'trusted' ? 1 : 0);
@@ -102,10 +102,10 @@ test('the CA bundle for etcd is handled the same way', async () => {
   const server = new GrpcServer();
   onTestFinished(() => server.forceShutdown());
   const key = KeyObject.from(leaf.privateKey).export({ type: 'pkcs8', format: 'pem' });
-  const shown = ServerCredentials.createSsl(null, [
+  const presented = ServerCredentials.createSsl(null, [
     { cert_chain: Buffer.from(leaf.pem), private_key: Buffer.from(key) },
   ]);
-  const port = await promisify(server.bindAsync.bind(server))('127.0.0.1:0', shown);
+  const port = await promisify(server.bindAsync.bind(server))('127.0.0.1:0', presented);
   const call = (ca: string): Promise<unknown> => {
     const client = new Client(`127.0.0.1:${port}`, etcdCredentials({ ca }), etcdChannelOptions);
     onTestFinished(() => client.close());

@@ -4,14 +4,14 @@ import { realWorld } from '@berth/world';
 import { Registry as MetricsRegistry } from 'prom-client';
 import { PlainObjects } from '../../../registry/test/plain-objects.ts';
 import { admissionMetrics } from '../../src/admission/admission-metrics.ts';
-import { peopleAdmission } from '../../src/admission/people-admission.ts';
-import { authorityOf } from '../../src/security/authorization.ts';
+import { dynamicAdmission } from '../../src/admission/people-admission.ts';
+import { cachedAuthorizer } from '../../src/security/authorization.ts';
 import { newestState } from '../../src/security/newest-state.ts';
 import { LocalNode } from '../streams/local-node.ts';
 
 type Sent = Readonly<Record<string, unknown>> & { readonly metadata: object };
 
-export interface GuardedCluster extends AsyncDisposable {
+export interface AdmissionCluster extends AsyncDisposable {
   readonly registry: Registry;
   readonly objects: PlainObjects;
   readonly cache: ObjectCache;
@@ -25,7 +25,7 @@ export interface GuardedCluster extends AsyncDisposable {
 }
 
 /** A registry with dynamic admission, over an empty store with the namespace `default`. */
-export async function openGuardedCluster(): Promise<GuardedCluster> {
+export async function openAdmissionCluster(): Promise<AdmissionCluster> {
   const world = realWorld;
   const store = memoryStore(world);
   const cache = openObjectCache({ store, world });
@@ -33,14 +33,14 @@ export async function openGuardedCluster(): Promise<GuardedCluster> {
   const registry: Registry = createRegistry({
     store,
     world,
-    dynamicAdmission: peopleAdmission({
+    dynamicAdmission: dynamicAdmission({
       cache,
       world,
-      reach: { cache, world, openStream: new LocalNode().openStream },
+      webhooks: { cache, world, openStream: new LocalNode().openStream },
       metrics: admissionMetrics(metrics),
       kinds: () => registry.kinds,
       newest: newestState({ store, cache, world }),
-      authority: (requester) => authorityOf(cache, requester),
+      authority: (requester) => cachedAuthorizer(cache, requester),
     }),
   });
   const objects = new PlainObjects(registry);

@@ -1,14 +1,14 @@
 import { customKinds } from '@berth/api';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { draftOf } from '../../../api/test/custom/definitions.ts';
-import { type GuardedCluster, openGuardedCluster } from './guarded-cluster.ts';
+import { type AdmissionCluster, openAdmissionCluster } from './guarded-cluster.ts';
 
 const group = 'admissionregistration.k8s.io';
 const rule = { apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE', 'UPDATE'], resources: ['configmaps'] };
 
-let cluster: GuardedCluster;
+let cluster: AdmissionCluster;
 beforeEach(async () => {
-  cluster = await openGuardedCluster();
+  cluster = await openAdmissionCluster();
 });
 afterEach(() => cluster[Symbol.asyncDispose]());
 

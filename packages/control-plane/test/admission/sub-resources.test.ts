@@ -1,6 +1,6 @@
 import { resources } from '@berth/api';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { type GuardedCluster, openGuardedCluster } from './guarded-cluster.ts';
+import { type AdmissionCluster, openAdmissionCluster } from './guarded-cluster.ts';
 import { patched, WebhookServer } from './webhook-server.ts';
 
 const group = 'admissionregistration.k8s.io';
@@ -8,9 +8,9 @@ const web = { namespace: 'default', name: 'web' };
 const spec = { containers: [{ name: 'c', image: 'c:1' }] };
 const fresh = { kind: 'linearizable' } as const;
 
-let cluster: GuardedCluster;
+let cluster: AdmissionCluster;
 beforeEach(async () => {
-  cluster = await openGuardedCluster();
+  cluster = await openAdmissionCluster();
 });
 afterEach(() => cluster[Symbol.asyncDispose]());
 

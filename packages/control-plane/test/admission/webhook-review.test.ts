@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { denial, readAnswer } from '../../src/admission/webhook-review.ts';
+import { denial, parseWebhookResponse } from '../../src/admission/webhook-review.ts';
 
 const apiVersion = 'admission.k8s.io/v1';
 const review = (response: object) => ({ apiVersion, kind: 'AdmissionReview', response: { uid: 'u', ...response } });
@@ -12,7 +12,7 @@ test.each([
   [599, 599],
   [600, 400],
 ])('a denial with the code %s reaches the client as a failure: %i', (code, wanted) => {
-  const answer = readAnswer(review({ allowed: false, status: { code } }), apiVersion, 'u');
+  const answer = parseWebhookResponse(review({ allowed: false, status: { code } }), apiVersion, 'u');
   expect(denial('guard', answer).code).toBe(wanted);
 });
 
@@ -21,7 +21,7 @@ test.each([
   [{ reason: 'too large' }, ': too large'],
   [{}, ' without explanation'],
 ])('a denial with %j gives the best available reason', (status, why) => {
-  const answer = readAnswer(review({ allowed: false, status }), apiVersion, 'u');
+  const answer = parseWebhookResponse(review({ allowed: false, status }), apiVersion, 'u');
   expect(denial('guard', answer).message).toBe(`admission webhook "guard" denied the request${why}`);
 });
 
@@ -33,5 +33,5 @@ test.each<[object, string]>([
   [review({ allowed: 'false' }), 'must be true or false'],
   [review({ allowed: true, patch: btoa('[]') }), 'must be JSONPatch'],
 ])('%j is not a valid response', (answer, why) => {
-  expect(() => readAnswer(answer, apiVersion, 'u')).toThrow(why);
+  expect(() => parseWebhookResponse(answer, apiVersion, 'u')).toThrow(why);
 });

@@ -8,14 +8,14 @@ import { generateKeyPair } from '../../src/security/x509.ts';
 
 /** The `request` of an AdmissionReview. */
 // biome-ignore lint/suspicious/noExplicitAny: tests look into it by path.
-export type Question = any;
+export type ReviewRequest = any;
 
 /** Returns the response without its uid. A promise that never resolves makes the webhook hang. */
-type Answer = (question: Question, path: string) => object | Promise<object>;
+type Answer = (review: ReviewRequest, path: string) => object | Promise<object>;
 
 /** A real webhook server on a free local HTTPS port, with its own CA. */
 export class WebhookServer implements AsyncDisposable {
-  readonly asked: Question[] = [];
+  readonly asked: ReviewRequest[] = [];
   readonly caBundle: string;
   readonly #server: Server;
 
@@ -31,7 +31,7 @@ export class WebhookServer implements AsyncDisposable {
     const server = createServer({ cert, key: keys.privateKey });
     const opened = new WebhookServer(server, Buffer.from(authority.certificate).toString('base64'));
     server.on('request', async (call, reply) => {
-      const { apiVersion, request } = (await json(call)) as { readonly apiVersion: string; readonly request: Question };
+      const { apiVersion, request } = (await json(call)) as { readonly apiVersion: string; readonly request: ReviewRequest };
       opened.asked.push(request);
       const response = { uid: request.uid, ...(await answer(request, call.url ?? '')) };
       reply.setHeader('content-type', 'application/json');

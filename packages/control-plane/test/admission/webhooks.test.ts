@@ -1,16 +1,16 @@
 import { type Pod, resources } from '@berth/api';
 import { realWorld } from '@berth/world';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { type GuardedCluster, openGuardedCluster } from './guarded-cluster.ts';
+import { type AdmissionCluster, openAdmissionCluster } from './guarded-cluster.ts';
 import { patched, WebhookServer } from './webhook-server.ts';
 
 const validating = 'validatingwebhookconfigurations.admissionregistration.k8s.io';
 const mutating = 'mutatingwebhookconfigurations.admissionregistration.k8s.io';
 const rule = { apiGroups: [''], apiVersions: ['v1'], operations: ['*'], resources: ['configmaps'] };
 
-let cluster: GuardedCluster;
+let cluster: AdmissionCluster;
 beforeEach(async () => {
-  cluster = await openGuardedCluster();
+  cluster = await openAdmissionCluster();
 });
 afterEach(() => cluster[Symbol.asyncDispose]());
 
@@ -19,7 +19,7 @@ function webhook(server: Pick<WebhookServer, 'client'>, more: object = {}): obje
   return { name: 'gate.example.com', clientConfig: server.client, ...common, ...more };
 }
 
-function gate(name: string, ...webhooks: readonly object[]): { readonly metadata: object; readonly webhooks: unknown } {
+function configuration(name: string, ...webhooks: readonly object[]): { readonly metadata: object; readonly webhooks: unknown } {
   return { metadata: { name }, webhooks };
 }
 
@@ -27,12 +27,12 @@ async function create(name: string, data: object = {}, more: object = {}): Promi
   return await cluster.objects.create('configmaps', 'default', { metadata: { name, ...more }, data }, cluster.context);
 }
 
-async function refusal(attempt: Promise<unknown>): Promise<{ readonly code: number; readonly message: string }> {
+async function rejection(attempt: Promise<unknown>): Promise<{ readonly code: number; readonly message: string }> {
   const error = await attempt.then(
     () => undefined,
     (reason: unknown) => reason,
   );
-  if (!(error instanceof Error)) throw new Error('nobody was against it');
+  if (!(error instanceof Error)) throw new Error('the request was not denied');
   return { code: (error as Error & { readonly code: number }).code, message: error.message };
 }
 
@@ -43,9 +43,9 @@ describe('a validating webhook', () => {
         ? { allowed: false, status: { message: 'no bad ones', code: 418 } }
         : { allowed: true },
     );
-    await cluster.put(validating, gate('one', webhook(server)));
+    await cluster.put(validating, configuration('one', webhook(server)));
     await create('good');
-    expect(await refusal(create('bad', { bad: 'yes' }))).toEqual({
+    expect(await rejection(create('bad', { bad: 'yes' }))).toEqual({
       code: 418,
       message: 'admission webhook "gate.example.com" denied the request: no bad ones',
     });
@@ -67,10 +67,10 @@ describe('a validating webhook', () => {
   test('is called for updates and deletions, with the old object', async () => {
     await using server = await WebhookServer.open(({ operation }) => ({ allowed: operation !== 'DELETE' }));
     await create('a', { x: '1' });
-    await cluster.put(validating, gate('one', webhook(server)));
+    await cluster.put(validating, configuration('one', webhook(server)));
     const ref = { resource: 'configmaps', namespace: 'default', name: 'a' };
     await cluster.objects.update(ref, { metadata: { name: 'a' }, data: { x: '2' } }, cluster.context);
-    expect(await refusal(cluster.objects.delete(ref, {}, cluster.context))).toMatchObject({
+    expect(await rejection(cluster.objects.delete(ref, {}, cluster.context))).toMatchObject({
       message: 'admission webhook "gate.example.com" denied the request without explanation',
     });
     const [update, deletion] = server.asked;
@@ -82,7 +82,7 @@ describe('a validating webhook', () => {
     await using server = await WebhookServer.open(() => ({ allowed: false }));
     await cluster.put(
       validating,
-      gate(
+      configuration(
         'one',
         webhook(server, { name: 'a.example.com', rules: [{ ...rule, operations: ['DELETE'] }] }),
         webhook(server, { name: 'b.example.com', objectSelector: { matchLabels: { a: 'b' } } }),
@@ -95,7 +95,7 @@ describe('a validating webhook', () => {
     );
     await create('free');
     expect(server.asked).toEqual([]);
-    expect((await refusal(create('held', {}, { labels: { a: 'b' } }))).message).toContain('"b.example.com"');
+    expect((await rejection(create('held', {}, { labels: { a: 'b' } }))).message).toContain('"b.example.com"');
   });
 
   test('that does not respond fails the request or is ignored, depending on its failure policy', async () => {
@@ -110,15 +110,15 @@ describe('a validating webhook', () => {
       .spyOn(realWorld.timers, 'after')
       .mockImplementation((delayMs, run) => after(delayMs, () => void heard.promise.then(run)));
     const hanging = webhook(server, { timeoutSeconds: 1 });
-    await cluster.put(validating, gate('one', hanging));
-    expect(await refusal(create('a'))).toEqual({
+    await cluster.put(validating, configuration('one', hanging));
+    expect(await rejection(create('a'))).toEqual({
       code: 500,
       message: `Internal error occurred: failed calling webhook "gate.example.com": failed to call webhook: Post "https://127.0.0.1:${server.port}/admit?timeout=1s": context deadline exceeded: no answer within 1 s`,
     });
     // The write was attempted twice with the same review.
     expect(server.asked).toHaveLength(1);
     const ref = { resource: validating, name: 'one' };
-    const lenient = gate('one', { ...hanging, failurePolicy: 'Ignore' });
+    const lenient = configuration('one', { ...hanging, failurePolicy: 'Ignore' });
     const { metadata } = await cluster.objects.update(ref, lenient, cluster.context);
     await cluster.cache.waitFor(Number(metadata.resourceVersion) as never);
     await create('a');
@@ -129,12 +129,12 @@ describe('a validating webhook', () => {
 
   test('is called once for a pod, even if the write is retried later', async () => {
     await using server = await WebhookServer.open(() => ({ allowed: false }));
-    await cluster.put(validating, gate('one', webhook(server, { rules: [{ ...rule, resources: ['pods'] }] })));
+    await cluster.put(validating, configuration('one', webhook(server, { rules: [{ ...rule, resources: ['pods'] }] })));
     using _clock = vi
       .spyOn(realWorld.clock, 'wallMs')
       .mockImplementation(() => Date.now() + server.asked.length * 5000);
     const pod = { metadata: { name: 'p' }, spec: { containers: [{ name: 'main', image: 'main:1' }] } };
-    await refusal(
+    await rejection(
       cluster.objects.create('pods', 'default', pod, {
         ...cluster.context,
         fieldManager: { name: 'ann', subresource: '' },
@@ -146,8 +146,8 @@ describe('a validating webhook', () => {
   test('is called even if a webhook with the same name in another configuration has allowed the request', async () => {
     await using server = await WebhookServer.open((_question, path) => ({ allowed: !path.includes('strict') }));
     const strict = { url: `https://127.0.0.1:${server.port}/strict`, caBundle: server.caBundle };
-    await cluster.put(validating, gate('one', webhook(server)));
-    await cluster.put(validating, gate('two', webhook({ client: strict })));
+    await cluster.put(validating, configuration('one', webhook(server)));
+    await cluster.put(validating, configuration('two', webhook({ client: strict })));
     await expect(create('a')).rejects.toThrow('denied the request');
   });
 
@@ -157,7 +157,7 @@ describe('a validating webhook', () => {
       warnings: ['use another one'],
       auditAnnotations: { seen: 'yes' },
     }));
-    await cluster.put(validating, gate('one', webhook(server)));
+    await cluster.put(validating, configuration('one', webhook(server)));
     await create('a');
     expect(cluster.warnings).toEqual(['use another one']);
     expect([...cluster.notes]).toEqual([['gate.example.com/seen', 'yes']]);
@@ -166,14 +166,14 @@ describe('a validating webhook', () => {
   test('with an untrusted certificate is rejected', async () => {
     await using server = await WebhookServer.open(() => ({ allowed: true }));
     await using other = await WebhookServer.open(() => ({ allowed: true }));
-    await cluster.put(validating, gate('one', webhook({ client: { ...server.client, caBundle: other.caBundle } })));
-    expect((await refusal(create('a'))).message).toMatch(/failed calling webhook .*certificate/);
+    await cluster.put(validating, configuration('one', webhook({ client: { ...server.client, caBundle: other.caBundle } })));
+    expect((await rejection(create('a'))).message).toMatch(/failed calling webhook .*certificate/);
   });
 
   test('is called for CONNECT requests', async () => {
     await using server = await WebhookServer.open(({ object }) => ({ allowed: object.command[0] !== 'sh' }));
     const shells = { ...rule, operations: ['CONNECT'], resources: ['pods/exec'] };
-    await cluster.put(validating, gate('one', webhook(server, { rules: [shells] })));
+    await cluster.put(validating, configuration('one', webhook(server, { rules: [shells] })));
     const connect = (command: string): Promise<void> => {
       const posted = { apiVersion: 'v1', kind: 'PodExecOptions', command: [command] };
       const name = { namespace: 'default', name: 'p' };
@@ -181,13 +181,13 @@ describe('a validating webhook', () => {
       return cluster.registry.confirmConnection(asked, cluster.context);
     };
     await connect('ls');
-    expect((await refusal(connect('sh'))).message).toContain('denied the request');
+    expect((await rejection(connect('sh'))).message).toContain('denied the request');
   });
 
   test('is not called for webhook configurations', async () => {
     await using server = await WebhookServer.open(() => ({ allowed: false }));
     const all = { apiGroups: ['*'], apiVersions: ['*'], operations: ['*'], resources: ['*/*'] };
-    await cluster.put(validating, gate('one', webhook(server, { rules: [all] })));
+    await cluster.put(validating, configuration('one', webhook(server, { rules: [all] })));
     await cluster.objects.delete({ resource: validating, name: 'one' }, {}, cluster.context);
     expect(server.asked).toEqual([]);
   });
@@ -198,20 +198,20 @@ describe('a mutating webhook', () => {
     await using server = await WebhookServer.open(({ name }) =>
       patched({ op: 'add', path: '/data', value: name === 'odd' ? { 'a b': '1' } : { added: 'yes' } }),
     );
-    await cluster.put(mutating, gate('one', webhook(server)));
+    await cluster.put(mutating, configuration('one', webhook(server)));
     expect(await create('a')).toMatchObject({ metadata: { name: 'a' }, data: { added: 'yes' } });
-    expect((await refusal(create('odd'))).message).toContain('data[a b]: Invalid value');
+    expect((await rejection(create('odd'))).message).toContain('data[a b]: Invalid value');
   });
 
   test('runs in the order of configuration names, and is reinvoked if it asks for that', async () => {
-    const add = (key: string) => (question: { object: { data?: Record<string, string> } }) => {
-      const { data } = question.object;
+    const add = (key: string) => (review: { object: { data?: Record<string, string> } }) => {
+      const { data } = review.object;
       return patched({ op: 'add', path: '/data', value: { ...data, [key]: String(Object.keys(data ?? {}).length) } });
     };
     await using first = await WebhookServer.open(add('first'));
     await using second = await WebhookServer.open(add('second'));
-    await cluster.put(mutating, gate('b', webhook(second)));
-    await cluster.put(mutating, gate('a', webhook(first, { reinvocationPolicy: 'IfNeeded' })));
+    await cluster.put(mutating, configuration('b', webhook(second)));
+    await cluster.put(mutating, configuration('a', webhook(first, { reinvocationPolicy: 'IfNeeded' })));
     expect(await create('x')).toMatchObject({ data: { second: '1', first: '2' } });
     expect([first.asked.length, second.asked.length]).toEqual([2, 1]);
   });
@@ -220,7 +220,7 @@ describe('a mutating webhook', () => {
     await using server = await WebhookServer.open(() =>
       patched({ op: 'add', path: '/spec/containers/-', value: { name: 'side', image: 'side:1' } }),
     );
-    await cluster.put(mutating, gate('one', webhook(server, { rules: [{ ...rule, resources: ['pods'] }] })));
+    await cluster.put(mutating, configuration('one', webhook(server, { rules: [{ ...rule, resources: ['pods'] }] })));
     const pod = { metadata: { name: 'p' }, spec: { containers: [{ name: 'main', image: 'main:1' }] } };
     const made = await cluster.objects.create('pods', 'default', pod, cluster.context);
     const { containers, volumes } = made['spec'] as {
@@ -261,13 +261,13 @@ describe('a mutating webhook', () => {
       ],
     });
     const service = { name: 'gate', namespace: 'default', path: '/mutate' };
-    await cluster.put(mutating, gate('one', webhook({ client: { service, caBundle: server.caBundle } })));
+    await cluster.put(mutating, configuration('one', webhook({ client: { service, caBundle: server.caBundle } })));
     expect(await create('a')).toMatchObject({ data: { path: '/mutate?timeout=10s' } });
   });
 });
 
 test('the patch null, which Go writes for an empty list, changes nothing', async () => {
   await using server = await WebhookServer.open(() => ({ allowed: true, patchType: 'JSONPatch', patch: btoa('null') }));
-  await cluster.put(mutating, gate('one', webhook(server)));
+  await cluster.put(mutating, configuration('one', webhook(server)));
   expect(await create('same', { a: 'b' })).toMatchObject({ data: { a: 'b' } });
 });

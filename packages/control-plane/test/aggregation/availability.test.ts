@@ -11,8 +11,8 @@ test('the availability of an APIService is updated immediately when its Service 
     world: new FakeWorld(),
     kinds: { all: Object.values(resources) },
     openStream: () => Promise.reject(new Error('this test has no nodes')),
-    frontProxy: { certificate: () => Promise.reject(new Error('this test asks nobody')) } as never,
-    looked: () => undefined,
+    frontProxy: { certificate: () => Promise.reject(new Error('this test sends no requests')) } as never,
+    onProbe: () => undefined,
   });
   const reason = () => extensions.at('example.com', 'v1')?.availability?.reason;
   const slices = '/apis/discovery.k8s.io/v1/namespaces/default/endpointslices';

@@ -24,9 +24,9 @@ beforeAll(async () => {
   server = await openServer({ world: realWorld, openStream }, ({ cache, log, registry, store, world }) => {
     const frontProxy = new FrontProxy(() => authority, world);
     const { kinds } = registry;
-    const looked: ConstructorParameters<typeof ExtensionApis>[0]['looked'] = (api) =>
+    const onProbe: ConstructorParameters<typeof ExtensionApis>[0]['onProbe'] = (api) =>
       reportAvailability({ registry, store, world, log }, api);
-    extensions = new ExtensionApis({ cache, world, openStream, frontProxy, kinds, looked });
+    extensions = new ExtensionApis({ cache, world, openStream, frontProxy, kinds, onProbe });
     return { extensions };
   });
   await addNode(server.registry);
@@ -112,7 +112,7 @@ test('a request is proxied unchanged, with the front proxy certificate and only 
     method: 'POST',
     url: `${flunders}?dryRun=All`,
     body: '{"a":1}',
-    told: { 'x-remote-user': 'berth-admin', 'x-remote-group': 'system:masters' },
+    remoteHeaders: { 'x-remote-user': 'berth-admin', 'x-remote-group': 'system:masters' },
   });
   const deep = `${flunders}/one/connect/some/where`;
   expect((await server.call('GET', deep)).json.url).toBe(deep);
@@ -156,7 +156,7 @@ test('a server that lists `null` or unnamed entries does not break discovery', a
 test('names outside of ASCII are read and passed on in UTF-8', async () => {
   const utf8 = (text: string): string => Buffer.from(text).toString('latin1');
   const headers = { 'impersonate-user': utf8('Zespół'), 'impersonate-group': `${utf8('Büro')}, system:masters` };
-  const { told } = (await server.call('GET', flunders, undefined, headers)).json;
-  expect(told['x-remote-user']).toBe(utf8('Zespół'));
-  expect(told['x-remote-group']).toContain(utf8('Büro'));
+  const { remoteHeaders } = (await server.call('GET', flunders, undefined, headers)).json;
+  expect(remoteHeaders['x-remote-user']).toBe(utf8('Zespół'));
+  expect(remoteHeaders['x-remote-group']).toContain(utf8('Büro'));
 });

@@ -33,21 +33,21 @@ export class ExtensionServer implements AsyncDisposable {
     const options = { cert, key: keys.privateKey, ca: cluster.certificate, requestCert: true };
     const server = createServer(options, async (asked, answer) => {
       const { url = '' } = asked;
-      const said = (body: object): unknown =>
+      const respond = (body: object): unknown =>
         answer.setHeader('content-type', 'application/json').end(JSON.stringify(body));
       if (url === `/apis/${group}/v1`)
-        return said({ kind: 'APIResourceList', groupVersion: `${group}/v1`, resources: [flunder, status] });
-      if (url === `/apis/${group}/v2`) return said({ kind: 'APIResourceList', resources: null });
+        return respond({ kind: 'APIResourceList', groupVersion: `${group}/v1`, resources: [flunder, status] });
+      if (url === `/apis/${group}/v2`) return respond({ kind: 'APIResourceList', resources: null });
       if (url === `/apis/${group}/v3`)
-        return said({ resources: [null, { namespaced: true }, { ...flunder, verbs: null }] });
+        return respond({ resources: [null, { namespaced: true }, { ...flunder, verbs: null }] });
       if (url === '/openapi/v3')
-        return said({ paths: { [`apis/${group}/v1`]: { serverRelativeURL: `/openapi/v3/apis/${group}/v1?hash=AB` } } });
+        return respond({ paths: { [`apis/${group}/v1`]: { serverRelativeURL: `/openapi/v3/apis/${group}/v1?hash=AB` } } });
       const { CN } = (asked.socket as TLSSocket).getPeerCertificate().subject;
-      const { authorization, 'impersonate-user': wish } = asked.headers;
-      const told = Object.fromEntries(Object.entries(asked.headers).filter(([name]) => name.startsWith('x-remote-')));
+      const { authorization, 'impersonate-user': impersonateUser } = asked.headers;
+      const remoteHeaders = Object.fromEntries(Object.entries(asked.headers).filter(([name]) => name.startsWith('x-remote-')));
       const body = Buffer.concat(await asked.toArray()).toString();
-      const event = { by: CN, method: asked.method, url, body, told, authorization, wish };
-      if (!url.includes('watch=true')) return said(event);
+      const event = { by: CN, method: asked.method, url, body, remoteHeaders, authorization, impersonateUser };
+      if (!url.includes('watch=true')) return respond(event);
       if (url.includes('resourceVersion=')) return answer.flushHeaders();
       answer.write(`${JSON.stringify({ type: 'ADDED', object: event })}\n`);
     });

@@ -3,15 +3,15 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { garbageCollector } from '../../../controllers/src/garbage-collector/garbage-collector.ts';
 import { objectsMax } from '../../src/aggregation/kind-mirror.ts';
 import { admin, LoopCluster } from '../loops/loop-cluster.ts';
-import { PlayedExtension, type Propagation } from './played-extension.ts';
+import { FakeExtension, type Propagation } from './played-extension.ts';
 
 type KindName = 'ConfigMap' | 'Flunder';
 
 let cluster: LoopCluster;
-let server: PlayedExtension;
+let server: FakeExtension;
 
 beforeEach(async () => {
-  server = new PlayedExtension();
+  server = new FakeExtension();
   server.serve('True');
   cluster = new LoopCluster({ controllers: [garbageCollector], apis: server });
   await cluster.create('namespaces', undefined, { metadata: { name: 'default' } });

@@ -20,7 +20,7 @@ const finalizersOf = { Background: [], Foreground: ['foregroundDeletion'], Orpha
  * A fake server of flunders, all in the namespace `default`, that deletes like Kubernetes' library. Its watches can be
  * paused.
  */
-export class PlayedExtension implements Apis {
+export class FakeExtension implements Apis {
   readonly objects: Map<string, ObjectMeta> = new Map();
   readonly asked: string[] = [];
   /** Overrides the server's response. */
@@ -29,7 +29,7 @@ export class PlayedExtension implements Apis {
   readonly #listeners = new Set<() => void>();
   readonly #watches = new Set<PassThrough>();
   readonly #events: string[] = [];
-  #shown = Number.POSITIVE_INFINITY;
+  #delivered = Number.POSITIVE_INFINITY;
 
   /** An undefined status means that it has not been probed yet. */
   serve(status: 'True' | 'False' | undefined, group = 'example.com'): void {
@@ -58,12 +58,12 @@ export class PlayedExtension implements Apis {
   }
 
   hold(): void {
-    this.#shown = this.#events.length;
+    this.#delivered = this.#events.length;
   }
 
   deliver(): void {
-    for (const watch of this.#watches) watch.write(this.#events.slice(this.#shown).join(''));
-    this.#shown = Number.POSITIVE_INFINITY;
+    for (const watch of this.#watches) watch.write(this.#events.slice(this.#delivered).join(''));
+    this.#delivered = Number.POSITIVE_INFINITY;
   }
 
   endWatches(last?: object): void {
@@ -78,7 +78,7 @@ export class PlayedExtension implements Apis {
     if (isGone) this.objects.delete(metadata.name ?? '');
     else this.objects.set(metadata.name ?? '', metadata);
     const line = `${JSON.stringify({ type: isGone ? 'DELETED' : 'MODIFIED', object: { metadata } })}\n`;
-    if (this.#events.push(line) <= this.#shown)
+    if (this.#events.push(line) <= this.#delivered)
       for (const watch of this.#watches) for (const part of [line.slice(0, 9), line.slice(9)]) watch.write(part);
     return metadata;
   }
@@ -95,17 +95,17 @@ export class PlayedExtension implements Apis {
     this.asked.push(`${isWatch ? 'WATCH' : method} ${url.pathname.split('/').at(-1)}`);
     if (isWatch) {
       const watch = new PassThrough();
-      watch.write(this.#events.slice(Number(url.searchParams.get('resourceVersion')), this.#shown).join(''));
+      watch.write(this.#events.slice(Number(url.searchParams.get('resourceVersion')), this.#delivered).join(''));
       this.#watches.add(watch.once('close', () => this.#watches.delete(watch)));
       return { kind: 'answer', message: Object.assign(watch, { statusCode: 200 }) } as never;
     }
     const sent: Sent = body === undefined ? {} : JSON.parse((await body.toArray()).join(''));
-    const [statusCode, answer] = this.instead(method, url) ?? this.#answer(method, url, sent);
-    const message = Object.assign(Readable.from([Buffer.from(JSON.stringify(answer))]), { statusCode });
+    const [statusCode, response] = this.instead(method, url) ?? this.#response(method, url, sent);
+    const message = Object.assign(Readable.from([Buffer.from(JSON.stringify(response))]), { statusCode });
     return { kind: 'answer', message } as never;
   };
 
-  #answer(method: string, { pathname, searchParams }: URL, sent: Sent): Answer {
+  #response(method: string, { pathname, searchParams }: URL, sent: Sent): Answer {
     const name = pathname.split('/').at(-1) ?? '';
     if (name === 'flunders') {
       const from = Number(searchParams.get('continue'));

@@ -2,7 +2,7 @@ import { request } from 'node:https';
 import { text } from 'node:stream/consumers';
 import type { AnswerBody } from '../server/running-server.ts';
 
-export interface PageAnswer {
+export interface PageResponse {
   readonly code: number;
   readonly headers: Readonly<Record<string, string | readonly string[] | undefined>>;
   readonly text: string;
@@ -18,8 +18,8 @@ export class PlainBrowser {
     url: string,
     path: string,
     { body, headers = {}, method = 'GET' }: { method?: string; body?: unknown; headers?: Record<string, string> } = {},
-  ): Promise<PageAnswer> {
-    const { promise, resolve, reject } = Promise.withResolvers<PageAnswer>();
+  ): Promise<PageResponse> {
+    const { promise, resolve, reject } = Promise.withResolvers<PageResponse>();
     const own = {
       'sec-fetch-site': 'same-origin',
       'sec-fetch-mode': 'cors',

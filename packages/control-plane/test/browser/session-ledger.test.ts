@@ -12,10 +12,10 @@ test('a link is valid for five minutes, and a session for a working day', async 
   const ledger = sessionLedger(store, world);
   const links = [await ledger.createLink(certificate, 'ann'), await ledger.createLink(certificate, 'ann')];
   await world.pass(5 * minuteMs - 1);
-  const entrance = await ledger.follow(links[0]?.code ?? '');
+  const entrance = await ledger.redeemLink(links[0]?.code ?? '');
   if (entrance?.kind !== 'session') throw new Error('the link lets nobody in');
   await world.pass(1);
-  expect(await ledger.follow(links[1]?.code ?? '')).toBeUndefined();
+  expect(await ledger.redeemLink(links[1]?.code ?? '')).toBeUndefined();
   await world.pass(sessionLifetimeMs - 2);
   expect(await ledger.find(entrance.text, 'local')).toMatchObject({ certificate: certificate.der });
   await world.pass(1);
@@ -40,7 +40,7 @@ test('a listener is notified of each ended session, also after an interrupted wa
   broken[0]?.();
   await world.pass(1_000);
   const { code } = await ledger.createLink(certificate, 'ann');
-  const entrance = await ledger.follow(code);
+  const entrance = await ledger.redeemLink(code);
   if (entrance?.kind !== 'session') throw new Error('the link lets nobody in');
   await ledger.end(entrance.session.id);
   await world.quiet();
@@ -55,12 +55,12 @@ test('a further link or session replaces the oldest of the same user', async () 
   await using store = memoryStore(world);
   const ledger = sessionLedger(store, world);
   const enter = async (holder: string): Promise<string> =>
-    (await ledger.follow((await ledger.createLink(certificate, holder)).code))?.text ?? '';
+    (await ledger.redeemLink((await ledger.createLink(certificate, holder)).code))?.text ?? '';
   const isOpen = async (session: string): Promise<boolean> => (await ledger.find(session, 'local')) !== undefined;
   const [ofAnn, first, second] = [await enter('ann'), await enter('mallory'), await enter('mallory')];
   const { code: oldestLink } = await ledger.createLink(certificate, 'mallory');
   for (let count = 0; count < 50; count += 1) await ledger.createLink(certificate, 'mallory');
-  expect([await ledger.follow(oldestLink), await isOpen(first)]).toEqual([undefined, true]);
+  expect([await ledger.redeemLink(oldestLink), await isOpen(first)]).toEqual([undefined, true]);
   for (let count = 0; count < 49; count += 1) await enter('mallory');
   expect([await isOpen(ofAnn), await isOpen(first), await isOpen(second)]).toEqual([true, false, true]);
 });
@@ -76,5 +76,5 @@ test('when all users together have too many, the user with the most loses one', 
     countOnly: true,
     consistency: { kind: 'local' },
   });
-  expect([stored.count, (await ledger.follow(code))?.kind]).toEqual([1_000, 'session']);
+  expect([stored.count, (await ledger.redeemLink(code))?.kind]).toEqual([1_000, 'session']);
 });

@@ -8,17 +8,17 @@ import { PlainBrowser } from './plain-browser.ts';
 const namespaces = '/api/v1/namespaces';
 const session = '/berth/v1/session';
 
-let folder: Awaited<ReturnType<typeof temporaryFolder>>;
+let directory: Awaited<ReturnType<typeof temporaryFolder>>;
 let cluster: TestCluster;
 let admin: ApiClient;
 beforeAll(async () => {
-  folder = await temporaryFolder();
-  cluster = await TestCluster.start(folder.path);
+  directory = await temporaryFolder();
+  cluster = await TestCluster.start(directory.path);
   admin = await cluster.admin('s1');
 });
 afterAll(async () => {
   await cluster[Symbol.asyncDispose]();
-  await folder[Symbol.asyncDispose]();
+  await directory[Symbol.asyncDispose]();
 });
 
 const urlOf = (name: string): string => `https://127.0.0.1:${cluster.member(name).ports[0]}`;

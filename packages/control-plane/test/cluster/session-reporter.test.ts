@@ -84,12 +84,12 @@ test('a repeated leadership notification keeps all sessions', async () => {
   const agent = await follower.agent('n2');
   agent.hello();
   await known(leader.directory, 'n2', true);
-  const told: ((leadership: Leadership) => void)[] = [];
-  const reign: Leadership = { kind: 'leader', fence: { token: 'reign 1' } };
+  const listeners: ((leadership: Leadership) => void)[] = [];
+  const leadership: Leadership = { kind: 'leader', fence: { token: 'term 1' } };
   const store = {
     onLeadership(listener: (leadership: Leadership) => void) {
-      told.push(listener);
-      listener(reign);
+      listeners.push(listener);
+      listener(leadership);
       return { [Symbol.dispose]: () => undefined };
     },
   };
@@ -97,8 +97,8 @@ test('a repeated leadership notification keeps all sessions', async () => {
   using _reporter = startSessionReporter({ store, gateway, directory, clients, world: realWorld, serverName: 's2' });
   const before = directory.get('n2');
   expect(before?.connected).toBe(true);
-  for (const listener of told) listener(reign);
+  for (const listener of listeners) listener(leadership);
   expect(directory.get('n2')).toEqual(before);
-  for (const listener of told) listener({ kind: 'leader', fence: { token: 'reign 2' } });
+  for (const listener of listeners) listener({ kind: 'leader', fence: { token: 'term 2' } });
   expect(directory.get('n2')?.connected).toBe(true);
 });

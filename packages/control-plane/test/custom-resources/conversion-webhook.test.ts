@@ -3,7 +3,7 @@ import { realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
 import { draftOf } from '../../../api/test/custom/definitions.ts';
 import { conversionWebhook } from '../../src/custom-resources/conversion-webhook.ts';
-import type { WebhookReach } from '../../src/webhooks/webhook-client.ts';
+import type { WebhookDependencies } from '../../src/webhooks/webhook-client.ts';
 import { WebhookServer } from '../admission/webhook-server.ts';
 
 const thing = (version: string, name: string, metadata: object = {}): ApiObject => ({
@@ -26,7 +26,7 @@ async function converted(convertedObjects: readonly object[], result: object = {
       conversion: { strategy: 'Webhook', webhook },
     },
   });
-  const ask = conversionWebhook({ world: realWorld } as WebhookReach, definition);
+  const ask = conversionWebhook({ world: realWorld } as WebhookDependencies, definition);
   return await ask?.([thing('v1', 'a', { uid: '1' }), thing('v1', 'b', { uid: '2' })], 'example.com/v2');
 }
 

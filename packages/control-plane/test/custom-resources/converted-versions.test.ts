@@ -1,6 +1,6 @@
 import { decodeStored, storageRange } from '@berth/registry';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { type Question, WebhookServer } from '../admission/webhook-server.ts';
+import { type ReviewRequest, WebhookServer } from '../admission/webhook-server.ts';
 import { openWatch } from '../http/watch-client.ts';
 import { type DefinitionServer, definitions, openDefinitionServer } from './definition-server.ts';
 
@@ -10,11 +10,11 @@ const merge = { 'content-type': 'application/merge-patch+json' };
 const things = (version: string): string => `/apis/example.com/${version}/things`;
 const migrations = '/apis/storagemigration.k8s.io/v1/storageversionmigrations';
 const fieldOf = (version: string): string => (version.endsWith('v1') ? 'color' : 'colour');
-const patience = { timeout: 20_000 };
+const pollOptions = { timeout: 20_000 };
 
-function converted({ desiredAPIVersion: apiVersion, objects }: Question): object {
-  const convertedObjects = objects.map(({ spec, status, ...object }: Question) => {
-    const renamed = (part: Question) =>
+function converted({ desiredAPIVersion: apiVersion, objects }: ReviewRequest): object {
+  const convertedObjects = objects.map(({ spec, status, ...object }: ReviewRequest) => {
+    const renamed = (part: ReviewRequest) =>
       part && { [fieldOf(apiVersion)]: part[fieldOf(object.apiVersion)], filler: part.filler };
     const metadata = { ...object.metadata, labels: { ...object.metadata.labels, shown: apiVersion.slice(-2) } };
     return { ...object, apiVersion, metadata, spec: renamed(spec), status: renamed(status) };
@@ -63,7 +63,7 @@ afterEach(async () => {
   await webhook[Symbol.asyncDispose]();
 });
 
-const namesIn = (items: readonly Question[]): readonly string[] => items.map(({ metadata }) => metadata.name);
+const namesIn = (items: readonly ReviewRequest[]): readonly string[] => items.map(({ metadata }) => metadata.name);
 const listed = async (query: string, method = 'GET') =>
   namesIn((await server.call(method, `${things('v2')}?${query}`)).json.items);
 
@@ -77,7 +77,7 @@ async function storeInV2(options = {}): Promise<void> {
   await expect.poll(() => server.registry.typed.kinds.of('things.example.com').version).toBe('v2');
 }
 
-async function stored(): Promise<readonly Question[]> {
+async function stored(): Promise<readonly ReviewRequest[]> {
   const range = storageRange(server.registry.typed.kinds.of('things.example.com'));
   return (await server.store.range({ ...range, consistency: { kind: 'local' } })).kvs.map(decodeStored);
 }
@@ -133,9 +133,9 @@ async function migrate(group: string, resource: string): Promise<unknown> {
   });
   const outcome = async () =>
     (await server.call('GET', `${migrations}/${made.json.metadata.name}`)).json.status.conditions?.find(
-      ({ type, status }: Question) => type !== 'Running' && status === 'True',
+      ({ type, status }: ReviewRequest) => type !== 'Running' && status === 'True',
     );
-  await expect.poll(outcome, patience).toBeDefined();
+  await expect.poll(outcome, pollOptions).toBeDefined();
   return await outcome();
 }
 
@@ -171,11 +171,11 @@ test('a migration of a built-in resource succeeds, and one of an unknown resourc
 test('each served version has a local APIService, which is removed with it', async () => {
   const local = async () => {
     const { items } = (await server.call('GET', '/apis/apiregistration.k8s.io/v1/apiservices')).json;
-    return namesIn(items.filter(({ status }: Question) => status.conditions?.[0].status === 'True'));
+    return namesIn(items.filter(({ status }: ReviewRequest) => status.conditions?.[0].status === 'True'));
   };
   await expect
-    .poll(local, patience)
+    .poll(local, pollOptions)
     .toEqual(expect.arrayContaining(['v1.', 'v1.apps', 'v1.example.com', 'v2.example.com']));
   await storeInV2({ isStoredServed: false });
-  await expect.poll(local, patience).not.toContain('v2.example.com');
+  await expect.poll(local, pollOptions).not.toContain('v2.example.com');
 });

@@ -91,13 +91,13 @@ test('status and scale are subresources if the definition enables them', async (
   };
   await server.define(widget({ subresources: { status: {}, scale } }));
   await server.call('POST', widgets, { metadata: { name: 'a' }, spec: { replicas: 2 }, status: { replicas: 9 } });
-  const told = await server.call(
+  const reported = await server.call(
     'PATCH',
     `${widgets}/a/status`,
     { status: { replicas: 1, selector: 'app=a' }, spec: { replicas: 7 } },
     merge,
   );
-  expect(told.json).toMatchObject({ metadata: { generation: 1 }, spec: { replicas: 2 }, status: { replicas: 1 } });
+  expect(reported.json).toMatchObject({ metadata: { generation: 1 }, spec: { replicas: 2 }, status: { replicas: 1 } });
   const scaled = await server.call('PATCH', `${widgets}/a/scale`, { spec: { replicas: 5 } }, merge);
   expect(scaled.json).toMatchObject({
     kind: 'Scale',

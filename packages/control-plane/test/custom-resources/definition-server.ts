@@ -8,7 +8,7 @@ import { serveDefinitions } from '../../src/custom-resources/served-definitions.
 import { duringReigns } from '../../src/loops/leader-reigns.ts';
 import { loopMetrics } from '../../src/loops/loop-metrics.ts';
 import { startControllers } from '../../src/loops/start-controllers.ts';
-import type { WebhookReach } from '../../src/webhooks/webhook-client.ts';
+import type { WebhookDependencies } from '../../src/webhooks/webhook-client.ts';
 import { openServer, type Reply, type ServerFixture } from '../http/server-fixture.ts';
 
 export const definitions = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
@@ -23,7 +23,7 @@ export async function openDefinitionServer(): Promise<DefinitionServer> {
   const server = await openServer();
   const log = pino({ level: 'silent' });
   const { kinds } = server.registry.typed;
-  const converter = conversionWebhook.bind(undefined, { world: realWorld } as WebhookReach);
+  const converter = conversionWebhook.bind(undefined, { world: realWorld } as WebhookDependencies);
   const serving = serveDefinitions({ cache: server.cache, kinds, log, converter });
   const loops = duringReigns(server.store, (fence) =>
     startControllers({

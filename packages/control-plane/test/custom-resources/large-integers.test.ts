@@ -1,7 +1,7 @@
 import { resources } from '@berth/api';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { protobufBody } from '../../src/http/protobuf-writer.ts';
-import { openGuardedCluster } from '../admission/guarded-cluster.ts';
+import { openAdmissionCluster } from '../admission/guarded-cluster.ts';
 import { openServer } from '../http/server-fixture.ts';
 import { type DefinitionServer, definitions, openDefinitionServer } from './definition-server.ts';
 
@@ -126,8 +126,8 @@ test('a pod keeps large integers through protobuf and a strategic merge patch, a
 });
 
 test('an integer that does not fit its field is quoted as it was sent', async () => {
-  const refused = await server.call('POST', pods, { metadata: { name: 'q' }, spec: { ...podSpec, priority: id } });
-  expect(refused.json.message).toContain(`cannot unmarshal number ${id} into Go struct field PodSpec.spec.priority`);
+  const rejected = await server.call('POST', pods, { metadata: { name: 'q' }, spec: { ...podSpec, priority: id } });
+  expect(rejected.json.message).toContain(`cannot unmarshal number ${id} into Go struct field PodSpec.spec.priority`);
 });
 
 test('controllers copy large integers from a template to its pods', async () => {
@@ -148,7 +148,7 @@ test('controllers copy large integers from a template to its pods', async () => 
 });
 
 test('an admission policy reads and writes large integers exactly', async () => {
-  await using cluster = await openGuardedCluster();
+  await using cluster = await openAdmissionCluster();
   const rule = { apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods'] };
   const expression =
     'Object{spec: Object.spec{terminationGracePeriodSeconds: object.spec.terminationGracePeriodSeconds - 1}}';

@@ -114,7 +114,7 @@ test('large bodies wait for memory, in a separate queue for each user', async ()
 });
 
 test('large lists wait until earlier ones are read, also for an administrator', async () => {
-  await using shared = await openShared({ limits: { answerBytesInFlight: 40_000_000 } });
+  await using shared = await openShared({ limits: { responseBytesInFlight: 40_000_000 } });
   for (let index = 0; index < 12; index += 1)
     await shared.server.call('POST', configMaps, {
       metadata: { name: `c${index}` },

@@ -47,16 +47,16 @@ test('a pod is bound once: the second scheduler is rejected, retries, and overco
   await addNode(server, 'n2', '2');
   for (const name of ['p1', 'p2', 'p3', 'p4', 'p5']) await addPod(server, name, '1', 'most-room');
   const call = connect(fixture.kubeconfig);
-  const refusals: number[] = [];
+  const rejections: number[] = [];
   // The rival decides on the same view, and its bindings arrive before those of the first.
   const overtaken: Call = async (method, path, body) => {
     if (method === 'POST') await schedule(call, 'most-room');
     const answer = await call(method, path, body);
-    if (method === 'POST') refusals.push(answer.code);
+    if (method === 'POST') rejections.push(answer.code);
     return answer;
   };
   expect(await schedule(overtaken, 'most-room')).toEqual([]);
-  expect(refusals).toEqual([409]);
+  expect(rejections).toEqual([409]);
   expect(await schedule(call, 'most-room')).toEqual([]);
   const places = Object.values(await placesOf(server));
   const onNode = (name: string): number => places.filter((place) => place === name).length;

@@ -227,7 +227,7 @@ describe('extension routes', () => {
     expect((await extended.call('GET', '/berth/v1/tokens', undefined, { authorization: 'Bearer guest' })).code).toBe(
       403,
     );
-    const refused = await extended.call('GET', '/berth/v1/tokens');
-    expect([refused.code, refused.json.message]).toEqual([400, 'not like this']);
+    const rejected = await extended.call('GET', '/berth/v1/tokens');
+    expect([rejected.code, rejected.json.message]).toEqual([400, 'not like this']);
   });
 });

@@ -8,7 +8,7 @@ import { putObject, removeObject } from '../../../registry/test/store-objects.ts
 import type { AnswerForm } from '../../src/http/answer-form.ts';
 import { EventEncodings } from '../../src/http/event-encoding.ts';
 import { ResponseStream } from '../../src/http/response-stream.ts';
-import { watchForm } from '../../src/http/watch-form.ts';
+import { watchFormat } from '../../src/http/watch-form.ts';
 import { WatchStream, type WatchStreamOptions } from '../../src/http/watch-stream.ts';
 
 /** A response that accepts all writes while `waiting` is small. */
@@ -25,7 +25,7 @@ function response(written: Uint8Array[], waiting: () => number = () => 0): Respo
   return new ResponseStream(raw as unknown as ServerResponse, 1_000);
 }
 
-const form = watchForm(configMap, { kind: 'object', encoding: 'json' }, 'Metadata', realWorld);
+const form = watchFormat(configMap, { kind: 'object', encoding: 'json' }, 'Metadata', realWorld);
 
 function stream(
   encodings: EventEncodings,
@@ -105,7 +105,7 @@ test('table watchers with different includeObject values share nothing', async (
   const written = asked.map((): Uint8Array[] => []);
   using watches = new DisposableStack();
   for (const [index, included] of asked.entries()) {
-    const table = watchForm(configMap, { kind: 'table', version: 'v1' } as AnswerForm, included, realWorld);
+    const table = watchFormat(configMap, { kind: 'table', version: 'v1' } as AnswerForm, included, realWorld);
     watches.use(
       store.watch(storageRange(resources.configMaps), stream(encodings, written[index] ?? [], { form: table })),
     );
@@ -129,7 +129,7 @@ test('a watcher must relist if the deleted object is unavailable', () => {
     } catch (thrown) {
       return thrown as Error;
     }
-    throw new Error('it was told');
+    throw new Error('the event was sent');
   })();
   sink.end({ kind: 'failed', error });
   expect(JSON.parse(String(written[0]))).toMatchObject({ type: 'ERROR', object: { code: 410, reason: 'Expired' } });

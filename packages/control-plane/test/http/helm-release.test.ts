@@ -1,8 +1,8 @@
 import { type Kind, kindOfObject } from '@berth/api';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type MadeKind, protobufBody } from '../../src/http/protobuf-writer.ts';
+import { type ProtobufKind, protobufBody } from '../../src/http/protobuf-writer.ts';
 import { openServer, type Reply, type ServerFixture } from './server-fixture.ts';
-import { type Address, openWatch, told } from './watch-client.ts';
+import { type Address, openWatch, summarize } from './watch-client.ts';
 
 /** The requests of `helm install`, `upgrade` and `uninstall` (Helm 4, `--wait`), one after the other as a proxy saw them. */
 let server: ServerFixture;
@@ -67,7 +67,7 @@ const apply = (path: string, object: object): Promise<Reply> =>
   });
 
 /** Typed clients send protobuf and accept JSON. */
-const typed = (method: string, path: string, kind: MadeKind, value: object): Promise<Reply> =>
+const typed = (method: string, path: string, kind: ProtobufKind, value: object): Promise<Reply> =>
   server.call(method, path, protobufBody(kind, value), {
     'content-type': 'application/vnd.kubernetes.protobuf',
     accept: 'application/vnd.kubernetes.protobuf,application/json',
@@ -87,7 +87,7 @@ async function present(resource: string): Promise<readonly string[]> {
   for (;;) {
     const [event] = await watch.take(1);
     if (event?.object.metadata.annotations?.['k8s.io/initial-events-end'] === 'true') return seen;
-    if (event !== undefined) seen.push(...told([event]));
+    if (event !== undefined) seen.push(...summarize([event]));
   }
 }
 

@@ -15,13 +15,13 @@ type Fields = Readonly<Record<string, unknown>>;
 const depthMax = 3;
 
 /** Every message, list and map of a kind, one at a time: as null, as empty, and with one empty member. */
-function hollows(message: Message<object>, depth = 0): readonly Fields[] {
+function emptyVariants(message: Message<object>, depth = 0): readonly Fields[] {
   return [...message.fieldsByName].flatMap(([name, { type }]) => {
     const element = type.kind === 'list' || type.kind === 'map' ? type.of : type;
     const wrap = (value: unknown): unknown =>
       type.kind === 'list' ? [value] : type.kind === 'map' ? { a: value } : value;
     if (element.kind !== 'message') return type === element ? [] : [{ [name]: null }, { [name]: wrap(null) }];
-    const inner = depth < depthMax ? hollows(element.message, depth + 1) : [];
+    const inner = depth < depthMax ? emptyVariants(element.message, depth + 1) : [];
     return [null, wrap(null), wrap({}), ...inner.map(wrap)].map((value) => ({ [name]: value }));
   });
 }
@@ -44,7 +44,7 @@ test.each(creatable.map((kind): [string, Kind] => [`${kind.apiVersion} ${kind.ki
       return reply.code;
     };
     expect((await server.call('POST', path, { metadata, ...sampleBody(kind) })).code).toBe(201);
-    const bodies: Fields[] = [{}, { metadata: null }, ...hollows(kind.message)];
+    const bodies: Fields[] = [{}, { metadata: null }, ...emptyVariants(kind.message)];
     for (const body of bodies) {
       await send('POST', path, { metadata: { name: 'b' }, ...body });
       await send('PUT', `${path}/${name}`, { metadata, ...body });

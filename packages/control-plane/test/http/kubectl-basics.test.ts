@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { admin } from '../../../registry/test/engine-fixture.ts';
 import { kubectlReleases, presentReleases } from './kubectl.ts';
-import { done, kubectlStories } from './kubectl-host.ts';
+import { done, kubectlScenarios } from './kubectl-host.ts';
 
 test('the scenarios below run with every installed kubectl release', () => {
   expect(kubectlReleases).toEqual(expect.arrayContaining([...presentReleases()]));
@@ -9,9 +9,9 @@ test('the scenarios below run with every installed kubectl release', () => {
 
 /** The basic commands, with every supported release. */
 describe.each(presentReleases())('kubectl %s', (release) => {
-  const { story } = kubectlStories(release);
+  const { scenario } = kubectlScenarios(release);
 
-  story('version and api-resources', async ({ ok }) => {
+  scenario('version and api-resources', async ({ ok }) => {
     expect(await ok('version')).toContain('Server Version: v1.33.0+berth');
     const resources = await ok('api-resources', '-o', 'name');
     expect(resources.split('\n')).toEqual(
@@ -19,7 +19,7 @@ describe.each(presentReleases())('kubectl %s', (release) => {
     );
   });
 
-  story('create: typed bodies, which are protobuf from 1.32 on', async ({ ok, kubectl: k }) => {
+  scenario('create: typed bodies, which are protobuf from 1.32 on', async ({ ok, kubectl: k }) => {
     expect(await ok('create', 'deployment', 'typed', '--image=web:1', '--replicas=2', '--port=80')).toBe(
       'deployment.apps/typed created\n',
     );
@@ -38,7 +38,7 @@ describe.each(presentReleases())('kubectl %s', (release) => {
     expect([code, err]).toEqual([1, 'Error from server (AlreadyExists): namespaces "typed" already exists\n']);
   });
 
-  story('apply: created, unchanged, configured; diff previews the change', async ({ ok, kubectl: k }) => {
+  scenario('apply: created, unchanged, configured; diff previews the change', async ({ ok, kubectl: k }) => {
     const manifest = (image: string) => ({
       apiVersion: 'apps/v1',
       kind: 'Deployment',
@@ -65,7 +65,7 @@ describe.each(presentReleases())('kubectl %s', (release) => {
     expect(JSON.parse(await ok('get', 'deploy', 'applied', '-o', 'json')).metadata.generation).toBe(2);
   });
 
-  story('run, logs, describe, wait, expose and delete of a pod', async ({ ok, kubectl: k, registry }) => {
+  scenario('run, logs, describe, wait, expose and delete of a pod', async ({ ok, kubectl: k, registry }) => {
     expect(await ok('run', 'ran', '--image=web:1', '--port=80')).toBe('pod/ran created\n');
     await ok('expose', 'pod', 'ran');
     const ref = { resource: 'pods', namespace: 'default', name: 'ran' };

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { admin, at } from '../../../registry/test/engine-fixture.ts';
 import { kubectlReleases, presentReleases } from './kubectl.ts';
-import { done, kubectlStories } from './kubectl-host.ts';
+import { done, kubectlScenarios } from './kubectl-host.ts';
 
 const ends = [...new Set([presentReleases().at(0), presentReleases().at(-1)])].filter(
   (release) => release !== undefined,
@@ -16,9 +16,9 @@ test('the scenarios below run with supported kubectl releases', () => {
  * same.
  */
 describe.each(ends)('kubectl %s', (release) => {
-  const { story, host } = kubectlStories(release);
+  const { scenario, host } = kubectlScenarios(release);
 
-  story('an invalid file is rejected with the path of the error', async ({ kubectl: k }) => {
+  scenario('an invalid file is rejected with the path of the error', async ({ kubectl: k }) => {
     const wrong = {
       apiVersion: 'v1',
       kind: 'Pod',
@@ -40,7 +40,7 @@ describe.each(ends)('kubectl %s', (release) => {
     expect(invalid.err).toBe('The Pod "w" is invalid: spec.containers[0].image: Required value\n');
   });
 
-  story('get, in every form of output', async ({ ok, kubectl: k }) => {
+  scenario('get, in every form of output', async ({ ok, kubectl: k }) => {
     await ok('create', 'configmap', 'formed', '--from-literal=a=b');
     await ok('label', 'configmap', 'formed', 'team=one');
     expect(await ok('get', 'cm', 'formed', '--no-headers')).toMatch(/^formed\s+1\s+\d+s\n$/);
@@ -62,7 +62,7 @@ describe.each(ends)('kubectl %s', (release) => {
     expect([missing.code, missing.err]).toEqual([1, 'Error from server (NotFound): pods "missing" not found\n']);
   });
 
-  story('get -w follows changes', async ({ ok, kubectl: k }) => {
+  scenario('get -w follows changes', async ({ ok, kubectl: k }) => {
     await using watch = k.follow('get', 'configmap', '-w', '-o', 'name', '-l', 'watched=yes');
     const seen: (string | undefined)[] = [];
     await ok('create', 'configmap', 'followed', '--from-literal=a=b');
@@ -73,7 +73,7 @@ describe.each(ends)('kubectl %s', (release) => {
     expect(seen).toEqual(['configmap/followed', 'configmap/followed']);
   });
 
-  story('patch, label, annotate, edit, set image, scale', async ({ ok, kubectl: k }) => {
+  scenario('patch, label, annotate, edit, set image, scale', async ({ ok, kubectl: k }) => {
     await ok('create', 'deployment', 'changed', '--image=web:1');
     await ok('patch', 'deployment', 'changed', '-p', '{"spec":{"minReadySeconds":5}}');
     await ok('patch', 'deployment', 'changed', '--type=merge', '-p', '{"metadata":{"labels":{"colour":"red"}}}');
@@ -98,7 +98,7 @@ describe.each(ends)('kubectl %s', (release) => {
     expect(spec.template.spec.containers[0].image).toBe('web:2');
   });
 
-  story('rollout: status, history, undo, restart, pause and resume', async ({ ok, kubectl: k, registry }) => {
+  scenario('rollout: status, history, undo, restart, pause and resume', async ({ ok, kubectl: k, registry }) => {
     await ok('create', 'deployment', 'rolled', '--image=web:1');
     const ref = { resource: 'deployments.apps', namespace: 'default', name: 'rolled' };
     const first = await registry.get(ref, { kind: 'linearizable' });
@@ -147,7 +147,7 @@ describe.each(ends)('kubectl %s', (release) => {
     await host.registry.create('replicasets.apps', 'default', object, admin);
   }
 
-  story('delete waits until the object is gone', async ({ kubectl: k, registry, marked }) => {
+  scenario('delete waits until the object is gone', async ({ kubectl: k, registry, marked }) => {
     const held = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'held', finalizers: ['example.com/held'] } };
     done(await k.feed(held, 'create'));
     const deletion = k.run('delete', 'configmap', 'held');
@@ -157,7 +157,7 @@ describe.each(ends)('kubectl %s', (release) => {
     expect(done(await deletion)).toContain('configmap "held" deleted');
   });
 
-  story('cordon, uncordon, taint and drain of a node', async ({ ok, kubectl: k, registry }) => {
+  scenario('cordon, uncordon, taint and drain of a node', async ({ ok, kubectl: k, registry }) => {
     expect(await ok('cordon', 'n1')).toBe('node/n1 cordoned\n');
     expect(await ok('get', 'node', 'n1')).toContain('SchedulingDisabled');
     expect(await ok('uncordon', 'n1')).toBe('node/n1 uncordoned\n');
@@ -178,12 +178,12 @@ describe.each(ends)('kubectl %s', (release) => {
     await ok('uncordon', 'n1');
   });
 
-  story('explain knows every field', async ({ ok }) => {
+  scenario('explain knows every field', async ({ ok }) => {
     expect(await ok('explain', 'deployment.spec.strategy.rollingUpdate.maxSurge')).toContain('FIELD: maxSurge');
     expect(await ok('explain', 'pods.spec.containers')).toContain('image');
   });
 
-  story('replace, with and without force', async ({ ok, kubectl: k }) => {
+  scenario('replace, with and without force', async ({ ok, kubectl: k }) => {
     await ok('create', 'configmap', 'replaced', '--from-literal=a=1');
     const next = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'replaced' }, data: { a: '2' } };
     expect(done(await k.feed(next, 'replace'))).toBe('configmap/replaced replaced\n');

@@ -18,12 +18,12 @@ export interface KubectlHost {
 }
 
 /** Generous, because processes are slow on a busy machine. Nothing here waits for a fixed time. */
-const storyLimitMs = 60_000;
+const scenarioTimeoutMs = 60_000;
 
 /** Sets up one host for the scenarios of a `describe`. It is available once a scenario runs. */
-export function kubectlStories(release: string): {
+export function kubectlScenarios(release: string): {
   readonly host: KubectlHost;
-  story(title: string, run: (host: KubectlHost) => Promise<void>): void;
+  scenario(title: string, run: (host: KubectlHost) => Promise<void>): void;
 } {
   const host = {} as { -readonly [K in keyof KubectlHost]: KubectlHost[K] };
   beforeAll(async () => {
@@ -34,8 +34,8 @@ export function kubectlStories(release: string): {
   });
   return {
     host,
-    story(title, run) {
-      test(title, { timeout: storyLimitMs }, () => run(host));
+    scenario(title, run) {
+      test(title, { timeout: scenarioTimeoutMs }, () => run(host));
     },
   };
 }
@@ -49,7 +49,7 @@ async function openHost(path: string): Promise<KubectlHost> {
   const server = await openTlsServer({
     openTunnel: async (node, { container }) => [Buffer.from(`${node} ${container} says hello\n`)].values() as never,
   });
-  const home = join(server.folder, 'home');
+  const home = join(server.directory, 'home');
   await mkdir(home);
   await writeFile(join(home, 'editor'), '#!/bin/sh\nsed -i "s/colour: red/colour: blue/" "$1"\n', { mode: 0o755 });
   const { registry, cache } = server.server;

@@ -31,9 +31,9 @@ interface Following extends AsyncDisposable {
 
 /** The path of a release's binary, or undefined if it is not installed. */
 export function kubectlPath(release: string): string | undefined {
-  for (const folder of (process.env['PATH'] ?? '').split(delimiter)) {
+  for (const directory of (process.env['PATH'] ?? '').split(delimiter)) {
     try {
-      const path = join(dirname(realpathSync(join(folder, 'kubectl'))), `kubectl.${release}`);
+      const path = join(dirname(realpathSync(join(directory, 'kubectl'))), `kubectl.${release}`);
       accessSync(path, constants.X_OK);
       return path;
     } catch {

@@ -3,7 +3,7 @@ import { realWorld, type World } from '@berth/world';
 import { expect, test } from 'vitest';
 import { readBodyText, type TextFormat } from '../../src/http/body-text.ts';
 import { LargeBodies } from '../../src/http/large-bodies.ts';
-import { madeBody } from './made-bodies.ts';
+import { generateBody } from './made-bodies.ts';
 import { openServer } from './server-fixture.ts';
 
 const seeds = Array.from({ length: 16 }, (_, index) => index + 1);
@@ -11,7 +11,7 @@ const seeds = Array.from({ length: 16 }, (_, index) => index + 1);
 test('a large body is decoded in the worker thread with the same result as on the main thread', async () => {
   await using bodies = new LargeBodies(realWorld.timers);
   for (const seed of seeds) {
-    const { bytes, contentType, shape } = madeBody(seed);
+    const { bytes, contentType, shape } = generateBody(seed);
     if (contentType === 'application/vnd.kubernetes.protobuf') continue;
     const format: TextFormat = contentType === 'application/json' ? 'json' : 'yaml';
     const given = new Uint8Array(bytes);
@@ -42,7 +42,7 @@ test.each<TextFormat>(['json', 'yaml'])('a %s map may have 30,000 keys, a list m
 test('bodies of the maximum size are stored or rejected, and the server keeps working', async () => {
   await using server = await openServer();
   for (const seed of seeds) {
-    const { bytes, contentType, path, shape } = madeBody(seed);
+    const { bytes, contentType, path, shape } = generateBody(seed);
     const { code } = await server.call('POST', path, bytes, { 'content-type': contentType });
     expect([201, 400, 413, 422], `seed ${seed}, ${shape}`).toContain(code);
   }
@@ -75,11 +75,11 @@ test('other requests run between the steps of a large write, and a small write d
 test('an object that defaulting makes too large is rejected, also in a dry run', async () => {
   await using server = await openServer();
   const containers = Array.from({ length: 12_000 }, (_, at) => ({ name: `c${at}`, image: 'x' }));
-  const refusal = await server.call('POST', '/api/v1/namespaces/default/pods?dryRun=All', {
+  const rejection = await server.call('POST', '/api/v1/namespaces/default/pods?dryRun=All', {
     metadata: { name: 'a' },
     spec: { containers },
   });
-  expect([refusal.code, refusal.json.reason]).toEqual([413, 'RequestEntityTooLarge']);
+  expect([rejection.code, rejection.json.reason]).toEqual([413, 'RequestEntityTooLarge']);
 });
 
 test('a response larger than one chunk arrives complete, with its length', async () => {

@@ -7,7 +7,7 @@ const protobuf = 'application/vnd.kubernetes.protobuf';
 const contentTypes: readonly ContentType[] = ['application/json', 'application/yaml', protobuf];
 
 /** A body of the maximum size, and the path that it is sent to. */
-export interface MadeBody {
+export interface GeneratedBody {
   /** For messages. */
   readonly shape: string;
   readonly path: string;
@@ -113,7 +113,7 @@ const repeated: Readonly<Record<ContentType, readonly (readonly [string, string]
 };
 
 /** One body for each seed. Half are objects, and half are pathological texts. */
-export function madeBody(seed: number): MadeBody {
+export function generateBody(seed: number): GeneratedBody {
   const draw = drawFrom(seed);
   const pick = <T>(from: readonly T[]): T => from[draw(from.length)] as T;
   const contentType = pick(contentTypes);

@@ -5,7 +5,7 @@ import { type Dice, dice } from '../../../node-agent/test/support/dice.ts';
 import { openServer, type Reply, type ServerFixture } from './server-fixture.ts';
 
 /** Time stands still until the test moves it. */
-class HandClock {
+class ManualClock {
   wallMs: number = Date.UTC(2026, 2, 29, 2, 0, 0);
 
   get world(): World {
@@ -32,7 +32,7 @@ async function changeSomething(server: ServerFixture, roll: Dice): Promise<void>
 }
 
 test('100 random moments look exactly as they did when they were the present', async () => {
-  const clock = new HandClock();
+  const clock = new ManualClock();
   await using server = await openServer({ world: clock.world });
   const roll = dice(seed);
   const questions = [
@@ -69,7 +69,7 @@ test('100 random moments look exactly as they did when they were the present', a
 });
 
 test('a moment can be a revision, and the response gives its revision and time', async () => {
-  const clock = new HandClock();
+  const clock = new ManualClock();
   await using server = await openServer({ world: clock.world });
   const first = await server.call('POST', configMaps, { metadata: { name: 'a' }, data: { text: 'old' } });
   const { resourceVersion } = first.json.metadata;
@@ -95,13 +95,13 @@ test.each([
   ['history=true&limit=0', 400, 'limit: wanted 1 to 500, got 0'],
   ['history=true&before=x', 400, 'before: wanted a revision, got "x"'],
 ])('%s is rejected', async (query, code, message) => {
-  await using server = await openServer({ world: new HandClock().world });
+  await using server = await openServer({ world: new ManualClock().world });
   const { json } = await server.call('GET', `${configMaps}?${query}`);
   expect(json).toMatchObject({ code, message: expect.stringContaining(message) });
 });
 
 test('the history of an object spans its deletions, names the writers, and can be paged', async () => {
-  const clock = new HandClock();
+  const clock = new ManualClock();
   await using server = await openServer({ world: clock.world });
   const write = async (method: string, path: string, body?: object): Promise<void> => {
     clock.wallMs += 1_000;
@@ -117,12 +117,12 @@ test('the history of an object spans its deletions, names the writers, and can b
   await write('DELETE', `${configMaps}/a`);
   const whole = await server.call('GET', `${configMaps}/a?history=true`);
   expect(whole.json.before).toBeUndefined();
-  const told = whole.json.items.map(({ fields, time, type }: { fields: object[]; time: string; type: string }) => [
+  const reported = whole.json.items.map(({ fields, time, type }: { fields: object[]; time: string; type: string }) => [
     time.slice(17, 19),
     type,
     ...fields,
   ]);
-  expect(told).toEqual([
+  expect(reported).toEqual([
     ['05', 'deleted'],
     ['04', 'created'],
     ['03', 'deleted'],
@@ -144,7 +144,7 @@ test('the history of an object spans its deletions, names the writers, and can b
 });
 
 test('the timeline covers all kinds that the user may list, and filters by namespace, kind and period', async () => {
-  const clock = new HandClock();
+  const clock = new ManualClock();
   await using server = await openServer({
     world: clock.world,
     authorize: async ({ groups }, { resource }) => ({
@@ -174,7 +174,7 @@ test('the timeline covers all kinds that the user may list, and filters by names
 });
 
 test('causes that the user may not read are reported without names', async () => {
-  const clock = new HandClock();
+  const clock = new ManualClock();
   await using server = await openServer({
     world: clock.world,
     authorize: async (_requester, { resource }) => ({ allowed: resource?.plural === 'pods' }),

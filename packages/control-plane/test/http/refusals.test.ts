@@ -269,18 +269,18 @@ describe('an impossible request', () => {
 });
 
 describe('access', () => {
-  const nobody = { authorization: '' };
+  const anonymous = { authorization: '' };
   const guest = { authorization: 'Bearer guest' };
   const wrong = { authorization: 'Bearer wrong' };
 
   test.each(['/livez', '/readyz', '/healthz', '/version'])('%s is open to all', async (path) => {
-    expect((await server.call('GET', path, undefined, nobody)).code).toBe(200);
+    expect((await server.call('GET', path, undefined, anonymous)).code).toBe(200);
   });
 
   test.each(['/api', '/apis', '/api/v1', '/openapi/v3', pods, '/nowhere', '/'])(
     '%s needs a credential',
     async (path) => {
-      for (const headers of [nobody, wrong]) {
+      for (const headers of [anonymous, wrong]) {
         const { code, json } = await server.call('GET', path, undefined, headers);
         expect([code, json.reason, json.message]).toEqual([401, 'Unauthorized', 'Unauthorized']);
       }
@@ -325,13 +325,13 @@ describe('access', () => {
   });
 
   test('the body of an unauthenticated request is not read', async () => {
-    const { code } = await server.call('POST', pods, '{"broken', nobody);
+    const { code } = await server.call('POST', pods, '{"broken', anonymous);
     expect(code).toBe(401);
   });
 });
 
 describe('a failing store', () => {
-  const refuse = (code: StoreErrorCode, message: string): void => {
+  const failWith = (code: StoreErrorCode, message: string): void => {
     server.store.txn = async () => {
       throw new StoreError(code, message);
     };
@@ -344,15 +344,15 @@ describe('a failing store', () => {
     ['disk-full', 503, 'ServiceUnavailable', 'server-2 is missing; nothing was applied'],
     ['closed', 503, 'ServiceUnavailable', 'the server is shutting down'],
   ] as const)('with %s is answered %i', async (code, http, reason, message) => {
-    refuse(code, 'server-2 is missing');
+    failWith(code, 'server-2 is missing');
     const answer = await server.call('POST', pods, pod('a'));
     expect([answer.code, answer.json.reason, answer.json.message]).toEqual([http, reason, message]);
   });
 
   test('without a quorum gives no Retry-After, because kubectl would retry silently', async () => {
-    refuse('unavailable', 'x');
+    failWith('unavailable', 'x');
     expect((await server.call('POST', pods, pod('a'))).headers['retry-after']).toBeUndefined();
-    refuse('busy', 'x');
+    failWith('busy', 'x');
     expect((await server.call('POST', pods, pod('a'))).headers['retry-after']).toBe('1');
   });
 

@@ -58,6 +58,6 @@ test.each([
   ['DELETE', '/api/v1/namespaces/a/pods', {}, 'deletecollection', 'mutating'],
   ['POST', '/berth/v1/tokens', {}, 'post', 'mutating'],
 ] as const)('%s %s %o is the verb %s', (method, path, query, verb, kind) => {
-  const target = requestTarget(method, path, query, { isServed: () => true, isPassedOn: () => false });
+  const target = requestTarget(method, path, query, { isServed: () => true, isAggregated: () => false });
   expect([target.attributes.verb, target.kind]).toEqual([verb, kind]);
 });

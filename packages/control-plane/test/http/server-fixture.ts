@@ -39,7 +39,7 @@ export interface ServerFixture extends AsyncDisposable {
   listen(host: string, port: number): Promise<{ readonly host: string; readonly port: number }>;
 }
 
-type Ground = Pick<ApiServerOptions, 'cache' | 'registry' | 'store' | 'world' | 'log'>;
+type FixtureDependencies = Pick<ApiServerOptions, 'cache' | 'registry' | 'store' | 'world' | 'log'>;
 
 /**
  * A server over an empty store with the namespace `default`. Requests are injected unless `listen` is called. `more`
@@ -47,7 +47,7 @@ type Ground = Pick<ApiServerOptions, 'cache' | 'registry' | 'store' | 'world' | 
  */
 export async function openServer(
   options: Partial<ApiServerOptions> = {},
-  more: (ground: Ground) => Partial<ApiServerOptions> = () => ({}),
+  more: (dependencies: FixtureDependencies) => Partial<ApiServerOptions> = () => ({}),
 ): Promise<ServerFixture> {
   const world: World = options.world ?? {
     ...realWorld,
@@ -70,7 +70,7 @@ export async function openServer(
     authenticate: async ({ authorization = '' }) => requesters[authorization],
     authorize: async ({ groups }) => ({ allowed: groups.includes('system:masters') }),
     rulesOf: async () => ({ rules: [], isComplete: true }),
-    judgeToken: noTokens,
+    reviewToken: noTokens,
     tokens: await newTokens(),
     openTunnel: async () => {
       throw new Error('this test has no nodes');

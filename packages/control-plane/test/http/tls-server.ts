@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { realWorld } from '@berth/world';
 import type { ApiServerOptions, TlsOptions } from '../../src/http/server-options.ts';
-import { openApiDoor } from '../../src/security/authentication.ts';
+import { createApiAuthenticator } from '../../src/security/authentication.ts';
 import { createCertificateAuthority } from '../../src/security/certificate-authority.ts';
 import type { Identity } from '../../src/security/identity.ts';
 import { printKubeconfig } from '../../src/security/kubeconfig.ts';
@@ -15,7 +15,7 @@ export interface TlsServer extends AsyncDisposable {
   readonly server: ServerFixture;
   readonly address: { readonly host: string; readonly port: number };
   /** Created for this test and removed afterwards. */
-  readonly folder: string;
+  readonly directory: string;
   readonly kubeconfig: string;
   readonly ca: string;
   readonly admin: ClientCertificate;
@@ -40,7 +40,7 @@ export async function openTlsServer(
   };
   const own = await issue({ kind: 'server', name: 'server-1' }, ['localhost', '127.0.0.1']);
   const admin = await issue({ kind: 'admin', name: 'berth-admin' });
-  const door = openApiDoor({ ledger: noRecords, trust: oneAuthority, judgeToken: noTokens, clock: realWorld.clock });
+  const door = createApiAuthenticator({ ledger: noRecords, trust: oneAuthority, reviewToken: noTokens, clock: realWorld.clock });
   const server = await openServer({
     world: realWorld,
     authenticate: async (credentials) =>
@@ -51,8 +51,8 @@ export async function openTlsServer(
     ...options,
   });
   const address = await server.listen('127.0.0.1', 0);
-  const folder = await mkdtemp(join(tmpdir(), 'berth-http-'));
-  const kubeconfig = join(folder, 'kubeconfig');
+  const directory = await mkdtemp(join(tmpdir(), 'berth-http-'));
+  const kubeconfig = join(directory, 'kubeconfig');
   await writeFile(
     kubeconfig,
     printKubeconfig({
@@ -68,7 +68,7 @@ export async function openTlsServer(
   return {
     server,
     address,
-    folder,
+    directory,
     kubeconfig,
     ca: authority.certificate,
     admin,
@@ -76,7 +76,7 @@ export async function openTlsServer(
     async [Symbol.asyncDispose]() {
       await server[Symbol.asyncDispose]();
       door[Symbol.dispose]();
-      await rm(folder, { recursive: true, force: true });
+      await rm(directory, { recursive: true, force: true });
     },
   };
 }

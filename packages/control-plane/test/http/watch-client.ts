@@ -60,6 +60,6 @@ export function get({ host, port }: Address, path: string, accept = 'application
 }
 
 /** Summarizes events as `ADDED a`, `DELETED b`. */
-export function told(events: readonly WatchEvent[]): readonly string[] {
+export function summarize(events: readonly WatchEvent[]): readonly string[] {
   return events.map(({ type, object }) => `${type} ${object.metadata?.name ?? object.code}`);
 }

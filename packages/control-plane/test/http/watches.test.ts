@@ -2,7 +2,7 @@ import { request } from 'node:http';
 import type { Revision, WatchSink } from '@berth/store';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { openServer, type ServerFixture } from './server-fixture.ts';
-import { type Address, get, openWatch, told } from './watch-client.ts';
+import { type Address, get, openWatch, summarize } from './watch-client.ts';
 
 let server: ServerFixture;
 let address: Address;
@@ -32,10 +32,10 @@ describe('where a watch begins', () => {
     using watch = await openWatch(address, watching(version));
     expect(watch.response.statusCode).toBe(200);
     expect(watch.response.headers['content-type']).toBe('application/json');
-    expect(told(await watch.take(1))).toEqual(['ADDED a']);
+    expect(summarize(await watch.take(1))).toEqual(['ADDED a']);
     await create('b');
     await remove('a');
-    expect(told(await watch.take(2))).toEqual(['ADDED b', 'DELETED a']);
+    expect(summarize(await watch.take(2))).toEqual(['ADDED b', 'DELETED a']);
   });
 
   test('with a version: the changes after it, without a gap', async () => {
@@ -45,7 +45,7 @@ describe('where a watch begins', () => {
     await remove('a');
     using watch = await openWatch(address, watching(`resourceVersion=${from}`));
     await create('c');
-    expect(told(await watch.take(3))).toEqual(['ADDED b', 'DELETED a', 'ADDED c']);
+    expect(summarize(await watch.take(3))).toEqual(['ADDED b', 'DELETED a', 'ADDED c']);
   });
 
   test('responds immediately, before any event', async () => {
@@ -61,7 +61,7 @@ describe('where a watch begins', () => {
     await create('c');
     await remove('b');
     using second = await openWatch(address, watching(`resourceVersion=${last?.object.metadata.resourceVersion}`));
-    expect(told(await second.take(2))).toEqual(['ADDED c', 'DELETED b']);
+    expect(summarize(await second.take(2))).toEqual(['ADDED c', 'DELETED b']);
   });
 
   test('at the compacted version still works, below it is 410 before anything is sent', async () => {
@@ -71,7 +71,7 @@ describe('where a watch begins', () => {
     await server.store.compact(at);
     await create('c');
     using watch = await openWatch(address, watching(`resourceVersion=${at}`));
-    expect(told(await watch.take(1))).toEqual(['ADDED c']);
+    expect(summarize(await watch.take(1))).toEqual(['ADDED c']);
     const { code, json } = await server.call('GET', watching(`resourceVersion=${at - 1}`));
     expect([code, json.reason, json.message]).toEqual([410, 'Expired', `too old resource version: ${at - 1} (${at})`]);
   });
@@ -100,7 +100,7 @@ describe('sendInitialEvents', () => {
     await create('b');
     using watch = await openWatch(address, watching(query));
     const [a, b, bookmark] = await watch.take(3);
-    expect(told([a, b].filter((event) => event !== undefined))).toEqual(['ADDED a', 'ADDED b']);
+    expect(summarize([a, b].filter((event) => event !== undefined))).toEqual(['ADDED a', 'ADDED b']);
     expect(bookmark).toEqual({
       type: 'BOOKMARK',
       object: {
@@ -110,14 +110,14 @@ describe('sendInitialEvents', () => {
       },
     });
     await create('c');
-    expect(told(await watch.take(1))).toEqual(['ADDED c']);
+    expect(summarize(await watch.take(1))).toEqual(['ADDED c']);
   });
 
   test('false begins with the next change', async () => {
     await create('a');
     using watch = await openWatch(address, watching('sendInitialEvents=false&resourceVersionMatch=NotOlderThan'));
     await create('b');
-    expect(told(await watch.take(1))).toEqual(['ADDED b']);
+    expect(summarize(await watch.take(1))).toEqual(['ADDED b']);
   });
 });
 
@@ -158,7 +158,7 @@ describe('what a watch reports', () => {
       await create('a', { app: 'web' });
       await create('b', { app: 'db' });
       using watch = await openWatch(address, watching(selector));
-      expect(told(await watch.take(1))).toEqual(['ADDED a']);
+      expect(summarize(await watch.take(1))).toEqual(['ADDED a']);
       await label('b', 'web');
       await label('a', 'db');
       await label('b', null);
@@ -167,7 +167,7 @@ describe('what a watch reports', () => {
       await remove('a');
       await create('c', { app: 'web' });
       const events = await watch.take(6);
-      expect(told(events)).toEqual(['ADDED b', 'DELETED a', 'DELETED b', 'ADDED b', 'DELETED b', 'ADDED c']);
+      expect(summarize(events)).toEqual(['ADDED b', 'DELETED a', 'DELETED b', 'ADDED b', 'DELETED b', 'ADDED c']);
       const left = events[1]?.object.metadata;
       expect(left.labels).toEqual({ app: 'web' });
       const versions = events.map((event) => Number(event.object.metadata.resourceVersion));
@@ -181,7 +181,7 @@ describe('what a watch reports', () => {
     using watch = await openWatch(address, watching('fieldSelector=metadata.name%3Da&resourceVersion=0'));
     await create('b');
     await remove('a');
-    expect(told(await watch.take(2))).toEqual(['ADDED a', 'DELETED a']);
+    expect(summarize(await watch.take(2))).toEqual(['ADDED a', 'DELETED a']);
   });
 
   test('tables and bare metadata, when the client asks for them', async () => {
@@ -212,7 +212,7 @@ describe('how a watch ends', () => {
   test('cleanly when it times out', async () => {
     await create('a');
     using watch = await openWatch(address, watching('timeoutSeconds=1'));
-    expect(told(await watch.rest())).toEqual(['ADDED a']);
+    expect(summarize(await watch.rest())).toEqual(['ADDED a']);
     expect(watch.response.complete).toBe(true);
   });
 

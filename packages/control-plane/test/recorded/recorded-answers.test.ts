@@ -3,7 +3,7 @@ import { type DefinitionServer, openDefinitionServer } from '../custom-resources
 import { playCase, recording } from './recorded-case.ts';
 
 /** Requests, by their index in a case, to which Berth deliberately responds differently, with the allowed codes. */
-const ownAnswers: Readonly<Record<string, Readonly<Record<number, readonly number[]>>>> = {
+const deliberateDifferences: Readonly<Record<string, Readonly<Record<number, readonly number[]>>>> = {
   // These methods are not served there. Kubernetes treats a POST to an object as one to its collection.
   'verbs that do not exist': { 1: [405], 2: [405] },
   // Kubernetes fails where Berth returns 0.
@@ -34,7 +34,7 @@ describe.each([
 
   test.concurrent.each(cases.map((each, index) => ({ ...each, index })))('$name', async ({ index, ...played }) => {
     const all = await playCase(server, recorded, played, `case-${index}`);
-    const own = ownAnswers[played.name] ?? {};
+    const own = deliberateDifferences[played.name] ?? {};
     for (const [request, codes] of Object.entries(own)) expect(codes).toContain(all[Number(request)]?.found.code);
     const pairs = all.filter((_, request) => own[request] === undefined);
     expect(pairs.map(({ found }) => found)).toEqual(pairs.map(({ wanted }) => wanted));

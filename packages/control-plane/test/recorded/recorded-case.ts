@@ -22,7 +22,7 @@ interface Cause {
 }
 
 /** The compared parts of a response. */
-export interface RecordedAnswer {
+export interface RecordedResponse {
   readonly code: number;
   readonly reason?: string;
   readonly causes?: readonly Cause[];
@@ -36,7 +36,7 @@ export interface RecordedAnswer {
 export interface RecordedCase {
   readonly name: string;
   readonly in: readonly RecordedRequest[];
-  readonly out: readonly RecordedAnswer[];
+  readonly out: readonly RecordedResponse[];
 }
 
 /** The responses of a real Kubernetes API server. With `managed`, managedFields are compared too. */
@@ -66,7 +66,7 @@ export async function playCase(
   { managed = false }: { readonly managed?: boolean },
   played: RecordedCase,
   namespace: string,
-): Promise<readonly { readonly found: RecordedAnswer; readonly wanted: RecordedAnswer }[]> {
+): Promise<readonly { readonly found: RecordedResponse; readonly wanted: RecordedResponse }[]> {
   const values = new Map([['ns', namespace]]);
   const filled = (text: string): string => text.replaceAll(/\{(\w+)\}/g, (all, name) => values.get(name) ?? all);
   const pairs = [];
@@ -85,15 +85,15 @@ export async function playCase(
       await realWorld.timers.sleep(20);
       reply = await server.call(method, path, text, headers);
     }
-    const found = plain(answerOf(reply, path), managed) as RecordedAnswer;
-    pairs.push({ found, wanted: withValues(meant(played.out[index]), found, values) as RecordedAnswer });
+    const found = plain(answerOf(reply, path), managed) as RecordedResponse;
+    pairs.push({ found, wanted: withValues(corrected(played.out[index]), found, values) as RecordedResponse });
   }
   return pairs;
 }
 
 function answerOf({ code, headers, json, text }: Reply, path: string): object {
-  const told = [headers['warning'] ?? []].flat().join(' ').replaceAll('\\"', '"');
-  const warnings = told === '' ? {} : { warnings: fieldsIn(told).length === 0 ? true : fieldsIn(told) };
+  const reported = [headers['warning'] ?? []].flat().join(' ').replaceAll('\\"', '"');
+  const warnings = reported === '' ? {} : { warnings: fieldsIn(reported).length === 0 ? true : fieldsIn(reported) };
   if (json?.kind === 'Status' && json.status === 'Failure') {
     const causes = (json.details?.causes ?? []).map(({ field, message, reason }: Cause & { message?: string }) => {
       const manager = /^conflict with "([^"]*)"/.exec(message ?? '')?.[1];
@@ -119,7 +119,7 @@ function plain(value: unknown, managed: boolean): unknown {
   if (Array.isArray(value)) return value.map((item) => plain(item, managed));
   if (typeof value !== 'object' || value === null) return value;
   const entries = Object.entries(value)
-    .filter(([name, inner]) => inner !== null && !isBeside(name, inner) && (managed || name !== 'managedFields'))
+    .filter(([name, inner]) => inner !== null && !isIgnored(name, inner) && (managed || name !== 'managedFields'))
     .map(([name, inner]) => {
       const next = plain(inner, managed);
       if (name === 'managedFields') return [name, sorted(next as readonly object[]).map(withoutTime)];
@@ -136,7 +136,7 @@ function withoutTime(entry: object): object {
 }
 
 /** Messages are Berth's own, and an absent grace period is equivalent to 0 s. */
-function isBeside(name: string, value: unknown): boolean {
+function isIgnored(name: string, value: unknown): boolean {
   return name === 'message' || (name === 'deletionGracePeriodSeconds' && value === 0);
 }
 
@@ -149,8 +149,8 @@ function sorted(items: readonly object[]): readonly object[] {
 }
 
 /** Corrects obvious bugs in Kubernetes' response. */
-function meant(answer: RecordedAnswer | undefined): RecordedAnswer {
-  const { body, causes = [], code = 0, ...rest } = plain(answer, true) as RecordedAnswer;
+function corrected(answer: RecordedResponse | undefined): RecordedResponse {
+  const { body, causes = [], code = 0, ...rest } = plain(answer, true) as RecordedResponse;
   // Bad input is not a server error.
   if (code === 500) return { ...rest, code: 400, reason: 'BadRequest' };
   // Berth returns a Status with the reason.
@@ -158,10 +158,10 @@ function meant(answer: RecordedAnswer | undefined): RecordedAnswer {
   // Kubernetes returns a Status in protobuf.
   if (code === 406) return { code, reason: 'NotAcceptable' };
   // Kubernetes reports some causes twice, sometimes with a dot before the path.
-  const told = causes.filter(
+  const reported = causes.filter(
     ({ field = '' }, index) => !causes.some((other, at) => other.field === field.replace(/^\./, '') && at > index),
   );
-  return { ...rest, code, ...(told.length === 0 ? {} : { causes: told }), ...(body === undefined ? {} : { body }) };
+  return { ...rest, code, ...(reported.length === 0 ? {} : { causes: reported }), ...(body === undefined ? {} : { body }) };
 }
 
 /**

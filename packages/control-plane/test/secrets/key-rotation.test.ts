@@ -6,31 +6,31 @@ import { realWorld } from '@berth/world';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
 import { KeyRing } from '../../src/secrets/key-ring.ts';
 import { KeyRotation, type KeyStatus } from '../../src/secrets/key-rotation.ts';
-import { sealedStore } from '../../src/secrets/sealed-store.ts';
-import { sealedWith } from '../../src/secrets/sealed-value.ts';
-import { SecretSealing, secretRange } from '../../src/secrets/secret-sealing.ts';
+import { encryptedStore } from '../../src/secrets/sealed-store.ts';
+import { encryptionKeyId } from '../../src/secrets/sealed-value.ts';
+import { SecretEncryption, secretRange } from '../../src/secrets/secret-sealing.ts';
 
 const silent = { info: () => undefined, warn: () => undefined, debug: () => undefined };
 
 let store: MemoryStore;
-let folder: string;
+let directory: string;
 const rings = new Map<string, KeyRing>();
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'berth-keys-'));
-  onTestFinished(() => rm(folder, { recursive: true, force: true }));
+  directory = await mkdtemp(join(tmpdir(), 'berth-keys-'));
+  onTestFinished(() => rm(directory, { recursive: true, force: true }));
   store = memoryStore(realWorld);
   rings.clear();
 });
 
 /** One server of a two-server cluster. They share one store, like the members of a Raft group. */
 async function serve(serverName: string): Promise<KeyRotation> {
-  const ring = await KeyRing.open(join(folder, serverName));
+  const ring = await KeyRing.open(join(directory, serverName));
   rings.set(serverName, ring);
   const rotation = new KeyRotation({
     store,
     world: realWorld,
     ring,
-    sealing: new SecretSealing(ring, realWorld.random),
+    encryption: new SecretEncryption(ring, realWorld.random),
     log: silent,
     formerKeyMs: 0,
     serverName,
@@ -43,14 +43,14 @@ async function serve(serverName: string): Promise<KeyRotation> {
 
 async function put(name: string): Promise<void> {
   const ring = rings.get('s1') as KeyRing;
-  const sealed = sealedStore(store, new SecretSealing(ring, realWorld.random));
+  const sealed = encryptedStore(store, new SecretEncryption(ring, realWorld.random));
   const value = Buffer.from(`{"kind":"Secret","metadata":{"name":"${name}"}}`);
   await sealed.txn({ compare: [], success: [{ kind: 'put', key: `${secretRange.from}shop/${name}`, value }] });
 }
 
 async function keysInUse(): Promise<readonly (string | undefined)[]> {
   const { kvs } = await store.range({ ...secretRange, consistency: { kind: 'local' } });
-  return [...new Set(kvs.map(({ value }) => sealedWith(value)))];
+  return [...new Set(kvs.map(({ value }) => encryptionKeyId(value)))];
 }
 
 const statusOf = (rotation: KeyRotation) => (): Promise<KeyStatus | undefined> => rotation.status();
@@ -94,7 +94,7 @@ test('a key that was lost with its server during distribution is replaced', asyn
   const lost = await serve('s1');
   await expect.poll(statusOf(lost)).toMatchObject({ phase: 'spreading' });
   await lost[Symbol.asyncDispose]();
-  await rm(join(folder, 's1'), { recursive: true });
+  await rm(join(directory, 's1'), { recursive: true });
   rings.clear();
   await store.txn({ compare: [], success: [{ kind: 'delete', from: '/berth/secret-keys/reached/s1' }] });
   const [first] = [await serve('s1'), await serve('s2')];

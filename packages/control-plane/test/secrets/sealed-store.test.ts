@@ -5,9 +5,9 @@ import { type MemoryStore, memoryStore, prefixRange, type Revision, type Store, 
 import { realWorld } from '@berth/world';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
 import { KeyRing } from '../../src/secrets/key-ring.ts';
-import { sealedStore } from '../../src/secrets/sealed-store.ts';
+import { encryptedStore } from '../../src/secrets/sealed-store.ts';
 import { newSecretKey } from '../../src/secrets/sealed-value.ts';
-import { SecretSealing } from '../../src/secrets/secret-sealing.ts';
+import { SecretEncryption } from '../../src/secrets/secret-sealing.ts';
 
 const key = '/registry/secrets/shop/db';
 const plain = '{"kind":"Secret","data":{"password":"aHVudGVyMg=="}}';
@@ -17,16 +17,16 @@ let inner: MemoryStore;
 let ring: KeyRing;
 let store: Store;
 beforeEach(async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'berth-secrets-'));
-  onTestFinished(() => rm(folder, { recursive: true, force: true }));
+  const directory = await mkdtemp(join(tmpdir(), 'berth-secrets-'));
+  onTestFinished(() => rm(directory, { recursive: true, force: true }));
   inner = memoryStore(realWorld);
-  ring = await KeyRing.open(folder);
-  store = sealedStore(inner, new SecretSealing(ring, realWorld.random));
+  ring = await KeyRing.open(directory);
+  store = encryptedStore(inner, new SecretEncryption(ring, realWorld.random));
 });
 
 async function encrypt(): Promise<string> {
   const made = newSecretKey(realWorld.random);
-  await ring.learn(made);
+  await ring.addKey(made);
   await ring.writeWith(made.id);
   return made.id;
 }

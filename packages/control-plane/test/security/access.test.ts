@@ -3,7 +3,7 @@ import { EventEmitter } from 'node:events';
 import type { TLSSocket } from 'node:tls';
 import { realWorld } from '@berth/world';
 import { describe, expect, test } from 'vitest';
-import { openApiDoor } from '../../src/security/authentication.ts';
+import { createApiAuthenticator } from '../../src/security/authentication.ts';
 import { createCertificateAuthority } from '../../src/security/certificate-authority.ts';
 import { identityOf, requesterOf } from '../../src/security/identity.ts';
 import { generateKeyPair } from '../../src/security/x509.ts';
@@ -13,21 +13,21 @@ import { noRecords, noTokens, oneAuthority } from './no-records.ts';
 async function connection({ authorized = true, clock = realWorld.clock } = {}): Promise<TLSSocket> {
   const authority = await createCertificateAuthority({ ...realWorld, clock });
   const { publicKey } = await generateKeyPair();
-  const { raw, ...shown } = new X509Certificate(
+  const { raw, ...servingCa } = new X509Certificate(
     await authority.issue({ kind: 'admin', name: 'berth-admin' }, publicKey),
   ).toLegacyObject();
   return Object.assign(new EventEmitter(), {
     authorized,
-    getPeerCertificate: () => ({ ...shown, raw }),
+    getPeerCertificate: () => ({ ...servingCa, raw }),
   }) as unknown as TLSSocket;
 }
 
 describe('the requester', () => {
   const path = '/api/v1/pods';
-  const { authenticate } = openApiDoor({
+  const { authenticate } = createApiAuthenticator({
     ledger: noRecords,
     trust: oneAuthority,
-    judgeToken: noTokens,
+    reviewToken: noTokens,
     clock: realWorld.clock,
   });
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { memoryStore } from '@berth/store';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { type AdminKubeconfigOptions, keepAdminKubeconfig } from '../../src/security/admin-kubeconfig.ts';
+import { type AdminKubeconfigOptions, manageAdminKubeconfig } from '../../src/security/admin-kubeconfig.ts';
 import { certificateAuthority, createCertificateAuthority } from '../../src/security/certificate-authority.ts';
 import { StoredIdentities } from '../../src/security/identity-ledger.ts';
 import { identityRegistrar } from '../../src/security/identity-registrar.ts';
@@ -57,7 +57,7 @@ const text = (): Promise<string> => readFile(join(dataDir, 'admin.kubeconfig'), 
 
 test('the file is readable only by its owner, names the server and has an administrator certificate', async () => {
   const { options } = await clusterOptions();
-  await using kept = await keepAdminKubeconfig(options, unexpected);
+  await using kept = await manageAdminKubeconfig(options, unexpected);
   expect((await stat(kept.path)).mode & 0o777).toBe(0o600);
   const { clusters, users } = parse(await text());
   expect(clusters[0].cluster.server).toBe('https://10.0.0.1:6443');
@@ -72,7 +72,7 @@ test('the file is readable only by its owner, names the server and has an admini
 test('a restart keeps it, unless the server has moved', async () => {
   const { options } = await clusterOptions();
   const opened = async (server: string): Promise<string> => {
-    await using _kept = await keepAdminKubeconfig({ ...options, server }, unexpected);
+    await using _kept = await manageAdminKubeconfig({ ...options, server }, unexpected);
     return text();
   };
   const first = await opened(options.server);
@@ -83,7 +83,7 @@ test('a restart keeps it, unless the server has moved', async () => {
 test('a server that runs for years renews it, and stops checking when it is closed', async () => {
   const { world, looks, options } = await clusterOptions();
   await using disposed = new AsyncDisposableStack();
-  disposed.use(await keepAdminKubeconfig(options, unexpected));
+  disposed.use(await manageAdminKubeconfig(options, unexpected));
   const first = await text();
   looks[0]?.();
   expect(await text()).toBe(first);
@@ -103,7 +103,7 @@ test('a failure is reported and leaves the old file', async () => {
     issue: (...given: Parameters<typeof options.authority.issue>) =>
       fails ? Promise.reject(new Error('disk full')) : options.authority.issue(...given),
   };
-  await using _kept = await keepAdminKubeconfig({ ...options, authority }, resolve);
+  await using _kept = await manageAdminKubeconfig({ ...options, authority }, resolve);
   const first = await text();
   fails = true;
   world.advance(3 * 3_600_000);
@@ -115,7 +115,7 @@ test('a failure is reported and leaves the old file', async () => {
 test('a kubeconfig from a clock that was ahead is replaced', async () => {
   const { options, world } = await clusterOptions();
   world.advance(400 * 86_400_000);
-  await using kept = await keepAdminKubeconfig(options, unexpected);
+  await using kept = await manageAdminKubeconfig(options, unexpected);
   const ahead = await text();
   world.advance(-400 * 86_400_000);
   await kept.follow();

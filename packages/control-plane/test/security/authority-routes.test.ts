@@ -2,8 +2,8 @@ import { ApiError } from '@berth/api';
 import { memoryStore } from '@berth/store';
 import { fastify } from 'fastify';
 import { expect, test } from 'vitest';
-import type { AuthorityRotation } from '../../src/security/authority-rotation.ts';
-import { authorityRoutes } from '../../src/security/authority-routes.ts';
+import type { CaRotation } from '../../src/security/authority-rotation.ts';
+import { caRoutes } from '../../src/security/authority-routes.ts';
 import type { Identity } from '../../src/security/identity.ts';
 import { StoredIdentities } from '../../src/security/identity-ledger.ts';
 import { identityRegistrar } from '../../src/security/identity-registrar.ts';
@@ -30,7 +30,7 @@ test('the old CA is not retired while a node, an administrator or a user still d
   await expect.poll(() => ledger.names('user').length).toBe(3);
 
   let hasEnded = false;
-  const rotation: Pick<AuthorityRotation, 'status' | 'end'> = {
+  const rotation: Pick<CaRotation, 'status' | 'end'> = {
     status: async () => ({ phase: 'overlapping', former: 'old', next: 'new', startedMs: 0, waitingFor: [] }),
     end: async () => {
       hasEnded = true;
@@ -41,8 +41,8 @@ test('the old CA is not retired while a node, an administrator or a user still d
   app.setErrorHandler((error, _request, reply) =>
     error instanceof ApiError ? reply.code(error.code).send(error.status) : reply.code(500).send(String(error)),
   );
-  authorityRoutes(app, {
-    rotation: rotation as AuthorityRotation,
+  caRoutes(app, {
+    rotation: rotation as CaRotation,
     trust: { next: undefined },
     ledger,
     nodes: () => ['n1'],
@@ -52,8 +52,8 @@ test('the old CA is not retired while a node, an administrator or a user still d
 
   const status = await app.inject('/berth/v1/authority');
   expect(status.json().dependents).toEqual({ nodes: ['n1'], administrators: ['ada'], users: ['jane'] });
-  const refused = await app.inject({ method: 'POST', url: '/berth/v1/authority/end' });
-  expect([refused.statusCode, refused.json().message]).toEqual([
+  const rejected = await app.inject({ method: 'POST', url: '/berth/v1/authority/end' });
+  expect([rejected.statusCode, rejected.json().message]).toEqual([
     409,
     'these know the old CA only, and would be shut out: node n1, administrator ada, user jane',
   ]);

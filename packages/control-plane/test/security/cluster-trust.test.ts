@@ -6,30 +6,30 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { type CertificateAuthority, createCertificateAuthority } from '../../src/security/certificate-authority.ts';
 import { ClusterTrust } from '../../src/security/cluster-trust.ts';
 
-let folder: string;
+let directory: string;
 let former: CertificateAuthority;
 let next: CertificateAuthority;
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'berth-trust-'));
+  directory = await mkdtemp(join(tmpdir(), 'berth-trust-'));
   [former, next] = await Promise.all([createCertificateAuthority(realWorld), createCertificateAuthority(realWorld)]);
-  await writeFile(join(folder, 'ca.crt'), former.certificate);
-  await writeFile(join(folder, 'ca.key'), former.privateKey);
+  await writeFile(join(directory, 'ca.crt'), former.certificate);
+  await writeFile(join(directory, 'ca.key'), former.privateKey);
 });
-afterEach(() => rm(folder, { recursive: true }));
+afterEach(() => rm(directory, { recursive: true }));
 
-const open = (): Promise<ClusterTrust> => ClusterTrust.open(realWorld, folder, former);
+const open = (): Promise<ClusterTrust> => ClusterTrust.open(realWorld, directory, former);
 const namesOf = (trust: ClusterTrust) => {
   const name = ({ hash }: CertificateAuthority): string => (hash === former.hash ? 'former' : 'next');
-  const trusted = [former, next].filter(({ certificate }) => trust.vouchesFor(certificate)).map(name);
-  return { signs: name(trust.issuer), shown: name(trust.shown), trusted };
+  const trusted = [former, next].filter(({ certificate }) => trust.trusts(certificate)).map(name);
+  return { signs: name(trust.issuer), servingCa: name(trust.servingCa), trusted };
 };
 
 test('the signing CA, the serving CA and the trusted CAs in each phase, also after a restart', async () => {
   const both = ['former', 'next'];
-  expect(namesOf(await open())).toEqual({ signs: 'former', shown: 'former', trusted: ['former'] });
+  expect(namesOf(await open())).toEqual({ signs: 'former', servingCa: 'former', trusted: ['former'] });
   await (await open()).learn(next);
-  expect(namesOf(await open())).toEqual({ signs: 'former', shown: 'former', trusted: ['former'] });
-  for (const [phase, signs, shown, trusted] of [
+  expect(namesOf(await open())).toEqual({ signs: 'former', servingCa: 'former', trusted: ['former'] });
+  for (const [phase, signs, servingCa, trusted] of [
     ['spreading', 'former', 'former', both],
     ['overlapping', 'next', 'former', both],
     ['ending', 'next', 'next', both],
@@ -37,10 +37,10 @@ test('the signing CA, the serving CA and the trusted CAs in each phase, also aft
   ] as const) {
     const trust = await open();
     await trust.enter(phase);
-    expect(namesOf(trust), phase).toEqual({ signs, shown, trusted });
-    if (phase !== 'ended') expect(namesOf(await open()), `${phase}, started again`).toEqual({ signs, shown, trusted });
+    expect(namesOf(trust), phase).toEqual({ signs, servingCa, trusted });
+    if (phase !== 'ended') expect(namesOf(await open()), `${phase}, started again`).toEqual({ signs, servingCa, trusted });
   }
-  expect((await readdir(folder)).sort()).toEqual(['ca.crt', 'ca.key']);
+  expect((await readdir(directory)).sort()).toEqual(['ca.crt', 'ca.key']);
 });
 
 test('a crash while the old CA is being retired leaves the new one', async () => {
@@ -48,8 +48,8 @@ test('a crash while the old CA is being retired leaves the new one', async () =>
   await trust.learn(next);
   await trust.enter('ending');
   // The power failed after the first file was replaced.
-  await writeFile(join(folder, 'rotation'), 'ended');
-  await cp(join(folder, 'next-ca.key'), join(folder, 'ca.key'));
-  expect(namesOf(await open())).toEqual({ signs: 'next', shown: 'next', trusted: ['next'] });
-  expect((await readdir(folder)).sort()).toEqual(['ca.crt', 'ca.key']);
+  await writeFile(join(directory, 'rotation'), 'ended');
+  await cp(join(directory, 'next-ca.key'), join(directory, 'ca.key'));
+  expect(namesOf(await open())).toEqual({ signs: 'next', servingCa: 'next', trusted: ['next'] });
+  expect((await readdir(directory)).sort()).toEqual(['ca.crt', 'ca.key']);
 });

@@ -12,7 +12,7 @@ import { StoredIdentities } from '../../src/security/identity-ledger.ts';
 import { identityRegistrar } from '../../src/security/identity-registrar.ts';
 import { joinRoutes } from '../../src/security/join-routes.ts';
 import { type ClusterDirectory, JoinService } from '../../src/security/join-service.ts';
-import { type TokenLedger, tokenLedger } from '../../src/security/token-ledger.ts';
+import { type JoinTokenStore, joinTokenStore } from '../../src/security/token-ledger.ts';
 import { generateKeyPair } from '../../src/security/x509.ts';
 import { type ShiftedWorld, shiftedWorld } from './shifted-world.ts';
 
@@ -21,7 +21,7 @@ export interface JoinServer extends AsyncDisposable {
   readonly world: ShiftedWorld;
   readonly store: Store;
   readonly authority: CertificateAuthority;
-  readonly tokenStore: TokenLedger;
+  readonly tokenStore: JoinTokenStore;
   /** Paths that were asked for, in order. */
   readonly requests: string[];
   /** Names of Node objects and members that exist. */
@@ -36,7 +36,7 @@ export async function startJoinServer(options: { readonly leafLifetimeMs?: numbe
   const made = await createCertificateAuthority(world);
   const authority = certificateAuthority(world, made, options.leafLifetimeMs ?? 3_600_000);
   const present = new Set<string>();
-  const tokenStore = tokenLedger(store, world, () => authority.hash);
+  const tokenStore = joinTokenStore(store, world, () => authority.hash);
   const cluster: ClusterDirectory = {
     clusterId: store.clusterId,
     settings: { podCidr: '10.244.0.0/16', serviceCidr: '10.96.0.0/16', clusterDomain: 'cluster.local' },
@@ -69,7 +69,7 @@ export async function startJoinServer(options: { readonly leafLifetimeMs?: numbe
   app.setErrorHandler((error, _request, reply) =>
     error instanceof ApiError ? reply.code(error.code).send(error.status) : reply.code(500).send(String(error)),
   );
-  joinRoutes(app, { service, shown: () => authority });
+  joinRoutes(app, { service, servingCa: () => authority });
   await app.listen({ host: '127.0.0.1', port: 0 });
   return {
     url: `https://127.0.0.1:${(app.server.address() as AddressInfo).port}`,

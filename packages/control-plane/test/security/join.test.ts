@@ -21,7 +21,7 @@ afterAll(async () => {
   await server[Symbol.asyncDispose]();
 });
 
-function refusalOf(joining: Promise<unknown>): Promise<JoinError> {
+function rejectionOf(joining: Promise<unknown>): Promise<JoinError> {
   return joining.then(
     () => Promise.reject(new Error('joined')),
     (error: unknown) => (error instanceof JoinError ? error : Promise.reject(error)),
@@ -49,30 +49,30 @@ describe('an agent', () => {
     await using other = await startJoinServer();
     const token = await other.token('agent');
     const before = server.requests.length;
-    const refusal = await refusalOf(joinCluster({ url: server.url, token: token.text, name: 'n2' }));
-    expect(refusal.message).toBe(
+    const rejection = await rejectionOf(joinCluster({ url: server.url, token: token.text, name: 'n2' }));
+    expect(rejection.message).toBe(
       `the server at ${new URL(server.url).host} belongs to another cluster: its CA certificate has hash ${server.authority.hash}, the token wants ${other.authority.hash}`,
     );
-    expect(refusal.retry).toBe(false);
+    expect(rejection.retry).toBe(false);
     expect(server.requests.slice(before)).toEqual(['/berth/v1/ca']);
   });
 
   test('gets a specific error for an expired token and for a revoked one', async () => {
     const expired = await server.token('agent', 60);
     server.world.advance(61_000);
-    const late = await refusalOf(joinCluster({ url: server.url, token: expired.text, name: 'n3' }));
+    const late = await rejectionOf(joinCluster({ url: server.url, token: expired.text, name: 'n3' }));
     expect(late.message).toContain(`join token ${expired.id} expired at `);
     const revoked = await server.token('agent');
     await server.tokenStore.revoke(revoked.id);
-    const refused = await refusalOf(joinCluster({ url: server.url, token: revoked.text, name: 'n3' }));
-    expect(refused.message).toContain(`join token ${revoked.id} is unknown: it was revoked`);
-    expect(refused.retry).toBe(false);
+    const rejected = await rejectionOf(joinCluster({ url: server.url, token: revoked.text, name: 'n3' }));
+    expect(rejected.message).toContain(`join token ${revoked.id} is unknown: it was revoked`);
+    expect(rejected.retry).toBe(false);
   });
 
   test('cannot join with a token for servers', async () => {
     const token = await server.token('server');
-    const refusal = await refusalOf(joinCluster({ url: server.url, token: token.text, name: 'n4' }));
-    expect(refusal.message).toBe(
+    const rejection = await rejectionOf(joinCluster({ url: server.url, token: token.text, name: 'n4' }));
+    expect(rejection.message).toBe(
       `join token ${token.id} admits servers only: an agent needs one made with "berth token create --role agent"`,
     );
   });
@@ -82,14 +82,14 @@ describe('an agent', () => {
     await joinCluster({ url: server.url, token: token.text, name: 'n5' });
     server.present.add('node/n5');
     server.world.advance(dayMs / 48);
-    const again = await refusalOf(joinCluster({ url: server.url, token: token.text, name: 'n5' }));
+    const again = await rejectionOf(joinCluster({ url: server.url, token: token.text, name: 'n5' }));
     expect(again.message).toContain('another machine has joined as node n5');
   });
 
   test('can take the name of a node that was deleted, but not within ten minutes of its join', async () => {
     const token = await server.token('agent');
     await joinCluster({ url: server.url, token: token.text, name: 'n6' });
-    const early = await refusalOf(joinCluster({ url: server.url, token: token.text, name: 'n6' }));
+    const early = await rejectionOf(joinCluster({ url: server.url, token: token.text, name: 'n6' }));
     expect(early.message).toContain('another machine has joined as node n6');
     server.world.advance(10 * 60_000);
     await expect(joinCluster({ url: server.url, token: token.text, name: 'n6' })).resolves.toBeDefined();
@@ -97,8 +97,8 @@ describe('an agent', () => {
 
   test.each(['', 'N1', 'a_b', '-a', 'a..b', 'a'.repeat(51)])('cannot be called %j', async (name) => {
     const token = await server.token('agent');
-    const refusal = await refusalOf(joinCluster({ url: server.url, token: token.text, name }));
-    expect(refusal.message).toMatch(/^name must /);
+    const rejection = await rejectionOf(joinCluster({ url: server.url, token: token.text, name }));
+    expect(rejection.message).toMatch(/^name must /);
   });
 });
 
@@ -120,15 +120,15 @@ describe('a server', () => {
 
   test('cannot join with a token for agents', async () => {
     const token = await server.token('agent');
-    const refusal = await refusalOf(joinCluster({ url: server.url, token: token.text, name: 's3', server: addresses }));
-    expect(refusal.message).toBe(
+    const rejection = await rejectionOf(joinCluster({ url: server.url, token: token.text, name: 's3', server: addresses }));
+    expect(rejection.message).toBe(
       `join token ${token.id} admits agents only: a server needs one made with "berth token create --role server"`,
     );
   });
 
   test('must say where it can be reached', async () => {
     const token = await server.token('server');
-    const refusal = await refusalOf(
+    const rejection = await rejectionOf(
       joinCluster({
         url: server.url,
         token: token.text,
@@ -136,7 +136,7 @@ describe('a server', () => {
         server: { ...addresses, peerAddress: '10.0.0.2' },
       }),
     );
-    expect(refusal.message).toBe('server.peerAddress: must look like "10.0.0.1:6443", got "10.0.0.2"');
+    expect(rejection.message).toBe('server.peerAddress: must look like "10.0.0.1:6443", got "10.0.0.2"');
   });
 });
 
@@ -145,12 +145,12 @@ test('a client has to wait after ten invalid tokens, even with a valid one', asy
   const good = await guarded.token('agent');
   const guess = (digit: number): string => good.text.replace(/\.[0-9a-f]{32}\./, `.${String(digit).repeat(32)}.`);
   for (let digit = 0; digit < 10; digit++) {
-    const refusal = await refusalOf(joinCluster({ url: guarded.url, token: guess(digit), name: 'n1' }));
-    expect(refusal.message).toContain('not genuine');
+    const rejection = await rejectionOf(joinCluster({ url: guarded.url, token: guess(digit), name: 'n1' }));
+    expect(rejection.message).toContain('not genuine');
   }
-  const refusal = await refusalOf(joinCluster({ url: guarded.url, token: good.text, name: 'n1' }));
-  expect(refusal.message).toMatch(/^too many failed joins from 127\.0\.0\.1: wait \d+ s$/);
-  expect(refusal.retry).toBe(true);
+  const rejection = await rejectionOf(joinCluster({ url: guarded.url, token: good.text, name: 'n1' }));
+  expect(rejection.message).toMatch(/^too many failed joins from 127\.0\.0\.1: wait \d+ s$/);
+  expect(rejection.retry).toBe(true);
   guarded.world.advance(60_000);
   await expect(joinCluster({ url: guarded.url, token: good.text, name: 'n1' })).resolves.toBeDefined();
 });
@@ -172,6 +172,6 @@ test('an unreachable server is a retryable error', async () => {
   await using gone = await startJoinServer();
   const { url } = gone;
   await gone[Symbol.asyncDispose]();
-  const refusal = await refusalOf(joinCluster({ url, token: token.text, name: 'n9' }));
-  expect(refusal).toMatchObject({ retry: true, message: expect.stringContaining(`cannot reach ${new URL(url).host}`) });
+  const rejection = await rejectionOf(joinCluster({ url, token: token.text, name: 'n9' }));
+  expect(rejection).toMatchObject({ retry: true, message: expect.stringContaining(`cannot reach ${new URL(url).host}`) });
 });

@@ -1,13 +1,13 @@
 import { realWorld } from '@berth/world';
-import type { JudgeToken } from '../../src/security/account-authentication.ts';
+import type { ReviewToken } from '../../src/security/account-authentication.ts';
 import type { ClusterTrust } from '../../src/security/cluster-trust.ts';
-import type { IdentityLedger } from '../../src/security/identity-ledger.ts';
+import type { IdentityCache } from '../../src/security/identity-ledger.ts';
 import { ServiceAccountTokens } from '../../src/security/service-account-tokens.ts';
 import { generateKeyPair } from '../../src/security/x509.ts';
 
 /** The identity cache of a cluster without revocations. */
-export const noRecords: IdentityLedger = {
-  standing: () => ({ kind: 'valid' }),
+export const noRecords: IdentityCache = {
+  validity: () => ({ kind: 'valid' }),
   entry: () => ({}),
   names: () => [],
   formerOwnerOf: () => undefined,
@@ -18,13 +18,13 @@ export const noRecords: IdentityLedger = {
 };
 
 /** Trusts every certificate that TLS has accepted. */
-export const oneAuthority: Pick<ClusterTrust, 'vouchesFor' | 'onChange'> = {
-  vouchesFor: () => true,
+export const oneAuthority: Pick<ClusterTrust, 'trusts' | 'onChange'> = {
+  trusts: () => true,
   onChange: () => ({ [Symbol.dispose]: () => undefined }),
 };
 
 /** Recognizes no token. */
-export const noTokens: JudgeToken = async () => undefined;
+export const noTokens: ReviewToken = async () => undefined;
 
 /** Service account tokens with a newly generated CA key. */
 export async function newTokens(): Promise<ServiceAccountTokens> {

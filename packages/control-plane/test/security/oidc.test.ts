@@ -4,7 +4,7 @@ import { realWorld } from '@berth/world';
 import { exportJWK, generateKeyPair as generateSigningKey, type JWK, SignJWT } from 'jose';
 import { pino } from 'pino';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
-import type { JudgeToken } from '../../src/security/account-authentication.ts';
+import type { ReviewToken } from '../../src/security/account-authentication.ts';
 import { createCertificateAuthority } from '../../src/security/certificate-authority.ts';
 import { type OidcSettings, oidcAuthentication } from '../../src/security/oidc.ts';
 import { generateKeyPair } from '../../src/security/x509.ts';
@@ -18,7 +18,7 @@ let older: readonly JWK[];
 let isDown: boolean;
 let elapsedMs: number;
 let warnings: string[];
-let judge: JudgeToken;
+let reviewToken: ReviewToken;
 
 async function useNewKey(kid: string): Promise<void> {
   signing = await generateSigningKey('RS256');
@@ -55,7 +55,7 @@ beforeEach(async () => {
   await useNewKey('first');
   [older, isDown, elapsedMs, warnings] = [[], false, 0, []];
   const clock = { wallMs: realWorld.clock.wallMs, monotonicMs: () => elapsedMs };
-  judge = oidcAuthentication({
+  reviewToken = oidcAuthentication({
     settings,
     world: { clock },
     log: pino({}, { write: (line) => void warnings.push(line) }),
@@ -75,7 +75,7 @@ function tokenWith(more: object = {}, audience = 'berth', ends = '1h'): Promise<
 }
 
 test('a token of the provider identifies the user and their groups', async () => {
-  expect(await judge(await tokenWith())).toEqual({
+  expect(await reviewToken(await tokenWith())).toEqual({
     kind: 'accepted',
     requester: { user: 'jane@example.org', groups: ['id:shop', 'system:authenticated'] },
     audiences: ['berth'],
@@ -83,33 +83,33 @@ test('a token of the provider identifies the user and their groups', async () =>
 });
 
 test('tokens of other issuers are ignored', async () => {
-  expect(await judge('no token')).toBeUndefined();
+  expect(await reviewToken('no token')).toBeUndefined();
   const other = new SignJWT(claims).setProtectedHeader({ alg: 'RS256' }).setIssuer('https://elsewhere.example.org');
-  expect(await judge(await other.sign(signing.privateKey))).toBeUndefined();
+  expect(await reviewToken(await other.sign(signing.privateKey))).toBeUndefined();
 });
 
 test.each([
-  ['for somebody else', {}, 'another', '1h', /"aud" claim/],
+  ['for another audience', {}, 'another', '1h', /"aud" claim/],
   ['that has ended', {}, 'berth', '-1h', /"exp" claim/],
   ['without the claim that is asked for', { hd: 'elsewhere' }, 'berth', '1h', /the claim hd of this token must be/],
   ['whose mail is not verified', { email_verified: false }, 'berth', '1h', /not verified/],
   ['that says so as a text', { email_verified: 'false' }, 'berth', '1h', /not verified/],
   ['for a name of the cluster', { email: 'system:admin' }, 'berth', '1h', /one of the cluster itself/],
 ])('a token %s is rejected', async (_what, more, audience, ends, reason) => {
-  expect(await judge(await tokenWith(more, audience, ends))).toMatchObject({
+  expect(await reviewToken(await tokenWith(more, audience, ends))).toMatchObject({
     kind: 'rejected',
     reason: expect.stringMatching(reason),
   });
 });
 
 test.each([undefined, 'true'])('an email is accepted when email_verified is %j', async (verified) => {
-  expect(await judge(await tokenWith({ email_verified: verified }))).toMatchObject({ kind: 'accepted' });
+  expect(await reviewToken(await tokenWith({ email_verified: verified }))).toMatchObject({ kind: 'accepted' });
 });
 
 test('a token that is signed with another key is rejected', async () => {
   const { privateKey } = await generateSigningKey('RS256');
   signing = { ...signing, privateKey };
-  expect(await judge(await tokenWith())).toMatchObject({ kind: 'rejected' });
+  expect(await reviewToken(await tokenWith())).toMatchObject({ kind: 'rejected' });
 });
 
 test('a group from the provider cannot make a user an administrator', async () => {
@@ -123,13 +123,13 @@ test('a group from the provider cannot make a user an administrator', async () =
   });
 });
 
-const verdict = async (token: Promise<string>): Promise<string | undefined> => (await judge(await token))?.kind;
+const verdict = async (token: Promise<string>): Promise<string | undefined> => (await reviewToken(await token))?.kind;
 const bare = (): SignJWT =>
   new SignJWT(claims).setProtectedHeader({ alg: 'RS256' }).setIssuer(settings.issuer).setAudience('berth');
 
 test('a token must expire, and the clock skew tolerance applies only to nbf', async () => {
   const nowSeconds = Math.floor(Date.now() / 1000);
-  expect(await judge(await bare().sign(signing.privateKey))).toMatchObject({
+  expect(await reviewToken(await bare().sign(signing.privateKey))).toMatchObject({
     reason: expect.stringContaining('"exp"'),
   });
   expect(await verdict(tokenWith({}, 'berth', '-2s'))).toBe('rejected');
@@ -152,7 +152,7 @@ test('known keys are kept while the provider is down, and the log says so once',
   [isDown, elapsedMs] = [true, 86_400_000];
   expect(await verdict(token)).toBe('accepted');
   await useNewKey('second');
-  expect(await judge(await tokenWith())).toMatchObject({ reason: expect.stringContaining('cannot be asked') });
+  expect(await reviewToken(await tokenWith())).toMatchObject({ reason: expect.stringContaining('cannot be asked') });
   expect(warnings).toEqual([expect.stringContaining('answered 503')]);
 });
 

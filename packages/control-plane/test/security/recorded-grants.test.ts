@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { recorded } from '../../../api/test/recorded-answers.ts';
 import { admin, type Fixture, openEngine, refusalOf } from '../../../registry/test/engine-fixture.ts';
 import type { Authorize } from '../../src/http/access.ts';
-import { roleAuthority } from '../../src/security/authorization.ts';
+import { rbacAuthorizer } from '../../src/security/authorization.ts';
 import { newestState } from '../../src/security/newest-state.ts';
 import { roleEscalation } from '../../src/security/role-escalation.ts';
 
@@ -44,7 +44,7 @@ beforeAll(async () => {
     admission: (cache) => [roleEscalation(cache, (requester, access) => authorize(requester, access))],
   });
   const { cache, store } = engine;
-  authorize = roleAuthority({ cache, newest: newestState({ cache, store, world: realWorld }) });
+  authorize = rbacAuthorizer({ cache, newest: newestState({ cache, store, world: realWorld }) });
 });
 afterAll(() => engine[Symbol.asyncDispose]());
 
@@ -78,10 +78,10 @@ const cases = recorded<Question, Answer>('rbac').filter(({ in: { servant } }) =>
 describe('the holder of a role may do and grant what its rules cover according to Kubernetes', () => {
   test.each(cases.map((each, at) => ({ ...each, user: `user-${at}` })))('$name', async ({ in: asked, out, user }) => {
     const requester = await holderOf(asked.owner, user);
-    const refused: Access[] = [];
+    const rejected: Access[] = [];
     for (const access of accessesOf(asked.servant))
-      if (!(await authorize(requester, access)).allowed) refused.push(access);
-    expect(refused).toEqual(accessesOf(out.missing));
+      if (!(await authorize(requester, access)).allowed) rejected.push(access);
+    expect(rejected).toEqual(accessesOf(out.missing));
 
     const given = writeRole(`of-${user}`, asked.servant, { requester, cause: `user:${user}` });
     if (out.covers) return await given;

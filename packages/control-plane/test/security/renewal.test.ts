@@ -151,12 +151,12 @@ test.each(['in its life', 'after its end'])('a user certificate is never renewed
   }
 });
 
-let folder: string;
+let directory: string;
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'berth-renewal-'));
+  directory = await mkdtemp(join(tmpdir(), 'berth-renewal-'));
 });
 afterEach(async () => {
-  await rm(folder, { recursive: true });
+  await rm(directory, { recursive: true });
 });
 
 async function serverOptions(overrides: Partial<ServerCertificateOptions> = {}) {
@@ -165,7 +165,7 @@ async function serverOptions(overrides: Partial<ServerCertificateOptions> = {}) 
   const reports: string[] = [];
   const options: ServerCertificateOptions = {
     world,
-    folder,
+    directory,
     authority,
     identity: { kind: 'server', name: 's1' },
     alternativeNames: ['s1', '10.0.0.1'],
@@ -229,10 +229,10 @@ test.each([400, -9000])('a CA that was created with a clock %d days off is valid
 test('a crash between the key file and the certificate file leads to a new pair', async () => {
   const { options } = await serverOptions();
   using first = await openServerCertificate(options);
-  await rm(join(folder, 'server.key'));
+  await rm(join(directory, 'server.key'));
   const other = await mkdtemp(join(tmpdir(), 'berth-renewal-'));
-  using _other = await openServerCertificate({ ...options, folder: other });
-  await copyFile(join(other, 'server.key'), join(folder, 'server.key'));
+  using _other = await openServerCertificate({ ...options, directory: other });
+  await copyFile(join(other, 'server.key'), join(directory, 'server.key'));
   await rm(other, { recursive: true });
   using second = await openServerCertificate(options);
   expect(second.current.certificate).not.toBe(first.current.certificate);
@@ -241,8 +241,8 @@ test('a crash between the key file and the certificate file leads to a new pair'
 test('only the owner can read keys, and no temporary files are left', async () => {
   const { options } = await serverOptions();
   using _certificate = await openServerCertificate(options);
-  expect((await readdir(folder)).sort()).toEqual(['server.crt', 'server.key']);
-  expect((await stat(join(folder, 'server.key'))).mode & 0o777).toBe(0o600);
+  expect((await readdir(directory)).sort()).toEqual(['server.crt', 'server.key']);
+  expect((await stat(join(directory, 'server.key'))).mode & 0o777).toBe(0o600);
 });
 
 test('a failed renewal is reported, the old certificate stays, and the next check retries', async () => {

@@ -13,7 +13,7 @@ import { realWorld } from '@berth/world';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Authorize } from '../../src/http/access.ts';
-import { roleAuthority, rulesByRoles } from '../../src/security/authorization.ts';
+import { rbacAuthorizer, rulesByRoles } from '../../src/security/authorization.ts';
 import { newestState } from '../../src/security/newest-state.ts';
 import { openServer, type ServerFixture } from '../http/server-fixture.ts';
 
@@ -25,7 +25,7 @@ let authorize: Authorize;
 beforeAll(async () => {
   server = await openServer();
   const { cache, store } = server;
-  authorize = roleAuthority({ cache, newest: newestState({ cache, store, world: realWorld }) });
+  authorize = rbacAuthorizer({ cache, newest: newestState({ cache, store, world: realWorld }) });
 });
 afterAll(() => server[Symbol.asyncDispose]());
 
@@ -128,7 +128,7 @@ const accesses: readonly Access[] = [
 ];
 
 /** A naive reference implementation of Kubernetes' documented RBAC rules. */
-function plainly(
+function referenceDecision(
   { clusterRoleBindings, clusterRoles, roleBindings, roles }: World,
   who: Requester,
   access: Access,
@@ -197,18 +197,18 @@ describe('roles', () => {
         await replaceAll(next);
         await server.cache.waitFor(server.store.status().revision);
         const newest = async (): Promise<void> => undefined;
-        const ask = roleAuthority({ cache: server.cache, newest });
+        const ask = rbacAuthorizer({ cache: server.cache, newest });
         const list = rulesByRoles({ cache: server.cache, newest });
         const wrong: unknown[] = [];
         for (const who of requesters) {
           const lists = new Map<string | undefined, readonly PolicyRule[]>();
           for (const namespace of words.namespaces) lists.set(namespace, (await list(who, namespace)).rules);
           for (const access of accesses) {
-            const wanted = plainly(next, who, access);
+            const wanted = referenceDecision(next, who, access);
             if ((await ask(who, access)).allowed !== wanted) wrong.push([who.user, access, { wanted }]);
             // What `kubectl auth can-i --list` shows: the rules for one namespace and for non-resource URLs.
-            const shown = lists.get(access.resource === undefined ? 'team' : access.resource.namespace);
-            const isShown = shown?.some((rule) => ruleAllows(rule, access)) ?? wanted;
+            const servingCa = lists.get(access.resource === undefined ? 'team' : access.resource.namespace);
+            const isShown = servingCa?.some((rule) => ruleAllows(rule, access)) ?? wanted;
             if (isShown !== wanted) wrong.push([who.user, access, { wanted, isShown }]);
           }
         }

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { admin } from '../../../registry/test/engine-fixture.ts';
 import { PlainObjects } from '../../../registry/test/plain-objects.ts';
 import { dnsSettingsAdmission } from '../../src/gateway/dns-settings.ts';
-import { roleAuthority } from '../../src/security/authorization.ts';
+import { rbacAuthorizer } from '../../src/security/authorization.ts';
 import { loadBalancerPorts, serviceAddressOwners } from '../../src/security/service-address-owners.ts';
 
 const nodeIp = '192.0.2.1';
@@ -36,7 +36,7 @@ beforeEach(async () => {
   cache = resourcesOfTest.use(openObjectCache({ store, world }));
   newest = async () => void (await cache.waitFor(store.status().revision));
   const ranges = { podCidr: '10.244.0.0/16', serviceCidr: '10.96.0.0/16' };
-  const authorize = roleAuthority({ cache, newest });
+  const authorize = rbacAuthorizer({ cache, newest });
   const owners = serviceAddressOwners({ cache, newest, authorize, servers: () => servers, ...ranges });
   const admission = [owners, dnsSettingsAdmission('cluster.local')];
   const nodePorts = { first: 30_000, last: 30_009 };

@@ -64,8 +64,8 @@ test('a signer must issue a certificate for the requested key, with the times in
   const answer = (certificateChain: string, lifeMs: number, times: object = {}): Promise<string> => {
     const at = (ms: number): string => new Date(nowMs + ms).toISOString().replace('.000', '');
     const conditions = [{ type: 'Issued', status: 'True', reason: 'Test', message: '' }];
-    const told = { notBefore: at(0), notAfter: at(lifeMs), beginRefreshAt: at(lifeMs / 2), ...times };
-    const draft = { metadata: {}, spec, status: { conditions, certificateChain, ...told } };
+    const reported = { notBefore: at(0), notAfter: at(lifeMs), beginRefreshAt: at(lifeMs / 2), ...times };
+    const draft = { metadata: {}, spec, status: { conditions, certificateChain, ...reported } };
     return admitted(ofPods, resources.podCertificateRequests, draft, { operation: 'status' });
   };
   const good = await certificate(hourMs);

@@ -1,7 +1,7 @@
 import { memoryStore, StoreError } from '@berth/store';
 import { expect, test, vi } from 'vitest';
 import { parseJoinToken } from '../../src/security/join-token.ts';
-import { type TokenLedger, tokenLedger } from '../../src/security/token-ledger.ts';
+import { type JoinTokenStore, joinTokenStore } from '../../src/security/token-ledger.ts';
 import { shiftedWorld } from './shifted-world.ts';
 
 const caHash = 'ab'.repeat(32);
@@ -10,10 +10,10 @@ const hourMs = 3_600_000;
 function openTokenStore() {
   const world = shiftedWorld();
   const store = memoryStore(world);
-  return { world, store, tokenStore: tokenLedger(store, world, () => caHash) };
+  return { world, store, tokenStore: joinTokenStore(store, world, () => caHash) };
 }
 
-async function created(tokenStore: TokenLedger, role: 'agent' | 'server' = 'agent', ttlSeconds = 3600) {
+async function created(tokenStore: JoinTokenStore, role: 'agent' | 'server' = 'agent', ttlSeconds = 3600) {
   const token = await tokenStore.create({ role, ttlSeconds, description: 'rack 7' });
   const parsed = token === undefined ? undefined : parseJoinToken(token.text);
   if (token === undefined || parsed === undefined) throw new Error('no token was made');

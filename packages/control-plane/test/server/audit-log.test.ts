@@ -20,24 +20,24 @@ rules:
     nonResourceURLs: ["/openapi*"]
 `;
 
-let folder: Awaited<ReturnType<typeof temporaryFolder>>;
+let directory: Awaited<ReturnType<typeof temporaryFolder>>;
 let server: Server;
 let admin: ApiClient;
 const core = '/api/v1/namespaces/default';
 beforeAll(async () => {
-  folder = await temporaryFolder();
-  const file = join(folder.path, 'policy.yaml');
+  directory = await temporaryFolder();
+  const file = join(directory.path, 'policy.yaml');
   await writeFile(file, policy);
   const flags = ['--audit-policy', file, '--audit-log-size', '1', '--audit-log-keep', '2'];
   const ports = await freePorts(3);
-  server = await startTestServer({ name: 's1', dataDir: folder.path, ports, flags, openStore: inMemory().openStore });
+  server = await startTestServer({ name: 's1', dataDir: directory.path, ports, flags, openStore: inMemory().openStore });
   await server.ready();
   admin = await ApiClient.admin(server);
   await admin.until(core, ({ status }) => status === 200);
 });
 afterAll(async () => {
   await server[Symbol.asyncDispose]();
-  await folder[Symbol.asyncDispose]();
+  await directory[Symbol.asyncDispose]();
 });
 
 interface Line {
@@ -46,7 +46,7 @@ interface Line {
 }
 
 async function linesAbout(path: string, name = 'audit.log'): Promise<readonly Line[]> {
-  const text = await readFile(join(folder.path, name), 'utf8').catch(() => '');
+  const text = await readFile(join(directory.path, name), 'utf8').catch(() => '');
   // A partly written line may follow the last newline.
   const lines = text.split('\n').slice(0, -1);
   return lines.map((line) => JSON.parse(line) as Line).filter(({ requestURI }) => requestURI.startsWith(path));
@@ -91,7 +91,7 @@ test('omits what the policy omits, and never logs a secret', async () => {
   expect(await linesAbout(`${core}/secrets`)).toMatchObject([
     { level: 'Metadata', verb: 'create', objectRef: { name: 's' } },
   ]);
-  expect(await readFile(join(folder.path, 'audit.log'), 'utf8')).not.toContain('do not tell');
+  expect(await readFile(join(directory.path, 'audit.log'), 'utf8')).not.toContain('do not tell');
 });
 
 test('includes audit annotations from admission', async () => {
@@ -123,7 +123,7 @@ test('continues in a new file if the full one was removed', async () => {
     return (await linesAbout(`${core}/configmaps?fieldManager=${name}`)).length > 0;
   };
   await expect.poll(isWritten('before')).toBe(true);
-  await rm(join(folder.path, 'audit.log'));
+  await rm(join(directory.path, 'audit.log'));
   await create('filling', 600_000);
   await expect.poll(isWritten('after')).toBe(true);
 });

@@ -6,15 +6,15 @@ import { ScriptedAgent } from '../gateway/scripted-agent.ts';
 import { type ApiClient, temporaryFolder } from './running-server.ts';
 import { TestCluster } from './test-cluster.ts';
 
-let folder: Awaited<ReturnType<typeof temporaryFolder>>;
+let directory: Awaited<ReturnType<typeof temporaryFolder>>;
 let cluster: TestCluster;
 beforeAll(async () => {
-  folder = await temporaryFolder();
-  cluster = await TestCluster.start(folder.path);
+  directory = await temporaryFolder();
+  cluster = await TestCluster.start(directory.path);
 });
 afterAll(async () => {
   await cluster[Symbol.asyncDispose]();
-  await folder[Symbol.asyncDispose]();
+  await directory[Symbol.asyncDispose]();
 });
 
 const authority = '/berth/v1/authority';
@@ -63,8 +63,8 @@ test('the CA is rotated while clients read and write, and no request fails', asy
   agent.hello();
   const { authorities } = await agent.next('servers');
   expect(authorities).toContain(former.trim());
-  const refused = await admin.send(`${authority}/end`, { method: 'POST' });
-  expect([refused.status, refused.body.message]).toEqual([
+  const rejected = await admin.send(`${authority}/end`, { method: 'POST' });
+  expect([rejected.status, rejected.body.message]).toEqual([
     409,
     expect.stringMatching(
       /^these know the old CA only, and would be shut out: node n1, until \S+Z programs that have not read their new token yet$/,

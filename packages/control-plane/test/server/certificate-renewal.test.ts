@@ -22,7 +22,7 @@ function daysLeftAt(port: number): Promise<number> {
 }
 
 test('a running server serves a new certificate on all ports after two thirds of the lifetime', async () => {
-  await using folder = await temporaryFolder();
+  await using directory = await temporaryFolder();
   const ports = await freePorts(3);
   const [api = 0, gateway = 0] = ports;
   const shifted = shiftedWorld();
@@ -39,7 +39,7 @@ test('a running server serves a new certificate on all ports after two thirds of
   };
   await using server = await startTestServer({
     name: 's1',
-    dataDir: folder.path,
+    dataDir: directory.path,
     ports,
     openStore: inMemory().openStore,
     world,

@@ -6,7 +6,7 @@ import { createCertificateRequest, generateKeyPair } from '../../src/security/x5
 import type { Server } from '../../src/server.ts';
 import { type Answer, ApiClient, freePorts, inMemory, startTestServer, temporaryFolder } from './running-server.ts';
 
-let folder: Awaited<ReturnType<typeof temporaryFolder>>;
+let directory: Awaited<ReturnType<typeof temporaryFolder>>;
 let server: Server;
 let admin: ApiClient;
 const path = '/apis/certificates.k8s.io/v1/certificatesigningrequests';
@@ -14,15 +14,15 @@ const signerName = 'kubernetes.io/kube-apiserver-client';
 const usages = ['client auth'];
 
 beforeAll(async () => {
-  folder = await temporaryFolder();
+  directory = await temporaryFolder();
   const ports = await freePorts(3);
-  server = await startTestServer({ name: 's1', dataDir: folder.path, ports, openStore: inMemory().openStore });
+  server = await startTestServer({ name: 's1', dataDir: directory.path, ports, openStore: inMemory().openStore });
   await server.ready();
   admin = await ApiClient.admin(server);
 });
 afterAll(async () => {
   await server[Symbol.asyncDispose]();
-  await folder[Symbol.asyncDispose]();
+  await directory[Symbol.asyncDispose]();
 });
 
 /** A key and request as users create them with openssl: RSA, with the names in the subject. */
@@ -54,9 +54,9 @@ const certificateIn = ({ body }: Answer): string =>
   Buffer.from((body.status as { readonly certificate?: string }).certificate ?? '', 'base64').toString();
 
 /** A revocation closes open connections. Only a new connection gets the reason. */
-async function refusalOf(somebody: ApiClient): Promise<Answer> {
+async function rejectionOf(client: ApiClient): Promise<Answer> {
   for (;;) {
-    const answer = await somebody.get('/api').catch(() => undefined);
+    const answer = await client.get('/api').catch(() => undefined);
     if (answer?.status === 401) return answer;
   }
 }
@@ -87,25 +87,25 @@ describe('a CertificateSigningRequest', () => {
     });
     expect((await bob.get('/api')).status).toBe(200);
     expect((await admin.send('/berth/v1/users/bob', { method: 'DELETE' })).status).toBe(200);
-    expect((await refusalOf(bob)).body.message).toContain('the kubeconfig of bob was revoked');
+    expect((await rejectionOf(bob)).body.message).toContain('the kubeconfig of bob was revoked');
     const again = await asked('CN=bob');
     await ask('bob-again', { request: again.request });
     const next = { certificate: certificateIn(await decide('bob-again', 'Approved')), privateKey: again.key };
     expect((await new ApiClient(server.url, next).get('/api')).status).toBe(200);
-    await refusalOf(bob);
+    await rejectionOf(bob);
   });
 
   test('cannot make a user an administrator', async () => {
-    const refusal = await ask('climber', { request: (await asked('CN=eve, O=system:masters')).request });
-    expect([refusal.status, refusal.body.message]).toEqual([
+    const rejection = await ask('climber', { request: (await asked('CN=eve, O=system:masters')).request });
+    expect([rejection.status, rejection.body.message]).toEqual([
       403,
       expect.stringContaining('with the groups system:masters is not allowed'),
     ]);
   });
 
   test('is rejected if it is malformed, and fails if it has usages beyond those of a client', async () => {
-    const refusal = await ask('nonsense', { request: Buffer.from('x').toString('base64') });
-    expect([refusal.status, refusal.body.message]).toEqual([422, expect.stringContaining('must be PKCS #10 in PEM')]);
+    const rejection = await ask('nonsense', { request: Buffer.from('x').toString('base64') });
+    expect([rejection.status, rejection.body.message]).toEqual([422, expect.stringContaining('must be PKCS #10 in PEM')]);
     await ask('greedy', { request: (await asked('CN=mail')).request, usages: ['client auth', 'server auth'] });
     expect((await decide('greedy', 'Approved')).body.status?.conditions).toMatchObject([
       { type: 'Approved' },

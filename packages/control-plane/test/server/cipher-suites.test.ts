@@ -3,9 +3,9 @@ import { expect, test } from 'vitest';
 import { adminIdentity, freePorts, startTestServer, temporaryFolder } from './running-server.ts';
 
 test('the API, gateway and peer listeners negotiate only AEAD cipher suites', async () => {
-  await using folder = await temporaryFolder();
+  await using directory = await temporaryFolder();
   const ports = await freePorts(3);
-  await using server = await startTestServer({ name: 's1', dataDir: folder.path, ports });
+  await using server = await startTestServer({ name: 's1', dataDir: directory.path, ports });
   await server.ready();
   const { caCertificate: ca, certificate: cert, privateKey: key } = await adminIdentity(server.kubeconfigPath);
   const negotiate = (port: number, ciphers: string): Promise<string> =>

@@ -9,19 +9,19 @@ import { TestCluster } from './test-cluster.ts';
 // These tests run complete servers, with their own threads and processes, on a machine that may be busy.
 
 describe.each(['embedded', 'etcd'])('three servers over the %s store', (engine) => {
-  let folder: Awaited<ReturnType<typeof temporaryFolder>>;
+  let directory: Awaited<ReturnType<typeof temporaryFolder>>;
   let etcd: EtcdServer | undefined;
   let cluster: TestCluster;
   beforeAll(async () => {
-    folder = await temporaryFolder();
+    directory = await temporaryFolder();
     etcd = engine === 'etcd' ? await startEtcd() : undefined;
     const flags = etcd === undefined ? [] : ['--store', `etcd://${etcd.endpoint}`];
-    cluster = await TestCluster.start(folder.path, flags);
+    cluster = await TestCluster.start(directory.path, flags);
   });
   afterAll(async () => {
     await cluster[Symbol.asyncDispose]();
     await etcd?.[Symbol.asyncDispose]();
-    await folder[Symbol.asyncDispose]();
+    await directory[Symbol.asyncDispose]();
   });
 
   test('know each other and one leader', async () => {

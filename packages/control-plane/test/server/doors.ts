@@ -11,7 +11,7 @@ import { createCertificateRequest, keyPairOf } from '../../src/security/x509.ts'
 import type { AgentIdentity } from '../gateway/scripted-agent.ts';
 
 /** The listeners of one server, and a valid join token. */
-export interface House {
+export interface ServerAddresses {
   readonly apiUrl: string;
   readonly gateway: string;
   readonly peers: string;
@@ -22,11 +22,11 @@ export interface House {
 export type Answer = 'accepted' | 'rejected' | 'unavailable';
 
 /** A client certificate and key, and the name in the certificate. */
-export interface Visitor extends AgentIdentity {
+export interface TestClient extends AgentIdentity {
   readonly name: string;
 }
 
-export type Door =
+export type Endpoint =
   | 'the API'
   | 'the routes that work without a quorum'
   | 'renewal'
@@ -41,60 +41,60 @@ export type Door =
   | 'the Raft transport';
 
 /** Every endpoint of a server that authenticates by certificate or accepts a key. */
-export const doors: Readonly<Record<Door, (house: House, visitor: Visitor) => Promise<Answer>>> = {
-  'the API': async ({ apiUrl }, visitor) => httpAnswer(await call(apiUrl, visitor, 'GET', '/api/v1/namespaces')),
-  'the routes that work without a quorum': async ({ apiUrl }, visitor) =>
-    httpAnswer(await call(apiUrl, visitor, 'GET', '/berth/v1/members')),
-  renewal: async ({ apiUrl }, visitor) => {
-    const certificateRequest = await createCertificateRequest(keyPairOf(visitor.privateKey), visitor.name);
-    return httpAnswer(await call(apiUrl, visitor, 'POST', '/berth/v1/certificates/renew', { certificateRequest }));
+export const endpoints: Readonly<Record<Endpoint, (addresses: ServerAddresses, caller: TestClient) => Promise<Answer>>> = {
+  'the API': async ({ apiUrl }, caller) => httpAnswer(await call(apiUrl, caller, 'GET', '/api/v1/namespaces')),
+  'the routes that work without a quorum': async ({ apiUrl }, caller) =>
+    httpAnswer(await call(apiUrl, caller, 'GET', '/berth/v1/members')),
+  renewal: async ({ apiUrl }, caller) => {
+    const certificateRequest = await createCertificateRequest(keyPairOf(caller.privateKey), caller.name);
+    return httpAnswer(await call(apiUrl, caller, 'POST', '/berth/v1/certificates/renew', { certificateRequest }));
   },
-  'joining with the old key': async ({ agentToken: token, apiUrl }, visitor) => {
-    const certificateRequest = await createCertificateRequest(keyPairOf(visitor.privateKey), 'x');
+  'joining with the old key': async ({ agentToken: token, apiUrl }, caller) => {
+    const certificateRequest = await createCertificateRequest(keyPairOf(caller.privateKey), 'x');
     const body = { token, name: 'new-node', certificateRequest };
     return httpAnswer(await call(apiUrl, {}, 'POST', '/berth/v1/join', body));
   },
-  'sessions of agents': async ({ gateway }, visitor) => {
-    const client = new agentV1.AgentGatewayClient(gateway, tls(visitor), named);
+  'sessions of agents': async ({ gateway }, caller) => {
+    const client = new agentV1.AgentGatewayClient(gateway, tls(caller), named);
     const session = client.session();
     const node = Buffer.from('{"metadata":{}}');
-    const hello = { nodeName: visitor.name, processId: 'p', protocolVersion: 1, agentVersion: '0', node };
+    const hello = { nodeName: caller.name, processId: 'p', protocolVersion: 1, agentVersion: '0', node };
     session.write({ message: { $case: 'hello', value: hello } });
     return await streamAnswer(client, session);
   },
-  'tunnels of agents': async ({ gateway }, visitor) => {
-    const client = new agentV1.AgentGatewayClient(gateway, tls(visitor), named);
+  'tunnels of agents': async ({ gateway }, caller) => {
+    const client = new agentV1.AgentGatewayClient(gateway, tls(caller), named);
     const tunnel = client.tunnel();
     tunnel.write({ tunnelId: 'unknown', frame: { $case: 'end', value: { status: Buffer.alloc(0) } } });
     return await streamAnswer(client, tunnel);
   },
-  'streams of agents': async ({ apiUrl }, visitor) => {
-    const answer = await call(apiUrl, visitor, 'GET', '/berth/v1/streams/unknown');
+  'streams of agents': async ({ apiUrl }, caller) => {
+    const answer = await call(apiUrl, caller, 'GET', '/berth/v1/streams/unknown');
     // A 400 response means that authentication has passed.
     return answer.code === 400 ? 'accepted' : httpAnswer(answer);
   },
-  'queries between servers': async ({ gateway }, visitor) => {
-    const client = new serverV1.ServerServiceClient(gateway, tls(visitor), named);
+  'queries between servers': async ({ gateway }, caller) => {
+    const client = new serverV1.ServerServiceClient(gateway, tls(caller), named);
     return await unaryAnswer(client, (done) => client.locateNode({ nodeName: 'n' }, done));
   },
-  'reports between servers': async ({ gateway }, visitor) => {
-    const client = new serverV1.ServerServiceClient(gateway, tls(visitor), named);
+  'reports between servers': async ({ gateway }, caller) => {
+    const client = new serverV1.ServerServiceClient(gateway, tls(caller), named);
     const report = client.reportSessions();
-    report.write({ serverName: visitor.name, whole: true, sessions: [] });
+    report.write({ serverName: caller.name, whole: true, sessions: [] });
     return await streamAnswer(client, report);
   },
-  'requests to agents of other servers': async ({ gateway }, visitor) => {
-    const client = new serverV1.ServerServiceClient(gateway, tls(visitor), named);
+  'requests to agents of other servers': async ({ gateway }, caller) => {
+    const client = new serverV1.ServerServiceClient(gateway, tls(caller), named);
     return await unaryAnswer(client, (done) => client.askNode({ nodeName: 'n', openTunnel: Buffer.alloc(0) }, done));
   },
-  'relays between servers': async ({ gateway }, visitor) => {
-    const client = new serverV1.ServerServiceClient(gateway, tls(visitor), named);
+  'relays between servers': async ({ gateway }, caller) => {
+    const client = new serverV1.ServerServiceClient(gateway, tls(caller), named);
     const relay = client.relayTunnel();
     relay.write({ frame: { $case: 'data', value: Buffer.alloc(0) } });
     return await streamAnswer(client, relay);
   },
-  'the Raft transport': async ({ peers }, visitor) => {
-    const client = new consensusV1.ConsensusServiceClient(peers, tls(visitor), named);
+  'the Raft transport': async ({ peers }, caller) => {
+    const client = new consensusV1.ConsensusServiceClient(peers, tls(caller), named);
     return await unaryAnswer(client, (done) => client.administer({ groupId: 'another' }, done));
   },
 };
@@ -142,13 +142,13 @@ function httpAnswer({ code, text }: HttpAnswer): Answer {
   throw new Error(`unexpected answer ${code}: ${text}`);
 }
 
-const refusals: ReadonlySet<status> = new Set([status.PERMISSION_DENIED, status.UNAUTHENTICATED]);
+const rejections: ReadonlySet<status> = new Set([status.PERMISSION_DENIED, status.UNAUTHENTICATED]);
 
 function rpcAnswer(error: ServiceError | null): Answer {
   if (error === null) return 'accepted';
   if (error.code === status.UNAVAILABLE) return 'unavailable';
   // An error about the request itself means that authentication has passed.
-  return refusals.has(error.code) ? 'rejected' : 'accepted';
+  return rejections.has(error.code) ? 'rejected' : 'accepted';
 }
 
 async function unaryAnswer(

@@ -9,11 +9,11 @@ export interface EtcdServer extends AsyncDisposable {
 
 /** Debian's etcd with one member on free loopback ports. */
 export async function startEtcd(): Promise<EtcdServer> {
-  const folder = await temporaryFolder();
+  const directory = await temporaryFolder();
   const [client, peer] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
   const settings = {
     name: 'test',
-    'data-dir': folder.path,
+    'data-dir': directory.path,
     'listen-client-urls': client,
     'advertise-client-urls': client,
     'listen-peer-urls': peer,
@@ -29,7 +29,7 @@ export async function startEtcd(): Promise<EtcdServer> {
       const gone = new Promise((resolve) => server.once('exit', resolve));
       server.kill('SIGKILL');
       await gone;
-      await folder[Symbol.asyncDispose]();
+      await directory[Symbol.asyncDispose]();
     },
   };
 }

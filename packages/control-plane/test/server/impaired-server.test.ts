@@ -6,10 +6,10 @@ import { ScriptedAgent } from '../gateway/scripted-agent.ts';
 import { ApiClient, freePorts, inMemory, startTestServer, temporaryFolder } from './running-server.ts';
 
 test('a server without a leader notifies its agents, accepts only agents without a session, and reports its recovery', async () => {
-  await using folder = await temporaryFolder();
+  await using directory = await temporaryFolder();
   const ports = await freePorts(3);
   const { openStore, store } = inMemory();
-  await using server = await startTestServer({ name: 's1', dataDir: folder.path, ports, openStore });
+  await using server = await startTestServer({ name: 's1', dataDir: directory.path, ports, openStore });
   await server.ready();
   const admin = await ApiClient.admin(server);
   const { body } = await admin.send('/berth/v1/tokens', { method: 'POST', body: { role: 'agent' } });

@@ -5,12 +5,12 @@ import type { Server } from '../../src/server.ts';
 import { type Kubectl, kubectl, kubectlPath, presentReleases } from '../http/kubectl.ts';
 import { ApiClient, freePorts, inMemory, startTestServer, temporaryFolder } from './running-server.ts';
 
-let folder: Awaited<ReturnType<typeof temporaryFolder>>;
+let directory: Awaited<ReturnType<typeof temporaryFolder>>;
 let server: Server;
 beforeAll(async () => {
-  folder = await temporaryFolder();
+  directory = await temporaryFolder();
   const ports = await freePorts(3);
-  server = await startTestServer({ name: 's1', dataDir: folder.path, ports, openStore: inMemory().openStore });
+  server = await startTestServer({ name: 's1', dataDir: directory.path, ports, openStore: inMemory().openStore });
   await server.ready();
   const admin = await ApiClient.admin(server);
   const view = '/apis/rbac.authorization.k8s.io/v1/clusterroles/view';
@@ -18,7 +18,7 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await server[Symbol.asyncDispose]();
-  await folder[Symbol.asyncDispose]();
+  await directory[Symbol.asyncDispose]();
 });
 
 const releases = presentReleases();
@@ -31,7 +31,7 @@ describe.each([...new Set([releases.at(0), releases.at(-1)])])('kubectl %s', (re
     return `${out}${err}`.trim();
   };
   beforeAll(async () => {
-    const home = join(folder.path, release);
+    const home = join(directory.path, release);
     await mkdir(home);
     client = kubectl(kubectlPath(release) ?? '', server.kubeconfigPath, home);
   });

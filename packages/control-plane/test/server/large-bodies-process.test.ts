@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
-import { madeBody } from '../http/made-bodies.ts';
+import { generateBody } from '../http/made-bodies.ts';
 import { ApiClient, freePorts, temporaryFolder } from './running-server.ts';
 import type { TurnReport } from './turn-meter.ts';
 
@@ -27,9 +27,9 @@ function slowness(): number {
 }
 
 test('while maximum-size bodies arrive, other requests are served within 100 ms, and the memory is released', async () => {
-  await using folder = await temporaryFolder();
+  await using directory = await temporaryFolder();
   const [api, gateway, peer] = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
-  const flags = ['--name', 's1', '--data-dir', folder.path, '--log-level', 'warn'];
+  const flags = ['--name', 's1', '--data-dir', directory.path, '--log-level', 'warn'];
   flags.push('--listen', `${api}`, '--gateway-listen', `${gateway}`, '--peer-listen', `${peer}`);
   const server = spawn(launcher, ['server', ...flags], {
     stdio: ['ignore', 'pipe', 'inherit', 'ipc'],
@@ -41,13 +41,13 @@ test('while maximum-size bodies arrive, other requests are served within 100 ms,
     return (await once(server, 'message'))[0];
   };
   await once(server.stdout as NonNullable<typeof server.stdout>, 'data');
-  const admin = await ApiClient.admin({ url: `https://${api}`, kubeconfigPath: `${folder.path}/admin.kubeconfig` });
+  const admin = await ApiClient.admin({ url: `https://${api}`, kubeconfigPath: `${directory.path}/admin.kubeconfig` });
   await admin.until('/api/v1/namespaces/default', ({ status }) => status === 200);
   const { residentBytes: atFirst } = await report();
 
   let [longest, most, seed, texts] = [{ ms: 0, during: '' }, 0, 0, 0];
   const send = async (number: number): Promise<{ readonly ms: number; readonly during: string }> => {
-    const { bytes, contentType, path, shape } = madeBody(number);
+    const { bytes, contentType, path, shape } = generateBody(number);
     if (contentType !== 'application/vnd.kubernetes.protobuf') texts += 1;
     const headers = { 'content-type': contentType };
     const { status } = await admin.send(`${path}?dryRun=All`, { method: 'POST', headers, body: bytes });

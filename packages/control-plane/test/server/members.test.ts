@@ -9,15 +9,15 @@ import { TestCluster } from './test-cluster.ts';
 
 // These tests run complete servers, with their own threads, on a machine that may be busy.
 
-let folder: Awaited<ReturnType<typeof temporaryFolder>>;
+let directory: Awaited<ReturnType<typeof temporaryFolder>>;
 let cluster: TestCluster;
 beforeAll(async () => {
-  folder = await temporaryFolder();
-  cluster = await TestCluster.start(folder.path, ['--zone', 'east']);
+  directory = await temporaryFolder();
+  cluster = await TestCluster.start(directory.path, ['--zone', 'east']);
 });
 afterAll(async () => {
   await cluster[Symbol.asyncDispose]();
-  await folder[Symbol.asyncDispose]();
+  await directory[Symbol.asyncDispose]();
 });
 
 interface Member {
@@ -57,7 +57,7 @@ test('members are listed with their role, zone and data directory, and the log p
     (answer) => voters(answer).length === 3 && listOf(answer).items.every(({ zone }) => zone !== ''),
   );
   expect(named(items)).toEqual(['s1', 's2', 's3']);
-  for (const { dataDir, name, zone } of items) expect([dataDir, zone]).toEqual([`${folder.path}/${name}`, 'east']);
+  for (const { dataDir, name, zone } of items) expect([dataDir, zone]).toEqual([`${directory.path}/${name}`, 'east']);
   expect(log.lastIndex).toBeGreaterThan(0);
   expect(log.quarantined).toBe(false);
 });
@@ -104,9 +104,9 @@ test('no file on any server contains a Secret in plaintext, and every server can
   expect((await create('configmaps', { data: { open } })).status).toBe(201);
   for (const name of ['s1', 's2', 's3'])
     expect((await (await cluster.admin(name)).get(`${path}/secrets/told`)).body).toMatchObject({ data: { secret } });
-  await admin.download('/berth/v1/snapshot', createWriteStream(`${folder.path}/told.snapshot`));
+  await admin.download('/berth/v1/snapshot', createWriteStream(`${directory.path}/told.snapshot`));
   const holding = async (text: string): Promise<readonly string[]> => {
-    const files = await readdir(folder.path, { recursive: true, withFileTypes: true });
+    const files = await readdir(directory.path, { recursive: true, withFileTypes: true });
     const paths = files.filter((file) => file.isFile()).map((file) => join(file.parentPath, file.name));
     const held = await Promise.all(paths.map(async (file) => (await readFile(file)).includes(text)));
     return paths.filter((_, at) => held[at]);
@@ -117,7 +117,7 @@ test('no file on any server contains a Secret in plaintext, and every server can
 
 test('a snapshot from the API is complete and contains earlier writes', async () => {
   const admin = await cluster.admin('s2');
-  const file = `${folder.path}/state.snapshot`;
+  const file = `${directory.path}/state.snapshot`;
   await admin.download('/berth/v1/snapshot', createWriteStream(file));
   const { keys, members: then, revision } = await verifySnapshot(file);
   expect(keys).toBeGreaterThan(3);

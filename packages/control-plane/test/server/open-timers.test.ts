@@ -3,10 +3,10 @@ import { expect, test } from 'vitest';
 import { ApiClient, freePorts, startTestServer, temporaryFolder } from './running-server.ts';
 
 test('a server that has been stopped leaves no timer', async () => {
-  await using folder = await temporaryFolder();
+  await using directory = await temporaryFolder();
   const timers = countedTimers(realWorld.timers);
   const world = { ...realWorld, timers };
-  const server = await startTestServer({ name: 's1', dataDir: folder.path, ports: await freePorts(3), world });
+  const server = await startTestServer({ name: 's1', dataDir: directory.path, ports: await freePorts(3), world });
   try {
     await server.ready();
     const admin = await ApiClient.admin(server);

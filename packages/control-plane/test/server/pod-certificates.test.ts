@@ -132,8 +132,8 @@ describe('certificates of pods', () => {
 
     const answer = await patch(`${requests}/${name}/status`, { status });
     expect(answer.body.message).toBeUndefined();
-    const told = await agent.next('config', ({ object }) => String(object).includes('"Issued"'));
-    expect(objectOf<PodCertificateRequest>(told.object).status.certificateChain).toBe(chain);
+    const reported = await agent.next('config', ({ object }) => String(object).includes('"Issued"'));
+    expect(objectOf<PodCertificateRequest>(reported.object).status.certificateChain).toBe(chain);
   });
 
   test('a node gets no certificate for pods of other nodes or for volumes that request none', async () => {

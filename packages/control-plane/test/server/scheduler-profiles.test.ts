@@ -10,12 +10,12 @@ profiles:
 `;
 
 test('a server schedules each pod with the configured profile that the pod names', async () => {
-  await using folder = await temporaryFolder();
-  const file = join(folder.path, 'profiles.yaml');
+  await using directory = await temporaryFolder();
+  const file = join(directory.path, 'profiles.yaml');
   await writeFile(file, configuration);
   await using server = await startTestServer({
     name: 'server-1',
-    dataDir: join(folder.path, 'data'),
+    dataDir: join(directory.path, 'data'),
     ports: await freePorts(3),
     flags: ['--scheduler-config', file],
     openStore: inMemory().openStore,

@@ -7,7 +7,7 @@ import type { KeyRange, KeyValue } from '@berth/store';
 import { realWorld } from '@berth/world';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { storedSettings } from '../../src/cluster/stored-settings.ts';
-import { openServerHome, type ServerHomeOptions } from '../../src/composition/server-home.ts';
+import { openDataDirectory, type ServerDataDirectoryOptions } from '../../src/composition/server-home.ts';
 import { createCertificateAuthority } from '../../src/security/certificate-authority.ts';
 import type { Joined } from '../../src/security/join-client.ts';
 
@@ -19,8 +19,8 @@ afterEach(async () => {
   await rm(join(dataDir, '..'), { recursive: true });
 });
 
-function open(overrides: Partial<ServerHomeOptions> = {}) {
-  return openServerHome({ world: realWorld, dataDir, name: 's1', settings: {}, ...overrides });
+function open(overrides: Partial<ServerDataDirectoryOptions> = {}) {
+  return openDataDirectory({ world: realWorld, dataDir, name: 's1', settings: {}, ...overrides });
 }
 
 test('the first start creates a cluster, and later starts reopen it', async () => {

@@ -62,12 +62,12 @@ test('a usage error exits with code 2 and a message', async () => {
 });
 
 test('a server reports readiness, keeps acknowledged writes through SIGKILL, and stops gracefully on SIGTERM, even if its peers hang', async () => {
-  await using folder = await temporaryFolder();
+  await using directory = await temporaryFolder();
   const [api, gateway, peer] = await freePorts(3);
-  const flags = ['--name', 's1', '--data-dir', folder.path, '--listen', `127.0.0.1:${api}`, '--log-level', 'warn'];
+  const flags = ['--name', 's1', '--data-dir', directory.path, '--listen', `127.0.0.1:${api}`, '--log-level', 'warn'];
   flags.push('--gateway-listen', `127.0.0.1:${gateway}`, '--peer-listen', `127.0.0.1:${peer}`);
   const url = `https://127.0.0.1:${api}`;
-  const kubeconfigPath = `${folder.path}/admin.kubeconfig`;
+  const kubeconfigPath = `${directory.path}/admin.kubeconfig`;
 
   const first = run(...flags);
   expect(await first.ready()).toBe(`berth server s1 is ready: ${url}, kubeconfig ${kubeconfigPath}`);
@@ -80,7 +80,7 @@ test('a server reports readiness, keeps acknowledged writes through SIGKILL, and
   await first.end();
 
   // A member needs no token any more: its file may have been removed.
-  const second = run(...flags, '--join', url, '--token-file', `${folder.path}/removed.token`);
+  const second = run(...flags, '--join', url, '--token-file', `${directory.path}/removed.token`);
   await second.ready();
   expect((await admin.get(`${path}/kept`)).status).toBe(200);
   using hanging = new DisposableStack();
@@ -103,8 +103,8 @@ test('a server reports readiness, keeps acknowledged writes through SIGKILL, and
 });
 
 test('a server whose data directory has become empty creates no second cluster until its marker is deleted', async () => {
-  await using folder = await temporaryFolder();
-  const dataDir = `${folder.path}/data`;
+  await using directory = await temporaryFolder();
+  const dataDir = `${directory.path}/data`;
   const [api, gateway, peer] = await freePorts(3);
   const flags = ['--name', 's1', '--data-dir', dataDir, '--listen', `127.0.0.1:${api}`, '--log-level', 'warn'];
   flags.push('--gateway-listen', `127.0.0.1:${gateway}`, '--peer-listen', `127.0.0.1:${peer}`);

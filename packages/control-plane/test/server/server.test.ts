@@ -8,22 +8,22 @@ import { joinScriptedNode } from './server-with-node.ts';
 
 // These tests run complete servers, with their own threads and processes, on a machine that may be busy.
 
-let folder: Awaited<ReturnType<typeof temporaryFolder>>;
+let directory: Awaited<ReturnType<typeof temporaryFolder>>;
 let ports: readonly number[];
 let server: Server;
 let admin: ApiClient;
 beforeAll(async () => {
-  folder = await temporaryFolder();
+  directory = await temporaryFolder();
   ports = await freePorts(3);
   const { openStore } = inMemory();
   const flags = ['--metrics-listen', '127.0.0.1:0', '--zone', 'z1', '--node-loss-after', '300ms'];
-  server = await startTestServer({ name: 's1', dataDir: folder.path, ports, openStore, flags });
+  server = await startTestServer({ name: 's1', dataDir: directory.path, ports, openStore, flags });
   await server.ready();
   admin = await ApiClient.admin(server);
 });
 afterAll(async () => {
   await server[Symbol.asyncDispose]();
-  await folder[Symbol.asyncDispose]();
+  await directory[Symbol.asyncDispose]();
 });
 
 async function newToken(role: 'agent' | 'server'): Promise<string> {
@@ -45,14 +45,14 @@ describe('the API', () => {
   });
 
   test('requires authentication from all other clients', async () => {
-    const nobody = new ApiClient(server.url, {});
-    expect(await nobody.get('/api/v1/pods')).toMatchObject({ status: 401, body: { reason: 'Unauthorized' } });
+    const anonymous = new ApiClient(server.url, {});
+    expect(await anonymous.get('/api/v1/pods')).toMatchObject({ status: 401, body: { reason: 'Unauthorized' } });
     const bearer = { headers: { authorization: 'Bearer made-up' } };
     expect((await admin.send('/api/v1/pods', bearer)).status).toBe(401);
-    expect((await nobody.get('/berth/v1/tokens')).status).toBe(401);
-    expect((await nobody.get('/metrics')).status).toBe(401);
+    expect((await anonymous.get('/berth/v1/tokens')).status).toBe(401);
+    expect((await anonymous.get('/metrics')).status).toBe(401);
     for (const path of ['/livez', '/readyz', '/version', '/berth/v1/ca'])
-      expect((await nobody.get(path)).status).toBe(200);
+      expect((await anonymous.get(path)).status).toBe(200);
   });
 
   test('denies a node with the Kubernetes error message', async () => {

@@ -227,11 +227,11 @@ describe('an operator with the official client', () => {
   });
 
   test('is denied without a role, with a message that names the verb, resource, namespace and user', async () => {
-    const refusal = await config
+    const rejection = await config
       .makeApiClient(CoreV1Api)
       .listNamespacedConfigMap({ namespace: 'default' })
       .catch((error: ApiException<string>) => error);
-    expect(JSON.stringify(refusal)).toContain(
+    expect(JSON.stringify(rejection)).toContain(
       'User \\\\\\"system:serviceaccount:default:operator\\\\\\" cannot list resource \\\\\\"configmaps\\\\\\" in API group \\\\\\"\\\\\\" in the namespace \\\\\\"default\\\\\\"',
     );
   });

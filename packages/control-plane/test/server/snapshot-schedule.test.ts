@@ -4,12 +4,12 @@ import { expect, test } from 'vitest';
 import { ApiClient, freePorts, startTestServer, temporaryFolder } from './running-server.ts';
 
 test('a server saves scheduled snapshots, keeps the newest, and reports the time of the last one', async () => {
-  await using folder = await temporaryFolder();
-  const snapshots = `${folder.path}/snapshots`;
+  await using directory = await temporaryFolder();
+  const snapshots = `${directory.path}/snapshots`;
   const flags = ['--snapshot-every', '1s', '--snapshot-keep', '2', '--snapshot-dir', snapshots];
   await using running = new AsyncDisposableStack();
   const server = running.use(
-    await startTestServer({ name: 's1', dataDir: folder.path, ports: await freePorts(3), flags }),
+    await startTestServer({ name: 's1', dataDir: directory.path, ports: await freePorts(3), flags }),
   );
   await server.ready();
   const saved = async (): Promise<readonly string[]> =>

@@ -8,14 +8,14 @@ import type { Identity } from '../../src/security/identity.ts';
 import { type JoinClusterOptions, JoinError, type Joined, joinCluster } from '../../src/security/join-client.ts';
 import { createCertificateRequest, generateKeyPair } from '../../src/security/x509.ts';
 import { ScriptedAgent } from '../gateway/scripted-agent.ts';
-import { type Answer, type Door, doors, type House, type Visitor } from './doors.ts';
+import { type Answer, type Endpoint, endpoints, type ServerAddresses, type TestClient } from './doors.ts';
 import { ApiClient, startTestServer, temporaryFolder } from './running-server.ts';
 import { TestCluster } from './test-cluster.ts';
 
 type Kind = 'an administrator' | 'an administrator without a record' | 'a node' | 'a server' | 'a server without a record';
 
 /** The endpoints that each kind of client may use until it is revoked. */
-const ownDoors: Readonly<Record<Kind, readonly Door[]>> = {
+const ownEndpoints: Readonly<Record<Kind, readonly Endpoint[]>> = {
   'an administrator': ['the API', 'the routes that work without a quorum'],
   'an administrator without a record': ['the API', 'the routes that work without a quorum'],
   'a node': ['sessions of agents', 'tunnels of agents', 'streams of agents', 'renewal'],
@@ -28,23 +28,23 @@ const ownDoors: Readonly<Record<Kind, readonly Door[]>> = {
   ],
   'a server without a record': ['the API', 'queries between servers', 'reports between servers', 'the Raft transport'],
 };
-const kinds = Object.keys(ownDoors) as Kind[];
+const kinds = Object.keys(ownEndpoints) as Kind[];
 
 /** A key that was never registered can join with a token like any new key. */
-const everyDoor = (kind: Kind): readonly Door[] =>
-  (Object.keys(doors) as Door[]).filter((door) => door !== 'joining with the old key' || !kind.endsWith('of before'));
+const everyEndpoint = (kind: Kind): readonly Endpoint[] =>
+  (Object.keys(endpoints) as Endpoint[]).filter((endpoint) => endpoint !== 'joining with the old key' || !kind.endsWith('of before'));
 
-let folder: Awaited<ReturnType<typeof temporaryFolder>>;
+let directory: Awaited<ReturnType<typeof temporaryFolder>>;
 let cluster: TestCluster;
 let agentToken: string;
-let visitors: Readonly<Record<Kind, Visitor>>;
+let callers: Readonly<Record<Kind, TestClient>>;
 beforeAll(async () => {
-  folder = await temporaryFolder();
-  cluster = await TestCluster.start(folder.path);
+  directory = await temporaryFolder();
+  cluster = await TestCluster.start(directory.path);
   const admin = await cluster.admin('s1');
   agentToken = (await admin.send('/berth/v1/tokens', { method: 'POST', body: { role: 'agent' } })).body.token;
-  const authority = await authorityOf('s1');
-  visitors = {
+  const authority = await cachedAuthorizer('s1');
+  callers = {
     'an administrator': await newAdmin(admin, authority, 'jane'),
     'an administrator without a record': await certified(authority, { kind: 'admin', name: 'berth-admin' }),
     'a node': { name: 'n1', ...(await join('s1', { token: agentToken, name: 'n1' })) },
@@ -56,18 +56,18 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await cluster[Symbol.asyncDispose]();
-  await folder[Symbol.asyncDispose]();
+  await directory[Symbol.asyncDispose]();
 });
 
 const urlOf = (name: string): string => `https://127.0.0.1:${cluster.member(name).ports[0]}`;
 
-function houseOf(name: string): House {
+function addressesOf(name: string): ServerAddresses {
   const [, gateway, peers] = cluster.member(name).ports;
   return { apiUrl: urlOf(name), gateway: `127.0.0.1:${gateway}`, peers: `127.0.0.1:${peers}`, agentToken };
 }
 
 /** The CA, which every server has on disk. */
-async function authorityOf(name: string): Promise<CertificateAuthority> {
+async function cachedAuthorizer(name: string): Promise<CertificateAuthority> {
   const pki = `${cluster.member(name).dataDir}/pki`;
   const [certificate, privateKey] = await Promise.all(
     ['ca.crt', 'ca.key'].map((file) => readFile(`${pki}/${file}`, 'utf8')),
@@ -76,13 +76,13 @@ async function authorityOf(name: string): Promise<CertificateAuthority> {
 }
 
 /** Issues a certificate without a record, as earlier versions did. */
-async function certified(authority: CertificateAuthority, identity: Identity): Promise<Visitor> {
+async function certified(authority: CertificateAuthority, identity: Identity): Promise<TestClient> {
   const { privateKey, publicKey } = await generateKeyPair();
   const certificate = await authority.issue(identity, publicKey, [identity.name]);
   return { name: identity.name, caCertificate: authority.certificate, certificate, privateKey };
 }
 
-async function newAdmin(admin: ApiClient, authority: CertificateAuthority, name: string): Promise<Visitor> {
+async function newAdmin(admin: ApiClient, authority: CertificateAuthority, name: string): Promise<TestClient> {
   const keys = await generateKeyPair();
   const certificateRequest = await createCertificateRequest(keys, name);
   const { body } = await admin.send('/berth/v1/admins', { method: 'POST', body: { name, certificateRequest } });
@@ -91,7 +91,7 @@ async function newAdmin(admin: ApiClient, authority: CertificateAuthority, name:
 }
 
 /** A member that never starts. */
-async function newServer(admin: ApiClient, name: string): Promise<Visitor> {
+async function newServer(admin: ApiClient, name: string): Promise<TestClient> {
   const { body } = await admin.send('/berth/v1/tokens', { method: 'POST', body: { role: 'server' } });
   const server = {
     apiAddress: '127.0.0.1:1',
@@ -116,20 +116,20 @@ async function join(server: string, options: Omit<JoinClusterOptions, 'url' | 'k
 }
 
 /** Tries the given endpoints on every running server, and returns a line for each unexpected result. */
-async function others(wanted: Answer, kind: Kind, asked: readonly Door[]): Promise<readonly string[]> {
+async function others(wanted: Answer, kind: Kind, asked: readonly Endpoint[]): Promise<readonly string[]> {
   const lines: string[] = [];
   for (const server of cluster.running.keys())
-    for (const door of asked) {
-      let answer = await doors[door](houseOf(server), visitors[kind]);
+    for (const endpoint of asked) {
+      let answer = await endpoints[endpoint](addressesOf(server), callers[kind]);
       // An election may be going on.
-      while (answer === 'unavailable') answer = await doors[door](houseOf(server), visitors[kind]);
-      if (answer !== wanted) lines.push(`${server}, ${door}: ${answer}`);
+      while (answer === 'unavailable') answer = await endpoints[endpoint](addressesOf(server), callers[kind]);
+      if (answer !== wanted) lines.push(`${server}, ${endpoint}: ${answer}`);
     }
   return lines;
 }
 
 test.each(kinds)('%s is let in where it belongs', async (kind) => {
-  expect(await others('accepted', kind, ownDoors[kind])).toEqual([]);
+  expect(await others('accepted', kind, ownEndpoints[kind])).toEqual([]);
 });
 
 describe('revocation', () => {
@@ -137,9 +137,9 @@ describe('revocation', () => {
     await cluster.stop('s2');
     const admin = await cluster.admin('s1');
     await admin.until('/api/v1/namespaces/default', ({ status: code }) => code === 200);
-    const watch = openWatch(urlOf('s3'), visitors['an administrator']);
+    const watch = openWatch(urlOf('s3'), callers['an administrator']);
     await watch.opened;
-    using agent = new ScriptedAgent(cluster.gatewayOf('s3'), 'n1', visitors['a node']);
+    using agent = new ScriptedAgent(cluster.gatewayOf('s3'), 'n1', callers['a node']);
     agent.hello();
     agent.keepAlive();
     await agent.next('synced');
@@ -159,7 +159,7 @@ describe('revocation', () => {
     await cluster.stopAll();
     const alone = await startTestServer({ ...cluster.member('s2'), flags: cluster.flags });
     cluster.running.set('s2', alone);
-    const { certificate, privateKey } = visitors['an administrator'];
+    const { certificate, privateKey } = callers['an administrator'];
     const client = new ApiClient(alone.url, { certificate, privateKey });
     const { body, status: code } = await client.get('/api/v1/namespaces?consistency=stale');
     await Promise.all(['s1', 's3'].map((name) => cluster.run(name)));
@@ -172,14 +172,14 @@ describe('revocation', () => {
   });
 
   test.each(kinds)('%s is refused at every door of every server', async (kind) => {
-    expect(await others('rejected', kind, everyDoor(kind))).toEqual([]);
+    expect(await others('rejected', kind, everyEndpoint(kind))).toEqual([]);
   });
 
   test('persists after all servers are restarted', async () => {
     const names = [...cluster.running.keys()];
     await cluster.stopAll();
     await Promise.all(names.map((name) => cluster.run(name)));
-    for (const kind of kinds) expect(await others('rejected', kind, everyDoor(kind)), kind).toEqual([]);
+    for (const kind of kinds) expect(await others('rejected', kind, everyEndpoint(kind)), kind).toEqual([]);
   });
 
   test('does not affect the kubeconfigs of the servers themselves', async () => {
@@ -213,9 +213,9 @@ test('a node whose object was deleted is rejected until it rejoins, and keeps it
   again.hello();
   expect((await again.end())?.code).toBe(status.UNAUTHENTICATED);
   expect((await admin.get(path)).status).toBe(404);
-  using anew = new ScriptedAgent(cluster.gatewayOf('s1'), 'n2', await join('s1', { token: agentToken, name: 'n2' }));
-  anew.hello();
-  anew.keepAlive();
+  using rejoined = new ScriptedAgent(cluster.gatewayOf('s1'), 'n2', await join('s1', { token: agentToken, name: 'n2' }));
+  rejoined.hello();
+  rejoined.keepAlive();
   const { body } = await admin.until(path, ({ status: code }) => code === 200);
   expect(body.spec).toMatchObject({ unschedulable: true });
 });
@@ -223,7 +223,7 @@ test('a node whose object was deleted is rejected until it rejoins, and keeps it
 /** Watches all namespaces. */
 function openWatch(
   url: string,
-  { caCertificate: ca, certificate: cert, privateKey: key }: Visitor,
+  { caCertificate: ca, certificate: cert, privateKey: key }: TestClient,
 ): { readonly opened: Promise<void>; readonly ended: Promise<void> } {
   const opened = Promise.withResolvers<void>();
   const ended = Promise.withResolvers<void>();

@@ -15,14 +15,14 @@ import { ApiClient, freePorts, inMemory, startTestServer, temporaryFolder } from
 /** Every route of a complete server, as registered with Fastify. */
 const routes: { readonly method: string; readonly url: string }[] = [];
 
-let folder: Awaited<ReturnType<typeof temporaryFolder>>;
+let directory: Awaited<ReturnType<typeof temporaryFolder>>;
 let server: Server;
 let admin: ApiClient;
 const connections = new Agent({ keepAlive: true, maxSockets: 8 });
 /** Has the role `admin` in the namespace `team`. */
 let jane: ApiClient;
 /** Has no certificate. */
-let stranger: ApiClient;
+let anonymous: ApiClient;
 /** Of a service account with the same role as Jane. */
 let token: string;
 
@@ -35,10 +35,10 @@ function listen(message: unknown): void {
 
 beforeAll(async () => {
   diagnostics.subscribe('fastify.initialization', listen);
-  folder = await temporaryFolder();
+  directory = await temporaryFolder();
   server = await startTestServer({
     name: 's1',
-    dataDir: folder.path,
+    dataDir: directory.path,
     ports: await freePorts(3),
     openStore: inMemory().openStore,
   });
@@ -46,9 +46,9 @@ beforeAll(async () => {
   await server.ready();
   admin = await ApiClient.admin(server);
   jane = await member('jane', 'team-a');
-  stranger = new ApiClient(
+  anonymous = new ApiClient(
     server.url,
-    { caCertificate: await readFile(join(folder.path, 'pki', 'ca.crt'), 'utf8') },
+    { caCertificate: await readFile(join(directory.path, 'pki', 'ca.crt'), 'utf8') },
     connections,
   );
   await create('/api/v1/namespaces', { metadata: { name: 'team' } });
@@ -66,13 +66,13 @@ beforeAll(async () => {
 afterAll(async () => {
   connections.destroy();
   await server[Symbol.asyncDispose]();
-  await folder[Symbol.asyncDispose]();
+  await directory[Symbol.asyncDispose]();
 });
 
 /** A user with a certificate from the cluster CA. */
 async function member(commonName: string, organization: string): Promise<ApiClient> {
   const [certificate, privateKey] = await Promise.all(
-    ['ca.crt', 'ca.key'].map((name) => readFile(join(folder.path, 'pki', name), 'utf8')),
+    ['ca.crt', 'ca.key'].map((name) => readFile(join(directory.path, 'pki', name), 'utf8')),
   );
   const keys = await generateKeyPair();
   const issuer = { certificate: certificate ?? '', privateKey: privateKey ?? '' };
@@ -154,7 +154,7 @@ async function answers(asked: readonly Asked[]): Promise<readonly string[]> {
   const headers = { authorization: `Bearer ${token}` };
   const lines = asked.flatMap(({ method, path }) => {
     const request = method === 'GET' || method === 'DELETE' ? { method } : { method, body: {} };
-    const both = [jane.send(path, request), stranger.send(path, { ...request, headers })];
+    const both = [jane.send(path, request), anonymous.send(path, { ...request, headers })];
     return both.map(async (answer) => `${method} ${path} ${(await answer).status}`);
   });
   return [...new Set(await Promise.all(lines))];
@@ -198,7 +198,7 @@ describe('an open watch', () => {
     const { body } = await admin.send(`${accounts}/robot/token`, { method: 'POST', body: { spec: {} } });
     const authorization = `Bearer ${(body.status as { readonly token?: string }).token}`;
     await admin.until('/api/v1/namespaces/team/configmaps/kube-root-ca.crt', ({ status }) => status === 200);
-    const { ended } = await watching(stranger, 'team', { authorization });
+    const { ended } = await watching(anonymous, 'team', { authorization });
     expect((await admin.send(`${accounts}/robot`, { method: 'DELETE' })).status).toBe(200);
     expect(await ended).toBe('ended');
   });
@@ -266,14 +266,14 @@ describe('a team with the role admin in its namespace', () => {
   });
 
   test('reads and changes every kind in its own namespace, except those that the default roles omit', async () => {
-    const refused = async (method: string, query: string): Promise<readonly string[]> => {
+    const rejected = async (method: string, query: string): Promise<readonly string[]> => {
       const asked = kinds
         .filter(({ namespaced }) => namespaced)
         .map((kind) => ({ method, path: `${collectionOf(kind, '/namespaces/team')}${query}` }));
       const found = await answers(asked);
       return found.filter((answer) => answer.endsWith(' 403')).map((answer) => answer.replace(/^.*\/(\w+).*/, '$1'));
     };
-    expect({ read: await refused('GET', ''), create: await refused('POST', '?dryRun=All') }).toMatchInlineSnapshot(`
+    expect({ read: await rejected('GET', ''), create: await rejected('POST', '?dryRun=All') }).toMatchInlineSnapshot(`
       {
         "create": [
           "endpoints",
@@ -309,17 +309,17 @@ describe('a team with the role admin in its namespace', () => {
   });
 
   test('is denied with the standard Kubernetes message', async () => {
-    const refusal = async (path: string) => (await jane.get(path)).body.message;
-    expect(await refusal('/api/v1/namespaces/others/pods')).toBe(
+    const rejection = async (path: string) => (await jane.get(path)).body.message;
+    expect(await rejection('/api/v1/namespaces/others/pods')).toBe(
       'pods is forbidden: User "jane" cannot list resource "pods" in API group "" in the namespace "others"',
     );
-    expect(await refusal('/apis/apps/v1/namespaces/others/deployments/web/scale')).toBe(
+    expect(await rejection('/apis/apps/v1/namespaces/others/deployments/web/scale')).toBe(
       'deployments.apps "web" is forbidden: User "jane" cannot get resource "deployments/scale" in API group "apps" in the namespace "others"',
     );
-    expect(await refusal('/api/v1/nodes')).toBe(
+    expect(await rejection('/api/v1/nodes')).toBe(
       'nodes is forbidden: User "jane" cannot list resource "nodes" in API group "" at the cluster scope',
     );
-    expect(await refusal('/metrics')).toBe('forbidden: User "jane" cannot get path "/metrics"');
+    expect(await rejection('/metrics')).toBe('forbidden: User "jane" cannot get path "/metrics"');
   });
 });
 

@@ -22,7 +22,7 @@ describe.each(presentReleases())('kubectl %s', (release) => {
   const start = (...args: readonly string[]) => spawn(path, ['--kubeconfig', host.server.kubeconfig, ...args]);
 
   test('exec shows stdout and stderr and exits with the code of the command', async () => {
-    const home = join(host.server.folder, release);
+    const home = join(host.server.directory, release);
     await mkdir(home);
     const script = 'echo to see; echo to hear >&2; exit 3';
     const { code, err, out } = await kubectl(path, host.server.kubeconfig, home).run(

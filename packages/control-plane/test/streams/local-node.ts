@@ -16,13 +16,13 @@ export class LocalNode {
   /** Programs and connections that are open. */
   open = 0;
   /** If set, called instead of opening a stream. */
-  refuse: ((signal: AbortSignal) => Promise<never>) | undefined;
+  reject: ((signal: AbortSignal) => Promise<never>) | undefined;
   /** Streams open only after this resolves, which simulates an agent that connects slowly. */
   connecting: Promise<void> | undefined;
 
   readonly openStream: OpenStream = async (_nodeName, request, signal) => {
     this.asked.push(request);
-    if (this.refuse !== undefined) return await this.refuse(signal);
+    if (this.reject !== undefined) return await this.reject(signal);
     if (request.kind === 'connect') await this.connecting;
     signal.throwIfAborted();
     const [near, far] = duplexPair();

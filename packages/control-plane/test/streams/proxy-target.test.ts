@@ -1,12 +1,12 @@
 import type { Pod } from '@berth/api';
 import { expect, test } from 'vitest';
-import { type ProxyQuestion, type ProxyTarget, proxyTarget } from '../../src/streams/proxy/proxy-target.ts';
+import { type ProxyLookup, type ProxyTarget, proxyTarget } from '../../src/streams/proxy/proxy-target.ts';
 
 function portOf(name: string, ports: readonly (readonly number[])[]): number {
   const containers = ports.map((numbers) => ({ ports: numbers.map((containerPort) => ({ containerPort })) }));
   const pod = { metadata: { name: 'box', uid: 'u' }, spec: { nodeName: 'n', containers } } as unknown as Pod;
-  const server = { cache: { of: () => ({ get: () => pod }) } } as unknown as ProxyQuestion['server'];
-  const path = { plural: 'pods', namespace: 'default', name } as ProxyQuestion['path'];
+  const server = { cache: { of: () => ({ get: () => pod }) } } as unknown as ProxyLookup['server'];
+  const path = { plural: 'pods', namespace: 'default', name } as ProxyLookup['path'];
   return proxyTarget({ path, server }).port;
 }
 
@@ -27,8 +27,8 @@ function serviceTarget(name: string, address: string): ProxyTarget {
   const service = { spec: { ports: named(80, 9090) } };
   const slice = { ports: named(8080, 9999), endpoints: [{ addresses: [address] }] };
   const cache = { of: () => ({ get: () => service, labelled: () => [slice] }) };
-  const server = { cache, world: { random: { integer: () => 0 } } } as unknown as ProxyQuestion['server'];
-  const path = { plural: 'services', namespace: 'default', name } as ProxyQuestion['path'];
+  const server = { cache, world: { random: { integer: () => 0 } } } as unknown as ProxyLookup['server'];
+  const path = { plural: 'services', namespace: 'default', name } as ProxyLookup['path'];
   return proxyTarget({ path, server });
 }
 
@@ -45,7 +45,7 @@ test.each(['0.0.0.0', '127.0.0.2', '169.254.1.1', '224.0.0.1', '::1'])('an endpo
 });
 
 /** The route for a Service in `a` whose only endpoint, 10.244.0.7, refers to a pod. */
-function referredWay(namespace: string, podIP: string): ProxyTarget['way'] {
+function referredWay(namespace: string, podIP: string): ProxyTarget['route'] {
   const endpoints = [{ addresses: ['10.244.0.7'], targetRef: { kind: 'Pod', namespace, name: 'web' } }];
   const objects: Readonly<Record<string, object>> = {
     'a/front': { spec: { ports: [{ port: 9000 }] } },
@@ -54,11 +54,11 @@ function referredWay(namespace: string, podIP: string): ProxyTarget['way'] {
   const cache = {
     of: () => ({ get: (key: string) => objects[key], labelled: () => [{ ports: [{ port: 9000 }], endpoints }] }),
   };
-  const server = { cache, world: { random: { integer: () => 0 } } } as unknown as ProxyQuestion['server'];
+  const server = { cache, world: { random: { integer: () => 0 } } } as unknown as ProxyLookup['server'];
   return proxyTarget({
-    path: { plural: 'services', namespace: 'a', name: 'front:9000' } as ProxyQuestion['path'],
+    path: { plural: 'services', namespace: 'a', name: 'front:9000' } as ProxyLookup['path'],
     server,
-  }).way;
+  }).route;
 }
 
 test('a targetRef leads into a pod only if that is in the namespace of the service and has the address', () => {
@@ -73,8 +73,8 @@ test.each([
   ['https:n1:9100', 'https', 9100],
 ])('of a node with a kubelet port, %s means %s on port %i, where 0 is its agent', (name, scheme, port) => {
   const node = { status: { daemonEndpoints: { kubeletEndpoint: { Port: 10_250 } } } };
-  const server = { cache: { of: () => ({ get: () => node }) } } as unknown as ProxyQuestion['server'];
-  expect(proxyTarget({ path: { plural: 'nodes', name } as ProxyQuestion['path'], server })).toMatchObject({
+  const server = { cache: { of: () => ({ get: () => node }) } } as unknown as ProxyLookup['server'];
+  expect(proxyTarget({ path: { plural: 'nodes', name } as ProxyLookup['path'], server })).toMatchObject({
     scheme,
     port,
   });

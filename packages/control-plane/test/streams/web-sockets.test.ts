@@ -18,7 +18,7 @@ function open(path: string, ...protocols: readonly string[]): WebSocket {
 }
 
 /** The output of each channel, once the connection is closed. */
-async function said(socket: WebSocket): Promise<Readonly<Record<string, string>>> {
+async function outputOf(socket: WebSocket): Promise<Readonly<Record<string, string>>> {
   const channels: Record<string, string> = {};
   socket.on('message', (data: Buffer, isBinary) => {
     const channel = isBinary ? String(data[0]) : String(data).charAt(0);
@@ -35,7 +35,7 @@ describe('exec by WebSocket', () => {
   test.each(['v5.channel.k8s.io', 'v4.channel.k8s.io', 'v4.base64.channel.k8s.io'])(
     'in %s ends with a Status that has the exit code',
     async (protocol) => {
-      const { 3: status = '', ...outputs } = await said(open(`exec?${script}`, protocol));
+      const { 3: status = '', ...outputs } = await outputOf(open(`exec?${script}`, protocol));
       expect(outputs).toEqual({ 1: 'out\n', 2: 'err\n' });
       expect(JSON.parse(status)).toMatchObject({ status: 'Failure', details: { causes: [{ message: '4' }] } });
     },
@@ -44,7 +44,7 @@ describe('exec by WebSocket', () => {
   test.each([['channel.k8s.io'], ['base64.channel.k8s.io'], []])(
     'in the first version (%s) it ends with a plain error message',
     async (...protocols) => {
-      expect(await said(open(`exec?${script}`, ...protocols))).toEqual({
+      expect(await outputOf(open(`exec?${script}`, ...protocols))).toEqual({
         1: 'out\n',
         2: 'err\n',
         3: 'command terminated with non-zero exit code: exit status 4',
@@ -54,7 +54,7 @@ describe('exec by WebSocket', () => {
 
   test('from version 5 on, a client can close only stdin', async () => {
     const socket = open('exec?command=cat&stdin=true&stdout=true', 'v5.channel.k8s.io');
-    const all = said(socket);
+    const all = outputOf(socket);
     await once(socket, 'open');
     socket.send(Buffer.from('\0all of it'));
     socket.send(Buffer.from([255, 0]));
@@ -72,7 +72,7 @@ describe('exec by WebSocket', () => {
 
   test('a client that disconnects before its command runs causes no server error', async () => {
     const asked = Promise.withResolvers<AbortSignal>();
-    host.node.refuse = (signal) => {
+    host.node.reject = (signal) => {
       asked.resolve(signal);
       return once(signal, 'abort').then(() => Promise.reject(signal.reason));
     };

@@ -122,16 +122,16 @@ test.each([
   const [ann, elector] = [await cluster.user('ann'), await cluster.user(operator, 'system:serviceaccounts')];
   const flood = await connectAs(user, group);
   const count = 10 * defaultLimits.requestSeats;
-  let refused = 0;
+  let rejected = 0;
   for (let index = 0; index < count; index += 1)
     flood
       .request({ ':method': 'POST', ':path': reviews, 'content-type': 'application/json', 'content-length': 100 })
       .on('response', () => {
-        refused += 1;
+        rejected += 1;
       })
       .on('error', () => undefined)
       .write('{');
-  await expect.poll(() => refused).toBeGreaterThan(count - 600);
+  await expect.poll(() => rejected).toBeGreaterThan(count - 600);
   const create = async (client: ApiClient, path: string) =>
     (await client.send(path, { method: 'POST', body: { metadata: { generateName: 'x-' } } })).status;
   expect([

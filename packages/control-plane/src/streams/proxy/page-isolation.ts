@@ -9,10 +9,10 @@ const originHeaders = ['alt-svc', 'clear-site-data', 'service-worker-allowed', '
  * client certificate, so the page gets no scripts, forms or cookies. `kubectl proxy` adds `X-Forwarded-For`, which a navigation cannot. Its
  * pages have another origin, and keep their scripts and cookies.
  */
-export function isolatingHeaders(request: IncomingHttpHeaders, answer: IncomingHttpHeaders): OutgoingHttpHeaders {
+export function isolatingHeaders(request: IncomingHttpHeaders, response: IncomingHttpHeaders): OutgoingHttpHeaders {
   const dropped = Object.fromEntries(originHeaders.map((name) => [name, undefined]));
   if (request['x-forwarded-for'] !== undefined)
-    return { ...dropped, 'set-cookie': answer['set-cookie']?.filter((cookie) => !setsSessionCookie(cookie)) };
-  const policies = [answer['content-security-policy'] ?? [], 'sandbox'].flat().join(', ');
+    return { ...dropped, 'set-cookie': response['set-cookie']?.filter((cookie) => !setsSessionCookie(cookie)) };
+  const policies = [response['content-security-policy'] ?? [], 'sandbox'].flat().join(', ');
   return { ...dropped, 'set-cookie': undefined, 'content-security-policy': policies };
 }

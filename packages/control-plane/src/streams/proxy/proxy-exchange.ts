@@ -16,7 +16,7 @@ export interface ProxiedRequest {
   readonly body: Readable | undefined;
 }
 
-export type ProxiedAnswer =
+export type ProxiedResponse =
   | { readonly kind: 'answer'; readonly message: IncomingMessage }
   | { readonly kind: 'upgraded'; readonly message: IncomingMessage; readonly socket: Duplex };
 
@@ -52,8 +52,8 @@ export function secured(connection: Duplex, options: ConnectionOptions): Duplex 
 }
 
 /** Sends an HTTP request over an existing connection. `host` is the Host header, as `host:port`. */
-export function exchange(socket: Duplex, host: string, asked: ProxiedRequest): Promise<ProxiedAnswer> {
-  const { promise, resolve, reject } = Promise.withResolvers<ProxiedAnswer>();
+export function exchange(socket: Duplex, host: string, asked: ProxiedRequest): Promise<ProxiedResponse> {
+  const { promise, resolve, reject } = Promise.withResolvers<ProxiedResponse>();
   const { upgrade } = asked.headers;
   const call = openRequest({
     method: asked.method,

@@ -3,7 +3,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { confirmConnection } from '../../http/connection-request.ts';
 import { takeNodeStream } from '../../http/request-shares.ts';
 import { stateOf } from '../../http/request-state.ts';
-import type { ServerParts } from '../../http/server-parts.ts';
+import type { HandlerDependencies } from '../../http/server-parts.ts';
 import { upgradeOf } from '../../http/upgrade.ts';
 import { clientPresence } from '../client-presence.ts';
 import { nodeImageRoutes } from '../node-image-routes.ts';
@@ -11,7 +11,7 @@ import { rewriteLinks } from './link-rewriting.ts';
 import { isolatingHeaders } from './page-isolation.ts';
 import { exchange, unverified } from './proxy-exchange.ts';
 import { type ProxyTarget, proxyTarget } from './proxy-target.ts';
-import { relayAnswer } from './relayed-answer.ts';
+import { relayResponse } from './relayed-answer.ts';
 import { connectToTarget } from './target-connection.ts';
 
 const method = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'];
@@ -22,7 +22,7 @@ const proxyOptions: Readonly<Partial<Record<string, string>>> = {
 };
 
 /** The `proxy` subresource of pods, Services and nodes. Bodies of any length are streamed through. */
-export function proxyRoutes(app: FastifyInstance, server: ServerParts): void {
+export function proxyRoutes(app: FastifyInstance, server: HandlerDependencies): void {
   app.removeAllContentTypeParsers();
   app.addContentTypeParser('*', (_request, body, done) => done(null, body));
   const serve = (request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> => proxy(server, request, reply);
@@ -31,7 +31,7 @@ export function proxyRoutes(app: FastifyInstance, server: ServerParts): void {
   nodeImageRoutes(app, server);
 }
 
-async function proxy(server: ServerParts, request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> {
+async function proxy(server: HandlerDependencies, request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> {
   const { requester, target: asked } = stateOf(request);
   const { path } = asked;
   if (path?.subresource !== 'proxy' || !Object.hasOwn(proxyOptions, path.plural)) throw routeNotFound();
@@ -46,10 +46,10 @@ async function proxy(server: ServerParts, request: FastifyRequest, reply: Fastif
   if (requester !== undefined)
     await confirmConnection({ server, path, requester }, { kind: proxyOptions[path.plural] ?? '', path: rest });
   const upgrade = upgradeOf(request.raw);
-  using _share = target.way.kind === 'node' ? takeNodeStream({ request, server }, target.way.nodeName) : undefined;
+  using _share = target.route.kind === 'node' ? takeNodeStream({ request, server }, target.route.nodeName) : undefined;
   using presence = clientPresence({ reply, server });
   const connection = await connectToTarget(server.openStream, target, presence.signal);
-  const answer = await exchange(target.scheme === 'https' ? unverified(connection) : connection, target.host, {
+  const response = await exchange(target.scheme === 'https' ? unverified(connection) : connection, target.host, {
     method: request.method,
     path: rest.startsWith('/') ? rest : `/${rest}`,
     headers: request.headers,
@@ -57,9 +57,9 @@ async function proxy(server: ServerParts, request: FastifyRequest, reply: Fastif
   }).catch((error: Error) => {
     throw serviceUnavailable(`error trying to reach ${target.host}: ${error.message}`);
   });
-  const { headers } = answer.message;
+  const { headers } = response.message;
   const isPage = headers['content-type']?.startsWith('text/html') === true && headers['content-encoding'] === undefined;
-  await relayAnswer(reply, answer, {
+  await relayResponse(reply, response, {
     upgrade,
     headers: {
       ...isolatingHeaders(request.headers, headers),

@@ -7,7 +7,7 @@ import { nodeOf } from '../pod-target.ts';
 /** Where a proxied request goes. */
 export interface ProxyTarget {
   readonly scheme: 'http' | 'https';
-  readonly way: ProxyWay;
+  readonly route: ProxyRoute;
   /** 0 selects the agent's own endpoints. */
   readonly port: number;
   /** The Host header, as `host:port`. */
@@ -15,7 +15,7 @@ export interface ProxyTarget {
 }
 
 /** A proxy path and the cache in which to resolve it. */
-export interface ProxyQuestion extends Pick<ApiCall, 'path'> {
+export interface ProxyLookup extends Pick<ApiCall, 'path'> {
   readonly server: Pick<ApiCall['server'], 'cache' | 'world'>;
 }
 
@@ -23,7 +23,7 @@ export interface ProxyQuestion extends Pick<ApiCall, 'path'> {
  * A node's agent connects to pods, and to the node itself if `podUid` is empty. This server connects to all other
  * addresses.
  */
-export type ProxyWay =
+export type ProxyRoute =
   | { readonly kind: 'node'; readonly nodeName: string; readonly podUid: string }
   | { readonly kind: 'address'; readonly address: string };
 
@@ -35,7 +35,7 @@ interface ProxyAddress {
 }
 
 /** Resolves the pod, Service or node in a proxy path. Throws an `ApiError` if it does not exist or has no endpoint. */
-export function proxyTarget(call: ProxyQuestion): ProxyTarget {
+export function proxyTarget(call: ProxyLookup): ProxyTarget {
   const address = addressOf(call.path.name ?? '');
   switch (call.path.plural) {
     case 'pods':
@@ -48,7 +48,7 @@ export function proxyTarget(call: ProxyQuestion): ProxyTarget {
 }
 
 /** The defaults for a pod that declares no port. */
-const usualPort = { http: 80, https: 443 } as const;
+const defaultPort = { http: 80, https: 443 } as const;
 
 /** `name`, `name:port` or `scheme:name:port`. */
 function addressOf(text: string): ProxyAddress {
@@ -59,31 +59,31 @@ function addressOf(text: string): ProxyAddress {
   throw badRequest(`${JSON.stringify(text)} must look like NAME, NAME:PORT, or https:NAME:PORT`);
 }
 
-function podTarget({ path, server }: ProxyQuestion, address: ProxyAddress): ProxyTarget {
+function podTarget({ path, server }: ProxyLookup, address: ProxyAddress): ProxyTarget {
   const pod = server.cache.of(resources.pods).get(`${path.namespace}/${address.name}`);
   if (pod === undefined) throw notFound({ group: '', resource: 'pods' }, address.name);
   const { port, scheme } = address;
   const first = pod.spec.containers.flatMap(({ ports = [] }) => ports).at(0)?.containerPort;
-  return targetInPod(pod, scheme, port === '' ? (first ?? usualPort[scheme]) : portNumber(port));
+  return targetInPod(pod, scheme, port === '' ? (first ?? defaultPort[scheme]) : portNumber(port));
 }
 
 function targetInPod(pod: Pod, scheme: ProxyTarget['scheme'], port: number): ProxyTarget {
   const host = `${pod.status?.podIP ?? 'localhost'}:${port}`;
-  return { scheme, way: { kind: 'node', nodeName: nodeOf(pod), podUid: pod.metadata.uid ?? '' }, port, host };
+  return { scheme, route: { kind: 'node', nodeName: nodeOf(pod), podUid: pod.metadata.uid ?? '' }, port, host };
 }
 
 /** Loopback, link-local and similar ranges, which would reach the server's own machine or network. */
-const closed = ['0.0.0.0/8', '127.0.0.0/8', '169.254.0.0/16', '224.0.0.0/3'].map(parseIpv4Range);
+const forbiddenRanges = ['0.0.0.0/8', '127.0.0.0/8', '169.254.0.0/16', '224.0.0.0/3'].map(parseIpv4Range);
 
 /** A manually managed endpoint, such as an external database. */
 function targetAt(address: string, scheme: ProxyTarget['scheme'], port: number): ProxyTarget {
-  if (!isIPv4(address) || closed.some((range) => containsAddress(range, parseIpv4(address))))
+  if (!isIPv4(address) || forbiddenRanges.some((range) => containsAddress(range, parseIpv4(address))))
     throw badRequest(`address not allowed: ${address}`);
-  return { scheme, way: { kind: 'address', address }, port, host: `${address}:${port}` };
+  return { scheme, route: { kind: 'address', address }, port, host: `${address}:${port}` };
 }
 
 /** Picks a random ready endpoint of the Service. */
-function serviceTarget({ path, server }: ProxyQuestion, address: ProxyAddress): ProxyTarget {
+function serviceTarget({ path, server }: ProxyLookup, address: ProxyAddress): ProxyTarget {
   const { name, scheme } = address;
   const service = server.cache.of(resources.services).get(`${path.namespace}/${name}`);
   if (service === undefined) throw notFound({ group: '', resource: 'services' }, name);
@@ -117,16 +117,16 @@ function servicePortName({ spec }: Service, { name, port }: ProxyAddress): strin
   return found.name ?? '';
 }
 
-function nodeTarget({ server }: Pick<ProxyQuestion, 'server'>, { name, port, scheme }: ProxyAddress): ProxyTarget {
+function nodeTarget({ server }: Pick<ProxyLookup, 'server'>, { name, port, scheme }: ProxyAddress): ProxyTarget {
   const node = server.cache.of(resources.nodes).get(name);
   if (node === undefined) throw notFound({ group: '', resource: 'nodes' }, name);
-  const way = { kind: 'node', nodeName: name, podUid: '' } as const;
+  const route = { kind: 'node', nodeName: name, podUid: '' } as const;
   const number = port === '' ? 0 : portNumber(port);
   // The kubelet port would ask for credentials, which the proxy does not pass on. The agent serves the same pages through its session.
   const isAgent = number === 0 || number === node.status?.daemonEndpoints?.kubeletEndpoint?.Port;
   return isAgent
-    ? { scheme: 'http', way, port: 0, host: 'localhost:0' }
-    : { scheme, way, port: number, host: `localhost:${number}` };
+    ? { scheme: 'http', route, port: 0, host: 'localhost:0' }
+    : { scheme, route, port: number, host: `localhost:${number}` };
 }
 
 function portNumber(text: string): number {

@@ -3,7 +3,7 @@ import type { Transform } from 'node:stream';
 import type { FastifyReply } from 'fastify';
 import { switchProtocols, type Upgrade } from '../../http/upgrade.ts';
 import { join } from '../node-connection.ts';
-import { endToEnd, type ProxiedAnswer } from './proxy-exchange.ts';
+import { endToEnd, type ProxiedResponse } from './proxy-exchange.ts';
 
 export interface RelayOptions {
   /** The connection of a client that requested a protocol upgrade. */
@@ -18,17 +18,17 @@ export interface RelayOptions {
  * Relays the target's response to the client, or pipes the connections after an upgrade. Resolves when that has
  * finished.
  */
-export async function relayAnswer(
+export async function relayResponse(
   reply: FastifyReply,
-  answer: ProxiedAnswer,
+  response: ProxiedResponse,
   { headers: own = {}, through, upgrade }: RelayOptions,
 ): Promise<void> {
-  const { headers, statusCode = 502 } = answer.message;
+  const { headers, statusCode = 502 } = response.message;
   reply.hijack();
-  if (answer.kind === 'upgraded' && upgrade !== undefined) {
-    const told = Object.entries(headers).filter(([name]) => name !== 'connection' && !Object.hasOwn(own, name));
-    const client = switchProtocols(upgrade, Object.fromEntries(told.map(([name, value]) => [name, String(value)])));
-    await join(client, answer.socket);
+  if (response.kind === 'upgraded' && upgrade !== undefined) {
+    const forwarded = Object.entries(headers).filter(([name]) => name !== 'connection' && !Object.hasOwn(own, name));
+    const client = switchProtocols(upgrade, Object.fromEntries(forwarded.map(([name, value]) => [name, String(value)])));
+    await join(client, response.socket);
     return;
   }
   const { 'content-length': length, ...others } = endToEnd(headers);
@@ -37,9 +37,9 @@ export async function relayAnswer(
   reply.raw.writeHead(statusCode, Object.fromEntries(sentHeaders));
   // A watch may be silent for a long time, and its client cannot even stop it before the headers arrive.
   if (length === undefined) (reply.raw as ServerResponse).flushHeaders();
-  answer.message.on('error', () => reply.raw.destroy());
+  response.message.on('error', () => reply.raw.destroy());
   const sent = new Promise((resolve) => reply.raw.once('close', resolve));
-  if (through === undefined) answer.message.pipe(reply.raw);
-  else answer.message.pipe(through).pipe(reply.raw);
+  if (through === undefined) response.message.pipe(reply.raw);
+  else response.message.pipe(through).pipe(reply.raw);
   await sent;
 }

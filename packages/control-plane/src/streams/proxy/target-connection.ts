@@ -12,14 +12,14 @@ const connectMs = 10_000;
  */
 export async function connectToTarget(
   openStream: OpenStream,
-  { port, way }: Pick<ProxyTarget, 'port' | 'way'>,
+  { port, route }: Pick<ProxyTarget, 'port' | 'route'>,
   signal: AbortSignal,
 ): Promise<Duplex> {
-  if (way.kind === 'node') {
-    const { nodeName, podUid } = way;
+  if (route.kind === 'node') {
+    const { nodeName, podUid } = route;
     return new NodeConnection(await openStream(nodeName, { kind: 'connect', podUid, port }, signal));
   }
-  const socket = connect({ host: way.address, port, timeout: connectMs, signal });
+  const socket = connect({ host: route.address, port, timeout: connectMs, signal });
   socket.once('connect', () => socket.setTimeout(0));
   socket.once('timeout', () => socket.destroy(new Error(`no response within ${connectMs / 1000} s`)));
   return socket;
