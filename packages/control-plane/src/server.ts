@@ -5,7 +5,7 @@ import { announceServer, type ServerRecord } from './cluster/server-records.ts';
 import { openConfiguredStore } from './composition/configured-store.ts';
 import { startLeaderLoops } from './composition/leader-loops.ts';
 import { openApi } from './composition/server-api.ts';
-import { openServerContext, type ServerEnvironment, type ServerContext } from './composition/server-ground.ts';
+import { openServerContext, type ServerContext, type ServerEnvironment } from './composition/server-ground.ts';
 import { checkAgainstStore } from './composition/server-home.ts';
 import { writeMarker } from './composition/server-marker.ts';
 import { openNodes } from './composition/server-nodes.ts';
@@ -44,7 +44,12 @@ export async function startServer(options: ServerOptions, environment: ServerEnv
   const { api, extensions } = await openApi(context, state, nodes, starting);
   await api.listen(options.listen.host, options.listen.port);
   starting.use(
-    announceServer({ ...context, store: state.store, record: ownRecord(context), settings: context.dataDirectory.settings }),
+    announceServer({
+      ...context,
+      store: state.store,
+      record: ownRecord(context),
+      settings: context.dataDirectory.settings,
+    }),
   );
   starting.use(startSnapshotSchedule(context, state.group, nodes.monitor));
   starting.use(startLeaderLoops(context, state, nodes, extensions));

@@ -6,17 +6,19 @@ import {
   type ValidatingAdmissionPolicy,
 } from '@berth/api';
 import type { AdmissionSubject, DynamicAdmission, Inquiry } from '@berth/registry';
-import { mutateWithPolicy, validateWithPolicies, policiesFor } from './policy-gate.ts';
-import { AdmissionContext, resourceOf, type AdmissionContextDependencies, versionsOf } from './request-scene.ts';
+import { mutateWithPolicy, policiesFor, validateWithPolicies } from './policy-gate.ts';
+import { AdmissionContext, type AdmissionContextDependencies, resourceOf, versionsOf } from './request-scene.ts';
 import {
-  type NamedWebhook,
   mutatingWebhooks,
+  type NamedWebhook,
   validatingWebhooks,
   WebhookDispatcher,
   type WebhookDispatcherDependencies,
 } from './webhook-gate.ts';
 
-export interface DynamicAdmissionDependencies extends Omit<AdmissionContextDependencies, 'kinds'>, WebhookDispatcherDependencies {
+export interface DynamicAdmissionDependencies
+  extends Omit<AdmissionContextDependencies, 'kinds'>,
+    WebhookDispatcherDependencies {
   /** Returns the served kinds. Not called before the first request. */
   kinds(): AdmissionContextDependencies['kinds'];
 }
@@ -125,7 +127,9 @@ class WriteAdmission implements Inquiry {
     const { dispatcher, parts } = this.#dependencies;
     const admission = await AdmissionContext.of(parts, subject);
     await validateWithPolicies(parts.cache, this.#policies, admission);
-    const responses = await Promise.allSettled(this.#webhooks.map((known) => dispatcher.ask(known, admission, 'validating')));
+    const responses = await Promise.allSettled(
+      this.#webhooks.map((known) => dispatcher.ask(known, admission, 'validating')),
+    );
     for (const response of responses) if (response.status === 'rejected') throw response.reason;
   }
 }

@@ -20,7 +20,13 @@ import type { World } from '@berth/world';
 import { callWebhook, type WebhookDependencies } from '../webhooks/webhook-client.ts';
 import type { AdmissionMetrics } from './admission-metrics.ts';
 import type { AdmissionContext } from './request-scene.ts';
-import { denial, reviewRequestOf, parseWebhookResponse, reviewVersionFor, type WebhookResponse } from './webhook-review.ts';
+import {
+  denial,
+  parseWebhookResponse,
+  reviewRequestOf,
+  reviewVersionFor,
+  type WebhookResponse,
+} from './webhook-review.ts';
 
 /** A webhook with the name of its configuration. */
 export interface NamedWebhook<Webhook extends ValidatingWebhook = ValidatingWebhook> {
@@ -95,7 +101,9 @@ export class WebhookDispatcher {
     for (const [key, value] of response.annotations) context.annotate?.(`${webhook.name}/${key}`, value);
     if (!response.allowed) throw denial(webhook.name, response);
     return (
-      role === 'admit' && response.patch !== undefined && (await this.#change(webhook, response.patch, admission, version))
+      role === 'admit' &&
+      response.patch !== undefined &&
+      (await this.#change(webhook, response.patch, admission, version))
     );
   }
 

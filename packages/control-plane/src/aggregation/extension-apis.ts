@@ -1,8 +1,8 @@
 import { type APIService, ApiError, deepEqual, resources, type Stored } from '@berth/api';
 import type { KindDirectory, ObjectChange, Requester } from '@berth/registry';
 import { messageOf } from '@berth/world';
-import type { ProxiedResponse, ProxiedRequest } from '../streams/proxy/proxy-exchange.ts';
-import { requestExtension, documentOf, type ExtensionDependencies, extensionTarget } from './extension-server.ts';
+import type { ProxiedRequest, ProxiedResponse } from '../streams/proxy/proxy-exchange.ts';
+import { documentOf, type ExtensionDependencies, extensionTarget, requestExtension } from './extension-server.ts';
 import { withRequesterHeaders } from './front-proxy.ts';
 
 /** An entry of an APIResourceList. */

@@ -7,7 +7,7 @@ import type { Doubt, ExtensionChange, LoopExtensions } from '../loops/loop-ports
 import { type ExtensionApi, type ExtensionApis, storesObjects } from './extension-apis.ts';
 import { type ExtensionKind, type KindClient, outageOf } from './kind-client.ts';
 import { MetadataInformer } from './kind-mirror.ts';
-import { verifyPlan, type LiveSources } from './live-premises.ts';
+import { type LiveSources, verifyPlan } from './live-premises.ts';
 
 export interface ExtensionObjectsOptions extends Pick<LiveSources, 'cache' | 'registry'> {
   readonly apis: Pick<ExtensionApis, 'all' | 'at' | 'ask' | 'onChange'>;

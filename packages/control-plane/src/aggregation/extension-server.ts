@@ -3,7 +3,7 @@ import type { ObjectCache } from '@berth/registry';
 import type { World } from '@berth/world';
 import { responseText } from '../http/answer-text.ts';
 import type { OpenStream } from '../http/stream-port.ts';
-import { exchange, type ProxiedResponse, type ProxiedRequest, secured } from '../streams/proxy/proxy-exchange.ts';
+import { exchange, type ProxiedRequest, type ProxiedResponse, secured } from '../streams/proxy/proxy-exchange.ts';
 import { type ProxyTarget, proxyTarget } from '../streams/proxy/proxy-target.ts';
 import { connectToTarget } from '../streams/proxy/target-connection.ts';
 import { bundleText, trustIn } from '../webhooks/outgoing-tls.ts';
@@ -53,7 +53,8 @@ export const documentBytesMax: number = 10 * 1024 * 1024;
 export async function documentOf({ message }: ProxiedResponse): Promise<unknown> {
   const text = await responseText(message, documentBytesMax);
   const { statusCode = 0 } = message;
-  if (statusCode !== 200) throw new Error(`the server responded with status ${statusCode}: ${statusMessageOf(text).slice(0, 300)}`);
+  if (statusCode !== 200)
+    throw new Error(`the server responded with status ${statusCode}: ${statusMessageOf(text).slice(0, 300)}`);
   return JSON.parse(text);
 }
 

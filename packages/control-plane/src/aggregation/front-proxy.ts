@@ -52,7 +52,10 @@ export class FrontProxy {
 const identityHeaders = /^(x-remote-|impersonate-)/;
 
 /** Replaces the client's identity and impersonation headers with those of the authenticated requester. */
-export function withRequesterHeaders<T extends OutgoingHttpHeaders>(headers: T, requester: Requester): OutgoingHttpHeaders {
+export function withRequesterHeaders<T extends OutgoingHttpHeaders>(
+  headers: T,
+  requester: Requester,
+): OutgoingHttpHeaders {
   const { extra = {}, groups, uid, user } = requester;
   const others = Object.entries(headers).filter(([name]) => !identityHeaders.test(name.toLowerCase()));
   return {

@@ -79,7 +79,8 @@ export class KindClient {
       return undefined;
     if (code !== 200) throw this.#responseError(code, text);
     const object = metadataOf(this.kind, JSON.parse(text));
-    if (object?.metadata.name !== place.name) throw new Error(`${this.kind.resource}: the response is not the requested object`);
+    if (object?.metadata.name !== place.name)
+      throw new Error(`${this.kind.resource}: the response is not the requested object`);
     return object;
   }
 

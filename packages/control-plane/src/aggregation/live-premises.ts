@@ -74,7 +74,8 @@ async function verifyNoDependents(premise: NobodyHolds, sources: LiveSources): P
   const { apis, cache, catchUp, clients } = sources;
   const { object: about, resource } = premise.owner;
   const unseen = { why: 'a dependent has not been seen yet' };
-  if (apis.some(({ availability }) => availability === undefined)) return { why: 'an extension API server has not been probed yet' };
+  if (apis.some(({ availability }) => availability === undefined))
+    return { why: 'an extension API server has not been probed yet' };
   const failures = apis.flatMap((api) => outageOf(api) ?? []);
   const isSettled = (): boolean => premise.propagation === 'Orphan' && failures.length > 0;
   for (const client of clients.values()) {

@@ -113,7 +113,9 @@ export class NamespaceSweeps implements Disposable {
     const seen = new Set<string>();
     for (const api of this.#apis) {
       if (api.availability?.status !== 'True') {
-        unavailable.push(`${api.group}/${api.version}: ${api.availability?.message ?? 'the server has not responded yet'}`);
+        unavailable.push(
+          `${api.group}/${api.version}: ${api.availability?.message ?? 'the server has not responded yet'}`,
+        );
         continue;
       }
       for (const kind of api.resources.filter(isDeletable)) {

@@ -5,7 +5,7 @@ import type { Authenticate, Credentials } from '../http/access.ts';
 import { parseResourcePath } from '../http/resource-path.ts';
 import type { ApiDoor } from '../security/authentication.ts';
 import type { FailureLimiter } from '../security/failure-limiter.ts';
-import type { OpenSession, BrowserSessionStore } from './session-ledger.ts';
+import type { BrowserSessionStore, OpenSession } from './session-ledger.ts';
 
 /** Marks a session that is just the user's own bearer token. The server stores nothing for such a session. */
 const tokenPrefix = 'token.';

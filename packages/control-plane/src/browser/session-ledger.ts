@@ -1,7 +1,7 @@
 import { type KeyValue, type Operation, prefixRange, requestLimits, type Store } from '@berth/store';
 import type { World } from '@berth/world';
 import { secretHash, secretMatches } from '../security/join-token.ts';
-import { type Credential, encrypt, decrypt } from './sealed-credential.ts';
+import { type Credential, decrypt, encrypt } from './sealed-credential.ts';
 
 const prefix = '/berth/browsers/';
 const linkPrefix = `${prefix}links/`;

@@ -128,10 +128,12 @@ async function sessionFromLogin(request: FastifyRequest, { ledger, limiter }: Se
     if (login?.kind === 'session') return login.text;
     if (login?.kind === 'token') return sessionOfToken(login.text);
     limiter.fail(request.ip);
-    throw new ApiError('Unauthorized', 'this login link has expired or was already used: run "berth dashboard" to create a new one');
+    throw new ApiError(
+      'Unauthorized',
+      'this login link has expired or was already used: run "berth dashboard" to create a new one',
+    );
   }
-  if (typeof token !== 'string')
-    throw badRequest('the request body must have a string field "token" or "code"');
+  if (typeof token !== 'string') throw badRequest('the request body must have a string field "token" or "code"');
   const text = token.trim();
   if (!tokenPattern.test(text)) throw badRequest('token: must be a bearer token without spaces');
   if (text.length > sessionLengthMax)

@@ -145,7 +145,10 @@ export function groupOf(group: ConsensusGroup | undefined): ConsensusGroup {
 function actionOf(text: string): MemberAction {
   const action = actions.find((candidate) => candidate === text);
   if (action !== undefined) return action;
-  throw new ApiError('NotFound', `unknown member action ${JSON.stringify(text)}: the actions are ${actions.join(', ')}`);
+  throw new ApiError(
+    'NotFound',
+    `unknown member action ${JSON.stringify(text)}: the actions are ${actions.join(', ')}`,
+  );
 }
 
 /** Finds a member by name or by id, because two members can briefly have the same name. */

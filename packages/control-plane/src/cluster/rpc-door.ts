@@ -86,7 +86,10 @@ export class RpcDoor implements Disposable {
 
   #rejectionOf({ certificate, identity, issuedMs, keyHash }: RpcCaller): Rejection | undefined {
     if (!this.#options.trust.trusts(certificate))
-      return { code: status.UNAVAILABLE, details: 'the CA that issued this certificate has been retired: renew the certificate and reconnect' };
+      return {
+        code: status.UNAVAILABLE,
+        details: 'the CA that issued this certificate has been retired: renew the certificate and reconnect',
+      };
     const validity = this.#options.ledger.validity(identity, keyHash, issuedMs);
     if (validity.kind === 'valid') return undefined;
     const { message: details, isRevoked } = validity;

@@ -43,9 +43,9 @@ export function streamRouter(options: StreamRouterOptions): OpenStream {
           gateway.metrics.tunnels.inc({ route: 'local' });
           return here;
         }
-        const there = await Promise.any(
-          otherGateways().map((address) => ask(clients.to(address), query, world)),
-        ).catch(() => undefined);
+        const there = await Promise.any(otherGateways().map((address) => ask(clients.to(address), query, world))).catch(
+          () => undefined,
+        );
         if (there !== undefined) gateway.metrics.tunnels.inc({ route: 'relay' });
         return there;
       };

@@ -117,7 +117,10 @@ function parseServerFile(text: string): ServerFile | undefined {
 }
 
 /** Throws when the store belongs to a cluster with other networks or another domain than this server has. */
-export async function checkAgainstStore({ dataDir, settings }: ServerDataDirectory, store: Pick<Store, 'range'>): Promise<void> {
+export async function checkAgainstStore(
+  { dataDir, settings }: ServerDataDirectory,
+  store: Pick<Store, 'range'>,
+): Promise<void> {
   const [kv] = (await store.range({ from: settingsKey, consistency: { kind: 'local' } })).kvs;
   const stored = kv === undefined ? settings : parsed<ClusterSettings>(kv);
   const field = differingSetting(settings, stored);
@@ -166,7 +169,9 @@ async function reopen(options: ServerDataDirectoryOptions, file: ServerFile): Pr
 function assertUnchanged(fixed: Partial<ClusterSettings>, given: Partial<ClusterSettings>): void {
   const field = differingSetting(fixed, given);
   if (field === undefined) return;
-  throw new Error(`${field} was set to ${fixed[field]} when the cluster was created and cannot be changed to ${given[field]}`);
+  throw new Error(
+    `${field} was set to ${fixed[field]} when the cluster was created and cannot be changed to ${given[field]}`,
+  );
 }
 
 /** Bootstraps a cluster, or adopts the existing store whose settings are in `stored`. */

@@ -145,7 +145,9 @@ function kubeletCalls(
   { authorize, cache, identities, reviewToken, self, store }: ServerState,
   starting: AsyncDisposableStack,
 ): Pick<RpcListenerOptions, 'issueServingCertificate' | 'reviewKubeletRequest'> {
-  const door = starting.use(createApiAuthenticator({ ledger: identities.ledger, trust, reviewToken, clock: world.clock }));
+  const door = starting.use(
+    createApiAuthenticator({ ledger: identities.ledger, trust, reviewToken, clock: world.clock }),
+  );
   const isServerAddress = (ip: string): boolean =>
     serverList(store, self).some(({ apiAddress }) => apiAddress.startsWith(`${ip}:`)) ||
     new X509Certificate(certificate.current.certificate).checkIP(ip) !== undefined;

@@ -97,7 +97,8 @@ export class UserShares {
   takeExplanation({ isExempt, name }: ShareHolder): Disposable | undefined {
     if (isExempt) return undefined;
     const taken = this.#explanations.take(name);
-    if (taken === undefined) throw this.#rejection('explanations', `${name} has too many pending scheduling explanations`);
+    if (taken === undefined)
+      throw this.#rejection('explanations', `${name} has too many pending scheduling explanations`);
     return taken;
   }
 

@@ -31,7 +31,8 @@ export function fetchServerHealth(
   clients.to(gatewayAddress).checkHealth({}, new Metadata(), { deadline }, (error, response) => {
     if (error === null) resolve(JSON.parse(response.problemsJson) as readonly HealthProblem[]);
     else if (error.code === status.UNIMPLEMENTED) resolve([]);
-    else if (error.code === status.DEADLINE_EXCEEDED) reject(new Error(`no response within ${responseTimeoutMs / 1_000} s`));
+    else if (error.code === status.DEADLINE_EXCEEDED)
+      reject(new Error(`no response within ${responseTimeoutMs / 1_000} s`));
     else reject(new Error(error.code === status.UNAVAILABLE ? 'the connection failed' : error.details));
   });
   return promise;

@@ -20,7 +20,11 @@ export function logAccess(request: FastifyRequest, code: number, elapsedMs: numb
     verb,
     ...(resource === undefined
       ? { path: truncate(path) }
-      : { resource: truncate(resourceText(resource)), namespace: truncate(resource.namespace), name: truncate(resource.name) }),
+      : {
+          resource: truncate(resourceText(resource)),
+          namespace: truncate(resource.namespace),
+          name: truncate(resource.name),
+        }),
     code,
     ms: Math.round(elapsedMs * 10) / 10,
     agent: truncate(request.headers['user-agent']),
@@ -33,8 +37,12 @@ export function logAccess(request: FastifyRequest, code: number, elapsedMs: numb
 }
 
 /** Truncates audit annotations in number and length to fit a log line. */
-export function annotationsText(auditAnnotations: ReadonlyMap<string, string>): Readonly<Record<string, string | undefined>> {
-  return Object.fromEntries([...auditAnnotations].slice(0, notesMax).map(([key, value]) => [key, value.slice(0, noteLengthMax)]));
+export function annotationsText(
+  auditAnnotations: ReadonlyMap<string, string>,
+): Readonly<Record<string, string | undefined>> {
+  return Object.fromEntries(
+    [...auditAnnotations].slice(0, notesMax).map(([key, value]) => [key, value.slice(0, noteLengthMax)]),
+  );
 }
 
 function truncate(text: string | undefined): string | undefined {

@@ -11,7 +11,7 @@ import { discoveryRoutes } from './discovery-routes.ts';
 import { sendError } from './error-answer.ts';
 import { EventEncodings } from './event-encoding.ts';
 import { healthMetricsRoute, healthRoutes } from './health-routes.ts';
-import { sendInChunks, compressForBrowsers } from './large-answer.ts';
+import { compressForBrowsers, sendInChunks } from './large-answer.ts';
 import { LargeBodies } from './large-bodies.ts';
 import { listeningApp, secureContext, trackSessions } from './listening-app.ts';
 import { OpenConnections } from './open-connections.ts';

@@ -2,7 +2,7 @@ import { parentPort } from 'node:worker_threads';
 import { ApiError } from '@berth/api';
 import { keepCompiledCode } from '@berth/world';
 import { type BodyText, readBodyText } from './body-text.ts';
-import type { BodyRequest, BodyReply } from './large-bodies.ts';
+import type { BodyReply, BodyRequest } from './large-bodies.ts';
 
 /** The worker thread of `LargeBodies`. It replies to each request in order. */
 function serve(port: NonNullable<typeof parentPort>): void {

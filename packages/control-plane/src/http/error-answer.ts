@@ -10,7 +10,8 @@ import { discardBody } from './unwanted-body.ts';
 const frameworkErrors: Readonly<Record<string, (bodyBytesMax: number) => ApiError>> = {
   FST_ERR_CTP_BODY_TOO_LARGE: requestEntityTooLarge,
   FST_ERR_CTP_INVALID_MEDIA_TYPE: () => unsupportedMediaType(bodyMediaTypes),
-  FST_ERR_CTP_INVALID_CONTENT_LENGTH: () => badRequest('the length of the body does not match the Content-Length header'),
+  FST_ERR_CTP_INVALID_CONTENT_LENGTH: () =>
+    badRequest('the length of the body does not match the Content-Length header'),
   FST_ERR_CTP_EMPTY_JSON_BODY: () => badRequest('the body must not be empty'),
   FST_ERR_CTP_INVALID_JSON_BODY: () => badRequest('the body is not valid JSON'),
   FST_ERR_BAD_URL: () => badRequest('the path is not a valid URL'),

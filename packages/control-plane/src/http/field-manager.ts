@@ -14,7 +14,8 @@ export function fieldManagerOf(call: ApiCall): { readonly name: string; readonly
 /** Server-side apply requires an explicit field manager, which owns the applied fields. */
 export function applierOf(call: ApiCall): { readonly manager: string; readonly force: boolean } {
   const manager = checkedName(queryText(call.query, 'fieldManager') ?? '');
-  if (manager === '') throw invalidPatchOptions((errors) => errors.required('fieldManager', 'is required for apply patch'));
+  if (manager === '')
+    throw invalidPatchOptions((errors) => errors.required('fieldManager', 'is required for apply patch'));
   return { manager, force: queryFlag(call.query, 'force') ?? false };
 }
 
@@ -24,9 +25,12 @@ export function rejectForce(call: ApiCall): void {
 }
 
 function checkedName(name: string): string {
-  if (Buffer.byteLength(name) > nameBytesMax) throw invalidPatchOptions((errors) => errors.tooLong('fieldManager', nameBytesMax));
+  if (Buffer.byteLength(name) > nameBytesMax)
+    throw invalidPatchOptions((errors) => errors.tooLong('fieldManager', nameBytesMax));
   if (/\p{C}/u.test(name))
-    throw invalidPatchOptions((errors) => errors.invalid('fieldManager', name, 'should only contain printable characters'));
+    throw invalidPatchOptions((errors) =>
+      errors.invalid('fieldManager', name, 'should only contain printable characters'),
+    );
   return name;
 }
 

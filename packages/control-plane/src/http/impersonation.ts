@@ -43,7 +43,8 @@ export async function impersonated(
   }
   const { extra, uid, user } = requested;
   const account = serviceAccountPattern.exec(user);
-  const own = requested.groups.length > 0 || account === null ? requested.groups : serviceAccountGroups(account[1] ?? '');
+  const own =
+    requested.groups.length > 0 || account === null ? requested.groups : serviceAccountGroups(account[1] ?? '');
   return {
     user,
     groups: withAuthenticationGroup(user, own),

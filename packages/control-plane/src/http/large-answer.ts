@@ -15,7 +15,11 @@ const zip = promisify(gzip);
  * An `onSend` hook that compresses large responses for browsers, which may be remote. Other clients are usually close,
  * so compression would only add latency.
  */
-export async function compressForBrowsers(request: FastifyRequest, reply: FastifyReply, payload: unknown): Promise<unknown> {
+export async function compressForBrowsers(
+  request: FastifyRequest,
+  reply: FastifyReply,
+  payload: unknown,
+): Promise<unknown> {
   const { 'accept-encoding': accepted = '', 'sec-fetch-mode': mode } = request.headers;
   const isBrowser = mode !== undefined && /\bgzip\b/.test(String(accepted));
   if (!isBrowser || !(payload instanceof Uint8Array) || payload.length < zippedFromBytes) return payload;

@@ -82,7 +82,9 @@ export class LargeBodies implements AsyncDisposable {
       else pending?.reject(badRequest(reply.error));
     });
     thread.on('error', (error) => this.#onWorkerLost(thread, error));
-    thread.on('exit', (code) => this.#onWorkerLost(thread, new Error(`the body decoding worker exited with code ${code}`)));
+    thread.on('exit', (code) =>
+      this.#onWorkerLost(thread, new Error(`the body decoding worker exited with code ${code}`)),
+    );
     return thread;
   }
 

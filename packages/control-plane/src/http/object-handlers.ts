@@ -134,7 +134,12 @@ function versioned(kind: Kind, name: string, sent: unknown): unknown {
 }
 
 /** Creates an object on PUT. As in Kubernetes, the resourceVersion of the deleted object is ignored. */
-async function createMissing(call: ApiCall, sent: unknown, context: WriteContext, missing: ApiError): Promise<ApiResponse> {
+async function createMissing(
+  call: ApiCall,
+  sent: unknown,
+  context: WriteContext,
+  missing: ApiError,
+): Promise<ApiResponse> {
   const name = nameOf(call);
   const { metadata = {}, ...rest } = (sent ?? {}) as { readonly metadata?: ObjectMeta };
   const { resourceVersion: _version, ...given } = metadata ?? {};

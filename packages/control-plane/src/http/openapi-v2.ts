@@ -36,8 +36,7 @@ function operation({ parameters = [], requestBody, responses, ...facts }: Fields
   const { content = {} } = (requestBody ?? {}) as Content;
   const [sent] = Object.values(content);
   const answers = Object.entries(responses as Readonly<Record<string, Fields & Content>>);
-  const body =
-    sent === undefined ? [] : [{ name: 'body', in: 'body', required: true, schema: v2Schema(sent.schema) }];
+  const body = sent === undefined ? [] : [{ name: 'body', in: 'body', required: true, schema: v2Schema(sent.schema) }];
   return {
     ...facts,
     schemes: ['https'],

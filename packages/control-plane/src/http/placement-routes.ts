@@ -15,7 +15,11 @@ const replicasDefault = 1_000;
 const gainDefault = 100;
 
 /** The read-only routes for `berth explain` and `berth rebalance --plan`. They require authorization. */
-export function placementRoutes(app: FastifyInstance, server: HandlerDependencies, questions: PlacementQuestions): void {
+export function placementRoutes(
+  app: FastifyInstance,
+  server: HandlerDependencies,
+  questions: PlacementQuestions,
+): void {
   app.get<{ Params: { namespace: string; name: string } }>('/berth/v1/explain/:namespace/:name', async (request) => {
     const { params, query } = request;
     const { requester } = stateOf(request);
@@ -32,7 +36,11 @@ export function placementRoutes(app: FastifyInstance, server: HandlerDependencie
   app.get<{ Params: { namespace: string; name: string } }>(
     '/berth/v1/headroom/:namespace/:name',
     async ({ params, query }) => {
-      const answered = await questions.headroom(params.namespace, params.name, countIn(query, 'copies', replicasDefault));
+      const answered = await questions.headroom(
+        params.namespace,
+        params.name,
+        countIn(query, 'copies', replicasDefault),
+      );
       if (answered === undefined) throw notFound({ group: '', resource: 'pods' }, params.name);
       const { revision, answer } = answered;
       return { ...params, revision, ...answer, byNode: Object.fromEntries(answer.byNode) };

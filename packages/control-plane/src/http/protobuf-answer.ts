@@ -30,7 +30,11 @@ export function inAcceptedEncoding(call: RequestedKind, response: ApiResponse): 
 }
 
 /** Events as `WatchEvent { 1: type, 2: RawExtension { 1: object } }`. Over HTTP, each has its length in four bytes before it. */
-export function protobufWatchFormat(kind: Kind, form: WatchFormat, { framed }: { readonly framed: boolean }): WatchFormat {
+export function protobufWatchFormat(
+  kind: Kind,
+  form: WatchFormat,
+  { framed }: { readonly framed: boolean },
+): WatchFormat {
   const convert = (line: Buffer): Buffer => {
     const { type, object } = parsed(line) as { readonly type: string; readonly object: Typed };
     const event = Buffer.concat([

@@ -42,7 +42,8 @@ export function setState(request: FastifyRequest, state: RequestState): void {
 
 export function stateOf(request: FastifyRequest): RequestState {
   const state = states.get(request);
-  if (state === undefined) throw new Error(`the request for ${request.url} has no state because the onRequest hook did not run`);
+  if (state === undefined)
+    throw new Error(`the request for ${request.url} has no state because the onRequest hook did not run`);
   return state;
 }
 

@@ -86,7 +86,12 @@ function respond(call: ApiCall, content: object): ApiResponse {
   );
 }
 
-async function accessResponse(call: ApiCall, spec: object, who: Requester, asked: AskedAttributes): Promise<ApiResponse> {
+async function accessResponse(
+  call: ApiCall,
+  spec: object,
+  who: Requester,
+  asked: AskedAttributes,
+): Promise<ApiResponse> {
   const { allowed, reason } = await call.server.authorize(who, accessOf(asked));
   return respond(call, { spec, status: { allowed, ...(reason === undefined ? {} : { reason }) } });
 }

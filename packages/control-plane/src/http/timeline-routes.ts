@@ -9,7 +9,12 @@ import type { HandlerDependencies } from './server-parts.ts';
 import { Visibility } from './visibility.ts';
 
 /** Omitted by default: they change constantly and describe other objects, which have their own history. */
-const omittedByDefault = new Set(['events', 'leases.coordination.k8s.io', 'endpoints', 'endpointslices.discovery.k8s.io']);
+const omittedByDefault = new Set([
+  'events',
+  'leases.coordination.k8s.io',
+  'endpoints',
+  'endpointslices.discovery.k8s.io',
+]);
 
 /** `GET /berth/v1/history`: the changes of all objects that the user may list. */
 export function timelineRoutes(app: FastifyInstance, server: HandlerDependencies): void {

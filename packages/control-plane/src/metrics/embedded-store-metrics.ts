@@ -9,7 +9,10 @@ type Peer = Core['status']['peers'][number];
 /** Scalars of the store on the main thread. */
 const storeGauges: Readonly<Record<string, { readonly help: string; read(metrics: Metrics): number }>> = {
   berth_store_keys: { help: 'Keys in the current state.', read: ({ keys }) => keys },
-  berth_store_history_bytes: { help: 'Size of the retained history on disk.', read: ({ historyBytes }) => historyBytes },
+  berth_store_history_bytes: {
+    help: 'Size of the retained history on disk.',
+    read: ({ historyBytes }) => historyBytes,
+  },
   berth_store_backlog_bytes: {
     help: 'Bytes that are applied in memory but not yet written to disk.',
     read: ({ backlogBytes }) => backlogBytes,

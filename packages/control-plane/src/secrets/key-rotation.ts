@@ -66,7 +66,8 @@ export class KeyRotation implements AsyncDisposable {
     this.#shared.follow(
       () => this.#step(),
       (error) => {
-        if (String(error) !== last) options.log.warn({ err: error }, 'a step of the Secret key rotation failed and will be retried');
+        if (String(error) !== last)
+          options.log.warn({ err: error }, 'a step of the Secret key rotation failed and will be retried');
         last = String(error);
       },
     );
@@ -85,8 +86,12 @@ export class KeyRotation implements AsyncDisposable {
   async begin(): Promise<void> {
     const found = await this.#shared.read('linearizable');
     if (found.record?.phase === 'rewriting')
-      throw new ApiError('Conflict', 'a key rotation is already in progress: run "berth secrets status" to see its state');
-    if (!(await this.#distribute(found))) throw new ApiError('Conflict', 'another key rotation was started at the same time');
+      throw new ApiError(
+        'Conflict',
+        'a key rotation is already in progress: run "berth secrets status" to see its state',
+      );
+    if (!(await this.#distribute(found)))
+      throw new ApiError('Conflict', 'another key rotation was started at the same time');
   }
 
   async status(): Promise<KeyStatus | undefined> {

@@ -26,7 +26,8 @@ export function encryptedStore(store: Store, encryption: SecretEncryption): Stor
     const known = events.get(event);
     if (known !== undefined) return known;
     const previous = event.previous && encryption.open(event.previous);
-    const opened = event.kind === 'put' ? { ...event, kv: encryption.open(event.kv), previous } : { ...event, previous };
+    const opened =
+      event.kind === 'put' ? { ...event, kv: encryption.open(event.kv), previous } : { ...event, previous };
     events.set(event, opened);
     return opened;
   };

@@ -36,7 +36,12 @@ export function secretKey(bytes: Uint8Array): SecretKey {
  * Encrypts a value as format byte, key id, nonce, ciphertext and tag. The storage key is authenticated, so the value
  * cannot be decrypted under another one.
  */
-export function encrypt(storageKey: string, value: Uint8Array, key: SecretKey, random: Pick<Random, 'bytes'>): Uint8Array {
+export function encrypt(
+  storageKey: string,
+  value: Uint8Array,
+  key: SecretKey,
+  random: Pick<Random, 'bytes'>,
+): Uint8Array {
   const nonce = random.bytes(nonceBytes);
   const encryptor = createCipheriv(cipher, key.bytes, nonce).setAAD(Buffer.from(storageKey));
   const head = Buffer.concat([Uint8Array.of(formatByte), Buffer.from(key.id, 'hex'), nonce]);

@@ -31,7 +31,13 @@ export async function countSecrets(store: Store, key: string): Promise<SecretCou
 }
 
 /** Re-encrypts, one by one, every Secret that does not use the key. Resolves to their number. */
-export async function reencryptSecrets({ fence, key, encryption, serverName, store }: ReencryptionOptions): Promise<number> {
+export async function reencryptSecrets({
+  fence,
+  key,
+  encryption,
+  serverName,
+  store,
+}: ReencryptionOptions): Promise<number> {
   let count = 0;
   for await (const kv of storedSecrets(store)) {
     if (encryptionKeyId(kv.value) === key) continue;

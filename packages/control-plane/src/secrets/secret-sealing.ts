@@ -3,7 +3,7 @@ import { parseStorageKey, storageRange } from '@berth/registry';
 import type { KeyValue } from '@berth/store';
 import type { Random } from '@berth/world';
 import type { KeyRing } from './key-ring.ts';
-import { encrypt, encryptionKeyId, decrypt } from './sealed-value.ts';
+import { decrypt, encrypt, encryptionKeyId } from './sealed-value.ts';
 
 /** Where Secrets are stored. */
 export const secretRange: { readonly from: string; readonly to?: string } = storageRange(resources.secrets);

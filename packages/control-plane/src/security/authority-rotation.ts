@@ -75,16 +75,23 @@ export class CaRotation implements AsyncDisposable {
       next: next.hash,
       startedMs: world.clock.wallMs(),
     } as const;
-    if (!(await this.#write(kv, begun))) throw new ApiError('Conflict', 'another CA rotation was started at the same time');
+    if (!(await this.#write(kv, begun)))
+      throw new ApiError('Conflict', 'another CA rotation was started at the same time');
   }
 
   /** Retires the old CA. */
   async end(): Promise<void> {
     const { kv, record } = await this.#shared.read('linearizable');
     if (record?.phase !== 'overlapping')
-      throw new ApiError('Conflict', `there is no old CA to retire now: ${record === undefined ? 'no CA rotation was started' : `the rotation is in the phase ${record.phase}`}`);
+      throw new ApiError(
+        'Conflict',
+        `there is no old CA to retire now: ${record === undefined ? 'no CA rotation was started' : `the rotation is in the phase ${record.phase}`}`,
+      );
     if (!(await this.#write(kv, { ...record, phase: 'ending' })))
-      throw new ApiError('Conflict', 'the CA rotation has advanced in the meantime: run "berth ca status" to see its state');
+      throw new ApiError(
+        'Conflict',
+        'the CA rotation has advanced in the meantime: run "berth ca status" to see its state',
+      );
   }
 
   /** Resolves to undefined if the CA was never rotated. */
@@ -117,7 +124,8 @@ export class CaRotation implements AsyncDisposable {
   async #learn(hash: string): Promise<void> {
     const next = await this.#options.fetchCa(hash);
     if (next === undefined) throw new Error(`no server has the key of the CA ${hash}`);
-    if (certificateHash(next.certificate) !== hash) throw new Error(`a server sent a CA that does not match the hash ${hash}`);
+    if (certificateHash(next.certificate) !== hash)
+      throw new Error(`a server sent a CA that does not match the hash ${hash}`);
     await this.#options.trust.learn(next);
   }
 

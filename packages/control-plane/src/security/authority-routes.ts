@@ -83,7 +83,9 @@ const noDependents: Dependents = { nodes: [], administrators: [], users: [] };
 function dependentsOf(next: string, { ledger, nodes, wallMs }: CaRoutesOptions): Dependents {
   const depends = (kind: Identity['kind']) => (name: string) => {
     const { record, revocation } = ledger.entry({ kind, name });
-    return revocation === undefined && record?.issuer !== next && (record?.endsMs ?? Number.POSITIVE_INFINITY) > wallMs();
+    return (
+      revocation === undefined && record?.issuer !== next && (record?.endsMs ?? Number.POSITIVE_INFINITY) > wallMs()
+    );
   };
   const isPerson = (name: string): boolean => !name.startsWith(`${adminIdentity.name}@`);
   return {

@@ -35,7 +35,8 @@ export function rbacAuthorizer({ cache, newest }: RbacAuthorizerOptions): Author
       if (decision.allowed || freshness === 'cached') return decision;
     }
     await newest();
-    if (!cache.synced) throw serviceUnavailable('this server has not loaded the RBAC roles yet: retry, or try another server');
+    if (!cache.synced)
+      throw serviceUnavailable('this server has not loaded the RBAC roles yet: retry, or try another server');
     return decide(cache, requester, access);
   };
 }

@@ -15,7 +15,7 @@ import type { AdmissionRequest, AdmissionStep, ObjectDraft } from '@berth/regist
 import type { World } from '@berth/world';
 import type { Authorize } from '../http/access.ts';
 import type { CertificateAuthority } from './certificate-authority.ts';
-import { type Identity, hasPrivilegedGroup } from './identity.ts';
+import { hasPrivilegedGroup, type Identity } from './identity.ts';
 import type { IdentityRegistrar } from './identity-registrar.ts';
 import { requireSignerPermission } from './signer-rights.ts';
 import { type ClientRequest, publicKeyHash, readClientRequest } from './x509.ts';
@@ -132,7 +132,8 @@ async function sign(
 function validationError({ commonName, organizations }: ClientRequest, usages: readonly string[]): string | undefined {
   if (commonName === '') return 'the subject of the request must have a common name';
   if (commonName === frontProxyName) return `the name ${frontProxyName} is reserved for the servers of the cluster`;
-  if (hasPrivilegedGroup(organizations)) return `the groups ${organizations.join(', ')} are privileged and cannot be requested`;
+  if (hasPrivilegedGroup(organizations))
+    return `the groups ${organizations.join(', ')} are privileged and cannot be requested`;
   const unknown = usages.filter((usage) => !usagesAllowed.has(usage));
   if (unknown.length > 0) return `usages: ${ownSigner} does not issue certificates for ${unknown.join(', ')}`;
   return usages.includes('client auth') ? undefined : 'usages: must contain "client auth"';

@@ -16,13 +16,11 @@ export function grpcServerCredentials(source: TlsSource): ServerCredentials {
  * Mutual TLS to another server. Host names are not compared: a server is identified by the cluster CA and the
  * organization in its certificate (proto/join-protocol.md, step 2), and must not be revoked.
  */
-export function grpcChannelCredentials(
-  source: TlsSource,
-  ledger: Pick<IdentityCache, 'validity'>,
-): ChannelCredentials {
+export function grpcChannelCredentials(source: TlsSource, ledger: Pick<IdentityCache, 'validity'>): ChannelCredentials {
   const provider = new FollowingCertificateProvider(source);
   return experimental.createCertificateProviderChannelCredentials(provider, provider, {
-    checkServerIdentity: (_host, certificate) => serverIdentityFault(certificate) ?? revocationError(certificate, ledger),
+    checkServerIdentity: (_host, certificate) =>
+      serverIdentityFault(certificate) ?? revocationError(certificate, ledger),
   });
 }
 

@@ -92,8 +92,14 @@ const identityKinds: readonly Identity['kind'][] = ['admin', 'node', 'server', '
  * node certificate that was issued (`issuedMs`) after its record is valid too, because the node has renewed it since
  * the restored snapshot.
  */
-export function validityOf(identity: Identity, key: string, { record, revocation }: IdentityEntry, issuedMs = 0): Validity {
-  if (revocation !== undefined) return { kind: 'rejected', isRevoked: true, message: revokedNameMessage(identity, revocation) };
+export function validityOf(
+  identity: Identity,
+  key: string,
+  { record, revocation }: IdentityEntry,
+  issuedMs = 0,
+): Validity {
+  if (revocation !== undefined)
+    return { kind: 'rejected', isRevoked: true, message: revokedNameMessage(identity, revocation) };
   if (record === undefined || record.keys.includes(key)) return { kind: 'valid' };
   if (record.struckKeys?.includes(key) === true)
     return { kind: 'rejected', isRevoked: true, message: revokedKeyMessage(identity) };

@@ -8,10 +8,10 @@ import {
   parseRecord,
   parseRevocation,
   recordKey,
-  type Validity,
-  validityOf,
   revocationKey,
   revoke,
+  type Validity,
+  validityOf,
 } from './identity-records.ts';
 
 export type MachineKind = 'node' | 'server';
@@ -57,7 +57,10 @@ export interface IdentityRegistrar {
         const isFresh = record !== undefined && Math.abs(joinedMs - record.joinedMs) < claimGraceMs;
         if (revocation === undefined && record !== undefined && (isFresh || (await isPresent())))
           return { outcome: 'taken' };
-        return { outcome: 'claimed', next: successor({ record, revocation }, { keys: [key], joinedMs, issuer: issuer() }) };
+        return {
+          outcome: 'claimed',
+          next: successor({ record, revocation }, { keys: [key], joinedMs, issuer: issuer() }),
+        };
       }),
     extend: (identity, key, next, issuedMs) =>
       decide<Validity>(store, identity, 'name:renew', async (entry) => {

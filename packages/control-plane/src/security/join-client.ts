@@ -126,7 +126,8 @@ export function exchange(url: URL, { method, body, timeoutMs, trust }: Exchange)
       let size = 0;
       response.on('data', (chunk: Buffer) => {
         size += chunk.length;
-        if (size > responseBytesMax) response.destroy(new Error(`the response is larger than ${responseBytesMax} bytes`));
+        if (size > responseBytesMax)
+          response.destroy(new Error(`the response is larger than ${responseBytesMax} bytes`));
         else chunks.push(chunk);
       });
       response.on('error', unreachable);

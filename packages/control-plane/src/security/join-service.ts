@@ -100,9 +100,15 @@ export class JoinService {
     if (identity.kind === 'server')
       return rejected('Forbidden', 'a server renews its certificate itself: it holds the key of the cluster CA');
     if (identity.kind === 'admin')
-      return rejected('Forbidden', 'an administrator certificate cannot be renewed: another administrator must create a new kubeconfig with "berth admin add"');
+      return rejected(
+        'Forbidden',
+        'an administrator certificate cannot be renewed: another administrator must create a new kubeconfig with "berth admin add"',
+      );
     if (identity.kind === 'user')
-      return rejected('Forbidden', 'a user certificate cannot be renewed: an administrator must create a new kubeconfig with "berth user add"');
+      return rejected(
+        'Forbidden',
+        'a user certificate cannot be renewed: an administrator must create a new kubeconfig with "berth user add"',
+      );
     const key = await requestedKey(certificateRequest);
     if (typeof key !== 'string') return key;
     // A date in the future proves nothing about the order in which certificates were issued.
@@ -121,7 +127,8 @@ export class JoinService {
       return rejected('BadRequest', 'token: must look like "berth1.<role>.<id>.<secret>.<ca-hash>"');
     const verdict = await this.#options.tokens.verify(token);
     if (verdict.kind === 'rejected') return rejected('Unauthorized', verdict.message);
-    const mismatch = roleMismatch(verdict.token, request) ?? this.#encryptionSupportError(request) ?? this.#gapSupportError(request);
+    const mismatch =
+      roleMismatch(verdict.token, request) ?? this.#encryptionSupportError(request) ?? this.#gapSupportError(request);
     if (mismatch !== undefined) return rejected('Forbidden', mismatch);
     const key = await requestedKey(request.certificateRequest);
     if (typeof key !== 'string') return key;

@@ -49,7 +49,8 @@ export class ProviderKeys {
     try {
       const page = await getJson(`${settings.issuer.replace(/\/$/, '')}/.well-known/openid-configuration`, settings.ca);
       const { issuer, jwks_uri: address } = page as { readonly issuer?: string; readonly jwks_uri?: string };
-      if (issuer !== settings.issuer) throw new Error(`its discovery document has the issuer ${JSON.stringify(issuer)}`);
+      if (issuer !== settings.issuer)
+        throw new Error(`its discovery document has the issuer ${JSON.stringify(issuer)}`);
       this.#keys = createLocalJWKSet((await getJson(String(address), settings.ca)) as JSONWebKeySet);
       this.#refreshAtMs = nowMs + refreshMs;
       return this.#keys;

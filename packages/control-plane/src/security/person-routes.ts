@@ -2,7 +2,7 @@ import { ApiError, formatTime } from '@berth/api';
 import type { Clock } from '@berth/world';
 import type { FastifyInstance } from 'fastify';
 import type { CertificateAuthority } from './certificate-authority.ts';
-import { adminIdentity, type Identity, hasPrivilegedGroup, nameFault } from './identity.ts';
+import { adminIdentity, hasPrivilegedGroup, type Identity, nameFault } from './identity.ts';
 import type { IdentityCache } from './identity-ledger.ts';
 import type { IdentityEntry } from './identity-records.ts';
 import type { IdentityRegistrar } from './identity-registrar.ts';
@@ -99,7 +99,8 @@ function parseNewUser(kind: UserType, body: unknown): Parsed<NewUser> {
   if (error !== undefined) return { error };
   if (!isTextList(groups) || groups.length > groupsMax || (kind === 'admin' && groups.length > 0))
     return { error: `groups: must be a list of at most ${groupsMax} strings, and is allowed only for users` };
-  if (hasPrivilegedGroup(groups)) return { error: `groups: ${groups.join(', ')} includes a privileged group, which a user cannot have` };
+  if (hasPrivilegedGroup(groups))
+    return { error: `groups: ${groups.join(', ')} includes a privileged group, which a user cannot have` };
   if (typeof certificateRequest !== 'string') return { error: 'certificateRequest: must be a string' };
   const { max, min } = ttlSecondsRange;
   if (!Number.isInteger(ttlSeconds) || Number(ttlSeconds) < min || Number(ttlSeconds) > max)

@@ -6,8 +6,8 @@ import type { TokenRole } from './join-token.ts';
 import {
   descriptionLengthMax,
   isExpired,
-  type NewToken,
   type JoinTokenStore,
+  type NewToken,
   type TokenRecord,
   tokenTtlSeconds,
 } from './token-ledger.ts';

@@ -85,7 +85,11 @@ function requestedStreamsOf(query: Query): RequestedStreams {
   throw badRequest('you must specify at least one of stdin, stdout, stderr');
 }
 
-async function accept({ reply, server }: ApiCall, upgrade: Upgrade, requested: RequestedStreams): Promise<StreamClient> {
+async function accept(
+  { reply, server }: ApiCall,
+  upgrade: Upgrade,
+  requested: RequestedStreams,
+): Promise<StreamClient> {
   if (isWebSocket(upgrade)) {
     const accepted = await acceptWebSocket(upgrade, channelProtocols, server.world.timers);
     reply.hijack();

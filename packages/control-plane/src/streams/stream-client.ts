@@ -16,7 +16,9 @@ export interface StreamClient {
   finish(status: Buffer): void;
 }
 
-const interruptedStatus = Buffer.from(JSON.stringify(internalError('the connection to the node was interrupted').status));
+const interruptedStatus = Buffer.from(
+  JSON.stringify(internalError('the connection to the node was interrupted').status),
+);
 
 /** Relays between a client and a process on a node, with backpressure in both directions, until either side closes. */
 export async function relayProgram(client: StreamClient, node: ChannelEnd): Promise<void> {

@@ -126,7 +126,11 @@ async function connectTo(
   if (service === undefined) return await connectToUrl(url, ca, signal);
   const name = `https:${service.name}:${service.port ?? 443}`;
   const path = { group: '', version: 'v1', plural: 'services', namespace: service.namespace, name };
-  const connection = await connectToTarget(dependencies.openStream, proxyTarget({ server: dependencies, path }), signal);
+  const connection = await connectToTarget(
+    dependencies.openStream,
+    proxyTarget({ server: dependencies, path }),
+    signal,
+  );
   return trustIn({ ca }).connect({ socket: connection, servername: hostOf(service) });
 }
 
@@ -141,6 +145,7 @@ function responseOf(call: ReturnType<typeof httpRequest>, body: Buffer): Promise
 async function readText(message: IncomingMessage): Promise<string> {
   const text = await responseText(message, responseBytesMax);
   const { statusCode = 0 } = message;
-  if (statusCode < 200 || statusCode > 299) throw new Error(`the webhook responded with status ${statusCode}: ${text.slice(0, 200)}`);
+  if (statusCode < 200 || statusCode > 299)
+    throw new Error(`the webhook responded with status ${statusCode}: ${text.slice(0, 200)}`);
   return text;
 }

@@ -81,9 +81,12 @@ async function outcome(presented: Issued, bundle: string): Promise<unknown> {
   let requests = 0;
   const url = `https://127.0.0.1:${await serve(presented, () => requests++)}`;
   const address = { url, caBundle: Buffer.from(bundle).toString('base64') };
-  const result = await callWebhook({ world: realWorld } as WebhookDependencies, address, {}, { timeoutMs: 30_000 }).catch(
-    ({ message }) => message,
-  );
+  const result = await callWebhook(
+    { world: realWorld } as WebhookDependencies,
+    address,
+    {},
+    { timeoutMs: 30_000 },
+  ).catch(({ message }) => message);
   expect(requests).toBe(result === 'trusted' ? 1 : 0);
   return result;
 }

@@ -31,7 +31,10 @@ export class WebhookServer implements AsyncDisposable {
     const server = createServer({ cert, key: keys.privateKey });
     const opened = new WebhookServer(server, Buffer.from(authority.certificate).toString('base64'));
     server.on('request', async (call, reply) => {
-      const { apiVersion, request } = (await json(call)) as { readonly apiVersion: string; readonly request: ReviewRequest };
+      const { apiVersion, request } = (await json(call)) as {
+        readonly apiVersion: string;
+        readonly request: ReviewRequest;
+      };
       opened.asked.push(request);
       const response = { uid: request.uid, ...(await answer(request, call.url ?? '')) };
       reply.setHeader('content-type', 'application/json');

@@ -19,7 +19,10 @@ function webhook(server: Pick<WebhookServer, 'client'>, more: object = {}): obje
   return { name: 'gate.example.com', clientConfig: server.client, ...common, ...more };
 }
 
-function configuration(name: string, ...webhooks: readonly object[]): { readonly metadata: object; readonly webhooks: unknown } {
+function configuration(
+  name: string,
+  ...webhooks: readonly object[]
+): { readonly metadata: object; readonly webhooks: unknown } {
   return { metadata: { name }, webhooks };
 }
 
@@ -113,7 +116,7 @@ describe('a validating webhook', () => {
     await cluster.put(validating, configuration('one', hanging));
     expect(await rejection(create('a'))).toEqual({
       code: 500,
-      message: `Internal error occurred: failed calling webhook "gate.example.com": failed to call webhook: Post "https://127.0.0.1:${server.port}/admit?timeout=1s": context deadline exceeded: no answer within 1 s`,
+      message: `Internal error occurred: failed calling webhook "gate.example.com": failed to call webhook: Post "https://127.0.0.1:${server.port}/admit?timeout=1s": context deadline exceeded: no response within 1 s`,
     });
     // The write was attempted twice with the same review.
     expect(server.asked).toHaveLength(1);
@@ -166,7 +169,10 @@ describe('a validating webhook', () => {
   test('with an untrusted certificate is rejected', async () => {
     await using server = await WebhookServer.open(() => ({ allowed: true }));
     await using other = await WebhookServer.open(() => ({ allowed: true }));
-    await cluster.put(validating, configuration('one', webhook({ client: { ...server.client, caBundle: other.caBundle } })));
+    await cluster.put(
+      validating,
+      configuration('one', webhook({ client: { ...server.client, caBundle: other.caBundle } })),
+    );
     expect((await rejection(create('a'))).message).toMatch(/failed calling webhook .*certificate/);
   });
 

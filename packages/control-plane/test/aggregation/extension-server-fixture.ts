@@ -41,10 +41,14 @@ export class ExtensionServer implements AsyncDisposable {
       if (url === `/apis/${group}/v3`)
         return respond({ resources: [null, { namespaced: true }, { ...flunder, verbs: null }] });
       if (url === '/openapi/v3')
-        return respond({ paths: { [`apis/${group}/v1`]: { serverRelativeURL: `/openapi/v3/apis/${group}/v1?hash=AB` } } });
+        return respond({
+          paths: { [`apis/${group}/v1`]: { serverRelativeURL: `/openapi/v3/apis/${group}/v1?hash=AB` } },
+        });
       const { CN } = (asked.socket as TLSSocket).getPeerCertificate().subject;
       const { authorization, 'impersonate-user': impersonateUser } = asked.headers;
-      const remoteHeaders = Object.fromEntries(Object.entries(asked.headers).filter(([name]) => name.startsWith('x-remote-')));
+      const remoteHeaders = Object.fromEntries(
+        Object.entries(asked.headers).filter(([name]) => name.startsWith('x-remote-')),
+      );
       const body = Buffer.concat(await asked.toArray()).toString();
       const event = { by: CN, method: asked.method, url, body, remoteHeaders, authorization, impersonateUser };
       if (!url.includes('watch=true')) return respond(event);

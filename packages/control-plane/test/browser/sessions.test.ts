@@ -62,7 +62,10 @@ test('a link logs a browser in once, as its creator, on every server', async () 
   for (const server of ['s1', 's2', 's3'])
     expect((await browser.ask(urlOf(server), namespaces)).code, server).toBe(200);
   const second = await new PlainBrowser().ask(urlOf('s2'), session, { method: 'POST', body: { code } });
-  expect([second.code, second.body.message]).toEqual([401, expect.stringContaining('this link was used already')]);
+  expect([second.code, second.body.message]).toEqual([
+    401,
+    expect.stringContaining('this login link has expired or was already used'),
+  ]);
 });
 
 test('an unauthenticated client cannot create a link or read anything', async () => {
@@ -119,9 +122,9 @@ test('revoking a user ends all their browser sessions', async () => {
 
 test('an unknown token is rejected with a message', async () => {
   const ask = (token: unknown) => new PlainBrowser().ask(urlOf('s1'), session, { method: 'POST', body: { token } });
-  expect((await ask('abc.def')).body.message).toContain('this token is not accepted');
-  expect((await ask('two words')).body.message).toBe('token: must be a bearer token, which has no spaces in it');
-  expect((await ask(7)).body.message).toBe('the body must have a field "token" or "code" with a text, and has neither');
+  expect((await ask('abc.def')).body.message).toContain('the token is not valid');
+  expect((await ask('two words')).body.message).toBe('token: must be a bearer token without spaces');
+  expect((await ask(7)).body.message).toBe('the request body must have a string field "token" or "code"');
 });
 
 /** Watches all namespaces as the dashboard does. */

@@ -42,7 +42,9 @@ test('a log is streamed over a direct connection, with stdout and stderr in orde
 });
 
 test('a log without a final status is reported as interrupted, and a failed log reports why', async () => {
-  await expect(logFrom(agentThat((client) => client.end()))).rejects.toThrow('its agent broke the log off');
+  await expect(logFrom(agentThat((client) => client.end()))).rejects.toThrow(
+    'its agent closed the log stream unexpectedly',
+  );
   const failure = { kind: 'Status', status: 'Failure', reason: 'NotFound', message: 'the file is gone', code: 404 };
   const agent = agentThat((client) => void client.send(channel.status, Buffer.from(JSON.stringify(failure))));
   await expect(logFrom(agent)).rejects.toThrow('the file is gone');

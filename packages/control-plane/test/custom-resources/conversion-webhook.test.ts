@@ -39,8 +39,8 @@ test('a webhook can change fields, labels and annotations, but not the identity 
 });
 
 test.each([
-  ['it was asked for 2 objects and answered 1', [thing('v2', 'a')], undefined],
-  ['it answered example.com/v1 Thing when asked for example.com/v2', [thing('v2', 'a'), thing('v1', 'b')], undefined],
+  ['expected 2 converted objects, got 1', [thing('v2', 'a')], undefined],
+  ['expected an object of example.com/v2, got example.com/v1 Thing', [thing('v2', 'a'), thing('v1', 'b')], undefined],
   ['no such size', [], { status: 'Failure', message: 'no such size' }],
 ])('a conversion fails with: %s', async (why, objects, result) => {
   await expect(converted(objects, result)).rejects.toThrow(`conversion webhook for things.example.com failed: ${why}`);

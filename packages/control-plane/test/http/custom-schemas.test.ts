@@ -40,7 +40,12 @@ function publishedField(schema: object): { readonly newer: unknown; readonly old
 // Expected values: what a Kubernetes API server publishes for the same definition.
 describe('the published schema of a custom resource', () => {
   test('that allows anything has no properties in v2, so that older clients reject no field', () => {
-    const { newer, older } = published({ type: 'object', description: 'A harbour', properties: { a: text }, ...keepsAll });
+    const { newer, older } = published({
+      type: 'object',
+      description: 'A harbour',
+      properties: { a: text },
+      ...keepsAll,
+    });
     expect(newer).toMatchObject({ description: 'A harbour', ...keepsAll, properties: { a: text, kind: text } });
     const type = { group: 'sea.example.com', version: 'v1', kind: 'Harbour' };
     expect(older).toEqual({ type: 'object', 'x-kubernetes-group-version-kind': [type] });

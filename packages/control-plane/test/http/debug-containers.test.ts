@@ -43,7 +43,11 @@ test.each([
     { name: 'two', image: 'a', livenessProbe: { tcpSocket: { port: 1 } } },
     'cannot be set for an Ephemeral Container',
   ],
-  ['its target container does not exist', { name: 'two', image: 'a', targetContainerName: 'x' }, 'targetContainerName: Not found: "x"'],
+  [
+    'its target container does not exist',
+    { name: 'two', image: 'a', targetContainerName: 'x' },
+    'targetContainerName: Not found: "x"',
+  ],
 ])('rejected when %s', async (_case, container, message) => {
   await add({ name: 'one', image: 'tools' });
   const { code, json } = await add(container);

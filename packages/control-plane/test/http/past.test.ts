@@ -91,9 +91,9 @@ test.each([
     410,
     'is before the kept history: the oldest moment that can be seen is 2026-03-29T02:00:00.000Z',
   ],
-  ['at=2&resourceVersion=2', 400, 'at: names a state already, resourceVersion must be left away'],
-  ['history=true&limit=0', 400, 'limit: wanted 1 to 500, got 0'],
-  ['history=true&before=x', 400, 'before: wanted a revision, got "x"'],
+  ['at=2&resourceVersion=2', 400, 'at: cannot be combined with resourceVersion'],
+  ['history=true&limit=0', 400, 'limit: must be between 1 and 500, got 0'],
+  ['history=true&before=x', 400, 'before: must be a revision, got "x"'],
 ])('%s is rejected', async (query, code, message) => {
   await using server = await openServer({ world: new ManualClock().world });
   const { json } = await server.call('GET', `${configMaps}?${query}`);

@@ -40,7 +40,12 @@ export async function openTlsServer(
   };
   const own = await issue({ kind: 'server', name: 'server-1' }, ['localhost', '127.0.0.1']);
   const admin = await issue({ kind: 'admin', name: 'berth-admin' });
-  const door = createApiAuthenticator({ ledger: noRecords, trust: oneAuthority, reviewToken: noTokens, clock: realWorld.clock });
+  const door = createApiAuthenticator({
+    ledger: noRecords,
+    trust: oneAuthority,
+    reviewToken: noTokens,
+    clock: realWorld.clock,
+  });
   const server = await openServer({
     world: realWorld,
     authenticate: async (credentials) =>

@@ -11,7 +11,7 @@ test('parses one document and reports its duplicate keys', () => {
 test.each([
   ['broken', 'a: [1,\nb: 2', 'line 1, column 4: the closing ] is missing'],
   ['empty', '# nothing', 'the body is empty'],
-  ['several documents', 'a: 1\n---\nb: 2\n', 'one document is wanted'],
+  ['several documents', 'a: 1\n---\nb: 2\n', 'expected one document'],
 ])('%s is a bad request', (_case, text, message) => {
   expect(() => parseYaml(Buffer.from(text))).toThrow(ApiError);
   expect(() => parseYaml(Buffer.from(text))).toThrow(message);

@@ -161,7 +161,12 @@ function corrected(answer: RecordedResponse | undefined): RecordedResponse {
   const reported = causes.filter(
     ({ field = '' }, index) => !causes.some((other, at) => other.field === field.replace(/^\./, '') && at > index),
   );
-  return { ...rest, code, ...(reported.length === 0 ? {} : { causes: reported }), ...(body === undefined ? {} : { body }) };
+  return {
+    ...rest,
+    code,
+    ...(reported.length === 0 ? {} : { causes: reported }),
+    ...(body === undefined ? {} : { body }),
+  };
 }
 
 /**

@@ -55,7 +55,7 @@ test('the old CA is not retired while a node, an administrator or a user still d
   const rejected = await app.inject({ method: 'POST', url: '/berth/v1/authority/end' });
   expect([rejected.statusCode, rejected.json().message]).toEqual([
     409,
-    'these know the old CA only, and would be shut out: node n1, administrator ada, user jane',
+    'these clients still use the old CA and would lose access: node n1, administrator ada, user jane',
   ]);
   expect(hasEnded).toBe(false);
   expect((await app.inject({ method: 'POST', url: '/berth/v1/authority/end?abandon=true' })).statusCode).toBe(200);

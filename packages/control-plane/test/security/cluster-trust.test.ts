@@ -38,7 +38,8 @@ test('the signing CA, the serving CA and the trusted CAs in each phase, also aft
     const trust = await open();
     await trust.enter(phase);
     expect(namesOf(trust), phase).toEqual({ signs, servingCa, trusted });
-    if (phase !== 'ended') expect(namesOf(await open()), `${phase}, started again`).toEqual({ signs, servingCa, trusted });
+    if (phase !== 'ended')
+      expect(namesOf(await open()), `${phase}, started again`).toEqual({ signs, servingCa, trusted });
   }
   expect((await readdir(directory)).sort()).toEqual(['ca.crt', 'ca.key']);
 });

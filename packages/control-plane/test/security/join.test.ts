@@ -51,7 +51,7 @@ describe('an agent', () => {
     const before = server.requests.length;
     const rejection = await rejectionOf(joinCluster({ url: server.url, token: token.text, name: 'n2' }));
     expect(rejection.message).toBe(
-      `the server at ${new URL(server.url).host} belongs to another cluster: its CA certificate has hash ${server.authority.hash}, the token wants ${other.authority.hash}`,
+      `the server at ${new URL(server.url).host} belongs to another cluster: its CA certificate has hash ${server.authority.hash}, but the token expects ${other.authority.hash}`,
     );
     expect(rejection.retry).toBe(false);
     expect(server.requests.slice(before)).toEqual(['/berth/v1/ca']);
@@ -73,7 +73,7 @@ describe('an agent', () => {
     const token = await server.token('server');
     const rejection = await rejectionOf(joinCluster({ url: server.url, token: token.text, name: 'n4' }));
     expect(rejection.message).toBe(
-      `join token ${token.id} admits servers only: an agent needs one made with "berth token create --role agent"`,
+      `join token ${token.id} is for servers only: create a token for an agent with "berth token create --role agent"`,
     );
   });
 
@@ -120,9 +120,11 @@ describe('a server', () => {
 
   test('cannot join with a token for agents', async () => {
     const token = await server.token('agent');
-    const rejection = await rejectionOf(joinCluster({ url: server.url, token: token.text, name: 's3', server: addresses }));
+    const rejection = await rejectionOf(
+      joinCluster({ url: server.url, token: token.text, name: 's3', server: addresses }),
+    );
     expect(rejection.message).toBe(
-      `join token ${token.id} admits agents only: a server needs one made with "berth token create --role server"`,
+      `join token ${token.id} is for agents only: create a token for a server with "berth token create --role server"`,
     );
   });
 
@@ -146,7 +148,7 @@ test('a client has to wait after ten invalid tokens, even with a valid one', asy
   const guess = (digit: number): string => good.text.replace(/\.[0-9a-f]{32}\./, `.${String(digit).repeat(32)}.`);
   for (let digit = 0; digit < 10; digit++) {
     const rejection = await rejectionOf(joinCluster({ url: guarded.url, token: guess(digit), name: 'n1' }));
-    expect(rejection.message).toContain('not genuine');
+    expect(rejection.message).toContain('is invalid: its role or its secret was altered');
   }
   const rejection = await rejectionOf(joinCluster({ url: guarded.url, token: good.text, name: 'n1' }));
   expect(rejection.message).toMatch(/^too many failed joins from 127\.0\.0\.1: wait \d+ s$/);
@@ -173,5 +175,8 @@ test('an unreachable server is a retryable error', async () => {
   const { url } = gone;
   await gone[Symbol.asyncDispose]();
   const rejection = await rejectionOf(joinCluster({ url, token: token.text, name: 'n9' }));
-  expect(rejection).toMatchObject({ retry: true, message: expect.stringContaining(`cannot reach ${new URL(url).host}`) });
+  expect(rejection).toMatchObject({
+    retry: true,
+    message: expect.stringContaining(`cannot reach ${new URL(url).host}`),
+  });
 });

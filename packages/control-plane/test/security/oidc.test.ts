@@ -90,11 +90,11 @@ test('tokens of other issuers are ignored', async () => {
 
 test.each([
   ['for another audience', {}, 'another', '1h', /"aud" claim/],
-  ['that has ended', {}, 'berth', '-1h', /"exp" claim/],
-  ['without the claim that is asked for', { hd: 'elsewhere' }, 'berth', '1h', /the claim hd of this token must be/],
+  ['that has expired', {}, 'berth', '-1h', /"exp" claim/],
+  ['without a required claim', { hd: 'elsewhere' }, 'berth', '1h', /the claim hd of this token must be/],
   ['whose mail is not verified', { email_verified: false }, 'berth', '1h', /not verified/],
-  ['that says so as a text', { email_verified: 'false' }, 'berth', '1h', /not verified/],
-  ['for a name of the cluster', { email: 'system:admin' }, 'berth', '1h', /one of the cluster itself/],
+  ['whose email_verified is the string false', { email_verified: 'false' }, 'berth', '1h', /not verified/],
+  ['for a name of the cluster', { email: 'system:admin' }, 'berth', '1h', /is reserved for the cluster/],
 ])('a token %s is rejected', async (_what, more, audience, ends, reason) => {
   expect(await reviewToken(await tokenWith(more, audience, ends))).toMatchObject({
     kind: 'rejected',
@@ -152,7 +152,9 @@ test('known keys are kept while the provider is down, and the log says so once',
   [isDown, elapsedMs] = [true, 86_400_000];
   expect(await verdict(token)).toBe('accepted');
   await useNewKey('second');
-  expect(await reviewToken(await tokenWith())).toMatchObject({ reason: expect.stringContaining('cannot be asked') });
+  expect(await reviewToken(await tokenWith())).toMatchObject({
+    reason: expect.stringContaining('cannot fetch the signing keys'),
+  });
   expect(warnings).toEqual([expect.stringContaining('answered 503')]);
 });
 

@@ -81,7 +81,7 @@ test('a certificate that expired over 90 days ago cannot be renewed, and the err
   const answer = await renew(server, node, await createCertificateRequest(await generateKeyPair(), 'n1'));
   expect(answer.status).toBe(401);
   expect(answer.body['message']).toMatch(
-    /^the certificate of n1 ended at .*: join again with a new token \("berth token create --role agent"\)$/,
+    /^the certificate of n1 expired at .*: join again with a new token \("berth token create --role agent"\)$/,
   );
 });
 

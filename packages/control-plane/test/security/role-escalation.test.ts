@@ -27,19 +27,27 @@ test.each<[string, string, object, string | undefined]>([
   ['rolebindings', 'for secrets', bindingOf('secrets'), 'bind'],
   ['clusterrolebindings', 'for pods', bindingOf('pods'), undefined],
   ['clusterrolebindings', 'for secrets', bindingOf('secrets'), 'bind'],
-])('a user who may read pods needs escalate or bind only to grant more: %s %s', async (plural, _what, fields, needed) => {
-  let granted = '';
-  const authorize: Authorize = async (_requester, { verb }) =>
-    verb === granted ? { allowed: true, reason: '' } : { allowed: false, reason: '' };
-  await using engine = await openEngine({ admission: () => [roleEscalation(cache, authorize)] });
-  const { registry } = engine;
-  for (const name of ['pods', 'secrets'])
-    await registry.create(`clusterroles.${apiGroup}`, undefined, { metadata: { name }, rules: reading(name) }, admin);
-  const context = { ...admin, requester: { user: 'ann', groups: [] }, dryRun: true };
-  const namespace = plural.startsWith('cluster') ? undefined : 'default';
-  for (granted of ['nothing', 'escalate', 'bind']) {
-    const made = registry.create(`${plural}.${apiGroup}`, namespace, { metadata: { name: 'new' }, ...fields }, context);
-    if (needed === undefined || needed === granted) await expect(made).resolves.toBeDefined();
-    else await expect(made).rejects.toThrow('attempting to grant RBAC permissions not currently held');
-  }
-});
+])(
+  'a user who may read pods needs escalate or bind only to grant more: %s %s',
+  async (plural, _what, fields, needed) => {
+    let granted = '';
+    const authorize: Authorize = async (_requester, { verb }) =>
+      verb === granted ? { allowed: true, reason: '' } : { allowed: false, reason: '' };
+    await using engine = await openEngine({ admission: () => [roleEscalation(cache, authorize)] });
+    const { registry } = engine;
+    for (const name of ['pods', 'secrets'])
+      await registry.create(`clusterroles.${apiGroup}`, undefined, { metadata: { name }, rules: reading(name) }, admin);
+    const context = { ...admin, requester: { user: 'ann', groups: [] }, dryRun: true };
+    const namespace = plural.startsWith('cluster') ? undefined : 'default';
+    for (granted of ['nothing', 'escalate', 'bind']) {
+      const made = registry.create(
+        `${plural}.${apiGroup}`,
+        namespace,
+        { metadata: { name: 'new' }, ...fields },
+        context,
+      );
+      if (needed === undefined || needed === granted) await expect(made).resolves.toBeDefined();
+      else await expect(made).rejects.toThrow('attempting to grant RBAC permissions not currently held');
+    }
+  },
+);

@@ -62,7 +62,7 @@ test('an expired token is rejected with its expiry time', async () => {
   world.advance(60_000);
   expect(await tokenStore.verify(parsed)).toEqual({
     kind: 'rejected',
-    message: `join token ${parsed.id} expired at ${new Date(record.expiresMs).toISOString()}: make a new one with "berth token create --role agent"`,
+    message: `join token ${parsed.id} expired at ${new Date(record.expiresMs).toISOString()}: create a new one with "berth token create --role agent"`,
   });
 });
 
@@ -70,14 +70,17 @@ test('a revoked token is rejected', async () => {
   const { tokenStore } = openTokenStore();
   const { parsed } = await created(tokenStore);
   expect(await tokenStore.revoke(parsed.id)).toBe(true);
-  expect(await tokenStore.verify(parsed)).toMatchObject({ kind: 'rejected', message: expect.stringContaining('revoked') });
+  expect(await tokenStore.verify(parsed)).toMatchObject({
+    kind: 'rejected',
+    message: expect.stringContaining('revoked'),
+  });
   expect(await tokenStore.revoke(parsed.id)).toBe(false);
 });
 
 test('neither the secret nor the role of a token can be altered', async () => {
   const { tokenStore } = openTokenStore();
   const { parsed } = await created(tokenStore, 'agent');
-  const message = expect.stringContaining('not genuine');
+  const message = expect.stringContaining('is invalid: its role or its secret was altered');
   expect(await tokenStore.verify({ ...parsed, secret: '0'.repeat(32) })).toMatchObject({ kind: 'rejected', message });
   expect(await tokenStore.verify({ ...parsed, role: 'server' })).toMatchObject({ kind: 'rejected', message });
 });
@@ -97,7 +100,9 @@ test('a token that expired more than a day ago is deleted when the next one is c
   world.advance(25 * hourMs);
   const next = await created(tokenStore);
   expect((await tokenStore.list()).map(({ id }) => id)).toEqual([next.record.id]);
-  expect(await tokenStore.verify(old.parsed)).toMatchObject({ message: expect.stringContaining('revoked or never made') });
+  expect(await tokenStore.verify(old.parsed)).toMatchObject({
+    message: expect.stringContaining('revoked or was not created'),
+  });
 });
 
 test('a token can be created even if old tokens cannot be deleted', async () => {

@@ -30,7 +30,13 @@ beforeAll(async () => {
   await writeFile(file, policy);
   const flags = ['--audit-policy', file, '--audit-log-size', '1', '--audit-log-keep', '2'];
   const ports = await freePorts(3);
-  server = await startTestServer({ name: 's1', dataDir: directory.path, ports, flags, openStore: inMemory().openStore });
+  server = await startTestServer({
+    name: 's1',
+    dataDir: directory.path,
+    ports,
+    flags,
+    openStore: inMemory().openStore,
+  });
   await server.ready();
   admin = await ApiClient.admin(server);
   await admin.until(core, ({ status }) => status === 200);

@@ -67,7 +67,7 @@ test('the CA is rotated while clients read and write, and no request fails', asy
   expect([rejected.status, rejected.body.message]).toEqual([
     409,
     expect.stringMatching(
-      /^these know the old CA only, and would be shut out: node n1, until \S+Z programs that have not read their new token yet$/,
+      /^these clients still use the old CA and would lose access: node n1, pods that have not reloaded their token \(until \S+Z\)$/,
     ),
   ]);
   expect((await admin.send(`${authority}/end?abandon=true`, { method: 'POST' })).status).toBe(200);

@@ -105,7 +105,10 @@ describe('a CertificateSigningRequest', () => {
 
   test('is rejected if it is malformed, and fails if it has usages beyond those of a client', async () => {
     const rejection = await ask('nonsense', { request: Buffer.from('x').toString('base64') });
-    expect([rejection.status, rejection.body.message]).toEqual([422, expect.stringContaining('must be PKCS #10 in PEM')]);
+    expect([rejection.status, rejection.body.message]).toEqual([
+      422,
+      expect.stringContaining('must be PKCS #10 in PEM'),
+    ]);
     await ask('greedy', { request: (await asked('CN=mail')).request, usages: ['client auth', 'server auth'] });
     expect((await decide('greedy', 'Approved')).body.status?.conditions).toMatchObject([
       { type: 'Approved' },

@@ -41,7 +41,9 @@ export type Endpoint =
   | 'the Raft transport';
 
 /** Every endpoint of a server that authenticates by certificate or accepts a key. */
-export const endpoints: Readonly<Record<Endpoint, (addresses: ServerAddresses, caller: TestClient) => Promise<Answer>>> = {
+export const endpoints: Readonly<
+  Record<Endpoint, (addresses: ServerAddresses, caller: TestClient) => Promise<Answer>>
+> = {
   'the API': async ({ apiUrl }, caller) => httpAnswer(await call(apiUrl, caller, 'GET', '/api/v1/namespaces')),
   'the routes that work without a quorum': async ({ apiUrl }, caller) =>
     httpAnswer(await call(apiUrl, caller, 'GET', '/berth/v1/members')),

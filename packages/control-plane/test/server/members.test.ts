@@ -86,7 +86,7 @@ test.each([
     404,
     expect.stringMatching(/^there is no member "s9": the members are s1, s\d, s\d$/),
   ],
-  ['/berth/v1/members/s1/sing', 404, 'members can be asked to promote, demote, remove, transfer, not to "sing"'],
+  ['/berth/v1/members/s1/sing', 404, 'unknown member action "sing": the actions are promote, demote, remove, transfer'],
 ])('%s is rejected', async (path, code, message) => {
   const admin = await cluster.admin('s1');
   const { body, status } = await admin.send(path, { method: 'POST' });
@@ -173,6 +173,9 @@ test('a cluster with an external store reports that it has no members', async ()
   const admin = await ApiClient.admin(server);
   for (const path of ['/berth/v1/members', '/berth/v1/snapshot']) {
     const { body, status } = await admin.get(path);
-    expect([status, body.message]).toEqual([501, expect.stringContaining('the affair of etcdctl')]);
+    expect([status, body.message]).toEqual([
+      501,
+      expect.stringContaining('use etcdctl to manage members and snapshots'),
+    ]);
   }
 });

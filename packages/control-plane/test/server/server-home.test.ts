@@ -45,7 +45,7 @@ test('a server that is recreated with the CA of a lost one keeps that CA', async
 test('immutable cluster settings cannot be changed by a flag', async () => {
   await open();
   await expect(open({ settings: { podCidr: '10.9.0.0/16' } })).rejects.toThrow(
-    'podCidr is 10.244.0.0/16 since the cluster was made and cannot become 10.9.0.0/16',
+    'podCidr was set to 10.244.0.0/16 when the cluster was created and cannot be changed to 10.9.0.0/16',
   );
   await expect(open({ settings: { podCidr: '10.244.0.0/16' } })).resolves.toBeDefined();
 });

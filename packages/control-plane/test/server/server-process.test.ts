@@ -98,7 +98,7 @@ test('a server reports readiness, keeps acknowledged writes through SIGKILL, and
   const other = run(...flags, '--pod-cidr', '10.9.0.0/16');
   expect(await other.end()).toBe(1);
   expect(other.output()).toBe(
-    'berth server: cannot start: podCidr is 10.244.0.0/16 since the cluster was made and cannot become 10.9.0.0/16\n',
+    'berth server: cannot start: podCidr was set to 10.244.0.0/16 when the cluster was created and cannot be changed to 10.9.0.0/16\n',
   );
 });
 

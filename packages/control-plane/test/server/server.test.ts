@@ -90,9 +90,9 @@ describe('the API', () => {
     { body: { role: 'admin' }, message: 'role: must be "server" or "agent", got "admin"' },
     {
       body: { role: 'agent', ttlSeconds: 0 },
-      message: 'ttlSeconds: must be a whole number from 60 to 31536000, got 0',
+      message: 'ttlSeconds: must be an integer from 60 to 31536000, got 0',
     },
-    { body: { role: 'agent', description: 7 }, message: 'description: must be a text of at most 200 characters' },
+    { body: { role: 'agent', description: 7 }, message: 'description: must be a string of at most 200 characters' },
   ])('rejects a token like $body', async ({ body, message }) => {
     const answer = await admin.send('/berth/v1/tokens', { method: 'POST', body });
     expect(answer).toMatchObject({ status: 400, body: { reason: 'BadRequest', message } });

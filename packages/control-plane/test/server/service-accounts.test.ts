@@ -81,7 +81,7 @@ describe('a token of a service account', () => {
     const token = await tokenOf('app', { audiences: ['vault'] });
     expect(await ask(token, `${core}/pods`)).toMatchObject({
       status: 401,
-      body: { message: 'this token is meant for vault, not for https://kubernetes.default.svc.cluster.local' },
+      body: { message: 'the token is for the audience vault, not for https://kubernetes.default.svc.cluster.local' },
     });
     const good = await tokenOf('app');
     const [head, payload, signature] = good.split('.');
@@ -102,7 +102,7 @@ describe('a token of a service account', () => {
     await admin.send(`${core}/serviceaccounts/short`, { method: 'DELETE' });
     expect(await ask(token, '/api')).toMatchObject({
       status: 401,
-      body: { message: 'the service account default/short that this token stands for is gone' },
+      body: { message: 'the service account default/short of this token no longer exists' },
     });
     await create(`${core}/serviceaccounts`, { metadata: { name: 'short' } });
     expect((await ask(token, '/api')).status).toBe(401);
@@ -150,7 +150,7 @@ describe('a pod', () => {
     await create('/apis/storage.k8s.io/v1/csidrivers', { metadata: { name: 'secrets' }, spec });
     const driven = await podOnNode('driven', { volumes: [{ name: 'v', csi: { driver: 'secrets' } }] });
     const request = { podUid: driven.metadata.uid ?? '', audience: 'vault', expirationSeconds: 3600 };
-    expect((await ask(await askAsNode(request), '/api')).body.message).toContain('this token is meant for vault');
+    expect((await ask(await askAsNode(request), '/api')).body.message).toContain('the token is for the audience vault');
     const { uid: podUid = '' } = (await podOnNode('undriven')).metadata;
     for (const other of [{ podUid }, { audience: 'bank' }, { expirationSeconds: 86_400 }])
       await expect(askAsNode({ ...request, ...other })).rejects.toThrow('no volume of the pod asks for a token');
@@ -180,7 +180,7 @@ describe('a pod', () => {
     await admin.send(`${core}/pods/gone?gracePeriodSeconds=0`, { method: 'DELETE' });
     expect(await ask(token, '/api')).toMatchObject({
       status: 401,
-      body: { message: 'the pod default/gone that this token was made for is gone' },
+      body: { message: 'the pod default/gone that this token is bound to no longer exists' },
     });
   });
 });

@@ -12,7 +12,12 @@ import { type Answer, type Endpoint, endpoints, type ServerAddresses, type TestC
 import { ApiClient, startTestServer, temporaryFolder } from './running-server.ts';
 import { TestCluster } from './test-cluster.ts';
 
-type Kind = 'an administrator' | 'an administrator without a record' | 'a node' | 'a server' | 'a server without a record';
+type Kind =
+  | 'an administrator'
+  | 'an administrator without a record'
+  | 'a node'
+  | 'a server'
+  | 'a server without a record';
 
 /** The endpoints that each kind of client may use until it is revoked. */
 const ownEndpoints: Readonly<Record<Kind, readonly Endpoint[]>> = {
@@ -32,7 +37,9 @@ const kinds = Object.keys(ownEndpoints) as Kind[];
 
 /** A key that was never registered can join with a token like any new key. */
 const everyEndpoint = (kind: Kind): readonly Endpoint[] =>
-  (Object.keys(endpoints) as Endpoint[]).filter((endpoint) => endpoint !== 'joining with the old key' || !kind.endsWith('of before'));
+  (Object.keys(endpoints) as Endpoint[]).filter(
+    (endpoint) => endpoint !== 'joining with the old key' || !kind.endsWith('of before'),
+  );
 
 let directory: Awaited<ReturnType<typeof temporaryFolder>>;
 let cluster: TestCluster;
@@ -164,7 +171,10 @@ describe('revocation', () => {
     const { body, status: code } = await client.get('/api/v1/namespaces?consistency=stale');
     await Promise.all(['s1', 's3'].map((name) => cluster.run(name)));
     await alone.ready();
-    expect([code, body.message]).toEqual([503, expect.stringContaining('does not know yet who was shut out')]);
+    expect([code, body.message]).toEqual([
+      503,
+      expect.stringContaining('cannot reach a quorum to load the list of revoked certificates'),
+    ]);
     // The connection closes as soon as the server has the revocation, so a new connection gives the result.
     const path = '/api/v1/namespaces?consistency=stale';
     const known = await client.until(path, ({ status }) => status !== 503).catch(() => client.get(path));
@@ -208,12 +218,16 @@ test('a node whose object was deleted is rejected until it rejoins, and keeps it
   const headers = { 'content-type': 'application/merge-patch+json' };
   await admin.send(path, { method: 'PATCH', headers, body: { spec: { unschedulable: true } } });
   expect((await admin.send(path, { method: 'DELETE' })).status).toBe(200);
-  expect((await agent.end())?.details).toMatch(/^node n2 was removed at .*: to bring the machine back, make a token/);
+  expect((await agent.end())?.details).toMatch(/^node n2 was removed at .*: to rejoin the node, create a token/);
   using again = new ScriptedAgent(cluster.gatewayOf('s1'), 'n2', identity);
   again.hello();
   expect((await again.end())?.code).toBe(status.UNAUTHENTICATED);
   expect((await admin.get(path)).status).toBe(404);
-  using rejoined = new ScriptedAgent(cluster.gatewayOf('s1'), 'n2', await join('s1', { token: agentToken, name: 'n2' }));
+  using rejoined = new ScriptedAgent(
+    cluster.gatewayOf('s1'),
+    'n2',
+    await join('s1', { token: agentToken, name: 'n2' }),
+  );
   rejoined.hello();
   rejoined.keepAlive();
   const { body } = await admin.until(path, ({ status: code }) => code === 200);

@@ -40,9 +40,12 @@ test.each([
   expect(serviceTarget(name, '192.0.2.7').port).toBe(wanted);
 });
 
-test.each(['0.0.0.0', '127.0.0.2', '169.254.1.1', '224.0.0.1', '::1'])('an endpoint at %s is not allowed', (address) => {
-  expect(() => serviceTarget('web:80', address)).toThrow(`address not allowed: ${address}`);
-});
+test.each(['0.0.0.0', '127.0.0.2', '169.254.1.1', '224.0.0.1', '::1'])(
+  'an endpoint at %s is not allowed',
+  (address) => {
+    expect(() => serviceTarget('web:80', address)).toThrow(`address not allowed: ${address}`);
+  },
+);
 
 /** The route for a Service in `a` whose only endpoint, 10.244.0.7, refers to a pod. */
 function referredWay(namespace: string, podIP: string): ProxyTarget['route'] {

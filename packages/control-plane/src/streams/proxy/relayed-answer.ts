@@ -27,7 +27,10 @@ export async function relayResponse(
   reply.hijack();
   if (response.kind === 'upgraded' && upgrade !== undefined) {
     const forwarded = Object.entries(headers).filter(([name]) => name !== 'connection' && !Object.hasOwn(own, name));
-    const client = switchProtocols(upgrade, Object.fromEntries(forwarded.map(([name, value]) => [name, String(value)])));
+    const client = switchProtocols(
+      upgrade,
+      Object.fromEntries(forwarded.map(([name, value]) => [name, String(value)])),
+    );
     await join(client, response.socket);
     return;
   }
