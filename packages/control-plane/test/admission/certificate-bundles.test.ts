@@ -188,7 +188,7 @@ test('a URL is reached through HTTPS_PROXY, and its server is still verified', a
   expect(await get(intermediate.pem, `http://a:b%40@${address}`)).toContain('"trusted"');
   expect(asked).toEqual([['hook.test:443', `Basic ${btoa('a:b@')}`]]);
   await expect(get(root.pem, `http://a:b@${address}`)).rejects.toThrow('is not trusted');
-  await expect(get(intermediate.pem, address)).rejects.toThrow('answered 407 to CONNECT hook.test:443');
+  await expect(get(intermediate.pem, address)).rejects.toThrow('responded with status 407 to CONNECT hook.test:443');
 });
 
 test.each([

@@ -29,7 +29,7 @@ describe('an invalid body is rejected with the path of the error, and nothing is
     ['JSON that ends early', '{"kind":"Pod"', {}, 400, 'BadRequest', 'json parse error'],
     ['malformed YAML', 'kind: [Pod\nmetadata: {', yaml, 400, 'BadRequest', 'error converting YAML to JSON: yaml:'],
     ['two YAML documents', 'a: 1\n---\nb: 2\n', yaml, 400, 'BadRequest', 'expected one document'],
-    ['an empty body', '', {}, 400, 'BadRequest', 'the body must be a Pod, it is empty'],
+    ['an empty body', '', {}, 400, 'BadRequest', 'the body must be a Pod, but it is empty'],
     ['bytes that are not UTF-8', Buffer.from([0x7b, 0xff, 0xfe, 0x7d]), {}, 400, 'BadRequest', 'not valid UTF-8'],
     ['an array', [], {}, 400, 'BadRequest', 'cannot be handled as a Pod'],
     ['another kind', { kind: 'Service', metadata: { name: 'a' } }, {}, 400, 'BadRequest', 'cannot be handled as a Pod'],

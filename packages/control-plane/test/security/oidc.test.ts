@@ -155,7 +155,7 @@ test('known keys are kept while the provider is down, and the log says so once',
   expect(await reviewToken(await tokenWith())).toMatchObject({
     reason: expect.stringContaining('cannot fetch the signing keys'),
   });
-  expect(warnings).toEqual([expect.stringContaining('answered 503')]);
+  expect(warnings).toEqual([expect.stringContaining('responded with status 503')]);
 });
 
 test('a key that the provider withdraws stops working after ten minutes', async () => {
