@@ -112,7 +112,10 @@ test('an unavailable server, a failing server and a finalizer are each reported 
   expect(await contentAfterAWhile(sweeps)).toEqual({ ...nothing, unavailable: ['example.com/v1: no endpoints'] });
   apis = working;
   code = 500;
-  expect(await contentAfterAWhile(sweeps)).toEqual({ ...nothing, failures: [expect.stringContaining('answered 500')] });
+  expect(await contentAfterAWhile(sweeps)).toEqual({
+    ...nothing,
+    failures: [expect.stringContaining('responded with status 500')],
+  });
   code = 200;
   const remaining = [{ resource: 'flunders.example.com', count: 1, finalizers: ['example.com/hold'] }];
   expect(await contentAfterAWhile(sweeps)).toEqual({ ...nothing, remaining });
