@@ -7,7 +7,7 @@ const { clusterTrustBundles, podCertificateRequests } = resources;
 const pem = (body: string, label = 'CERTIFICATE'): string =>
   `-----BEGIN ${label}-----\n${body}\n-----END ${label}-----\n`;
 
-describe('a bundle of trusted certificates', () => {
+describe('a ClusterTrustBundle', () => {
   const faults = (name: string, spec: object): string =>
     createFaults(clusterTrustBundles, { metadata: { name }, spec: { trustBundle: pem('eA=='), ...spec } }).join('\n');
 
@@ -25,7 +25,7 @@ describe('a bundle of trusted certificates', () => {
     expect(faults(name, spec)).toMatch(fault);
   });
 
-  test('stays with its signer', () => {
+  test('cannot change its signer', () => {
     const body = { metadata: { name: 'a.b:c:d' }, spec: { signerName: 'a.b/c', trustBundle: pem('eA==') } };
     const next = { ...body, spec: { signerName: 'a.b/d', trustBundle: pem('eQ==') } };
     expect(updated(clusterTrustBundles, madeObject(clusterTrustBundles, body), next).faults).toEqual([
@@ -34,13 +34,13 @@ describe('a bundle of trusted certificates', () => {
   });
 });
 
-describe('a request for the certificate of a pod', () => {
+describe('a PodCertificateRequest', () => {
   const { spec } = sampleBody(podCertificateRequests) as { readonly spec: object };
   const metadata = { name: 'web', namespace: 'default' };
   const request = madeObject(podCertificateRequests, { metadata, spec });
   const condition = { type: 'Issued', status: 'True', reason: 'Test', message: '' };
 
-  test('is for a day when it says nothing', () => {
+  test('expires after one day by default', () => {
     expect(request.spec.maxExpirationSeconds).toBe(86_400);
   });
 
@@ -49,7 +49,7 @@ describe('a request for the certificate of a pod', () => {
     [{ signerName: 'kubernetes.io/a', maxExpirationSeconds: 86_401 }, /must be in the range \[3600, 86400\]/],
     [{ unverifiedUserAnnotations: { path: '/' } }, /^spec\.unverifiedUserAnnotations: .*must be a domain-prefixed key/],
     [{ podUID: '' }, /^spec\.podUID: Required value/],
-  ])('with %j is refused', (more, fault) => {
+  ])('with %j is rejected', (more, fault) => {
     expect(createFaults(podCertificateRequests, { metadata, spec: { ...spec, ...more } }).join('\n')).toMatch(fault);
   });
 
@@ -64,7 +64,7 @@ describe('a request for the certificate of a pod', () => {
     [{}, { conditions: [condition, { ...condition, type: 'Failed' }] }, /at most one condition with type/],
     [{}, { conditions: [{ ...condition, type: 'Denied' }], certificateChain: 'a' }, /must be empty when denying/],
     [{ conditions: [condition] }, {}, /^status: .*immutable after PodCertificateRequest is issued/],
-  ])('that was answered with %j may be answered with %j', (old, next, fault) => {
+  ])('with the status %j, updated to %j', (old, next, fault) => {
     const faults = validateStatusUpdate(
       podCertificateRequests,
       { ...request, status: next },

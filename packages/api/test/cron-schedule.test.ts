@@ -62,7 +62,7 @@ test.each([
   '@sometimes',
   '@every',
   '@every 1d',
-])('%s is refused with a sentence', (text) => {
+])('%s is rejected with a message', (text) => {
   expect(parseCronSchedule(text)).toBeTypeOf('string');
 });
 

@@ -46,7 +46,7 @@ const podSpec = {
 };
 const bare = { containers: [{ name: 'web', image: 'nginx:1.27' }] };
 
-test('a pod gets what Kubernetes gives it', () => {
+test('a pod gets the defaults of Kubernetes', () => {
   expect(created(pod, { metadata: { name: 'web' }, spec: bare })).toEqual({
     metadata: { name: 'web', generation: 1 },
     spec: { ...podSpec, enableServiceLinks: true },
@@ -54,7 +54,7 @@ test('a pod gets what Kubernetes gives it', () => {
   });
 });
 
-test('a deployment and its template get what Kubernetes gives them', () => {
+test('a Deployment and its template get the defaults of Kubernetes', () => {
   const labels = { app: 'web' };
   const body = {
     metadata: { name: 'web' },
@@ -79,7 +79,7 @@ test('a deployment and its template get what Kubernetes gives them', () => {
   });
 });
 
-test('a deployment that is recreated has no settings of rolling updates', () => {
+test('a Deployment with the Recreate strategy has no rollingUpdate', () => {
   const strategy = { type: 'Recreate' };
   const { spec } = created(deployment, { spec: { strategy } }) as { spec: { strategy: object } };
   expect(spec.strategy).toEqual(strategy);
@@ -100,7 +100,7 @@ test.each([
   expect(spec.containers[0]).toMatchObject({ imagePullPolicy: policy });
 });
 
-test('parts of a pod get their defaults wherever they stand', () => {
+test('nested parts of a pod get their defaults', () => {
   const spec = {
     hostNetwork: true,
     serviceAccount: 'bot',
@@ -240,7 +240,7 @@ test.each<[string, object, object]>([
     { type: 'ExternalName', externalName: 'example.com' },
     { type: 'ExternalName', externalName: 'example.com', sessionAffinity: 'None' },
   ],
-])('%s gets what Kubernetes gives it', (_title, spec, filled) => {
+])('%s gets the defaults of Kubernetes', (_title, spec, filled) => {
   expect(created(service, { spec })).toEqual({ metadata: {}, spec: filled, status: { loadBalancer: {} } });
 });
 
@@ -303,13 +303,13 @@ const plain: readonly (readonly [Kind, object, object])[] = [
 ];
 
 test.each(plain.map(([kind, body, filled]) => ({ kind, body, filled, what: kind.singular })))(
-  'a $what gets what Kubernetes gives it',
+  'a $what gets the defaults of Kubernetes',
   ({ kind, body, filled }) => {
     expect(created(kind, body)).toEqual(filled);
   },
 );
 
-test('defaulting twice changes nothing more', () => {
+test('defaulting is idempotent', () => {
   const { object } = decodeObject(deployment, { spec: { template: { spec: bare } } });
   applyObjectDefaults(deployment, object);
   const once = structuredClone(object);
@@ -317,7 +317,7 @@ test('defaulting twice changes nothing more', () => {
   expect(object).toEqual(once);
 });
 
-test('a new object cannot bring a status, a generation or a deletion with it', () => {
+test('creation clears the status, generation and deletion fields', () => {
   const metadata = {
     name: 'web',
     generation: 9,

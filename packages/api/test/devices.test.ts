@@ -9,8 +9,8 @@ function claimFaults(devices: object): readonly string[] {
   return createFaults(resourceClaims, { metadata: { name: 'gpu', namespace: 'default' }, spec: { devices } });
 }
 
-describe('a claim for devices', () => {
-  test('asks for one device when it says no number', () => {
+describe('a ResourceClaim', () => {
+  test('requests one device by default', () => {
     const claim = madeObject(resourceClaims, { spec: { devices: { requests: [{ name: 'gpu', exactly }] } } });
     expect(claim.spec.devices?.requests?.[0]?.exactly).toEqual({ ...exactly, allocationMode: 'ExactCount', count: 1 });
   });
@@ -24,11 +24,11 @@ describe('a claim for devices', () => {
       { requests: [{ name: 'gpu', exactly }], constraints: [{ requests: ['nic'], matchAttribute: 'a.example/numa' }] },
       /constraints\[0\]\.requests\[0\]: Invalid value: "nic": must be the name of a request in the claim/,
     ],
-  ])('%j is refused', (devices, fault) => {
+  ])('%j is rejected', (devices, fault) => {
     expect(claimFaults(devices).join('\n')).toMatch(fault);
   });
 
-  test('may name a choice of a request, and does not change', () => {
+  test('may refer to a subrequest, and is immutable', () => {
     const requests = [{ name: 'gpu', firstAvailable: [{ name: 'large', ...exactly }] }];
     const constraints = [{ requests: ['gpu/large'], matchAttribute: 'gpu.example.com/numa' }];
     expect(claimFaults({ requests, constraints })).toEqual([]);
@@ -41,7 +41,7 @@ describe('a claim for devices', () => {
   });
 });
 
-test('a slice of devices says in one way which nodes reach them', () => {
+test('a ResourceSlice selects its nodes in exactly one way', () => {
   const pool = { name: 'node-1', generation: 1, resourceSliceCount: 1 };
   const devices = [{ name: 'gpu-0', attributes: { model: { string: 'a' } }, capacity: { memory: { value: '80Gi' } } }];
   const spec = { driver: 'gpu.example.com', pool, devices };
@@ -52,7 +52,7 @@ test('a slice of devices says in one way which nodes reach them', () => {
   expect(faults({ nodeName: 'node-1', allNodes: true })).toMatch(/multiple fields are set/);
 });
 
-test('a class chooses devices by an expression', () => {
+test('a DeviceClass selects devices by an expression', () => {
   const made = madeObject(deviceClasses, {
     metadata: { name: 'gpu.example.com' },
     spec: { selectors: [{ cel: { expression: 'device.driver == "a"' } }] },

@@ -6,7 +6,7 @@ import { container } from './sample-specs.ts';
 type Fields = Message<object>['fieldList'];
 type FieldType = Fields[number]['type'];
 
-/** Every field of a stored kind that may not ask for anything, with the message it belongs to. */
+/** Every unsupported field of a stored kind, with its message. */
 function refusedFields(): readonly { name: string; message: Message<object>; field: Fields[number] }[] {
   const seen = new Set<Message<object>>();
   const visit = (message: Message<object>): ReturnType<typeof refusedFields> => {
@@ -48,19 +48,19 @@ function faultsWith({ message, field }: (typeof refused)[number]): readonly stri
   return faults.faults.map(faultText).filter((text) => text.startsWith(`${field.name}: Forbidden`));
 }
 
-describe('a field that is not served', () => {
-  test.each(refused.filter(({ message }) => message.union !== true))('$name may ask for nothing', (one) => {
+describe('an unsupported field', () => {
+  test.each(rejected.filter(({ message }) => message.union !== true))('$name may ask for nothing', (one) => {
     expect(faultsWith(one)).toEqual([]);
   });
 
-  test.each(refused.filter(({ message }) => message.union === true))(
-    '$name says by being there which kind is wanted',
+  test.each(rejected.filter(({ message }) => message.union === true))(
+    '$name is rejected even if it is empty, because it selects a union member',
     (one) => {
       expect(faultsWith(one)).toHaveLength(1);
     },
   );
 
-  test('asks for something as soon as one value below it is set', () => {
+  test('is rejected as soon as any nested value is set', () => {
     const context = (windowsOptions: object) =>
       createFaults(pod, {
         metadata: { name: 'a', namespace: 'b' },
@@ -81,7 +81,7 @@ function podWarnings(spec: object, annotations: object = {}): readonly string[] 
 describe('a pod is accepted with a warning', () => {
   const inContainer = (fields: object) => ({ containers: [{ ...container, ...fields }] });
 
-  test('not at all when nothing is odd', () => {
+  test('only if something is unusual', () => {
     const env = [
       { name: 'PATH', value: '/bin' },
       { name: 'PATH', value: '$(PATH):/more' },
@@ -139,7 +139,7 @@ describe('a pod is accepted with a warning', () => {
   });
 });
 
-test('a service may prefer near pods', () => {
+test('a Service may prefer nearby pods', () => {
   const spec = { type: 'LoadBalancer', ports: [{ port: 80 }], trafficDistribution: 'PreferClose' };
   const body = { metadata: { name: 'a', namespace: 'b' }, spec };
   expect(createFaults(service, body)).toEqual([]);

@@ -7,7 +7,7 @@ const of = (text: string | undefined) =>
     'web',
   );
 
-test('what the engine offers beyond Kubernetes stands in an annotation for each container', () => {
+test('engine settings without a Kubernetes field are read from a per-container annotation', () => {
   const settings = {
     init: true,
     ulimits: { nofile: { soft: 1024, hard: -1 } },
@@ -30,6 +30,6 @@ test.each([
   '{"fill": ["data"]}',
   '{"ulimits": {"nofile": 5}}',
   '{"ulimits": {"no file": {"soft": 1, "hard": 1}}}',
-])('%s is refused', (text) => {
+])('%s is rejected', (text) => {
   expect(() => of(text)).toThrow('annotation engine.berth.dev/web: must be {"init": true, ');
 });

@@ -91,12 +91,12 @@ test.each<[ApiError, number, StatusReason, string]>([
   expect(error.code).toBe(code);
 });
 
-test('details name the object by its plural, as kubectl wants them', () => {
+test('details name the object by its plural, as kubectl expects', () => {
   expect(api.notFound(deployments, 'web').status.details).toEqual({ name: 'web', group: 'apps', kind: 'deployments' });
   expect(api.notFound(pods, 'web').status.details).toEqual({ name: 'web', kind: 'pods' });
 });
 
-test('an invalid object lists every fault as a cause', () => {
+test('an invalid object lists every error as a cause', () => {
   const faults = new api.FaultList();
   faults.enter('spec');
   faults.required('selector');
@@ -123,7 +123,7 @@ test('an invalid object lists every fault as a cause', () => {
   });
 });
 
-test('one fault stands without brackets, and hundreds are counted', () => {
+test('a single error has no brackets, and hundreds are summarized by a count', () => {
   const one = new api.FaultList();
   one.duplicate('a', 'x');
   expect(api.invalid({ group: '', kind: 'Pod' }, 'web', one.faults).message).toBe(
@@ -136,19 +136,19 @@ test('one fault stands without brackets, and hundreds are counted', () => {
   expect(error.status.details?.causes).toHaveLength(100);
 });
 
-test('a continue token that is too old comes back as one that works', () => {
+test('an expired continue token is returned with a working replacement', () => {
   const { status } = api.continueExpired('next');
   expect(status).toMatchObject({ code: 410, reason: 'Expired', metadata: { continue: 'next' } });
 });
 
-test('what went wrong inside stays inside', () => {
+test('an internal error does not expose its cause', () => {
   const cause = new Error('disk');
   const error = api.internalError('boom', cause);
   expect(error.cause).toBe(cause);
   expect(JSON.stringify(error.status)).not.toContain('disk');
 });
 
-test('the outcome of a timeout says whether something was done', () => {
+test('a timeout says whether the request was applied', () => {
   expect(api.timedOut('x', 'unknown').status.details?.causes?.[0]?.message).toBe(
     'the write may or may not have been applied',
   );

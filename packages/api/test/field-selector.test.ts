@@ -46,7 +46,7 @@ test('an event about a cluster-scoped object has an empty namespace', () => {
   expect(matchesFields(terms, fieldReader(event, about))).toBe(true);
 });
 
-test('fields that cannot be selected by are named', () => {
+test('unsupported fields are reported', () => {
   const terms = parseFieldQuery('spec.foo=1,metadata.name=x,constructor=y');
   expect(unselectableFields(pod, terms)).toEqual(['spec.foo', 'constructor']);
 });
@@ -56,6 +56,6 @@ test('commas, equal signs and backslashes in values are escaped', () => {
   expect(term.value).toBe('a,b=c\\d');
 });
 
-test.each(['justafield', 'a=b=c', 'a=b\\', 'a=\\x', '=b'])('the field query "%s" is refused', (query) => {
+test.each(['justafield', 'a=b=c', 'a=b\\', 'a=\\x', '=b'])('the field query "%s" is rejected', (query) => {
   expect(() => parseFieldQuery(query)).toThrow(SelectorError);
 });

@@ -12,7 +12,7 @@ test.each([
   expect(pod.spec.volumes).toEqual([{ name: 'v', image: { ...image, pullPolicy } }]);
 });
 
-test('a pod with an image volume that names no image is refused', () => {
+test('a pod with an image volume that names no image is rejected', () => {
   const spec = { containers: [{ name: 'c', image: 'c:1' }], volumes: [{ name: 'v', image: {} }] };
   expect(createFaults(resources.pods, { metadata: { name: 'p', namespace: 'default' }, spec })).toEqual([
     'spec.volumes[0].image.reference: Required value',

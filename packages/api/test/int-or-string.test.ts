@@ -13,7 +13,7 @@ test.each([
   expect(scaledValue(value, total, 'down')).toBe(down);
 });
 
-test('other texts are no share', () => {
+test('other strings are not percentages', () => {
   expect(percentOf('25')).toBeUndefined();
   expect(() => scaledValue('a quarter', 10, 'up')).toThrow('"25%" is wanted, got "a quarter"');
 });

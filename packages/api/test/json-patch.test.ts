@@ -111,7 +111,7 @@ test.each<[string, unknown, unknown, string]>([
   ['a text in the list', {}, ['add'], 'malformed'],
   ['__proto__ in a path', {}, [{ op: 'add', path: '/__proto__/admin', value: true }], 'malformed'],
   ['too many operations', {}, Array.from({ length: 10_001 }, () => ({ op: 'test', path: '', value: {} })), 'too-large'],
-])('%s is refused', (_title, document, patch, fault) => {
+])('%s is rejected', (_title, document, patch, fault) => {
   const attempt = () => applyJsonPatch(document, patch);
   expect(attempt).toThrow(PatchError);
   expect(faultOf(attempt)).toBe(fault);
@@ -127,7 +127,7 @@ test('copies that double a document again and again are stopped', () => {
   expect(faultOf(attempt)).toBe('too-large');
 });
 
-test('the message names the operation by its place', () => {
+test('the message names the operation by its index', () => {
   const patch = [
     { op: 'add', path: '/a', value: 1 },
     { op: 'remove', path: '/b' },

@@ -105,7 +105,7 @@ test('an update of a service may leave out what was allocated', () => {
 test.each([
   { clusterIP: '10.96.0.2', said: ['spec.clusterIPs[0]: Invalid value: ["10.96.0.2"]: may not change once set'] },
   { clusterIP: undefined, said: [] },
-])('an update of clusterIP alone to $clusterIP means the list of addresses too', ({ clusterIP, said }) => {
+])('an update of only clusterIP to $clusterIP also applies to clusterIPs', ({ clusterIP, said }) => {
   const spec = { ports, clusterIP: '10.96.0.1', clusterIPs: ['10.96.0.1'] };
   const { object, faults } = updated(service, stored(service, { metadata, spec }), {
     metadata,
@@ -115,7 +115,7 @@ test.each([
   if (clusterIP === undefined) expect(object.spec).toMatchObject({ clusterIP: '10.96.0.1', clusterIPs: ['10.96.0.1'] });
 });
 
-test('a service that is no longer reached from outside gives its node ports back', () => {
+test('a Service that is no longer exposed externally releases its node ports', () => {
   const spec = {
     type: 'NodePort',
     clusterIP: '10.96.0.1',
@@ -133,7 +133,7 @@ test('a service that is no longer reached from outside gives its node ports back
   expect(object).not.toHaveProperty('spec.externalTrafficPolicy');
 });
 
-test('a service that becomes an alias gives its address back', () => {
+test('a Service that becomes an ExternalName releases its cluster IP', () => {
   const spec = { clusterIP: '10.96.0.1', ports };
   const { object, faults } = updated(service, stored(service, { metadata, spec }), {
     metadata,
@@ -143,7 +143,7 @@ test('a service that becomes an alias gives its address back', () => {
   expect(object).not.toHaveProperty('spec.clusterIP');
 });
 
-test('an update leaves the finalizers of a namespace to their own sub-resource', () => {
+test('an update does not change the spec.finalizers of a namespace', () => {
   const old = stored(namespace, { metadata: { name: 'team' } });
   const { object, faults } = updated(namespace, old, { metadata: { name: 'team' }, spec: { finalizers: [] } });
   expect(faults).toEqual([]);

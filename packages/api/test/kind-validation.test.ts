@@ -43,7 +43,7 @@ test.each<[string, Kind, object]>([
     resources.roleBindings,
     { metadata, roleRef: { kind: 'Role', name: 'reader' }, subjects: [{ kind: 'ServiceAccount', name: 'app' }] },
   ],
-])('a plain %s is good', (_title, kind, body) => {
+])('a plain %s is valid', (_title, kind, body) => {
   expect(createFaults(kind, body)).toEqual([]);
 });
 

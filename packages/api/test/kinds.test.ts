@@ -41,14 +41,14 @@ test.each(['deployments', 'deployment', 'deploy', 'deployments.apps', 'Deploymen
   },
 );
 
-test('no two kinds answer to one name', () => {
+test('no two kinds share a name', () => {
   const names = kinds
     .filter(isStored)
     .flatMap(({ plural, singular, shortNames }) => [...new Set([plural, singular, ...shortNames])]);
   expect(new Set(names).size).toBe(names.length);
 });
 
-test('kinds are found by resource, by path and by what an object says of itself', () => {
+test('kinds are found by resource, by path, and by apiVersion and kind', () => {
   for (const kind of kinds) {
     if (isStored(kind)) expect(kindOfResource(kind.resource)).toBe(kind);
     expect(kindOfPath(kind.apiVersion, kind.plural)).toBe(kind);

@@ -43,12 +43,12 @@ test.each([
   ['-app=web', 'name part must consist of alphanumeric characters'],
   ['app=web/1', 'a valid label must be an empty string or consist of'],
   ['size>many', 'an integer'],
-])('the query "%s" is refused: %s', (query, message) => {
+])('the query "%s" is rejected: %s', (query, message) => {
   expect(() => parseLabelQuery(query)).toThrow(SelectorError);
   expect(() => parseLabelQuery(query)).toThrow(message);
 });
 
-test('what is printed parses to the same terms', () => {
+test('a printed selector parses to the same terms', () => {
   const key = fc.stringMatching(/^[a-z][a-z0-9]{0,5}$/);
   const term = fc.oneof(
     key.map((name) => ({ key: name, operator: 'exists' as const, values: [] })),
@@ -87,7 +87,7 @@ test.each([
   expect(printLabelRequirements(terms)).toBe(text);
 });
 
-test('labels named like members of every object are labels like others', () => {
+test('labels named like members of Object.prototype are ordinary labels', () => {
   expect(matchesLabels(parseLabelQuery('constructor'), web)).toBe(false);
   expect(matchesLabels(parseLabelQuery('constructor=x'), { constructor: 'x' })).toBe(true);
 });

@@ -10,7 +10,7 @@ import {
   validateUpdate,
 } from '@berth/api';
 
-/** A new object as the server would make it from a body. */
+/** A new object as the server would create it from a body. */
 export function madeObject<T extends ApiObject>(kind: Kind<T>, body: object): T {
   const { object, problems } = decodeObject(kind, body);
   if (problems.length > 0) throw new Error(`the test's own body is wrong: ${problems.join(', ')}`);
@@ -19,12 +19,12 @@ export function madeObject<T extends ApiObject>(kind: Kind<T>, body: object): T 
   return object as T;
 }
 
-/** Every fault of a new object, as texts. */
+/** The validation errors of a new object, as strings. */
 export function createFaults<T extends ApiObject>(kind: Kind<T>, body: object): readonly string[] {
   return validateCreate(kind, madeObject(kind, body)).map(faultText);
 }
 
-/** What an update of a stored object would store, and its faults. */
+/** The object that an update would store, and its validation errors. */
 export function updated<T extends ApiObject>(
   kind: Kind<T>,
   old: T,

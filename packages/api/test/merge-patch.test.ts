@@ -43,14 +43,14 @@ test('a patch applied twice changes nothing more, and the arguments stay as they
 
 // The second was found by the property above, with seed -1420151589.
 test.each(['{"metadata":{"__proto__":{"admin":true}}}', '{"__proto__":""}'])(
-  'a key that would change prototypes is refused: %s',
+  'a key that would change prototypes is rejected: %s',
   (text) => {
     const patch: unknown = JSON.parse(text);
     expect(() => applyMergePatch({}, patch)).toThrow('"__proto__" is not accepted');
   },
 );
 
-test('a patch nested without end is refused, not followed', () => {
+test('an excessively nested patch is rejected', () => {
   const deep: unknown = JSON.parse(`${'{"a":'.repeat(5000)}1${'}'.repeat(5000)}`);
   expect(() => applyMergePatch({}, deep)).toThrow(PatchError);
 });

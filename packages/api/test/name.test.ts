@@ -70,7 +70,7 @@ test.each<[keyof typeof checks, string, string]>([
   ['checkSignalName', 'TERM', 'must be the name of a Linux signal'],
   ['checkSignalName', 'SIGWHAT', 'must be the name of a Linux signal'],
   ['checkCidr', '10.0.0.0/33', 'must be a valid CIDR value'],
-])('%s refuses %j: %s', (check, text, message) => {
+])('%s rejects %j: %s', (check, text, message) => {
   expect(checks[check](text)).toContain(message);
 });
 
@@ -100,7 +100,7 @@ test('a generated name is the base with a suffix, never longer than 63 character
   expect(generatedName('a'.repeat(70), suffix)).toHaveLength(63);
 });
 
-test('suffixes are made of letters and digits that spell nothing', () => {
+test('suffixes use only letters and digits that cannot spell words', () => {
   fc.assert(
     fc.property(fc.infiniteStream(fc.nat()), (numbers) => {
       expect(nameSuffix((below) => (numbers.next().value ?? 0) % below)).toMatch(/^[bcdfghjklmnpqrstvwxz2456789]{5}$/);
@@ -117,7 +117,7 @@ test('equal templates have equal hashes, whatever the order of their keys', () =
   expect(podTemplateHash(template)).toBe('7d949f4bf4');
 });
 
-test('the hash tells templates and collision counts apart', () => {
+test('the hash distinguishes templates and collision counts', () => {
   const hashes = [{ a: 1 }, { a: 2 }, { a: '1' }, { a: [1] }, { b: 1 }].map((template) => podTemplateHash(template));
   const counted = [0, 1].map((count) => podTemplateHash({ a: 1 }, count));
   expect(new Set([...hashes, ...counted]).size).toBe(7);

@@ -30,7 +30,7 @@ test('known fields come through, kind and apiVersion are filled in', () => {
   expect(problems).toEqual([]);
 });
 
-test('unknown fields are dropped and told with their paths, in the order of the body', () => {
+test('unknown fields are dropped and reported with their paths, in the order of the body', () => {
   const body = podWith({ contaners: [], containers: [{ name: 'a' }, { name: 'b', imag: 'x', image: 'i' }] });
   const { object, problems } = decodeObject(pod, { ...body, extra: 1 });
   expect(problems).toEqual([
@@ -41,7 +41,7 @@ test('unknown fields are dropped and told with their paths, in the order of the 
   expect(object).toEqual(podWith({ containers: [{ name: 'a' }, { name: 'b', image: 'i' }] }));
 });
 
-test('field names that every object has are unknown like others', () => {
+test('names of Object.prototype members are ordinary unknown fields', () => {
   const body: unknown = JSON.parse('{"spec":{"constructor":1,"toString":2,"__proto__":{"hostname":"x"}}}');
   const { object, problems } = decodeObject(pod, body);
   expect(problems).toEqual([
@@ -53,7 +53,7 @@ test('field names that every object has are unknown like others', () => {
   expect(object.spec.hostname).toBeUndefined();
 });
 
-test('what Strict refuses reads as in Kubernetes', () => {
+test('strict decoding errors use the wording of Kubernetes', () => {
   const error = strictDecodingError(pod, ['unknown field "spec.contaners"', 'duplicate field "spec.nodeName"']);
   expect(error.code).toBe(400);
   expect(error.message).toBe(
@@ -143,14 +143,14 @@ test.each<[string, Kind, unknown, string, string]>([
   ],
   ['bad base64', secret, { data: { a: 'not base64!' } }, 'data[a]', 'data[a]: illegal base64 data at input byte 3'],
   ['unpadded base64', secret, { data: { a: 'YQ' } }, 'data[a]', 'data[a]: illegal base64 data at input byte 2'],
-])('%s is refused with its path', (_title, kind, body, path, message) => {
+])('%s is rejected with its path', (_title, kind, body, path, message) => {
   const error = refusal(() => decodeObject(kind, body));
   expect(error.code).toBe(400);
   expect(error.message).toBe(`${kind.kind} in version "v1" cannot be handled as a ${kind.kind}: ${message}`);
   expect(error.status.details?.causes).toEqual([{ reason: 'FieldValueTypeInvalid', message, field: path }]);
 });
 
-test('all wrong values are told at once', () => {
+test('all type errors are reported at once', () => {
   const error = refusal(() => decodeObject(deployment, { spec: { replicas: 'x', paused: 'y' } }));
   expect(error.status.details?.causes?.map(({ field }) => field)).toEqual(['spec.replicas', 'spec.paused']);
 });
@@ -165,7 +165,7 @@ test.each<[string, unknown, string]>([
     { kind: 'Pod', apiVersion: 'v2' },
     'the API version in the data (v2) does not match the expected API version (v1)',
   ],
-])('%s is no Pod', (_title, body, message) => {
+])('%s is not a Pod', (_title, body, message) => {
   expect(refusal(() => decodeObject(pod, body)).message).toContain(message);
 });
 
@@ -222,7 +222,7 @@ test('a port may be a number or a name', () => {
   expect(decodeObject(service, { spec: { ports } }).object.spec.ports).toEqual(ports);
 });
 
-test('a data key that would change the prototype is refused', () => {
+test('a data key that would change the prototype is rejected', () => {
   const body: unknown = JSON.parse('{"data":{"__proto__":"x"}}');
   expect(refusal(() => decodeObject(configMap, body)).message).toContain('the key "__proto__" is not accepted');
 });
@@ -234,7 +234,7 @@ test('decoding does not change its input and gives a fresh object', () => {
   expect(body).toEqual(podWith({ containers: [{ name: 'web', args: ['a'] }] }));
 });
 
-test('whatever JSON comes, decoding answers an object or a refusal', () => {
+test('decoding any JSON returns an object or throws an API error', () => {
   const field = fc.constantFrom(
     'spec',
     'metadata',
@@ -272,11 +272,11 @@ test.each([
   ['{"a":[1,{"b":[],"b":[]},2]}', ['a[1].b']],
   ['{"a" : "x" , "b" : { } , "a" : 1}', ['a']],
   ['"text"', []],
-])('the text %s has these keys twice: %j', (text, paths) => {
+])('the text %s has these duplicate keys: %j', (text, paths) => {
   expect(duplicateFields(text)).toEqual(paths);
 });
 
-test('no key stands twice in what JSON.stringify makes', () => {
+test('the output of JSON.stringify has no duplicate keys', () => {
   fc.assert(
     fc.property(fc.json(), (text) => {
       expect(duplicateFields(JSON.stringify(JSON.parse(text)))).toEqual([]);

@@ -32,7 +32,7 @@ test('decoding what was stored and storing it again gives the same bytes', () =>
   expect(text(encodeObject(pod, again))).toBe(text(stored));
 });
 
-test('all values of a kind begin with the same bytes, behind which a resource version can be put', () => {
+test('all values of a kind start with the same bytes, after which a resourceVersion can be inserted', () => {
   const prefix = '{"kind":"Pod","apiVersion":"v1","metadata":{';
   const stored = text(encodeObject(pod, { ...web, metadata: { name: 'x' } }));
   const answer = JSON.parse(stored.replace(prefix, `${prefix}"resourceVersion":"42",`)) as Pod;

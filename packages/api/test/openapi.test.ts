@@ -3,13 +3,13 @@ import { expect, test } from 'vitest';
 
 const documents = [...Map.groupBy(kinds, ({ apiVersion }) => apiVersion)].map(([apiVersion, members]) => ({
   apiVersion,
-  // As clients see it: after a journey as JSON.
+  // As clients see it, after a round trip through JSON.
   document: JSON.parse(JSON.stringify(openApiDocument(members))) as OpenApiDocument,
 }));
 const core = documents.find(({ apiVersion }) => apiVersion === 'v1')?.document as OpenApiDocument;
 const apps = documents.find(({ apiVersion }) => apiVersion === 'apps/v1')?.document as OpenApiDocument;
 
-test('every reference of a document leads somewhere in it', () => {
+test('every reference resolves within its document', () => {
   for (const { document } of documents) {
     const text = JSON.stringify(document);
     for (const [, name] of text.matchAll(/"#\/components\/schemas\/([^"]+)"/g)) {
@@ -69,7 +69,7 @@ test('schemas carry what patches and explain need', () => {
   });
 });
 
-test('sub-resources have paths of their own, with the kind of their bodies', () => {
+test('subresources have their own paths, with the kind of their bodies', () => {
   expect(apps.paths['/apis/apps/v1/namespaces/{namespace}/deployments/{name}/scale']).toMatchObject({
     put: { 'x-kubernetes-group-version-kind': { group: 'autoscaling', version: 'v1', kind: 'Scale' } },
   });

@@ -53,7 +53,7 @@ test('a pod refers to everything that its containers and volumes name, each once
 });
 
 test.each(['initContainers', 'containers', 'ephemeralContainers'])(
-  'what the variables of %s come from is referred to',
+  'the sources of the environment variables of %s count as references',
   (list) => {
     const container = {
       name: 'c',

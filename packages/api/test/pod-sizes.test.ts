@@ -14,7 +14,7 @@ import { madeObject } from './made-object.ts';
 
 type Amounts = Readonly<Record<string, string>>;
 
-/** A pod of one container that asks for so much CPU, on its node. */
+/** A pod with one container that requests this much CPU, bound to a node. */
 function aPod(cpu: string, status: PodStatus): Pod {
   const containers = [{ name: 'web', image: 'web', resources: { requests: { cpu } } }];
   return { apiVersion: 'v1', kind: 'Pod', metadata: { name: 'web', generation: 2 }, spec: { containers }, status };
@@ -83,7 +83,7 @@ test.each<{ what: string; limits: Amounts; containers: readonly object[]; reques
     requests: { cpu: '300m', memory: '1Gi' },
     qos: 'Burstable',
   },
-])('a pod as a whole asks for what $what say', ({ containers, limits, qos, requests }) => {
+])('the total requests of a pod come from $what', ({ containers, limits, qos, requests }) => {
   const { faults, pod } = whole({ limits }, ...containers);
   expect(faults).toEqual([]);
   expect(pod.spec.resources).toEqual({ limits, requests });
@@ -91,7 +91,7 @@ test.each<{ what: string; limits: Amounts; containers: readonly object[]; reques
   expect(podAmounts(pod.spec, 'requests').size).toBe(2);
 });
 
-test('containers stay within what the pod has as a whole', () => {
+test('containers stay within the pod-level resources', () => {
   const { faults } = whole(
     { requests: { cpu: '1', 'example.com/gpu': '1' }, limits: { cpu: '1', 'example.com/gpu': '1' } },
     { requests: { cpu: '900m' }, limits: { cpu: '2' } },

@@ -26,7 +26,7 @@ const stored: Pod = {
 const update = (spec: object, metadata: object = {}) =>
   updated(pod, stored, { ...body, metadata: { ...body.metadata, ...metadata }, spec: { ...body.spec, ...spec } });
 
-test('what the server said stays, whether the update brings it or not', () => {
+test('server-set fields are kept, whether or not the update includes them', () => {
   const { object, faults } = update({});
   expect(faults).toEqual([]);
   expect(object.metadata).toMatchObject({ uid: 'u', creationTimestamp: '2024-01-01T00:00:00Z', generation: 1 });
@@ -88,7 +88,7 @@ test.each<[string, object, string]>([
     { nodeName: undefined, schedulingGates: [{ name: 'g' }] },
     "spec.schedulingGates[0].name: Forbidden: only deletion is allowed, but found new scheduling gate 'g'",
   ],
-])('%s is refused', (_title, spec, fault) => {
+])('%s is rejected', (_title, spec, fault) => {
   expect(update(spec).faults.join('\n')).toContain(fault);
 });
 
@@ -100,7 +100,7 @@ test.each<[string, object, string]>([
   expect(update({}, metadata).faults[0]).toContain(fault);
 });
 
-test('an object that is going takes no new finalizers, but loses old ones', () => {
+test('a terminating object can lose finalizers but not gain them', () => {
   const going = {
     ...stored,
     metadata: { ...stored.metadata, finalizers: ['a/x'], deletionTimestamp: '2025-01-01T00:00:00Z' },
@@ -141,7 +141,7 @@ test.each<[string, unknown]>([
   ['initContainers', [{ name: 'first', image: 'a' }]],
   ['volumes', [{ name: 'v', emptyDir: {} }]],
   ['imagePullSecrets', [{ name: 'a' }]],
-])('%s can neither be added to a pod nor taken from it', (field, value) => {
+])('%s can neither be added to a pod nor removed from it', (field, value) => {
   const without = { ...body, spec: { containers: [container] } };
   const withIt = { ...body, spec: { ...without.spec, [field]: value } };
   for (const [before, after] of [

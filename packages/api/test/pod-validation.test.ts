@@ -3,11 +3,11 @@ import { container, faultsOf } from './sample-specs.ts';
 
 const inContainer = (fields: object) => faultsOf({ containers: [{ ...container, ...fields }] });
 
-test('a plain pod is good', () => {
+test('a minimal pod is valid', () => {
   expect(faultsOf({})).toEqual([]);
 });
 
-test('a pod that uses most of what is served is good', () => {
+test('a pod that uses most supported fields is valid', () => {
   const mounts = ['a', 'b', 'c', 'd', 'e'].map((name) => ({ name, mountPath: `/${name}` }));
   const spec = {
     initContainers: [
@@ -319,12 +319,12 @@ test.each<[object, string]>([
   ],
 ])('a container with %j: %s', (fields, fault) => {
   const faults = inContainer(fields);
-  // A limit that is wrong is requested too, and wrong there as well.
+  // An invalid limit is also the default request, so it is reported there too.
   expect(faults.filter((text) => !text.includes('.requests['))).toHaveLength(faults[0]?.includes('.requests[') ? 0 : 1);
   expect(faults[0]).toContain(`spec.containers[0].${fault}`);
 });
 
-test('on the network of the node a host port is the container port', () => {
+test('with hostNetwork, the host port must equal the container port', () => {
   const faults = faultsOf({
     hostNetwork: true,
     containers: [{ ...container, ports: [{ containerPort: 80, hostPort: 81 }] }],

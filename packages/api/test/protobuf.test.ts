@@ -3,7 +3,7 @@ import { decodeObject, decodeProtobufBody, type Kind, kindOfName, lease, pod } f
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 
-/** Bodies as kubectl 1.33 sent them to a server that wrote them down, in base64. */
+/** Request bodies captured from kubectl 1.33, in base64. */
 const captured = JSON.parse(
   readFileSync(new URL('fixtures/kubectl-1.33-protobuf.json', import.meta.url), 'utf8'),
 ) as Readonly<Record<string, string>>;
@@ -201,7 +201,7 @@ test('times become RFC 3339, in microseconds where the field keeps them', () => 
   expect(object.spec.renewTime).toBe('2023-11-14T22:13:20.123456Z');
 });
 
-test('negative numbers are two-complement', () => {
+test("negative numbers use two's complement", () => {
   const minusOne = [0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01];
   const raw = field(2, [...varint(4 * 8), ...minusOne]);
   expect(decodeProtobufBody(pod.message, body('v1', 'Pod', raw), bounds)['spec']).toEqual({
@@ -209,7 +209,7 @@ test('negative numbers are two-complement', () => {
   });
 });
 
-test('unknown fields are passed over', () => {
+test('unknown fields are skipped', () => {
   const raw = [...field(1, field(1, chars('web'))), ...integer(900, 7), ...field(901, chars('later'))];
   expect(decodeProtobufBody(pod.message, body('v1', 'Pod', raw), bounds)).toEqual({
     kind: 'Pod',
@@ -218,13 +218,13 @@ test('unknown fields are passed over', () => {
   });
 });
 
-test('a body without the magic bytes is refused with what was wanted', () => {
+test('a body without the magic bytes is rejected with the expected prefix', () => {
   expect(() => decodeProtobufBody(pod.message, chars('{"kind":"Pod"}') as unknown as Uint8Array, bounds)).toThrow(
     'must begin with the bytes',
   );
 });
 
-test('a body that is cut anywhere is refused or shorter, and never hurts', () => {
+test('a truncated body is rejected or decoded, and never crashes', () => {
   const whole = Buffer.from(captured['deployment'] ?? '', 'base64');
   const kind = kindOfName('deployment') as Kind;
   for (let length = 0; length < whole.length; length += 1) {
@@ -236,7 +236,7 @@ test('a body that is cut anywhere is refused or shorter, and never hurts', () =>
   }
 });
 
-test('random bytes are refused or read, and never hurt', () => {
+test('random bytes are rejected or decoded, and never crash', () => {
   const kind = kindOfName('pod') as Kind;
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
@@ -256,11 +256,11 @@ test.each<[string, readonly number[]]>([
     '100 keys in one map',
     field(1, Array.from({ length: 101 }, (_, key) => field(11, field(1, chars(`k${key}`)))).flat()),
   ],
-])('a body with more than %s is refused before it is read to its end', (excess, raw) => {
+])('a body with more than %s is rejected before it is read to its end', (excess, raw) => {
   expect(() => decodeProtobufBody(pod.message, body('v1', 'Pod', raw), bounds)).toThrow(`more than ${excess}`);
 });
 
-test('a body with more levels than allowed is refused', () => {
+test('a body with more levels than allowed is rejected', () => {
   const raw = field(1, field(1, chars('web')));
   expect(() => decodeProtobufBody(pod.message, body('v1', 'Pod', raw), { ...bounds, depth: 2 })).toThrow(
     'more than 2 levels',

@@ -67,7 +67,7 @@ test.each([
   '0x10',
   '1,5',
   `1${'0'.repeat(70)}`,
-])('%j is no quantity, and the message shows it', (text) => {
+])('%j is not a quantity, and the message quotes it', (text) => {
   expect(() => parseQuantity(text)).toThrow(QuantityError);
   expect(() => parseQuantity(text)).toThrow(JSON.stringify(text));
 });
@@ -79,7 +79,7 @@ const anyQuantity = fc
   )
   .map(([nanos, style]) => ({ nanos, style }));
 
-test('what is printed parses to the same amount', () => {
+test('a printed quantity parses to the same amount', () => {
   fc.assert(
     fc.property(anyQuantity, (quantity) => {
       expect(parseQuantity(formatQuantity(quantity)).nanos).toBe(quantity.nanos);
@@ -96,7 +96,7 @@ test('a canonical text is its own canonical text', () => {
   );
 });
 
-test('the quick way to canonical text agrees with the exact one', () => {
+test('the fast path for canonical text agrees with the exact one', () => {
   const suffixes = ['', 'm', 'k', 'M', 'G', 'T', 'Ki', 'Mi', 'Gi', 'Ti'];
   fc.assert(
     fc.property(fc.integer({ min: 0, max: 2 ** 40 }), fc.constantFrom(...suffixes), (count, suffix) => {

@@ -24,7 +24,7 @@ test.each([
   },
 );
 
-test('a pod counts for what it asks for under every name, and once it has ended only as an object', () => {
+test('a pod counts with its requests under every resource name, and only as an object once it has finished', () => {
   const requests = { cpu: '1', memory: '2Gi', 'ephemeral-storage': '3Gi', 'hugepages-2Mi': '4Mi' };
   const given = { requests: { ...requests, 'example.com/gpu': '5' }, limits: { cpu: '6' } };
   const spec = { containers: [{ name: 'web', resources: given }] };
@@ -39,7 +39,7 @@ test('a pod counts for what it asks for under every name, and once it has ended 
     expect(usageOf(resources.pods, { spec, status: { phase } })).toEqual({ 'count/pods': '1' });
 });
 
-test('a claim counts in all, and in its class', () => {
+test('a claim counts towards the total and towards its StorageClass', () => {
   const spec = { storageClassName: 'fast', resources: { requests: { storage: '2Gi' } } };
   expect(usageOf(resources.persistentVolumeClaims, { spec })).toEqual({
     'count/persistentvolumeclaims': '1',

@@ -40,7 +40,7 @@ import { filled, kindOf, recorded } from './recorded-answers.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** What `answer` says, or `fault` when it refuses. */
+/** The result of `answer`, or `fault` if it throws. */
 function orFault<T, F>(answer: () => T, fault: F): T | F {
   try {
     return answer();
@@ -56,7 +56,7 @@ interface PatchQuestion {
   readonly original?: Fields;
 }
 
-describe('patches make the same of an object as in Kubernetes', () => {
+describe('patches give the same result as in Kubernetes', () => {
   test.each(recorded<PatchQuestion, Fields>('patch'))('$name', ({ in: { object, original, patch, type }, out }) => {
     const { message } = 'kind' in object ? kindOf(object) : { message: undefined };
     const answers = {
@@ -135,7 +135,7 @@ interface Asked {
   readonly requests: Readonly<Record<string, string>>;
 }
 
-describe('pods ask for the same in all, and may take the same', () => {
+describe('pods have the same total requests and limits', () => {
   const cases = recorded<{ readonly pod: Pod }, Asked | { readonly error: true }>('placing');
   test.each(cases.flatMap(({ in: { pod }, name, out }) => ('error' in out ? [] : [{ name, pod, ...out }])))(
     '$name',
@@ -146,7 +146,7 @@ describe('pods ask for the same in all, and may take the same', () => {
   );
 });
 
-/** By Kubernetes' word for a sort of text, for those that Berth has a rule for. */
+/** Berth's validators, by Kubernetes' name for the format. */
 const nameChecks: Readonly<Record<string, (text: string) => string | undefined>> = {
   'dns-label': checkDnsLabel,
   'dns-subdomain': checkDnsSubdomain,
@@ -159,7 +159,7 @@ const nameChecks: Readonly<Record<string, (text: string) => string | undefined>>
   percent: (text) => (percentOf(text) === undefined ? 'no percentage' : undefined),
 };
 
-describe('names are good or bad as in Kubernetes', () => {
+describe('names are valid or invalid as in Kubernetes', () => {
   const cases = recorded<{ readonly kind: string; readonly value: string }, { readonly valid: boolean }>('name');
   test.each(cases.filter(({ in: { kind } }) => kind in nameChecks))('$name', ({ in: { kind, value }, out }) => {
     expect(nameChecks[kind]?.(value) === undefined).toBe(out.valid);
@@ -168,7 +168,7 @@ describe('names are good or bad as in Kubernetes', () => {
 
 type Decoding = { readonly object: object; readonly strict: readonly string[] } | { readonly error: true };
 
-describe('bodies are read the same, and the same fields told', () => {
+describe('bodies decode the same, and the same fields are reported', () => {
   // Once JSON is read, 3.0 is 3.
   const cases = recorded<object | string, Decoding>('decode').filter(
     ({ name }) => name !== 'a whole number with a point',

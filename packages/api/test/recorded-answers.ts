@@ -7,7 +7,7 @@ export interface Recorded<In, Out> {
   readonly out: Out;
 }
 
-/** What Kubernetes' own libraries answered to questions of one sort. */
+/** The results recorded from Kubernetes' own libraries in one fixture file. */
 export function recorded<In, Out>(sort: string): readonly Recorded<In, Out>[] {
   const file = new URL(`fixtures/${sort}.json`, import.meta.url);
   return (JSON.parse(readFileSync(file, 'utf8')) as { readonly cases: readonly Recorded<In, Out>[] }).cases;
@@ -19,7 +19,7 @@ export function kindOf({ apiVersion, kind }: { readonly apiVersion?: unknown; re
   return found;
 }
 
-/** Without null and what is empty: Go's types write them where nothing is. */
+/** Drops nulls and empty values, which Go's types write for absent fields. */
 export function filled(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(filled);
   if (typeof value !== 'object' || value === null) return value;

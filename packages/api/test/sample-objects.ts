@@ -19,7 +19,7 @@ const mutatingPolicy = {
   reinvocationPolicy: 'Never',
 };
 
-/** By kind: what a valid object has besides its name, for the kinds that want something. */
+/** The fields that a valid object needs besides its name, by kind. */
 const sampleBodies: Readonly<Record<string, object>> = {
   'events.k8s.io/v1 Event': {
     eventTime: '2026-05-02T10:00:00.000000Z',

@@ -12,7 +12,7 @@ export const template: { readonly metadata: object; readonly spec: object } = {
 export const workload: object = { selector: { matchLabels: labels }, template };
 export const ports: readonly object[] = [{ port: 80 }];
 
-/** The faults of a pod that is good but for these fields of its spec. */
+/** The validation errors of a pod that is valid except for these fields of its spec. */
 export function faultsOf(spec: object): readonly string[] {
   return createFaults(pod, { metadata, spec: { containers: [container], ...spec } });
 }

@@ -84,7 +84,7 @@ test.each([
   expect(updated(kind, old, bodyOf(name, change)).faults).not.toEqual([]);
 });
 
-test('a claim gets its class and its volume, once, and grows when it has one', () => {
+test("a claim's class and volume can be set once, and a bound claim can be expanded", () => {
   const kind = kindNamed('pvc');
   const spec = (storage: string, more: object = {}) => ({
     spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage } }, ...more },
@@ -98,7 +98,7 @@ test('a claim gets its class and its volume, once, and grows when it has one', (
   expect(updated(kind, bound, bodyOf('pvc', spec('1Gi', { ...chosen, volumeName: 'disk-2' }))).faults).toHaveLength(1);
 });
 
-test('a volume stays where it is', () => {
+test('the source of a PersistentVolume is immutable', () => {
   const kind = kindNamed('pv');
   const spec = { accessModes: ['ReadWriteOnce'], capacity: { storage: '1Gi' } };
   const old = madeObject(kind, bodyOf('pv', { spec: { ...spec, hostPath: { path: '/a' } } }));
@@ -125,7 +125,7 @@ test('a Job without a selector finds its pods by its own uid', () => {
   });
 });
 
-test('of a kind that nothing acts on yet whoever makes an object is told so', () => {
+test('creating an object that nothing acts on yet causes a warning', () => {
   const kind = kindNamed('netpol');
   expect(objectWarnings(kind, madeObject(kind, bodyOf('netpol')))).toEqual([
     'NetworkPolicy objects are stored, but connections are not limited yet',

@@ -51,7 +51,7 @@ test('an order without elements only moves them', () => {
   expect(patchPod(before, patch)).toEqual(podWith({ name: 'b' }, { name: 'a' }));
 });
 
-test('$patch: delete takes an element away', () => {
+test('$patch: delete removes an element', () => {
   const before = podWith({ name: 'a' }, { name: 'b' });
   const patch = { spec: { containers: [{ $patch: 'delete', name: 'a' }] } };
   expect(patchPod(before, patch)).toEqual(podWith({ name: 'b' }));
@@ -83,7 +83,7 @@ test('$retainKeys drops what the patch does not list: Recreate leaves no rolling
   });
 });
 
-test('$retainKeys lets one source of a volume give way to another', () => {
+test('$retainKeys switches a volume to another source', () => {
   const before = { spec: { volumes: [{ name: 'v', emptyDir: {} }] } };
   const patch = { spec: { volumes: [{ $retainKeys: ['name', 'configMap'], name: 'v', configMap: { name: 'c' } }] } };
   expect(patchPod(before, patch)).toEqual({ spec: { volumes: [{ name: 'v', configMap: { name: 'c' } }] } });
@@ -108,7 +108,7 @@ test('all other lists are replaced: taints, tolerations, command', () => {
   });
 });
 
-test('service ports are known by their port number', () => {
+test('Service ports are merged by their port number', () => {
   const before = {
     spec: {
       ports: [
@@ -181,7 +181,7 @@ test.each<[string, unknown, string]>([
   ['an order that is no list', { spec: { '$setElementOrder/containers': 1 } }, 'must be a list'],
   ['keys to retain that lack one', { spec: { $retainKeys: [], hostname: 'x' } }, '$retainKeys must list every field'],
   ['__proto__', JSON.parse('{"metadata":{"labels":{"__proto__":{"a":"b"}}}}'), '"__proto__" is not accepted'],
-])('%s is refused', (_title, patch, message) => {
+])('%s is rejected', (_title, patch, message) => {
   const attempt = () => patchPod(podWith({ name: 'a' }), patch);
   expect(attempt).toThrow(PatchError);
   expect(attempt).toThrow(message);

@@ -197,7 +197,7 @@ test('a node in the wide table', () => {
   });
 });
 
-test('endpoints and slices show the first three places', () => {
+test('endpoints and slices show the first three addresses', () => {
   const addresses = ['10.0.0.1', '10.0.0.2', '10.0.0.3', '10.0.0.4', '10.0.0.5'];
   const subsets = [{ addresses: addresses.map((ip) => ({ ip })), ports: [{ port: 80 }] }];
   expect(printed(endpoints, { metadata, subsets })).toMatchObject({

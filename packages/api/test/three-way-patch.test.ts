@@ -8,7 +8,7 @@ const podWith = (containers: readonly Json[], metadata: Json = {}): Json => ({ m
 const podPatch = (applied: Json | undefined, current: Json, wanted: Json): Json =>
   threeWayPatch(pod.message, { applied, current, wanted });
 
-test('what is as wanted needs no patch, whatever the server has filled in', () => {
+test('an up-to-date object needs no patch, whatever the server has defaulted', () => {
   const wanted = podWith([{ name: 'web', image: 'web:1' }]);
   const current = podWith([{ name: 'web', image: 'web:1', imagePullPolicy: 'IfNotPresent', resources: {} }], {
     uid: 'u1',
@@ -24,7 +24,7 @@ test('fields that were applied and are gone are deleted; fields that others have
   expect(podPatch(applied, current, wanted)).toEqual({ metadata: { labels: { a: '9', b: null } } });
 });
 
-test('nothing is deleted that is gone already, nor anything when it is not known what was applied', () => {
+test('nothing is deleted if it is already absent or the last applied configuration is unknown', () => {
   const current = { metadata: { labels: { a: '1', b: '2' } } };
   const wanted = { metadata: { labels: { a: '1' } } };
   expect(podPatch(undefined, current, wanted)).toEqual({});
@@ -37,7 +37,7 @@ test('a field that is null in the file is deleted, e.g. to get its default again
   });
 });
 
-test('one container changes: it is named by its merge key, and the order is said', () => {
+test('a changed container is identified by its merge key, and the order is included', () => {
   const before = podWith([
     { name: 'web', image: 'web:1' },
     { name: 'log', image: 'log:1' },
@@ -54,7 +54,7 @@ test('one container changes: it is named by its merge key, and the order is said
   });
 });
 
-test('an element that was applied and is gone is deleted; one that somebody has injected stays', () => {
+test('an element that is no longer applied is deleted; an injected one stays', () => {
   const applied = podWith([{ name: 'web' }, { name: 'old' }]);
   const current = podWith([{ name: 'injected' }, { name: 'web' }, { name: 'old' }]);
   const wanted = podWith([{ name: 'web' }]);
@@ -70,7 +70,7 @@ test('an element that was applied and is gone is deleted; one that somebody has 
   );
 });
 
-test('deletions go down into elements: a variable that was applied and is gone', () => {
+test('deletions apply inside elements, e.g. to a variable that is no longer applied', () => {
   const env = (...names: string[]) => [{ name: 'web', env: names.map((name) => ({ name, value: '1' })) }];
   expect(podPatch(podWith(env('A', 'B')), podWith(env('A', 'B', 'C')), podWith(env('A')))).toEqual({
     spec: {
@@ -80,7 +80,7 @@ test('deletions go down into elements: a variable that was applied and is gone',
   });
 });
 
-test('another order alone is a patch of the order alone', () => {
+test('a change of only the order gives a patch of only the order', () => {
   const current = podWith([{ name: 'a' }, { name: 'injected' }, { name: 'b' }]);
   expect(podPatch(undefined, current, podWith([{ name: 'b' }, { name: 'a' }]))).toEqual({
     spec: { '$setElementOrder/containers': [{ name: 'b' }, { name: 'a' }] },
@@ -88,7 +88,7 @@ test('another order alone is a patch of the order alone', () => {
   expect(podPatch(undefined, current, podWith([{ name: 'a' }, { name: 'b' }]))).toEqual({});
 });
 
-test('members of a union give way: Recreate takes rollingUpdate along', () => {
+test('switching a union member: Recreate removes rollingUpdate', () => {
   const strategy = (value: Json) => ({ spec: { strategy: value } });
   const current = strategy({ type: 'RollingUpdate', rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } });
   const patch = threeWayPatch(deployment.message, { applied: {}, current, wanted: strategy({ type: 'Recreate' }) });
@@ -96,14 +96,14 @@ test('members of a union give way: Recreate takes rollingUpdate along', () => {
   expect(applyStrategicMergePatch(deployment.message, current, patch)).toEqual(strategy({ type: 'Recreate' }));
 });
 
-test('members of a union give way: the source of a volume', () => {
+test('switching a union member: the source of a volume', () => {
   const volume = (source: Json) => ({ spec: { volumes: [{ name: 'v', ...source }] } });
   const current = volume({ emptyDir: {} });
   const patch = podPatch(current, current, volume({ configMap: { name: 'c' } }));
   expect(applyStrategicMergePatch(pod.message, current, patch)).toEqual(volume({ configMap: { name: 'c' } }));
 });
 
-test('lists of values that merge: added, taken out, left alone', () => {
+test('merged lists of scalars: values are added, removed or kept', () => {
   const finalizers = (...names: string[]) => ({ metadata: { finalizers: names } });
   const patch = podPatch(finalizers('a/x', 'b/x'), finalizers('a/x', 'b/x', 'other/x'), finalizers('a/x', 'c/x'));
   expect(patch).toEqual({
@@ -119,14 +119,14 @@ test('lists of values that merge: added, taken out, left alone', () => {
   expect(result.metadata.finalizers.toSorted()).toEqual(['a/x', 'c/x', 'other/x']);
 });
 
-test('all other lists go as a whole', () => {
+test('all other lists are replaced as a whole', () => {
   const command = (...words: string[]) => podWith([{ name: 'web', command: words }]);
   expect(podPatch(command('a'), command('a'), command('a', 'b'))).toMatchObject({
     spec: { containers: [{ name: 'web', command: ['a', 'b'] }] },
   });
 });
 
-test('ports that share a number are not told apart by it: the list goes as a whole', () => {
+test('a list of ports that share a number is replaced as a whole', () => {
   const ports = (...list: Json[]) => ({ spec: { ports: list } });
   const current = ports({ name: 'dns', port: 53, protocol: 'UDP' }, { name: 'dns-tcp', port: 53, protocol: 'TCP' });
   const wanted = ports({ name: 'dns', port: 53, protocol: 'UDP' });
@@ -142,7 +142,7 @@ test('a kind without a known schema gets a JSON merge patch', () => {
   expect(applyMergePatch(current, patch)).toEqual({ spec: { list: [{ name: 'b' }], other: 2 } });
 });
 
-test('keys that would change a prototype are refused', () => {
+test('keys that would change a prototype are rejected', () => {
   const wanted = JSON.parse('{"metadata":{"__proto__":{"a":1}}}') as Json;
   expect(() => podPatch(undefined, { metadata: {} }, wanted)).toThrow('"__proto__" is not accepted');
 });
@@ -192,7 +192,7 @@ function has(found: unknown, wanted: unknown): boolean {
   return Object.entries(wanted).every(([name, value]) => has((found as Json | undefined)?.[name], value));
 }
 
-test('whatever was applied and whatever is there: afterwards it is as wanted, and applying again changes nothing', () => {
+test('for any applied and live object, the patch gives the desired state and is idempotent', () => {
   fc.assert(
     fc.property(fc.option(object, { nil: undefined }), object, object, (applied, current, wanted) => {
       const result = applyStrategicMergePatch(pod.message, current, podPatch(applied, current, wanted));
@@ -204,7 +204,7 @@ test('whatever was applied and whatever is there: afterwards it is as wanted, an
   );
 });
 
-test('what was applied before and is not wanted any more is gone', () => {
+test('fields that were applied before and are no longer desired are removed', () => {
   fc.assert(
     fc.property(object, object, (applied, wanted) => {
       const result = applyStrategicMergePatch(pod.message, applied, podPatch(applied, applied, wanted)) as {

@@ -13,7 +13,7 @@ test.each([
   expect(formatTime(wallMs)).toBe(text);
 });
 
-test('times agree with the calendar of the language over three thousand years', () => {
+test("times agree with JavaScript's Date over three thousand years", () => {
   fc.assert(
     fc.property(fc.integer({ min: -30_000_000_000, max: 64_000_000_000 }), (seconds) => {
       const text = new Date(seconds * 1000).toISOString().replace('.000Z', 'Z');
@@ -42,7 +42,7 @@ test.each([
   '2023-02-29T00:00:00Z',
   '2023-01-01T24:00:00Z',
   '2023-01-01T00:00:00',
-])('%j is no time', (text) => {
+])('%j is not a valid time', (text) => {
   expect(parseTime(text)).toBeUndefined();
 });
 

@@ -6,7 +6,7 @@ function bundle(name: string, trustBundle: string, more: object = {}, labels = {
 }
 const pem = (body: string): string => `-----BEGIN CERTIFICATE-----\n${body}\n-----END CERTIFICATE-----\n`;
 
-test('a file has each certificate once, without what stands between them', () => {
+test('a file contains each certificate once, without the text between them', () => {
   const bundles = [bundle('a', `ours\n${pem('eA==')}`), bundle('b', pem('eA==') + pem('eQ=='))];
   expect(trustAnchors(bundles)).toBe(pem('eA==') + pem('eQ=='));
   expect(trustAnchors([])).toBe('');

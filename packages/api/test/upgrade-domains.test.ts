@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { createFaults } from './made-object.ts';
 import { container } from './sample-specs.ts';
 
-test.each(['Deployment', 'StatefulSet', 'DaemonSet'])('the domains of a %s are told by a label of nodes', (name) => {
+test.each(['Deployment', 'StatefulSet', 'DaemonSet'])('the upgrade domains of a %s are defined by a node label', (name) => {
   const kind = kinds.find((each) => each.kind === name);
   if (kind === undefined) throw new Error(`there is no kind ${name}`);
   const template = { metadata: { labels: { app: 'web' } }, spec: { containers: [container] } };

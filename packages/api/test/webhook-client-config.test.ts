@@ -9,7 +9,7 @@ function faults(kind: Kind, name: string, fields: object): readonly string[] {
   return validateCreate(kind, object as ApiObject).map(({ body, path }) => `${path}: ${body}`);
 }
 
-/** What is said of a place where a webhook is, by each of the kinds that name one; without the way to it. */
+/** The errors for a webhook's `clientConfig` in each kind that has one, without the path prefix. */
 const kinds = {
   'a webhook of admission': (clientConfig: object) => {
     const { webhooks } = sampleBody(validatingWebhookConfigurations) as { readonly webhooks: readonly object[] };

@@ -95,7 +95,7 @@ test.each<[string, string, readonly unknown[]]>([
   expect(read(text)).toEqual(wanted);
 });
 
-test('a key that stands twice is named with its path and place, the last one counts', () => {
+test('a duplicate key is reported with its path and position, and the last value wins', () => {
   const [document] = readYaml('a: 1\nspec:\n  items:\n  - name: p\n    name: q\na: 2\n', bounds);
   expect(document?.value).toEqual({ a: 2, spec: { items: [{ name: 'q' }] } });
   expect(document?.duplicates).toEqual([
@@ -115,7 +115,7 @@ test.each([
   ['no number for JSON', 'a: .inf\n', '1:4 no field takes .inf'],
   ['a list as a key', '[a]: b\n', '1:1 a key must be a text'],
   ['a placeholder', 'a: {{ .Values.a }}\n', '1:5 a key must be a text'],
-])('%s is refused with its place', (_title, text, message) => {
+])('%s is rejected with its position', (_title, text, message) => {
   expect(() => read(text)).toThrow(YamlError);
   try {
     read(text);
@@ -144,7 +144,7 @@ test.each([
     `a: &a {${Array.from({ length: 500 }, (_, key) => `k${key}: 1`).join()}}\nb: {${'<<: *a,'.repeat(1_000)}}\n`,
     'more than 100000 entries',
   ],
-])('a text of more %s than any object has is not read to its end', (_title, text, message) => {
+])('a text with too many %s is rejected early', (_title, text, message) => {
   expect(() => read(text)).toThrow(message);
 });
 
@@ -157,7 +157,7 @@ test.each<[string, readonly number[]]>([
   expect(decodeYamlText(Uint8Array.from(bytes))).toBe('é');
 });
 
-test('bytes of another encoding are refused, never replaced', () => {
+test('bytes of another encoding are rejected, never replaced', () => {
   expect(() => decodeYamlText(Uint8Array.from([0x61, 0x0a, 0xe9, 0x0a]))).toThrow('not UTF-8');
 });
 
@@ -224,7 +224,7 @@ const awkward = [
   ],
 ];
 
-test('what is written comes back, as values and as keys, at any depth', () => {
+test('formatted values and keys parse back unchanged, at any depth', () => {
   const value = {
     list: awkward,
     map: Object.fromEntries(awkward.map((text, at) => [text, at])),
@@ -233,7 +233,7 @@ test('what is written comes back, as values and as keys, at any depth', () => {
   expect(read(formatYaml(value))).toEqual([value]);
 });
 
-test('written as people write it', () => {
+test('the output looks like handwritten YAML', () => {
   const value = {
     kind: 'Pod',
     spec: { containers: [{ name: 'web', args: ['-c', 'a\nb\n'], ports: [] }], mode: '0o755' },

@@ -42,7 +42,7 @@ describe('the controllers', () => {
     ['failure_action: rollback, monitor: 1s', '5s'],
     ['failure_action: rollback, monitor: 45s', '45s'],
     ['failure_action: pause', undefined],
-  ])('roll back as {%s} says', (update, wanted) => {
+  ])('roll back according to {%s}', (update, wanted) => {
     expect(webOf(`deploy: {update_config: {${update}}}`).metadata.annotations?.['berth.dev/auto-rollback']).toBe(
       wanted,
     );
@@ -67,7 +67,7 @@ describe("the image's HEALTHCHECK", () => {
     expect(webOf(lines, others, options).container?.readinessProbe).toEqual(probe);
   });
 
-  test('is missed with a warning', () => {
+  test('causes a warning if it is needed but missing', () => {
     expect(webOf('', waiting, { cluster: { images: new Map([['a', { volumes: [] }]]) } }).warnings).toEqual([
       expect.stringContaining(
         'the image has no HEALTHCHECK: services that wait for `service_healthy` start once this one runs',
@@ -102,7 +102,7 @@ test('names that a Service cannot have, and names that services share, are DNS a
 });
 
 test.each(['"127.0.0.1::80"', '{target: 80, mode: host}'])(
-  'the port %s gets a high port of the node, the same each time',
+  'the port %s gets a stable high host port',
   (port) => {
     const hostPort = (more: string) => webOf(`ports: [${port}], ${more}`).container?.ports?.[0]?.hostPort;
     expect(hostPort('')).toBeGreaterThanOrEqual(61_000);
@@ -135,7 +135,7 @@ test.each([
     'web: {image: a, ports: ["80:80"]}, web-published: {image: a}',
     'Service web-published: two parts of the file need this name',
   ],
-])('%s is refused, because one part would replace the other', (services, refusal) => {
+])('%s is rejected, because one part would replace the other', (services, refusal) => {
   expect(convert(`services: {${services}}`).refusals).toEqual([expect.stringContaining(refusal)]);
 });
 

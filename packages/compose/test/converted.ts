@@ -27,7 +27,7 @@ export interface ConversionOptions {
   readonly cluster?: Partial<ClusterFacts>;
 }
 
-/** Converts files that are kept in a map: `compose.yaml` unless others are named. The stack is called shop, and stands in /srv/shop. */
+/** Converts in-memory files, by default `compose.yaml`. The stack is named shop and located in /srv/shop. */
 export function convert(
   content: string | Readonly<Record<string, string>>,
   options: ConversionOptions = {},

@@ -36,7 +36,7 @@ ALONE
   });
 });
 
-test('values may hold earlier ones, and those from outside come first', () => {
+test('values can reference earlier ones, and the environment takes precedence', () => {
   expect(read('A=1\nHOME=/home\nB=${A}2 $HOME ${C:-c}\nD="\\$A"')).toEqual({
     A: '1',
     HOME: '/home',
@@ -45,7 +45,7 @@ test('values may hold earlier ones, and those from outside come first', () => {
   });
 });
 
-test('a quoted value goes over several lines, on every system', () => {
+test('a quoted value can span lines, with any line ending', () => {
   expect(read('\ufeffKEY="-----BEGIN\r\nabc\r\nEND"\r\nNEXT=1\r\n')).toEqual({
     KEY: '-----BEGIN\nabc\nEND',
     NEXT: '1',
@@ -56,15 +56,15 @@ test.each([
   ['A=1\nB="never closed\n', 2, 'the quote before the value of B is never closed'],
   ['A=1\n\n=x', 3, 'wanted NAME=value, got "=x"'],
   ['A="x" y', 1, 'unexpected " y" after the value of A'],
-])('%j is refused in line %i', (text, line, message) => {
+])('%j is rejected in line %i', (text, line, message) => {
   expect(() => read(text)).toThrow(expect.objectContaining({ line, message }));
 });
 
-test('raw files are taken as they are', () => {
+test('raw files are read literally', () => {
   expect(Object.fromEntries(parseRawEnvFile('# no\nA="$B" # yes\nC\n'))).toEqual({ A: '"$B" # yes', C: undefined });
 });
 
-// But for the last row, these are the results of `docker compose config`.
+// Except for the last row, these are the results of `docker compose config`.
 test.each([
   ['A=#abc', '#abc'],
   ['A= #f00', '#f00'],

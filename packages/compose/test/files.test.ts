@@ -17,7 +17,7 @@ const files: ProjectFiles = {
 
 const variables = { DB_PASSWORD: 'x', GREETING: 'hello', CERTIFICATE: 'pem', FROM_OUTSIDE: 'outside' };
 
-/** By the name of the file: what its services become. */
+/** An outline of the converted services, by file name. */
 const outlines = new Map(
   readFileSync(`${folder}outlines.txt`, 'utf8')
     .split(/^# /m)
@@ -28,7 +28,7 @@ const outlines = new Map(
     }),
 );
 
-test('the files are of 40 shapes that people have', () => {
+test('there are 40 files that represent typical projects', () => {
   expect(names.length).toBeGreaterThanOrEqual(40);
 });
 

@@ -28,7 +28,7 @@ test.each([
   expect(put(text)).toBe(result);
 });
 
-test('a name without value and default is told, one with a default is not', () => {
+test('an unset variable is reported only if it has no default', () => {
   missing.length = 0;
   expect(put('[$NONE] ${NONE2:-x} ${NAME:-$NONE3}')).toBe('[] x web');
   expect(missing).toEqual(['NONE']);
@@ -43,6 +43,6 @@ test.each([
     '${NAME/a/b}',
     'wanted a variable such as ${NAME} or ${NAME:-default}, got "${NAME/a/b}"; a dollar sign itself is $$',
   ],
-])('%s is refused', (text, message) => {
+])('%s is rejected', (text, message) => {
   expect(() => put(text)).toThrow(message);
 });

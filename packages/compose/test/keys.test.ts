@@ -2,7 +2,7 @@ import type { PodSpec } from '@berth/api';
 import { describe, expect, test } from 'vitest';
 import { convert } from './converted.ts';
 
-/** The workload of one service called web; `rest` stands beside the services. */
+/** The workload of a service named web. `rest` is added at the top level of the file. */
 function workloadOf(lines: string, rest = '') {
   const { refusals, stack } = convert(`services: {web: {image: a, ${lines}}}\n${rest}`);
   expect(refusals).toEqual([]);
@@ -45,7 +45,7 @@ test.each<[string, object | undefined]>([
   ['security_opt: ["apparmor=unconfined"]', { appArmorProfile: { type: 'Unconfined' } }],
   ['security_opt: ["label:disable"]', { seLinuxOptions: { type: 'spc_t' } }],
   ['security_opt: ["label:type:web_t", "label:level:s0:c1"]', { seLinuxOptions: { type: 'web_t', level: 's0:c1' } }],
-])('%s gives or takes this right and no other', (lines, wanted) => {
+])('%s changes exactly this privilege', (lines, wanted) => {
   expect(podOf(lines)?.containers[0]?.securityContext).toEqual(wanted);
 });
 
@@ -85,7 +85,7 @@ test.each([
   ['2h', 7_200],
   ['2d', 172_800],
   ['1h1m1.5s', 3_662],
-])('a time of %s is %i seconds, never less than was asked for', (time, seconds) => {
+])('a duration of %s is rounded up to %i seconds', (time, seconds) => {
   expect(podOf(`stop_grace_period: ${time}`)?.terminationGracePeriodSeconds).toBe(seconds);
 });
 
@@ -110,7 +110,7 @@ describe.each([
     ['node.platform.os', 'Linux', 'kubernetes.io/os', 'linux'],
     ['node.platform.arch', 'x86_64', 'kubernetes.io/arch', 'amd64'],
     ['node.platform.arch', 'aarch64', 'kubernetes.io/arch', 'arm64'],
-  ])('about %s %s chooses nodes by a label', (subject, written, key, value) => {
+  ])('on %s %s selects nodes by a label', (subject, written, key, value) => {
     const { affinity } = podOf(`deploy: {placement: {constraints: ["${subject} ${sign} ${written}"]}}`) ?? {};
     expect(affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms).toEqual([
       { matchExpressions: [{ key, operator, values: [value] }] },
@@ -135,7 +135,7 @@ test.each<[string, object, object]>([
   ['tmpfs: ["/m:mode=1777,size=2m"]', {}, { emptyDir: { medium: 'Memory', sizeLimit: '2Mi' } }],
   ['shm_size: 3m', { mountPath: '/dev/shm' }, { emptyDir: { medium: 'Memory', sizeLimit: '3Mi' } }],
   ['devices: ["/dev/sda:/m"]', {}, { hostPath: { path: '/dev/sda', type: 'BlockDevice' } }],
-])('%s is mounted as it says', (lines, mount, source) => {
+])('%s is mounted as specified', (lines, mount, source) => {
   const pod = podOf(lines, 'volumes: {data: {}}');
   const name = pod?.volumes?.[0]?.name;
   expect(pod?.containers[0]?.volumeMounts).toEqual([{ name, mountPath: '/m', ...mount }]);
@@ -152,13 +152,13 @@ describe.each([
     ['parallelism: 2, order: start-first', 5, { maxSurge: 2, maxUnavailable: 0 }],
     ['delay: 20s, monitor: 10s', 20, { maxUnavailable: 1 }],
     ['delay: 10s, monitor: 20s', 20, { maxUnavailable: 1 }],
-  ])('goes at the pace of {%s}', (update, minReadySeconds, rollingUpdate) => {
+  ])('uses the update settings {%s}', (update, minReadySeconds, rollingUpdate) => {
     const spec = workloadOf(`deploy: {${deploy}, update_config: {${update}}}`)?.spec;
     expect({ minReadySeconds: undefined, ...spec }).toMatchObject({ minReadySeconds, [field]: { rollingUpdate } });
   });
 });
 
-test.each(['configs', 'secrets'])('a file of %s may have a mebibyte, and no byte more', (section) => {
+test.each(['configs', 'secrets'])('a file in %s is limited to 1 MiB', (section) => {
   const refusalsAt = (bytes: number) =>
     convert({
       'compose.yaml': `services: {web: {image: a}}\n${section}: {large: {file: large}}`,
@@ -192,7 +192,7 @@ test.each<[string, readonly string[]]>([
   ['secrets: [one, {source: two, target: other}]', ['--secret=id=one,src=one.txt', '--secret=id=other,env=SET']],
   ['no_cache: true, pull: false', ['--no-cache']],
   ['no_cache: false, pull: true', ['--pull']],
-])('the builder is told of %s', (lines, wanted) => {
+])('%s is passed to the builder', (lines, wanted) => {
   const secrets = 'secrets: {one: {file: one.txt}, two: {environment: SET}}';
   const { refusals, stack } = convert(
     { 'compose.yaml': `services: {web: {build: {context: ./app, ${lines}}}}\n${secrets}`, 'one.txt': '1' },
@@ -206,7 +206,7 @@ test.each([
   ['configs', 'ConfigMap', 'x'],
   ['secrets', 'Secret', 'x'],
   ['volumes', 'PersistentVolumeClaim', 'x:/m'],
-])('external %s are not made but expected, by their names outside, if a service uses them', (section, kind, use) => {
+])('external %s are not created, and must exist under their external names if a service uses them', (section, kind, use) => {
   for (const [external, name] of [
     ['external: true', 'x'],
     ['external: true, name: outside', 'outside'],
@@ -220,7 +220,7 @@ test.each([
 });
 
 test.each(['restart: "on-failure:0"', 'deploy: {restart_policy: {condition: on-failure, max_attempts: 0}}'])(
-  '%s sets no limit to the tries, as with Docker',
+  '%s allows unlimited retries, as in Docker',
   (lines) => {
     expect(workloadOf(lines)).toEqual(workloadOf('restart: on-failure'));
   },

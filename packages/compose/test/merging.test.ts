@@ -21,7 +21,7 @@ function merged(override: string): ReturnType<typeof convert> {
 const containerOf = (converted: ReturnType<typeof convert>) =>
   converted.find<Deployment>('Deployment', 'web').spec.template.spec?.containers[0];
 
-test('a later file adds to maps and lists, and replaces texts and commands', () => {
+test('a later file extends maps and lists, and replaces strings and commands', () => {
   const both = merged(`
 services:
   web:
@@ -45,13 +45,13 @@ services:
   expect(both.find<Service>('Service', 'web-published').spec.ports?.map(({ port }) => port)).toEqual([8080, 8443]);
 });
 
-test('a port of the other protocol is another one, the same port is the same', () => {
+test('ports with different protocols stay separate, and identical ports are merged', () => {
   const both = merged('services: {web: {ports: ["8080:80/udp", "8080:80"]}}');
   const { ports } = both.find<Service>('Service', 'web-published').spec;
   expect(ports?.map(({ port, protocol }) => `${port}/${protocol}`)).toEqual(['8080/TCP', '8080/UDP']);
 });
 
-test('!reset takes away, !override replaces as a whole', () => {
+test('!reset removes a value, and !override replaces it as a whole', () => {
   const both = merged(`
 services:
   web:
@@ -68,7 +68,7 @@ services:
   expect(both.stack.services.map(({ name }) => name)).toEqual(['web']);
 });
 
-test('services may be called like keys', () => {
+test('a service may have the name of a Compose key', () => {
   const both = convert(
     {
       'a.yaml': 'services: {command: {image: a, environment: {A: 1}}}',
@@ -80,7 +80,7 @@ test('services may be called like keys', () => {
   expect(both.find<Deployment>('Deployment', 'command').spec.template.spec?.containers[0]?.env).toHaveLength(2);
 });
 
-test('a key of the map itself counts more than one that is merged in, wherever that stands', () => {
+test("a map's own key overrides a merged one, regardless of order", () => {
   const { find } = convert(`
 x-all: &all {LEVEL: info, TZ: UTC}
 services:
@@ -93,7 +93,7 @@ services:
   });
 });
 
-test('values are texts as they are written', () => {
+test('values are kept as written', () => {
   const { find } = convert(
     'services: {web: {image: a, environment: {A: 022, B: 1.10, C: yes, D: 0x1F, E: 12:30:45, F: 1e3}}}',
   );
@@ -101,7 +101,7 @@ test('values are texts as they are written', () => {
   expect(env?.map(({ value }) => value)).toEqual(['022', '1.10', 'yes', '0x1F', '12:30:45', '1e3']);
 });
 
-test('variables come from outside, then from the .env beside the first file', () => {
+test('variables come from the environment, then from the .env next to the first file', () => {
   const files = {
     'app/compose.yaml': 'services: {web: {image: "a:${TAG}-${LEVEL}"}}',
     'app/.env': 'TAG=1\nLEVEL=info',
@@ -115,7 +115,7 @@ test('variables come from outside, then from the .env beside the first file', ()
   expect(image({ envFiles: ['app/.env', 'other.env'] })).toBe('a:2-info');
 });
 
-test('relative paths begin beside the file that has them', () => {
+test('relative paths are resolved against the file that contains them', () => {
   const files = {
     'compose.yaml':
       'services: {web: {extends: {file: base/web.yaml, service: web}, configs: [c]}}\nconfigs: {c: {file: ./own.txt}}',

@@ -1,7 +1,7 @@
 import type { Service, Volume } from '@berth/api';
 import type { Stack, StackService } from '../src/index.ts';
 
-/** What a user gets of a stack, in a few lines for each service. */
+/** Summarizes a stack in a few lines per service. */
 export function outline(stack: Stack): string {
   return stack.services.map((service) => serviceLines(service, stack).join('\n')).join('\n');
 }

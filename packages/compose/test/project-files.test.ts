@@ -55,7 +55,7 @@ test('-c wins over COMPOSE_FILE, and COMPOSE_DISABLE_ENV_FILE over .env', () => 
   expect(filesUsed(['compose.yaml'], more, { variables: { COMPOSE_DISABLE_ENV_FILE: '1' } }).image).toBe('a:1');
 });
 
-test('--profile replaces COMPOSE_PROFILES, in which spaces do not count', () => {
+test('--profile replaces COMPOSE_PROFILES, in which spaces are ignored', () => {
   const file = 'services: {p: {image: a, profiles: [p]}, q: {image: a, profiles: [q]}, r: {image: a, profiles: [r]}}';
   const names = (profiles: readonly string[]) =>
     convert(file, { profiles, variables: { COMPOSE_PROFILES: 'p, q' } }).stack.services.map(({ name }) => name);
@@ -103,7 +103,7 @@ test.each([
   expect(convert(text).refusals).toEqual([`compose.yaml:${place}: a tab stands where spaces must indent`]);
 });
 
-test('a syntax error in one file does not make faults of what the other files leave to it', () => {
+test('a syntax error in one file causes no follow-up errors in the other files', () => {
   const files = { 'a.yaml': 'services: {web: {image: "a}}', 'b.yaml': 'services: {web: {tty: true}}' };
   expect(convert(files, { files: ['a.yaml', 'b.yaml'] }).refusals).toEqual([expect.stringMatching(/^a\.yaml:/)]);
 });

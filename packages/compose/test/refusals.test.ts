@@ -107,16 +107,16 @@ test.each([
     'services: {web: {image: "a:${TAG:?name a tag}"}}',
     'services.web.image: the variable TAG is not set: name a tag',
   ],
-])('%s is refused with its place', (_what, text, message) => {
+])('%s is rejected with its location', (_what, text, message) => {
   expect(convert(text).refusals.join('\n')).toContain(message);
 });
 
-test('everything wrong is told at once', () => {
+test('all errors are reported at once', () => {
   const { refusals } = convert('services: {a: {image: a, cpus: x, gpus: all}, b: {restart: maybe, image: b}}');
   expect(refusals).toHaveLength(3);
 });
 
-test('a missing file is named', () => {
+test('a missing file is reported by name', () => {
   expect(convert({}, { files: ['stack.yaml'] }).refusals[0]).toBe('stack.yaml: there is no such file');
 });
 
@@ -125,7 +125,7 @@ test('a name that others cannot use is reported', () => {
   expect(warnings).toEqual([expect.stringContaining('without effect: Redis Cache is not a valid host name')]);
 });
 
-test('what changes nothing is a warning', () => {
+test('an ignored key causes a warning', () => {
   const { refusals, warnings } = convert('services: {web: {image: a, logging: {driver: syslog}, mac_address: ""}}');
   expect(refusals).toEqual([]);
   expect(warnings).toEqual([

@@ -14,7 +14,7 @@ function containerOf(lines: string): Container | undefined {
   return podOf(lines).containers[0];
 }
 
-test('a health check asks often until the container is well, then as the file says', () => {
+test('a health check runs often until the container is healthy, then at the configured interval', () => {
   const container = containerOf(
     'healthcheck: {test: curl -f localhost, interval: 1m, retries: 2, start_period: 30s, timeout: 5s}',
   );
@@ -24,14 +24,14 @@ test('a health check asks often until the container is well, then as the file sa
   expect(container?.livenessProbe).toEqual(container?.readinessProbe);
 });
 
-test('a container has no less time to start than the file gives it, also where that is no multiple of the pause', () => {
+test('the startup time is never shorter than configured, even if it is not a multiple of the interval', () => {
   const { failureThreshold = 0, periodSeconds = 0 } =
     containerOf('healthcheck: {test: "true", interval: 10s, retries: 1, start_period: 1s, start_interval: 4s}')
       ?.startupProbe ?? {};
   expect([periodSeconds, failureThreshold]).toEqual([4, 3]);
 });
 
-test('a port of one number for TCP and UDP is two, wherever it is named', () => {
+test('one port number for TCP and UDP becomes two ports everywhere', () => {
   const both = [
     { containerPort: 53, protocol: 'TCP' },
     { containerPort: 53, protocol: 'UDP' },
@@ -43,7 +43,7 @@ test('a port of one number for TCP and UDP is two, wherever it is named', () => 
   expect(ports?.map(({ port, protocol }) => `${port} ${protocol}`)).toEqual(['53 TCP', '53 UDP']);
 });
 
-test('a port that is opened at two addresses of the machine is open at both', () => {
+test('a port that is published on two host addresses keeps both', () => {
   const ports = containerOf('ports: ["127.0.0.1:8080:80", "192.0.2.1:8080:80", "127.0.0.1:8081:80"]')?.ports;
   expect(ports?.map(({ hostIP, hostPort }) => `${hostIP}:${hostPort}`)).toEqual([
     '127.0.0.1:8080',
@@ -57,25 +57,25 @@ test.each([
   [1, false],
   [65_535, false],
   [65_536, true],
-])('ports go from 1 to 65535 (%i, refused: %s)', (port, isRefused) => {
+])('ports go from 1 to 65535 (%i, rejected: %s)', (port, isRefused) => {
   expect(convert(`services: {web: {image: a, ports: ["8080:${port}"]}}`).refusals.length > 0).toBe(isRefused);
 });
 
-test('at most 0 copies on a node means any number', () => {
+test('max_replicas_per_node 0 means no limit', () => {
   const spread = (most: number) =>
     podOf(`deploy: {placement: {max_replicas_per_node: ${most}}}`).topologySpreadConstraints;
   expect(spread(0)).toBeUndefined();
   expect(spread(1)).toMatchObject([{ maxSkew: 1, whenUnsatisfiable: 'DoNotSchedule' }]);
 });
 
-test('0 in a health check means what Docker does without it', () => {
+test("0 in a health check means Docker's default", () => {
   const zeros = 'interval: 0s, timeout: 0s, retries: 0, start_interval: 0s';
   const unsaid = containerOf('healthcheck: {test: "true"}');
   expect(containerOf(`healthcheck: {test: "true", ${zeros}}`)).toEqual(unsaid);
   expect(unsaid?.livenessProbe).toMatchObject({ timeoutSeconds: 30, periodSeconds: 30, failureThreshold: 3 });
 });
 
-test('a limit takes no room from others, a reservation does', () => {
+test('a limit reserves no capacity, but a reservation does', () => {
   expect(containerOf('cpus: 0.5, mem_limit: 1g')?.resources).toEqual({
     limits: { cpu: '500m', memory: '1Gi' },
     requests: { cpu: '0', memory: '0' },
@@ -98,12 +98,12 @@ test.each([
   ['cpu_shares: 2048, cpus: 0', '2000m'],
   ['cpu_shares: 256, cpus: 0.5', '250m'],
   ['cpu_shares: 1024, cpus: 0.5', '500m'],
-])('shares set aside no more than the limit: %s asks for %s', (lines, cpu) => {
+])('cpu_shares requests no more than the limit: %s requests %s', (lines, cpu) => {
   expect(convert(`services: {web: {image: a, ${lines}}}`).refusals).toEqual([]);
   expect(containerOf(lines)?.resources?.requests).toEqual({ cpu });
 });
 
-test('GPUs are asked for by the resource under which nodes offer them', () => {
+test('GPUs are requested as extended resources', () => {
   const devices = '[{driver: nvidia, count: 2, capabilities: [gpu]}]';
   const gpus = { 'nvidia.com/gpu': '2' };
   expect(containerOf(`deploy: {resources: {reservations: {devices: ${devices}}}}`)?.resources).toEqual({
@@ -116,7 +116,7 @@ test('commands keep their dollar signs', () => {
   expect(containerOf('command: ["echo", "$$(date) $$$$"]')?.args).toEqual(['echo', '$$(date) $$$']);
 });
 
-test('an entry point that is taken away makes the command the program', () => {
+test('an empty entrypoint makes the command the executable', () => {
   expect(containerOf('entrypoint: "", command: sleep 5')).toMatchObject({ command: ['sleep', '5'] });
   expect(containerOf('entrypoint: /run --fast, command: "\'a b\' c"')).toMatchObject({
     command: ['/run', '--fast'],
@@ -124,7 +124,7 @@ test('an entry point that is taken away makes the command the program', () => {
   });
 });
 
-test('what Kubernetes has no field for stands in an annotation', () => {
+test('settings without a Kubernetes field go into an annotation', () => {
   const { template } = convert(
     'services: {web: {image: a, init: true, ulimits: {nofile: 5}, volumes: ["/cache"], devices: ["/dev/ttyUSB0"]}}',
   ).find<Deployment>('Deployment', 'web').spec;
@@ -156,13 +156,13 @@ test.each([
   ['expose: ["80"]', undefined],
   ['deploy: {replicas: 2}', undefined],
   ['deploy: {mode: global}', 'OnFailure'],
-])('{%s}: a program that nobody is known to need may end', (lines, restart) => {
+])('{%s}: a service that does not look like a server may exit', (lines, restart) => {
   const { stack } = convert(`services: {web: {image: a, ${lines}}}`);
   const { metadata } = stack.services[0]?.workload.spec.template ?? {};
   expect(metadata?.annotations?.['restart.berth.dev/web']).toBe(restart);
 });
 
-test('a job is tried as often as the file says', () => {
+test('a Job is retried as often as the file specifies', () => {
   const { spec } = convert('services: {web: {image: a, restart: "on-failure:3"}}').find<Job>('Job', 'web');
   expect([spec?.backoffLimit, spec?.template.spec?.restartPolicy]).toEqual([3, 'OnFailure']);
 });
@@ -179,7 +179,7 @@ test.each([
   expect(found.spec.strategy).toEqual(strategy);
 });
 
-test('a service that shares the network of another one comes into its pod, and keeps its name', () => {
+test('a service that shares the network of another one joins its pod, and keeps its name', () => {
   const { find, stack } = convert('services: {vpn: {image: a}, app: {image: b, network_mode: "service:vpn"}}');
   expect(stack.services.map(({ name }) => name)).toEqual(['vpn']);
   expect(find<Deployment>('Deployment', 'vpn').spec.template.spec?.containers.map(({ name }) => name)).toEqual([
@@ -189,7 +189,7 @@ test('a service that shares the network of another one comes into its pod, and k
   expect(find<Service>('Service', 'app').spec.selector).toEqual(find<Service>('Service', 'vpn').spec.selector);
 });
 
-test('a network may be that of a container by its name, and processes are shared within the pod', () => {
+test('network_mode can name a container, and the pod can share its PID namespace', () => {
   const { find } = convert(`services:
   vpn: {image: a, container_name: tunnel}
   app: {image: b, network_mode: "container:tunnel", pid: "service:vpn"}`);
@@ -202,11 +202,11 @@ test.each([
   ['"1000:"', { runAsUser: 1000 }],
   ['":50"', { runAsGroup: 50 }],
   ['root:root', { runAsUser: 0, runAsGroup: 0 }],
-])('the user %s, as variables that are not set leave it', (user, context) => {
+])('the user %s, as left by unset variables', (user, context) => {
   expect(containerOf(`user: ${user}`)?.securityContext).toEqual(context);
 });
 
-test('a secret may name the folder that secrets are in anyway', () => {
+test("a secret's target may be inside /run/secrets", () => {
   const { find } = convert(
     `
 services: {web: {image: a, secrets: [one, {source: two, target: /run/secrets/other}]}}
@@ -219,7 +219,7 @@ secrets: {one: {environment: ONE}, two: {environment: ONE}}`,
   expect(sources.map(({ secret }) => secret?.items?.[0]?.path)).toEqual(['one', 'other']);
 });
 
-test('for nodes elsewhere files beside the compose file are copied', () => {
+test('local files are copied for remote nodes', () => {
   const files = {
     'compose.yaml': 'services: {web: {image: a, volumes: ["./site:/srv:ro", "./nginx.conf:/etc/nginx.conf:ro"]}}',
     'site/index.html': 'hello',
@@ -237,7 +237,7 @@ test('for nodes elsewhere files beside the compose file are copied', () => {
   expect(find<ConfigMap>('ConfigMap', conf?.configMap?.name ?? '').binaryData).toEqual({ '0-': btoa('events {}') });
 });
 
-test('volumes are claims, unless they are something else', () => {
+test('named volumes become claims, unless their options select another type', () => {
   const { find, stack } = convert(`
 services: {web: {image: a, volumes: ["data:/data", "share:/share"]}}
 volumes:

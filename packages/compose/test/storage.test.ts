@@ -29,7 +29,7 @@ const settingsOf = (converted: Converted, name: string) =>
 const postgres = new Map([['postgres', { volumes: ['/var/lib/postgresql/data/'] }]]);
 const data = '/var/lib/postgresql/data';
 
-describe('a volume without a name', () => {
+describe('an anonymous volume', () => {
   test('is a claim that stays the same when the service changes, and no other service gets it', () => {
     const file = (release: number) =>
       convert(`services: {db: {image: "a:${release}", volumes: [/data/]}, other: {image: a, volumes: [/data]}}`);
@@ -112,7 +112,7 @@ describe('data that a pod of the first release holds outside of any claim', () =
     expect(second.find<Deployment>('Deployment', 'db').spec.strategy?.type).toBe('RollingUpdate');
   });
 
-  test('is not promised where the agent cannot hand it over', () => {
+  test('is not handed over if the agent cannot do it', () => {
     const converted = convert(file, { cluster: { ...cluster, outdatedNodes: new Set(['n2']) } });
     expect([converted.stack.handovers, claimsOf(converted)]).toEqual([[], []]);
     expect(converted.warnings[0]).toContain('the agent of n2');
@@ -217,7 +217,7 @@ describe('a relative directory, with nodes on other machines,', () => {
     },
   );
 
-  test('is sent as an image when it is read-only and too large for a ConfigMap; other content makes other pods', () => {
+  test('is sent as an image when it is read-only and too large for a ConfigMap; changed content replaces the pods', () => {
     const site = (last: string) =>
       convert(
         {
@@ -278,13 +278,13 @@ describe('a named volume', () => {
     expect(templateOf(converted, 'db').metadata?.annotations?.[`nfs.berth.dev/${name}`]).toBe(wanted);
   });
 
-  test('with an option that no NFS mount has is refused', () => {
+  test('with an unknown NFS option is rejected', () => {
     const { refusals } = convert(file('driver_opts: {type: nfs, o: "addr=192.0.2.9,remount", device: ":/photos"}'));
     expect(refusals).toEqual([expect.stringContaining('the NFS mount option "remount"')]);
   });
 });
 
-test.each(['volumes', 'configs', 'secrets'])('two %s that would be one object are refused', (section) => {
+test.each(['volumes', 'configs', 'secrets'])('two %s that map to one object name are rejected', (section) => {
   const { refusals } = convert(
     `services: {web: {image: a}}\n${section}: {my_data: {external: true}, My-Data: {external: true}}`,
   );

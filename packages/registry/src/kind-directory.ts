@@ -1,6 +1,6 @@
 import { type ApiObject, isStored, type Kind, storedKind } from '@berth/api';
 
-/** The kinds that are served, now: the built-in ones and those that were added since. */
+/** The kinds that are currently served: the built-in ones and those added at run time. */
 export class KindDirectory {
   #all: readonly Kind[];
   #byResource!: ReadonlyMap<string, Kind>;
@@ -12,14 +12,14 @@ export class KindDirectory {
     this.#index();
   }
 
-  /** Another array after each change, so that what is derived from it knows when to be made anew. */
+  /** A new array after each change, so that derived values can detect that they are stale. */
   get all(): readonly Kind[] {
     return this.#all;
   }
 
   /**
-   * By `pods`, `deployments.apps`: of several versions the one that is stored. Throws for a resource that is not served: the caller's fault,
-   * not a client's.
+   * Looks up the storage version of a resource such as `pods` or `deployments.apps`. Throws if the resource is not
+   * served, which is a bug in the caller and not a client error.
    */
   of(resource: string): Kind {
     const kind = this.#byResource.get(resource);
@@ -27,24 +27,24 @@ export class KindDirectory {
     return kind;
   }
 
-  /** By the words of a URL; undefined for what is not served. */
+  /** Looks up a kind by the segments of its URL; undefined if it is not served. */
   at(group: string, version: string, plural: string): Kind | undefined {
     return this.#byPath.get(pathOf(group, version, plural));
   }
 
-  /** Serves one more kind until the answer is disposed of. Throws when its path is taken. */
+  /** Serves another kind until the result is disposed. Throws if its path is in use. */
   add<T extends ApiObject>(kind: Kind<T>): Disposable {
     const added = [kind as Kind<ApiObject>];
     this.replace([], added);
     return { [Symbol.dispose]: () => this.replace(added, []) };
   }
 
-  /** Serves other kinds in the place of some, at once: a request finds either the old ones or the new ones. Throws when a path is taken. */
+  /** Replaces kinds atomically: a request sees either the old or the new ones. Throws if a path is in use. */
   replace(before: readonly Kind[], after: readonly Kind[]): void {
     const others = this.#all.filter((kind) => !before.includes(kind));
     for (const { group, version, plural, apiVersion } of after)
       if (others.some((other) => other.plural === plural && other.version === version && other.group === group))
-        throw new Error(`${apiVersion} has a kind with the plural ${plural} already`);
+        throw new Error(`${apiVersion} already has a kind with the plural ${plural}`);
     if (after.length === 0 && others.length === this.#all.length) return;
     this.#all = [...others, ...after];
     this.#index();
@@ -57,7 +57,7 @@ export class KindDirectory {
     return { [Symbol.dispose]: () => this.#listeners.delete(listener) };
   }
 
-  /** Something that is made of all kinds: when first asked for, and again after each change. */
+  /** Memoizes a value derived from all kinds. It is computed on first use and again after each change. */
   derived<T>(make: (kinds: readonly Kind[]) => T): () => T {
     let made: { readonly of: readonly Kind[]; readonly value: T } | undefined;
     return () => {

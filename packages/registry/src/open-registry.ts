@@ -48,15 +48,15 @@ export interface RegistryOptions extends NetworkRanges {
   readonly world: World;
   /** Default: every kind of `@berth/api`. More can be added to `Registry.kinds` later. */
   readonly kinds?: readonly Kind[];
-  /** Rules about writes that need more than the store, e.g. whether a node has room. They follow the built-in ones. */
+  /** Admission steps that need more than the store, e.g. a check of node capacity. They run after the built-in ones. */
   readonly admission?: readonly AdmissionStep[];
-  /** Asked about writes between the steps that complete objects and those that take something. */
+  /** Webhooks and policies. They run after the steps that mutate objects and before those that allocate. */
   readonly dynamicAdmission?: DynamicAdmission;
   /** Who may set annotations that are reserved for administrators. Default: the group `system:masters`. */
   readonly mayOverrideAnnotation?: MayOverride;
 }
 
-/** The one implementation of the contract in `registry.ts`. */
+/** The only implementation of `Registry`. */
 export function createRegistry(options: RegistryOptions): Registry {
   const { store, world } = options;
   const admission = new Admission([...builtInSteps(options), ...(options.admission ?? [])]);
@@ -109,7 +109,7 @@ export function createRegistry(options: RegistryOptions): Registry {
   };
 }
 
-/** What was written, in the version that was asked. */
+/** Converts a written object to the requested version. */
 async function shown<T extends ApiObject>(kind: Kind<T>, written: Written<T>): Promise<Written<T>> {
   return kind.conversion === undefined ? written : new Written(await showOne(kind, written));
 }
@@ -123,7 +123,7 @@ async function shownPage(kind: Kind, page: ObjectPage): Promise<ObjectPage> {
   return kind.conversion === undefined ? page : { ...page, items: await showAll(kind, page.items) };
 }
 
-/** Every refusal as an `ApiError`, those of the store too. */
+/** Turns every error, including those of the store, into an `ApiError`. */
 async function refusing<R>(doing: Doing, run: () => Promise<R>): Promise<R> {
   try {
     return await run();
@@ -132,7 +132,7 @@ async function refusing<R>(doing: Doing, run: () => Promise<R>): Promise<R> {
   }
 }
 
-/** Their order is that of Kubernetes: what completes an object comes before what looks at it, and what takes something is last. */
+/** The order follows Kubernetes: mutating steps first, then validating steps, and quota last. */
 function builtInSteps(options: RegistryOptions): readonly AdmissionStep[] {
   return [
     namespaceLifecycle,

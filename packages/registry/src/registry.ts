@@ -11,51 +11,54 @@ import type { LargeSteps } from './write/large-steps.ts';
 import type { ObjectPatch } from './write/patch-object.ts';
 import type { PostedRequest } from './write/request-hearing.ts';
 
-/** Any object as it is stored and answered. */
+/** A stored object of any kind. */
 export interface StoredObject extends Stored<ApiObject> {
   readonly [field: string]: unknown;
 }
 
-/** Who asks, as authentication established it. */
+/** The authenticated user of a request. */
 export interface Requester {
   readonly user: string;
   readonly groups: readonly string[];
-  /** Tells somebody from another one who had the name before. */
+  /** Distinguishes the user from an earlier one with the same name. */
   readonly uid?: string;
-  /** What else authentication knows of him, e.g. the pod that asks. */
+  /** Further attributes from authentication, e.g. the pod that a token is bound to. */
   readonly extra?: Readonly<Record<string, readonly string[]>>;
 }
 
-/** Keys that stood twice in one map of a text, in Kubernetes' words. */
+/** Duplicate keys in a request body, reported in Kubernetes' wording. */
 export interface RepeatedKeys {
-  /** A sentence for each. */
+  /** One message per key. */
   readonly each: readonly string[];
-  /** All in one, as a strict request is refused. */
+  /** One combined message, for rejecting a request with strict field validation. */
   readonly together: string;
 }
 
-/** What a write carries besides the object. */
+/** The options and callbacks of a write. */
 export interface WriteContext {
   readonly requester: Requester;
-  /** Kept with the revision, e.g. `user:berth-admin` or `controller:deployment`. */
+  /** Stored with the revision, e.g. `user:berth-admin` or `controller:deployment`. */
   readonly cause: string;
-  /** The client whose name the fields get that this write changes, and through which sub-resource; absent: nobody's. */
+  /**
+   * The manager that owns the fields this write changes, and the subresource it uses. If absent, the fields get no
+   * owner.
+   */
   readonly fieldManager?: { readonly name: string; readonly subresource: string };
   readonly fence?: Fence;
   readonly dryRun?: boolean;
-  /** What happens with fields that the schema does not know. Default `Ignore` (dropped). */
+  /** How unknown fields are handled. Default `Ignore`, which drops them. */
   readonly fieldValidation?: 'Strict' | 'Warn' | 'Ignore';
-  /** Keys that stood twice in one map of the text that was sent: treated like unknown fields. */
+  /** Duplicate keys in the request body. They are treated like unknown fields. */
   readonly repeatedKeys?: RepeatedKeys | undefined;
-  /** The object was made of a patch: what it may not say is a fault of that. */
+  /** The object is the result of a patch, so errors in it are attributed to the patch. */
   readonly isPatched?: true;
-  /** Length of the text that was sent: the steps of a large object's way are taken one at a time, with others in between. */
+  /** The size of the request body. Large objects are processed in steps that yield to the event loop. */
   readonly sentBytes?: number;
-  /** Called with the size of an object just before it is stored. May refuse the write by throwing an `ApiError`. */
+  /** Called with the size of an object just before it is stored. May reject the write by throwing an `ApiError`. */
   beforeStoring?(bytes: number): void;
   /** Called with each warning for the client. */
   warn?(message: string): void;
-  /** Called with notes that webhooks and policies leave in the log of requests. */
+  /** Called with each audit annotation that a webhook or policy adds. */
   annotate?(key: string, value: string): void;
   /** Called after each wait for an admission webhook, with times of the monotonic clock. */
   onWebhookWait?(fromMs: number, toMs: number): void;
@@ -74,48 +77,48 @@ export interface DeleteRequest {
   /** Applies when neither `propagation` nor a finalizer of the object names a policy. */
   readonly defaultPropagation?: 'Orphan';
   readonly preconditions?: { readonly uid?: string; readonly resourceVersion?: string };
-  /** A pod that ends for the cluster's sake says so in its condition `DisruptionTarget`. */
+  /** Recorded in the `DisruptionTarget` condition of a pod that the cluster terminates. */
   readonly disruption?: Disruption;
 }
 
 export interface PodBinding {
   readonly namespace: string;
   readonly pod: string;
-  /** Of the pod that was decided on; absent: whichever has the name. */
+  /** The UID of the scheduled pod. If absent, any pod with that name is bound. */
   readonly uid?: string;
   readonly nodeName: string;
-  /** Added to those of the pod. */
+  /** Added to the pod's annotations. */
   readonly annotations?: Readonly<Record<string, string>>;
 }
 
 /**
- * Which part of an object a change may touch. `status` alone is for the loops and agents; through the `/status` path
- * clients may also set labels and annotations, as with Kubernetes. Others are parts of the specification, see `Kind.specParts`.
+ * Which part of an object an update may change. Controllers and agents use `status`. As in Kubernetes, clients of the
+ * `/status` subresource may also set labels and annotations. For parts of the spec, see `Kind.specParts`.
  */
 export type ChangedPart = 'object' | 'status' | 'status-and-labels' | 'ephemeralcontainers' | 'resize';
 
-/** How a change ended. */
+/** The result of an update or deletion. */
 export interface Outcome<T extends ApiObject = ApiObject> {
-  /** `deleted`: the object is gone, since its last finalizer went or nothing had to be waited for. */
+  /** `deleted`: the object was removed, because its last finalizer was removed or it had nothing to wait for. */
   readonly kind: 'stored' | 'unchanged' | 'deleted';
-  /** The object as it is now; of a deleted one the last state, at the revision of the deletion. */
+  /** The current object; for a deleted one, its last state with the revision of the deletion. */
   readonly written: Written<T>;
 }
 
 /**
- * The API without HTTP: defaulting, validation, admission, optimistic concurrency and storage of every kind. The HTTP edge,
- * the node gateway and the control loops all write through it, so that one set of rules holds for everybody. Values are what a
- * client may send: they are decoded by the kind's schema, whatever their type. Every method rejects with an `ApiError` (a metav1.Status).
+ * The API without HTTP: defaulting, validation, admission, optimistic concurrency and storage for every kind. The HTTP
+ * server, the node gateway and the controllers all write through it, so the same rules apply to all of them. Values are
+ * untrusted and are decoded with the kind's schema. Every method rejects with an `ApiError` (a metav1.Status).
  */
 export interface Registry {
-  /** What is served, now. */
+  /** The kinds that are currently served. */
   readonly kinds: KindDirectory;
-  /** What was. */
+  /** The retained history of all objects. */
   readonly past: Past;
-  /** Taken by every long step over what somebody sent, also by the one that parses it. */
+  /** Await `next` before each expensive step over a request body, including parsing. It yields if the body is large. */
   readonly steps: Pick<LargeSteps, 'next'>;
   read<T extends ApiObject>(kind: Kind<T>, name: ObjectName, freshness: Consistency): Promise<Written<T>>;
-  /** `fresh` is how new the state must be when the options do not say. */
+  /** `fresh` is the consistency to use if the options specify none. */
   list<T extends ApiObject>(
     kind: Kind<T>,
     selection: Selection,
@@ -128,7 +131,7 @@ export interface Registry {
     value: unknown,
     context: WriteContext,
   ): Promise<Written<T>>;
-  /** `metadata.resourceVersion` and `metadata.uid`, when given, must be those stored. Of the other parts nothing is taken. */
+  /** `metadata.resourceVersion` and `metadata.uid`, if set, must match the stored object. Only `part` is updated. */
   replace<T extends ApiObject>(
     kind: Kind<T>,
     name: ObjectName,
@@ -137,8 +140,8 @@ export interface Registry {
     context: WriteContext,
   ): Promise<Outcome<T>>;
   /**
-   * Reads, lets `change` make the next object, writes on condition that nothing came between, again on conflict. `change` may be
-   * called several times; it returns undefined when nothing is to be done.
+   * Read-modify-write with a retry on conflict. `change` may be called several times; it returns undefined to leave the
+   * object unchanged.
    */
   modify<T extends ApiObject>(
     kind: Kind<T>,
@@ -154,7 +157,7 @@ export interface Registry {
     patch: ObjectPatch,
     context: WriteContext,
   ): Promise<Outcome<T>>;
-  /** Server-side apply: the object as one manager wants it, made where there is none. */
+  /** Server-side apply. Creates the object if it does not exist. */
   apply<T extends ApiObject>(
     kind: Kind<T>,
     name: ObjectName,
@@ -162,14 +165,14 @@ export interface Registry {
     patch: ApplyPatch,
     context: WriteContext,
   ): Promise<AppliedObject<T>>;
-  /** Removes at once, or marks for deletion what takes time or is kept by finalizers. */
+  /** Deletes an object immediately, or marks it for deletion if it has a grace period or finalizers. */
   delete<T extends ApiObject>(
     kind: Kind<T>,
     name: ObjectName,
     request: DeleteRequest,
     context: WriteContext,
   ): Promise<Outcome<T>>;
-  /** Answers what was selected, as it was before. */
+  /** Returns the selected objects as they were before the deletion. */
   deleteAll<T extends ApiObject>(
     kind: Kind<T>,
     selection: Selection,
@@ -177,7 +180,7 @@ export interface Registry {
     request: DeleteRequest,
     context: WriteContext,
   ): Promise<ObjectPage>;
-  /** Sets the number of replicas to what `make` makes of the present scale; may be called several times. */
+  /** Sets the replica count to that of the Scale that `make` returns. `make` may be called several times. */
   scale<T extends ApiObject>(
     kind: Kind<T>,
     name: ObjectName,
@@ -190,8 +193,8 @@ export interface Registry {
   bind(binding: PodBinding, context: WriteContext): Promise<void>;
   /** Deletes a pod unless a disruption budget forbids it. */
   evict(pod: ObjectName, eviction: Partial<Eviction>, context: WriteContext): Promise<void>;
-  /** Asks webhooks and policies whether a client may be connected, as for `exec`: nothing is written. Rejects when one is against it. */
+  /** Runs dynamic admission for a CONNECT request such as `exec`, and rejects if it is denied. Nothing is written. */
   confirmConnection(request: Omit<PostedRequest, 'context' | 'operation'>, context: WriteContext): Promise<void>;
-  /** Replaces the finalizers of a namespace's spec; a marked namespace that loses the last one is gone. */
+  /** Replaces `spec.finalizers` of a namespace. A terminating namespace is deleted when the last one is removed. */
   finalizeNamespace(name: string, value: unknown, context: WriteContext): Promise<Outcome>;
 }

@@ -74,7 +74,7 @@ describe('values', () => {
     [engineKey, '{"init":"yes"}'],
     [appArmorKey, 'strict'],
     ['controller.kubernetes.io/pod-deletion-cost', 'high'],
-  ])('%s: %s is refused in pods and in templates', async (key, value) => {
+  ])('%s: %s is rejected in pods and in templates', async (key, value) => {
     const [ofPod, ofTemplate] = [
       await refusalOf(createPod({ [key]: value })),
       await refusalOf(createDeployment({ [key]: value })),
@@ -116,7 +116,7 @@ describe('values', () => {
   });
 });
 
-describe('who may set an annotation', () => {
+describe('permissions for annotations', () => {
   test('a user cannot choose GPUs: not in a new pod, a template, an update or a status', async () => {
     const refusals = [
       await refusalOf(createPod(gpu, user, { nodeName: 'n1' })),
@@ -134,7 +134,7 @@ describe('who may set an annotation', () => {
     expect((await refusalOf(annotatePod({}))).code).toBe(403);
   });
 
-  test('a binding can', async () => {
+  test('a binding can set the GPU annotation', async () => {
     await createPod({});
     await engine.registry.typed.bind({ namespace: 'default', pod: 'p', nodeName: 'n1', annotations: gpu }, user);
     expect((await engine.registry.get(podRef, newest)).metadata.annotations).toEqual(gpu);
@@ -164,7 +164,7 @@ describe.each(['baseline', 'restricted'])('Pod Security %s', (level) => {
     [limit('rtprio', 99), 'must not set rtprio above 0'],
     [limit('nice', 40), 'must not set nice above 0'],
     [limit('memlock', -1), 'must not set memlock above 67108864'],
-  ])('refuses %s, also from a controller and in an update', async (settings, text) => {
+  ])('denies %s, also from a controller and in an update', async (settings, text) => {
     expect((await refusalOf(createPod({ [engineKey]: settings }, controller, spec))).message).toContain(text);
     await createPod({}, user, spec);
     for (const part of ['object', 'status-and-labels'] as const)

@@ -29,7 +29,7 @@ test.each(['storageclass.kubernetes.io/is-default-class', 'storageclass.beta.kub
   },
 );
 
-test('the quota of a class also holds a claim that names it in the old way', async () => {
+test('the quota of a class also applies to a claim that uses the legacy annotation', async () => {
   const hard = { 'gold.storageclass.storage.k8s.io/requests.storage': '1Gi' };
   await engine.registry.create('resourcequotas', 'default', { metadata: { name: 'team' }, spec: { hard } }, admin);
   await expect(claim('data', oldClass)).rejects.toThrow('exceeded quota: team');

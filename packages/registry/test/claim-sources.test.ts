@@ -6,7 +6,7 @@ const sized = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage
 const resource = 'persistentvolumeclaims';
 
 test.each(['dataSource', 'dataSourceRef'])(
-  'a claim with %s has both fields, and may be written again as it was made',
+  'a claim with %s gets both fields, and accepts an update with its original spec',
   async (field) => {
     await using engine = await openEngine();
     const spec = { ...sized, [field]: source };
@@ -28,7 +28,7 @@ test.each([
   [{ dataSource: source, dataSourceRef: { ...source, name: 'weekly' } }, 'must match dataSourceRef'],
   [{ dataSource: source, dataSourceRef: { ...source, namespace: 'ops' } }, 'when dataSourceRef.namespace is specified'],
   [{ dataSourceRef: { kind: 'VolumeSnapshot', name: 'nightly' } }, "must be 'PersistentVolumeClaim'"],
-])('a claim with %j is refused', async (sources, fault) => {
+])('a claim with %j is rejected', async (sources, fault) => {
   await using engine = await openEngine();
   const claim = { metadata: { name: 'data' }, spec: { ...sized, ...sources } };
   await expect(engine.registry.create(resource, 'default', claim, admin)).rejects.toThrow(fault);

@@ -9,7 +9,7 @@ test.each([
   ['is gone meanwhile', notFound(resource, 'b'), 'done'],
   ['may not be deleted', forbidden(resource, 'b', 'it is guarded'), 'configmaps "b" is forbidden: it is guarded'],
   ['cannot be deleted', new Error('the disk is full'), expect.stringContaining('Internal error')],
-])('the deletion of a collection says whether it is complete: one object %s', async (_what, failure, outcome) => {
+])('deletecollection reports whether it succeeded when one object %s', async (_what, failure, outcome) => {
   await using engine = await openEngine({
     admission: () => [
       {

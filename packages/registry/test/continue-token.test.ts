@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { decodeContinue, encodeContinue } from '../src/read/continue-token.ts';
 
 test.each([{ revision: revision(7), start: 'web-1\u0001' }, { start: 'default/web\u0001' }])(
-  'a token says where to go on: %o',
+  'a token encodes the continue point %o',
   (point) => {
     expect(decodeContinue(encodeContinue(point))).toEqual(point);
   },
@@ -17,6 +17,6 @@ test.each([
   Buffer.from('{"v":1,"rv":0,"start":"a"}').toString('base64url'),
   Buffer.from('{"v":1,"rv":5,"start":""}').toString('base64url'),
   Buffer.from('{"v":2,"rv":5,"start":"a"}').toString('base64url'),
-])('%j is no token of ours', (token) => {
+])('%j is not a valid token', (token) => {
   expect(decodeContinue(token)).toBeUndefined();
 });

@@ -4,7 +4,7 @@ import type { WriteContext } from '../src/index.ts';
 import { storageKey } from '../src/stored/resource-key.ts';
 import { admin, at, type Fixture, openEngine } from './engine-fixture.ts';
 
-/** Objects as version 0647f38 stored them: with its defaults, and with what its rules let pass. */
+/** Objects as version 0647f38 stored them: with its defaults, and with values that its validation accepted. */
 
 const client: WriteContext = { ...admin, fieldValidation: 'Warn' };
 const name = { namespace: 'default', name: 'old' };
@@ -161,7 +161,7 @@ test('an immutable Secret with a line break in its base64 can be labelled, and i
   expect(written.object()).toMatchObject({ data });
 });
 
-test('a controller can still make pods from an invalid template, but nobody else can', async () => {
+test('only a controller can create pods from a stored invalid template', async () => {
   await using engine = await storedAsIs(resources.replicaSets, {
     spec: workload(relativeNfs),
     status: { replicas: 0 },

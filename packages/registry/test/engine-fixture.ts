@@ -11,7 +11,7 @@ import {
 } from '../src/index.ts';
 import { PlainObjects } from './plain-objects.ts';
 
-/** A Saturday morning: every time stamp of these tests is this one, until `laterBy` is called. */
+/** The timestamp of everything in these tests, until `laterBy` is called. */
 const startMs: number = Date.UTC(2026, 4, 2, 10, 0, 0);
 
 export interface Fixture extends AsyncDisposable {
@@ -25,7 +25,7 @@ interface FixtureOptions extends Partial<Omit<RegistryOptions, 'admission'>> {
   readonly admission?: (cache: ObjectCache) => readonly AdmissionStep[];
 }
 
-/** An engine over an empty store with the namespace `default`; the clock stands still, chance is real. */
+/** A registry over a store that has only the namespace `default`. The clock is frozen; randomness is real. */
 export async function openEngine({ admission, ...options }: FixtureOptions = {}): Promise<Fixture> {
   let wallMs = startMs;
   const world: World = { ...realWorld, clock: { monotonicMs: () => wallMs - startMs, wallMs: () => wallMs } };
@@ -60,7 +60,7 @@ export const admin: WriteContext = {
 
 export const newest: Consistency = { kind: 'linearizable' };
 
-/** A node that has room for pods. */
+/** Adds a node with capacity for pods. */
 export async function addNode(registry: PlainObjects, name = 'n1', allocatable: object = {}): Promise<StoredObject> {
   const node = {
     metadata: { name },
@@ -69,7 +69,7 @@ export async function addNode(registry: PlainObjects, name = 'n1', allocatable: 
   return await registry.create('nodes', undefined, node, admin);
 }
 
-/** What a client would be told: code, reason and message of the refusal. */
+/** The code, reason and message of the error that a client would receive. */
 export async function refusalOf(work: Promise<unknown>): Promise<{ code: number; reason: string; message: string }> {
   try {
     await work;
@@ -77,7 +77,7 @@ export async function refusalOf(work: Promise<unknown>): Promise<{ code: number;
     if (error instanceof ApiError) return { code: error.code, reason: error.reason, message: error.message };
     throw error;
   }
-  throw new Error('it was not refused');
+  throw new Error('expected the request to be rejected');
 }
 
 export function configMap(name: string, data: Readonly<Record<string, string>> = {}): SentTest {

@@ -4,7 +4,10 @@ import { admin, openEngine } from './engine-fixture.ts';
 
 type FieldType = Message<object>['fieldList'][number]['type'];
 
-/** Objects that hold one branch of the schema each, with nothing at its end: `{}`, `{spec: {}}`, `{spec: {containers: [{}]}}` … */
+/**
+ * Objects that each hold one branch of the schema and end in an empty value: `{}`, `{spec: {}}`, `{spec: {containers:
+ * [{}]}}`.
+ */
 function skeletons(message: Message<object>, levels: number): readonly object[] {
   if (levels === 0) return [{}];
   const branches = message.fieldList.flatMap(({ name, type }) =>
@@ -19,7 +22,7 @@ function branchesOf(type: FieldType, levels: number): readonly unknown[] {
 }
 
 test.each(kinds)(
-  'whatever a $kind lacks, the client is told, and nothing fails',
+  'an incomplete $kind causes a client error, never an internal error',
   async ({ kind, resource, message, namespaced }: Kind) => {
     await using engine = await openEngine();
     const namespace = namespaced ? 'default' : undefined;

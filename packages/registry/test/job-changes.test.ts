@@ -22,7 +22,7 @@ test.each<[string, object, object, typeof moved | (() => object), string | undef
     undefined,
   ],
 ])(
-  'a change of a Job is refused where its pods would not follow it: %s',
+  'a Job update is rejected if it would not reach its pods: %s',
   async (_what, given, status, change, fixed) => {
     await using engine = await openEngine();
     const { registry } = engine;

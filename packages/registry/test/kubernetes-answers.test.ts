@@ -3,7 +3,10 @@ import { isDocumented } from './kubernetes/documented-differences.ts';
 import { answersFile, readLines, type Seed, type Series, seedsFile } from './kubernetes/recording.ts';
 import { replay } from './kubernetes/replay.ts';
 
-/** The answers are those of Kubernetes 1.33.4. `KUBERNETES_ANSWERS` names a full recording instead; see `record-main.ts`. */
+/**
+ * The responses were recorded from Kubernetes 1.33.4. `KUBERNETES_ANSWERS` selects a full recording; see
+ * `record-main.ts`.
+ */
 const recording = readLines<Series>(process.env['KUBERNETES_ANSWERS'] ?? answersFile);
 
 test.each(readLines<Seed>(seedsFile))('changes of $name are answered as by Kubernetes', async (seed) => {

@@ -16,7 +16,7 @@ function objectOf(key: string, given: Readonly<Record<string, string>>): StoredO
   return { apiVersion: 'v1', kind: 'Pod', metadata };
 }
 
-test('after any changes the index finds what a walk over all objects finds', () => {
+test('after any changes, the index returns the same objects as a full scan', () => {
   const query = fc.dictionary(word, word, { minKeys: 1, maxKeys: 2 });
   fc.assert(
     fc.property(fc.array(change), fc.constantFrom('ns1', 'ns2', 'ns3'), query, (changes, namespace, wanted) => {

@@ -17,7 +17,7 @@ const asking = (resources: object) => ({ containers: [{ name: 'c', image: 'web:1
 
 const sized = (storage: string) => ({ resources: { requests: { storage } } });
 
-/** A bound claim that may grow; answers how to write it again with a size. */
+/** Creates a bound, expandable claim. Returns a function that updates its size. */
 async function boundClaim(storage: string): Promise<(storage: string) => Promise<unknown>> {
   const { registry } = engine;
   const storageClass = { metadata: { name: 'growing' }, provisioner: 'example.com/disk', allowVolumeExpansion: true };
@@ -37,11 +37,11 @@ async function boundClaim(storage: string): Promise<(storage: string) => Promise
   };
 }
 
-describe('the limits of a namespace', () => {
+describe('LimitRanges', () => {
   const limits = (...items: readonly object[]) =>
     create('limitranges', { metadata: { name: 'bounds' }, spec: { limits: items } });
 
-  test('fill in what containers leave out, and say so', async () => {
+  test('apply defaults to containers and record them in an annotation', async () => {
     await limits({
       type: 'Container',
       default: { cpu: '500m' },
@@ -87,7 +87,7 @@ describe('the limits of a namespace', () => {
       { limits: { cpu: '3' }, requests: { cpu: '1' } },
       'cpu max limit to request ratio per Container is 2, but provided ratio is 3.000000',
     ],
-  ])('refuse a pod that asks for %s', async (_title, item, resources, why) => {
+  ])('deny a pod that requests %s', async (_title, item, resources, why) => {
     await limits(item);
     expect(await refusalOf(create('pods', pod('web', asking(resources))))).toEqual({
       code: 403,
@@ -96,13 +96,13 @@ describe('the limits of a namespace', () => {
     });
   });
 
-  test('hold for init containers too', async () => {
+  test('apply to init containers', async () => {
     await limits({ type: 'Container', max: { cpu: '1' } });
     const initContainers = [{ name: 'prepare', image: 'web:1', resources: { limits: { cpu: '2' } } }];
     await expect(create('pods', pod('web', { initContainers }))).rejects.toThrow('is 1, but limit is 2');
   });
 
-  test('hold for a claim that grows, and leave one alone that was larger before them', async () => {
+  test('apply to claim expansion, but not to an unchanged claim that predates them', async () => {
     const ask = await boundClaim('3Gi');
     await limits({ type: 'PersistentVolumeClaim', max: { storage: '2Gi' } });
     await ask('3Gi');
@@ -125,7 +125,7 @@ describe('a quota', () => {
       'used',
     );
 
-  test('is never exceeded, however many write at once', async () => {
+  test('is never exceeded by concurrent writes', async () => {
     await create('configmaps', configMap('before'));
     await quota({ 'count/configmaps': '10' });
     const names = Array.from({ length: 30 }, (_, index) => `c-${index}`);
@@ -136,7 +136,7 @@ describe('a quota', () => {
     expect(await used()).toEqual({ 'count/configmaps': '10' });
   });
 
-  test('lets writes be on their way side by side, and counts only those that are made', async () => {
+  test('allows pipelined writes and counts only those that are committed', async () => {
     await quota({ 'count/configmaps': '10' });
     const { store } = engine;
     const txn = store.txn.bind(store);
@@ -155,7 +155,7 @@ describe('a quota', () => {
     expect(await used()).toEqual({ 'count/configmaps': '3' });
   });
 
-  test('counts what another server has made under the name of a write that was on its way here', async () => {
+  test('counts an object that another server created with the name of a pending write', async () => {
     await quota({ 'requests.cpu': '1' });
     const { store } = engine;
     const other = new PlainObjects(createRegistry({ store, world: realWorld, admission: [] }));
@@ -172,7 +172,7 @@ describe('a quota', () => {
     expect(await used()).toEqual({ 'requests.cpu': '900m' });
   });
 
-  test('keeps one key of its own in the store, which goes with it', async () => {
+  test('keeps one internal key in the store, which is deleted with the quota', async () => {
     const ownKeys = async () => (await engine.store.range({ ...prefixRange('/berth/'), consistency: newest })).count;
     await quota({ configmaps: '10' });
     for (const name of ['a', 'b', 'c', 'd']) await create('configmaps', configMap(name));
@@ -181,7 +181,7 @@ describe('a quota', () => {
     expect(await ownKeys()).toBe(0);
   });
 
-  test('says what was asked for, what is used and what is allowed', async () => {
+  test('reports the requested, used and allowed amounts', async () => {
     await quota({ pods: '5', 'requests.cpu': '1' });
     await create('pods', pod('a', asking({ requests: { cpu: '700m' } })));
     expect(await refusalOf(create('pods', pod('b', asking({ requests: { cpu: '400m' } }))))).toEqual({
@@ -196,13 +196,13 @@ describe('a quota', () => {
     expect(await used()).toEqual({ pods: '1', 'requests.cpu': '700m' });
   });
 
-  test('with scopes is about some pods only', async () => {
+  test('with scopes applies only to matching pods', async () => {
     await quota({ pods: '0' }, { scopes: ['BestEffort'] });
     await create('pods', pod('asks', asking({ requests: { cpu: '1m' } })));
     expect(await refusalOf(create('pods', pod('asks-nothing')))).toMatchObject({ code: 403 });
   });
 
-  test('counts a pod that comes into its scope by a deadline', async () => {
+  test('counts a pod that enters its scope when it gets a deadline', async () => {
     await quota({ pods: '1' }, { scopes: ['Terminating'] });
     const end = async (name: string) => {
       const made = await create('pods', pod(name));
@@ -213,7 +213,7 @@ describe('a quota', () => {
     expect(await refusalOf(end('second'))).toMatchObject({ message: expect.stringContaining('used: pods=1') });
   });
 
-  test('with the scope VolumeAttributesClass is about the claims of these classes', async () => {
+  test('with the scope VolumeAttributesClass applies to the claims of these classes', async () => {
     await quota({ 'requests.storage': '1Gi' }, selecting('VolumeAttributesClass', 'In', 'fast'));
     const claim = (name: string) =>
       create('persistentvolumeclaims', {
@@ -241,11 +241,11 @@ describe('a quota', () => {
     ],
     [{ pods: '1' }, selecting('PriorityClass', 'In'), 'matchExpressions[0].values: Required value'],
     [{ pods: '1' }, selecting('PriorityClass', 'Exists', 'high'), 'matchExpressions[0].values: Forbidden'],
-  ])('of %j with %j would not limit what it seems to, and is refused', async (hard, spec, why) => {
+  ])('of %j with %j is rejected because it would have no effect', async (hard, spec, why) => {
     expect(await refusalOf(quota(hard, spec))).toMatchObject({ code: 422, message: expect.stringContaining(why) });
   });
 
-  test('with two scopes is about the pods that are in both', async () => {
+  test('with two scopes applies to pods that match both', async () => {
     await quota({ pods: '0' }, { scopes: ['BestEffort', 'Terminating'] });
     const made = await Promise.allSettled([
       create('pods', pod('lasting')),
@@ -255,14 +255,14 @@ describe('a quota', () => {
     expect(made.map(({ status }) => status)).toEqual(['fulfilled', 'fulfilled', 'rejected']);
   });
 
-  test('counts of a claim that grows only what is added', async () => {
+  test('counts only the added size of an expanded claim', async () => {
     await quota({ 'requests.storage': '3Gi' });
     const ask = await boundClaim('2Gi');
     await expect(ask('3Gi')).resolves.toBeDefined();
     await expect(ask('4Gi')).rejects.toThrow('requested: requests.storage=1Gi, used: requests.storage=3Gi');
   });
 
-  test('counts what an existing service comes to need', async () => {
+  test('counts the usage that a Service update adds', async () => {
     await quota({ 'services.nodeports': '1' });
     const spec = {
       ports: [

@@ -23,7 +23,7 @@ describe('a namespace', () => {
     expect(await engine.registry.delete(ref, {}, admin)).toEqual(marked);
   });
 
-  test.each(['default', 'kube-system', 'kube-public'])('called %s stays, whatever a client wants', async (name) => {
+  test.each(['default', 'kube-system', 'kube-public'])('named %s cannot be deleted', async (name) => {
     if (name !== 'default') await engine.registry.create('namespaces', undefined, { metadata: { name } }, admin);
     expect(await refusalOf(engine.registry.delete({ resource: 'namespaces', name }, {}, admin))).toEqual({
       code: 403,
@@ -32,7 +32,7 @@ describe('a namespace', () => {
     });
   });
 
-  test('takes nothing new once it is being deleted, says so, and still lets its content go', async () => {
+  test('that is terminating rejects new objects but allows deletions', async () => {
     await create();
     await engine.registry.create('configmaps', 'shop', configMap('old'), admin);
     await engine.registry.delete(ref, {}, admin);
@@ -47,7 +47,7 @@ describe('a namespace', () => {
     expect(await engine.registry.delete(old, {}, admin)).toBeUndefined();
   });
 
-  test('is gone with its last finalizer', async () => {
+  test('is deleted when its last finalizer is removed', async () => {
     await create();
     const marked = await engine.registry.delete(ref, {}, admin);
     const other = await finalize(marked ?? {}, ['example.com/mine']);
@@ -71,7 +71,7 @@ describe('a namespace', () => {
     expect(await refusalOf(finalize(made, []))).toMatchObject({ code: 409 });
   });
 
-  test('nothing slips in while it is being deleted', async () => {
+  test('accepts no object that is created concurrently with its deletion', async () => {
     await create();
     const names = Array.from({ length: 40 }, (_, index) => `c-${index}`);
     const creations = names.map((name) => engine.registry.create('configmaps', 'shop', configMap(name), admin));
@@ -89,19 +89,19 @@ describe('a node', () => {
   const create = (name: string, spec: object = {}) =>
     engine.registry.create('nodes', undefined, { metadata: { name }, spec }, admin);
 
-  test('gets the lowest free block of pod addresses and gives it back when it is deleted', async () => {
+  test('gets the lowest free pod CIDR and releases it when it is deleted', async () => {
     expect(at(await create('n1'), 'spec', 'podCIDR')).toBe('10.244.0.0/24');
     expect(at(await create('n2'), 'spec', 'podCIDRs')).toEqual(['10.244.1.0/24']);
     await engine.registry.delete({ resource: 'nodes', name: 'n1' }, {}, admin);
     expect(at(await create('n3'), 'spec', 'podCIDR')).toBe('10.244.0.0/24');
   });
 
-  test('many that come at once get different blocks', async () => {
+  test('gets a unique pod CIDR when many are created concurrently', async () => {
     const made = await Promise.all(Array.from({ length: 100 }, (_, index) => create(`n${index}`)));
     expect(new Set(made.map((one) => at(one, 'spec', 'podCIDR'))).size).toBe(100);
   });
 
-  test('may bring its own block, if nobody has it', async () => {
+  test('can request a pod CIDR that is free', async () => {
     expect(at(await create('n1', { podCIDR: '10.244.7.0/24' }), 'spec', 'podCIDR')).toBe('10.244.7.0/24');
     expect(await refusalOf(create('n2', { podCIDR: '10.244.7.0/24' }))).toMatchObject({
       code: 422,
@@ -109,7 +109,7 @@ describe('a node', () => {
     });
   });
 
-  test('keeps its block through updates', async () => {
+  test('keeps its pod CIDR through updates', async () => {
     const made = await create('n1');
     const cordoned = await engine.registry.update(
       { resource: 'nodes', name: 'n1' },
@@ -141,7 +141,7 @@ describe('a pod', () => {
       'pods "web" is forbidden: error looking up service account default/robot: serviceaccount "robot" not found',
     ],
     [{ priorityClassName: 'high' }, 'pods "web" is forbidden: no PriorityClass with name high was found'],
-  ])('with %o is refused', async (spec, message) => {
+  ])('with %o is rejected', async (spec, message) => {
     expect(await refusalOf(create('web', spec))).toEqual({ code: 403, reason: 'Forbidden', message });
   });
 
@@ -161,7 +161,7 @@ describe('a pod', () => {
     [true, false, true],
     [false, true, false],
   ])(
-    'that says %s of a token, while its account says %s, gets one in every container: %s',
+    'with automountServiceAccountToken %s, and %s on its account, gets a token in every container: %s',
     async (own, ofAccount, gets) => {
       const account = { metadata: { name: 'robot' }, automountServiceAccountToken: ofAccount };
       await engine.registry.create('serviceaccounts', 'default', account, admin);
@@ -193,7 +193,7 @@ describe('a pod', () => {
     });
   });
 
-  test('of another uid is not bound', async () => {
+  test('with a different UID is not bound', async () => {
     await create('web');
     expect(await refusalOf(engine.registry.bind('default', 'web', 'other', 'n1', admin))).toMatchObject({ code: 409 });
     expect(at(await engine.registry.get(ref('web'), newest), 'spec', 'nodeName')).toBeUndefined();
@@ -201,7 +201,7 @@ describe('a pod', () => {
 
   const budget = { resource: 'poddisruptionbudgets.policy', namespace: 'default', name: 'web' };
 
-  /** Ready pods, of which a budget in `namespace` wants one to stay. */
+  /** Creates ready pods, and a budget in `namespace` that requires one of them to stay available. */
   async function guarded(names: readonly string[], namespace = 'default'): Promise<void> {
     await addNode(engine.registry);
     for (const name of names) {
@@ -231,7 +231,7 @@ describe('a pod', () => {
     });
   });
 
-  test('is taken from its budget once, however often it is evicted, and noted beside the others', async () => {
+  test('counts once against its budget when evicted repeatedly, and is added to disruptedPods', async () => {
     await guarded(['a', 'b', 'c', 'd']);
     for (const name of ['a', 'a', 'b']) await engine.registry.typed.evict(ref(name), {}, admin);
     expect(at(await engine.registry.get(budget, newest), 'status')).toMatchObject({
@@ -240,7 +240,7 @@ describe('a pod', () => {
     });
   });
 
-  test('is not kept by a budget of another namespace', async () => {
+  test('is not protected by a budget in another namespace', async () => {
     await engine.registry.create('namespaces', undefined, { metadata: { name: 'shop' } }, admin);
     await guarded(['a'], 'shop');
     await engine.registry.typed.evict(ref('a'), {}, admin);
@@ -274,7 +274,7 @@ describe('the priority of a pod', () => {
     expect(at(await create({}), 'spec')).toMatchObject({ priority: 50, priorityClassName: 'a' });
   });
 
-  test('is that of the default class where it names none', async () => {
+  test('comes from the default class if the pod names none', async () => {
     await priorityClass('usual', 50, { globalDefault: true });
     expect(at(await create({}), 'spec')).toMatchObject({ priority: 50, priorityClassName: 'usual' });
   });

@@ -13,10 +13,13 @@ const world: World = {
   },
 };
 
-/** As etcd, where each read may go to another member: one that is behind answers those that ask for no more than it has. */
+/**
+ * Simulates etcd, where each read may reach another member. A lagging member serves the reads that its revision
+ * satisfies.
+ */
 class Members {
   behindAt: Revision | undefined;
-  /** Watches hear nothing. */
+  /** Watches receive no events. */
   isDeaf = false;
   readonly store: Store;
   #sink: WatchSink | undefined;
@@ -40,7 +43,7 @@ class Members {
   }
 }
 
-test('a cache that lists again takes nothing for gone that a member of the store has not heard of yet', async () => {
+test('a relist does not report objects as deleted because a store member lags behind', async () => {
   await using store = memoryStore(realWorld);
   const members = new Members(store);
   await using cache = openObjectCache({ store: members.store, world });
@@ -57,14 +60,14 @@ test('a cache that lists again takes nothing for gone that a member of the store
   expect(changes).toEqual(['default/c there']);
 });
 
-test('all of a new listing is there before anybody is told of any of it', async () => {
+test('a relist is fully applied before any listener is notified', async () => {
   await using store = memoryStore(realWorld);
   const members = new Members(store);
   await using cache = openObjectCache({ store: members.store, world });
   await cache.waitFor(await putObject(store, '/registry/pods/default/old', podObject('old')));
   const settings = { kind: 'ConfigMap', metadata: { name: 'settings', namespace: 'default', uid: 'c' } };
   members.isDeaf = true;
-  // The pod has never been without it.
+  // The pod must never be seen without it.
   await putObject(store, '/registry/configmaps/default/settings', settings);
   await putObject(store, '/registry/pods/default/a', podObject('a'));
   const last = await putObject(store, '/registry/configmaps/default/settings', { ...settings, data: { a: 'b' } });

@@ -45,7 +45,7 @@ describe('the object cache', () => {
     expect(names()).toEqual(['a', 'b', 'y', 'z']);
   });
 
-  test('a list that was handed out does not change afterwards', async () => {
+  test('a returned list does not change afterwards', async () => {
     await cache.waitFor(await putObject(store, '/registry/pods/default/a', podObject('a')));
     const before = cache.of('pods').list();
     await cache.waitFor(await putObject(store, '/registry/pods/default/b', podObject('b')));
@@ -112,7 +112,7 @@ describe('the object cache', () => {
     expect(cache.of('pods').by('dependent', 'default')).toEqual([]);
   });
 
-  test('tells every change once, in the order of revisions, with what was before', async () => {
+  test('emits every change once, in revision order, with the previous object', async () => {
     await cache.waitFor(store.status().revision);
     const changes: ObjectChange[] = [];
     using _listener = cache.onChange((change) => changes.push(change));
@@ -144,7 +144,7 @@ describe('the object cache', () => {
     expect(seen).toEqual(['2']);
   });
 
-  test('follows the revision also when only bookkeeping below /berth/ is written', async () => {
+  test('advances its revision when only internal keys under /berth/ are written', async () => {
     const { revision: at } = await store.txn({
       compare: [],
       success: [{ kind: 'put', key: '/berth/allocations/x', value: new Uint8Array(1) }],
@@ -154,7 +154,7 @@ describe('the object cache', () => {
     expect(cache.counts().size).toBe(0);
   });
 
-  test('objects are frozen to the last field', async () => {
+  test('objects are deeply frozen', async () => {
     await cache.waitFor(await putObject(store, '/registry/pods/default/a', podObject('a', { labels: { app: 'web' } })));
     const pod = cache.of('pods').get('default/a') as unknown as { metadata: { labels: Record<string, string> } };
     expect(() => {
@@ -162,7 +162,7 @@ describe('the object cache', () => {
     }).toThrow(TypeError);
   });
 
-  test('lists again and tells the difference when the history it needs is gone', async () => {
+  test('relists and emits the differences when its watch revision was compacted', async () => {
     const reasons: string[] = [];
     const { store: breakable, breakOff } = breakableStore(store);
     await putObject(store, '/registry/pods/default/a', podObject('a'));
@@ -194,7 +194,7 @@ describe('the object cache', () => {
     expect(changes).toHaveLength(3);
   });
 
-  test('waiting ends with the signal, and when the cache closes', async () => {
+  test('waitFor rejects when the signal aborts or the cache closes', async () => {
     const never = revision(1_000);
     const aborted = cache.waitFor(never, AbortSignal.abort(new Error('enough')));
     await expect(aborted).rejects.toThrow('enough');
@@ -204,7 +204,7 @@ describe('the object cache', () => {
   });
 });
 
-/** A store whose first watch can be made to hear nothing more but its end. */
+/** A store whose first watch can be made to drop all further events and then fail. */
 function breakableStore(store: Store): { readonly store: Store; breakOff(): void } {
   let isBroken = false;
   let end: (() => void) | undefined;

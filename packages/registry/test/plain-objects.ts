@@ -11,7 +11,7 @@ export interface ObjectRef extends ObjectName {
 
 type Change = (current: StoredObject) => unknown;
 
-/** The registry as tests like to talk to it: kinds by the name of their resource, objects in, objects out. */
+/** A wrapper of the registry for tests: it takes resource names instead of kinds, and returns parsed objects. */
 export class PlainObjects {
   readonly typed: Registry;
 
@@ -68,7 +68,7 @@ export class PlainObjects {
     return wanted ? decodeStored(written) : undefined;
   }
 
-  /** Answers the object marked for deletion, or undefined when it is gone. */
+  /** Returns the object marked for deletion, or undefined if it was deleted. */
   async delete(ref: ObjectRef, request: DeleteRequest, context: WriteContext): Promise<StoredObject | undefined> {
     const { kind, written } = await this.typed.delete(this.#kind(ref), ref, request, context);
     return kind === 'deleted' ? undefined : decodeStored(written);

@@ -12,7 +12,7 @@ function dependingOn(text: string): object {
   return { ...rest, metadata: { ...metadata, annotations: { 'berth.dev/depends-on': text } } };
 }
 
-test('a pod that depends on others gets no node yet', async () => {
+test('a pod with dependencies gets a scheduling gate', async () => {
   const made = await engine.registry.create('pods', 'default', dependingOn('deployment/db, Job/migrate'), admin);
   expect(at(made, 'spec', 'schedulingGates')).toEqual([{ name: 'berth.dev/depends-on' }]);
   expect(at(made, 'status', 'conditions')).toMatchObject([{ type: 'PodScheduled', reason: 'SchedulingGated' }]);
@@ -21,7 +21,7 @@ test('a pod that depends on others gets no node yet', async () => {
 });
 
 test.each(['db', 'service/db', 'deployment/DB!', 'deployment/a/b', 'deployment/db,'])(
-  'what names no workload is refused: %s',
+  'a dependency that names no workload is rejected: %s',
   async (text) => {
     const refusal = await refusalOf(engine.registry.create('pods', 'default', dependingOn(text), admin));
     expect(refusal.message).toContain('metadata.annotations[berth.dev/depends-on]: must be KIND/NAME');

@@ -20,7 +20,7 @@ beforeEach(async () => {
 });
 afterEach(() => engine[Symbol.asyncDispose]());
 
-test('a pod gets what its class takes, and goes where the class is', async () => {
+test('a pod gets the overhead and scheduling constraints of its RuntimeClass', async () => {
   const asked = pod('web', { runtimeClassName: 'sealed', nodeSelector: { zone: 'a' } });
   const made = await engine.registry.create('pods', 'default', asked, admin);
   expect(at(made, 'spec')).toMatchObject({
@@ -43,7 +43,7 @@ test.each([
     spec: { runtimeClassName: 'sealed', nodeSelector: { sealed: 'no' } },
     why: 'conflict: runtimeClass.scheduling.nodeSelector[sealed] = yes; pod.spec.nodeSelector[sealed] = no',
   },
-])('$what is refused', async ({ spec, why }) => {
+])('$what is rejected', async ({ spec, why }) => {
   const refusal = await refusalOf(engine.registry.create('pods', 'default', pod('web', spec), admin));
   expect(refusal.reason).toBe('Forbidden');
   expect(refusal.message).toContain(why);

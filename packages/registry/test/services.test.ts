@@ -18,8 +18,8 @@ async function taken(pool: string): Promise<readonly string[]> {
   return kvs.map((kv) => kv.key.slice(prefix.length));
 }
 
-describe('the address of a service', () => {
-  test('is given from the range, and is taken as long as the service lives', async () => {
+describe('the cluster IP of a Service', () => {
+  test('is allocated from the range until the Service is deleted', async () => {
     const made = await create('web');
     const address = at(made, 'spec', 'clusterIP') as string;
     expect(address).toMatch(/^10\.96\.0\.\d+$/);
@@ -29,7 +29,7 @@ describe('the address of a service', () => {
     expect(await taken('cluster-ips')).toEqual([]);
   });
 
-  test('may be asked for, once', async () => {
+  test('can be requested by only one Service', async () => {
     expect(at(await create('web', { clusterIP: '10.96.0.10' }), 'spec', 'clusterIPs')).toEqual(['10.96.0.10']);
     expect(await refusalOf(create('other', { clusterIP: '10.96.0.10' }))).toEqual({
       code: 422,
@@ -39,7 +39,7 @@ describe('the address of a service', () => {
     });
   });
 
-  test.each(['192.168.1.1', '10.96.0.0', '10.96.0.255'])('%s is not to be had', async (clusterIP) => {
+  test.each(['192.168.1.1', '10.96.0.0', '10.96.0.255'])('%s cannot be allocated', async (clusterIP) => {
     expect(await refusalOf(create('web', { clusterIP }))).toMatchObject({
       code: 422,
       message: expect.stringContaining(
@@ -48,7 +48,7 @@ describe('the address of a service', () => {
     });
   });
 
-  test('is not given to headless services and external names', async () => {
+  test('is not allocated for headless and ExternalName Services', async () => {
     await create('headless', { clusterIP: 'None' });
     await create('outside', { type: 'ExternalName', externalName: 'example.com' });
     expect(await taken('cluster-ips')).toEqual([]);
@@ -62,7 +62,7 @@ describe('the address of a service', () => {
     expect(await taken('cluster-ips')).toEqual([address]);
   });
 
-  test('goes when the service becomes an external name, and a new one comes when it turns back', async () => {
+  test('is released on a change to ExternalName, and allocated again on a change back', async () => {
     await create('web');
     const outside = await update('web', { type: 'ExternalName', externalName: 'example.com' });
     expect(at(outside, 'spec', 'clusterIP')).toBeUndefined();
@@ -78,7 +78,7 @@ describe('the address of a service', () => {
     expect(addresses).not.toContain('10.96.0.1');
   });
 
-  test('is refused when the range is full, and nothing is stored', async () => {
+  test('cannot be allocated when the range is full, and nothing is stored', async () => {
     await using small = await openEngine({ serviceCidr: '10.96.0.0/30' });
     const one = (name: string) => small.registry.create('services', 'default', service(name), admin);
     await one('a');
@@ -91,7 +91,7 @@ describe('the address of a service', () => {
     expect(at(await one('c'), 'spec', 'clusterIP')).toMatch(/^10\.96\.0\.[12]$/);
   });
 
-  test('is not taken by a dry run', async () => {
+  test('is not allocated by a dry run', async () => {
     const made = await engine.registry.create('services', 'default', service('web'), { ...admin, dryRun: true });
     expect(at(made, 'spec', 'clusterIP')).toMatch(/^10\.96\.0\.\d+$/);
     expect(await taken('cluster-ips')).toEqual([]);
@@ -102,7 +102,7 @@ describe('the node port of a service', () => {
   const nodePort = (made: unknown, index = 0) =>
     (made as { spec: { ports: { nodePort?: number }[] } }).spec.ports[index]?.nodePort;
 
-  test('is given from the range, once per port', async () => {
+  test('is allocated from the range, once per port', async () => {
     const ports = [
       { name: 'a', port: 80 },
       { name: 'b', port: 81 },
@@ -113,7 +113,7 @@ describe('the node port of a service', () => {
     expect(await taken('node-ports')).toEqual(given.map(String).sort());
   });
 
-  test('may be asked for, once; one number serves TCP and UDP of one service', async () => {
+  test('can be requested by only one Service, which may use it for both TCP and UDP', async () => {
     const both = [
       { name: 'a', port: 53, nodePort: 30_010, protocol: 'TCP' },
       { name: 'b', port: 53, nodePort: 30_010, protocol: 'UDP' },
@@ -129,7 +129,7 @@ describe('the node port of a service', () => {
     expect(await taken('cluster-ips')).toHaveLength(1);
   });
 
-  test('outside the range is refused', async () => {
+  test('outside the range is rejected', async () => {
     const refusal = await refusalOf(create('web', { type: 'NodePort', ports: [{ port: 80, nodePort: 80 }] }));
     expect(refusal.message).toBe(
       'Service "web" is invalid: spec.ports[0].nodePort: Invalid value: 80: provided port is not in the valid range. The range of valid ports is 30000-30063',
@@ -165,7 +165,7 @@ describe('the node port of a service', () => {
     expect(wanted.map((_, index) => nodePort(changed, index))).toEqual(wanted);
   });
 
-  test('may be handed to another port, and its former owner gets a new one', async () => {
+  test('can move to another port, whose predecessor gets a new one', async () => {
     const [a, b] = [
       { name: 'a', port: 80 },
       { name: 'b', port: 81 },
@@ -176,7 +176,7 @@ describe('the node port of a service', () => {
     expect(await taken('node-ports')).toEqual([nodePort(changed, 0), 30_010].map(String).sort());
   });
 
-  test('is kept through updates, goes with the type and with the port', async () => {
+  test('is kept through updates, and released when the type changes or the port is removed', async () => {
     const made = await create('web', {
       type: 'NodePort',
       ports: [

@@ -1,11 +1,11 @@
 import type { Store, WatchSink } from '@berth/store';
 
-/** Turns of the event loop, of which anything may happen in each. */
+/** Waits for `count` event loop iterations. */
 async function turns(count: number): Promise<void> {
   for (let turn = 0; turn < count; turn += 1) await new Promise((resolve) => setImmediate(resolve));
 }
 
-/** A server's way to the store: every question, answer and event takes as many turns as `delay` says; events stay in order. */
+/** Delays every request, response and event by `delay()` event loop iterations. Events stay in order. */
 export function slowStore(store: Store, delay: () => number): Store {
   const slowly =
     <A extends readonly unknown[], R>(ask: (...given: A) => Promise<R>) =>

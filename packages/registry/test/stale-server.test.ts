@@ -5,7 +5,7 @@ import { createRegistry, type ObjectCache, openObjectCache } from '../src/index.
 import { admin, at, configMap, newest, refusalOf } from './engine-fixture.ts';
 import { PlainObjects } from './plain-objects.ts';
 
-/** What a server sees that has fallen behind: its own state stands still, a quorum knows better. */
+/** The store of a lagging server: local reads return a frozen state, linearizable reads the current one. */
 function laggingServer(store: MemoryStore): Store {
   const { revision } = store.status();
   return new Proxy(store, {
@@ -36,7 +36,7 @@ afterEach(async () => {
 });
 
 describe('a server that has fallen behind', () => {
-  test('does not refuse what is right by the newest state', async () => {
+  test('does not reject a write that is valid in the latest state', async () => {
     const behind = new PlainObjects(createRegistry({ store: laggingServer(store), world: realWorld }));
     const made = await ahead.create('configmaps', 'default', configMap('a', { k: '1' }), admin);
     const changed = await behind.update(ref, { ...made, data: { k: '2' } }, admin);
@@ -45,7 +45,7 @@ describe('a server that has fallen behind', () => {
     expect((await behind.create('configmaps', 'late', configMap('b'), admin)).metadata.namespace).toBe('late');
   });
 
-  test('does not take what is stored for what it knows: no write is lost', async () => {
+  test('does not overwrite a newer object with its stale state', async () => {
     const made = await ahead.create('configmaps', 'default', configMap('a', { k: '1' }), admin);
     const behind = new PlainObjects(createRegistry({ store: laggingServer(store), world: realWorld }));
     await ahead.update(ref, configMap('a', { k: '2' }), admin);
@@ -55,7 +55,7 @@ describe('a server that has fallen behind', () => {
     expect(await refusalOf(behind.update(ref, { ...made, data: {} }, admin))).toMatchObject({ code: 409 });
   });
 
-  test('a write that changes nothing by what it knows is still done when the newest state is another', async () => {
+  test('performs a write that is a no-op only in its stale state', async () => {
     await ahead.create('configmaps', 'default', configMap('a', { k: '1' }), admin);
     const behind = new PlainObjects(createRegistry({ store: laggingServer(store), world: realWorld }));
     await ahead.update(ref, configMap('a', { k: '2' }), admin);
@@ -63,7 +63,7 @@ describe('a server that has fallen behind', () => {
     expect(at(await ahead.get(ref, newest), 'data')).toEqual({ k: '1' });
   });
 
-  test('does not let objects into a namespace that is being deleted, nor hand out what is taken', async () => {
+  test('does not create objects in a terminating namespace, or allocate what is already allocated', async () => {
     await ahead.create('namespaces', undefined, { metadata: { name: 'shop' } }, admin);
     const behind = new PlainObjects(createRegistry({ store: laggingServer(store), world: realWorld }));
     await ahead.delete({ resource: 'namespaces', name: 'shop' }, {}, admin);
@@ -74,7 +74,7 @@ describe('a server that has fallen behind', () => {
     expect([at(first, 'spec', 'podCIDR'), at(second, 'spec', 'podCIDR')]).toEqual(['10.244.0.0/24', '10.244.1.0/24']);
   });
 
-  test('finds and deletes what it has not heard of', async () => {
+  test('deletes an object that is missing from its local state', async () => {
     const behind = new PlainObjects(createRegistry({ store: laggingServer(store), world: realWorld }));
     await ahead.create('configmaps', 'default', configMap('a'), admin);
     expect((await behind.get(ref, newest)).metadata.name).toBe('a');

@@ -7,7 +7,7 @@ export interface TestObject {
   readonly [field: string]: unknown;
 }
 
-/** Writes an object as the engine would, without its rules: for tests of what reads the store. */
+/** Writes an object directly to the store, bypassing the registry, for tests of code that reads the store. */
 export async function putObject(store: Store, key: string, object: TestObject): Promise<Revision> {
   const { kind, metadata, ...rest } = object;
   const text = JSON.stringify({ kind, apiVersion: 'v1', metadata, ...rest });

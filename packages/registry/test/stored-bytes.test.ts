@@ -14,7 +14,7 @@ function stored(name: string, at: number): StoredBytes {
 
 const head = { kind: 'PodList', apiVersion: 'v1', resourceVersion: '9' };
 
-test('the resourceVersion goes in where the metadata begins, and nothing else changes', () => {
+test('the resourceVersion is inserted at the start of metadata, and nothing else changes', () => {
   const answer = withResourceVersion(stored('web', 7)).toString();
   expect(answer).toBe(
     '{"kind":"Pod","apiVersion":"v1","metadata":{"resourceVersion":"7","name":"web","uid":"ü-web"},"spec":{"note":"\\"metadata\\":{"}}\n',
@@ -22,7 +22,7 @@ test('the resourceVersion goes in where the metadata begins, and nothing else ch
 });
 
 test.each([0, 1, 3])(
-  'a list of %i objects is a JSON document that says what its members say, but for their kind',
+  'a list of %i objects is valid JSON and contains its items without their kind',
   (count) => {
     const items = Array.from({ length: count }, (_, index) => stored(`web-${index}`, index + 10));
     const list = JSON.parse(listBytes({ ...head, continue: 'next', remainingItemCount: 5 }, items).toString());
@@ -40,7 +40,7 @@ test('what was never stored has no resourceVersion', () => {
   expect(answer.metadata).toEqual({ name: 'web', uid: 'ü-web' });
 });
 
-test('a frame goes around an object in one piece', () => {
+test('an object is framed in a single buffer', () => {
   const line = framed(Buffer.from('{"object":'), stored('web', 3), Buffer.from('}\n')).toString();
   expect(JSON.parse(line).object.metadata.resourceVersion).toBe('3');
   expect(line.endsWith('}\n')).toBe(true);

@@ -23,7 +23,7 @@ const settings = (name: string) => ({ resource: 'configmaps', namespace: 'defaul
 const web = { resource: 'deployments.apps', namespace: 'default', name: 'web' };
 
 describe('create', () => {
-  test('gives an object uid, time of creation, namespace, version and defaults', async () => {
+  test('sets the UID, creation time, namespace, resourceVersion and defaults', async () => {
     const made = await engine.registry.create('deployments.apps', 'default', deployment('web'), admin);
     expect(made.metadata).toMatchObject({
       name: 'web',
@@ -37,7 +37,7 @@ describe('create', () => {
     expect(await engine.registry.get(web, newest)).toEqual(made);
   });
 
-  test('ignores what only the server may say', async () => {
+  test('ignores fields that only the server may set', async () => {
     const made = await engine.registry.create(
       'configmaps',
       'default',
@@ -59,7 +59,7 @@ describe('create', () => {
     expect(made.metadata.deletionGracePeriodSeconds).toBeUndefined();
   });
 
-  test('draws a name of generateName and five characters, another one when it is taken', async () => {
+  test('appends five random characters to generateName, and retries on a collision', async () => {
     const first = await engine.registry.create('configmaps', 'default', { metadata: { generateName: 'run-' } }, admin);
     expect(first.metadata.name).toMatch(/^run-[bcdfghjklmnpqrstvwxz2456789]{5}$/);
     let draws = 0;
@@ -127,7 +127,7 @@ describe('create', () => {
       'BadRequest',
       'resourceVersion should not be set on objects to be created',
     ],
-  ])('refuses %s', async (_case, resource, namespace, object, code, reason, message) => {
+  ])('rejects %s', async (_case, resource, namespace, object, code, reason, message) => {
     await engine.registry.create('configmaps', 'default', configMap('taken'), admin);
     const before = engine.store.status().revision;
     expect(await refusalOf(engine.registry.create(resource, namespace, object, admin))).toEqual({
@@ -138,7 +138,7 @@ describe('create', () => {
     expect(engine.store.status().revision).toBe(before);
   });
 
-  test('a dry run answers the object and stores nothing', async () => {
+  test('a dry run returns the object and stores nothing', async () => {
     const before = engine.store.status().revision;
     const made = await engine.registry.create('configmaps', 'default', configMap('a'), { ...admin, dryRun: true });
     expect(made.metadata.name).toBe('a');
@@ -149,7 +149,7 @@ describe('create', () => {
     expect(await refusalOf(again)).toMatchObject({ reason: 'AlreadyExists' });
   });
 
-  test('hundred writers that want one name: one gets it', async () => {
+  test('exactly one of a hundred concurrent creations of one name succeeds', async () => {
     const outcomes = await Promise.allSettled(
       Array.from({ length: 100 }, () => engine.registry.create('configmaps', 'default', configMap('one'), admin)),
     );
@@ -158,7 +158,7 @@ describe('create', () => {
 });
 
 describe('update', () => {
-  test('passes over another time of creation', async () => {
+  test('ignores a changed creationTimestamp', async () => {
     const made = await engine.registry.create('configmaps', 'default', configMap('a'), admin);
     const sent = { ...made, metadata: { ...made.metadata, creationTimestamp: '1999-01-01T00:00:00Z' } };
     const next = await engine.registry.update(settings('a'), sent, admin);
@@ -191,7 +191,7 @@ describe('update', () => {
     expect(scaled.metadata.generation).toBe(2);
   });
 
-  test('leaves the status alone, and /status leaves all else alone', async () => {
+  test('does not change the status, and /status changes nothing else', async () => {
     const made = await engine.registry.create('deployments.apps', 'default', deployment('web'), admin);
     const bold = { ...deployment('web', 9), status: { replicas: 9 } };
     const updated = await engine.registry.update(web, bold, admin);
@@ -229,7 +229,7 @@ describe('update', () => {
       'BadRequest',
       'the name of the object (b) does not match the name on the URL (a)',
     ],
-  ])('refuses %s', async (_case, metadata, code, reason, message) => {
+  ])('rejects %s', async (_case, metadata, code, reason, message) => {
     await engine.registry.create('configmaps', 'default', configMap('a'), admin);
     const refusal = await refusalOf(
       engine.registry.update(settings('a'), { metadata: { name: 'a', ...metadata }, data: { x: 'y' } }, admin),
@@ -241,7 +241,7 @@ describe('update', () => {
     });
   });
 
-  test('of what does not exist is not found', async () => {
+  test('of a missing object fails with NotFound', async () => {
     expect(await refusalOf(engine.registry.update(settings('x'), configMap('x'), admin))).toEqual({
       code: 404,
       reason: 'NotFound',
@@ -249,7 +249,7 @@ describe('update', () => {
     });
   });
 
-  test('modify tries again when somebody else was faster, so that no increment is lost', async () => {
+  test('modify retries on conflict, so that no increment is lost', async () => {
     await engine.registry.create('configmaps', 'default', configMap('counter', { n: '0' }), admin);
     const increment = () =>
       engine.registry.modify(
@@ -269,7 +269,7 @@ describe('update', () => {
     expect(engine.store.status().revision).toBe(before);
   });
 
-  test('a write decided under an ended leadership is refused', async () => {
+  test('a write from an earlier leadership term is rejected', async () => {
     const { leadership } = engine.store.status();
     if (leadership.kind !== 'leader') throw new Error('the memory store leads');
     engine.store.elect('lead');
@@ -278,7 +278,7 @@ describe('update', () => {
     expect(refusal).toMatchObject({ code: 409, reason: 'Conflict', cause: { code: 'fenced' } });
   });
 
-  test('without a quorum nothing is written, and the refusal says so', async () => {
+  test('without a quorum nothing is written, and the error says so', async () => {
     engine.store.elect({ leaderless: 'server-2 and server-3 do not answer' });
     expect(await refusalOf(engine.registry.create('configmaps', 'default', configMap('a'), admin))).toEqual({
       code: 503,
@@ -289,7 +289,7 @@ describe('update', () => {
 });
 
 describe('finalizers', () => {
-  test('keep a deleted object until the last one is taken off', async () => {
+  test('keep a deleted object until the last one is removed', async () => {
     await engine.registry.create(
       'configmaps',
       'default',
@@ -325,7 +325,7 @@ describe('finalizers', () => {
     expect((await engine.registry.delete(web, {}, admin))?.metadata.finalizers).toEqual(['orphan']);
   });
 
-  test('Background takes a waiting object out of the hands of the garbage collector', async () => {
+  test('Background removes the finalizer of the garbage collector from a terminating object', async () => {
     await engine.registry.create('deployments.apps', 'default', deployment('web'), admin);
     await engine.registry.delete(web, { propagation: 'Foreground' }, admin);
     expect(await engine.registry.delete(web, { propagation: 'Background' }, admin)).toBeUndefined();
@@ -333,7 +333,7 @@ describe('finalizers', () => {
 });
 
 describe('delete', () => {
-  test('of an ordinary object is done at once', async () => {
+  test('of an ordinary object is immediate', async () => {
     await engine.registry.create('configmaps', 'default', configMap('a'), admin);
     expect(await engine.registry.delete(settings('a'), {}, admin)).toBeUndefined();
     expect(await refusalOf(engine.registry.delete(settings('a'), {}, admin))).toMatchObject({ code: 404 });
@@ -342,20 +342,20 @@ describe('delete', () => {
   test.each([
     [{ uid: 'other' }, 'UID'],
     [{ resourceVersion: '1' }, 'ResourceVersion'],
-  ])('refuses when the precondition %o does not hold', async (preconditions, field) => {
+  ])('is rejected when the precondition %o does not hold', async (preconditions, field) => {
     await engine.registry.create('configmaps', 'default', configMap('a'), admin);
     const refusal = await refusalOf(engine.registry.delete(settings('a'), { preconditions }, admin));
     expect(refusal).toMatchObject({ code: 409, message: expect.stringContaining(`Precondition failed: ${field}`) });
   });
 
-  test('of a pod that no node has is done at once', async () => {
+  test('of an unscheduled pod is immediate', async () => {
     await engine.registry.create('pods', 'default', pod('a'), admin);
     expect(
       await engine.registry.delete({ resource: 'pods', namespace: 'default', name: 'a' }, {}, admin),
     ).toBeUndefined();
   });
 
-  test('of a running pod gives it time, which can be shortened but not extended', async () => {
+  test('of a running pod has a grace period, which can be shortened but not extended', async () => {
     const ref = { resource: 'pods', namespace: 'default', name: 'a' };
     const made = await engine.registry.create('pods', 'default', pod('a'), admin);
     await addNode(engine.registry);
@@ -376,7 +376,7 @@ describe('delete', () => {
     expect(await engine.registry.delete(ref, { gracePeriodSeconds: 0 }, admin)).toBeUndefined();
   });
 
-  test('of a pod that has ended is done at once', async () => {
+  test('of a finished pod is immediate', async () => {
     const ref = { resource: 'pods', namespace: 'default', name: 'a' };
     const made = await engine.registry.create('pods', 'default', pod('a'), admin);
     await addNode(engine.registry);

@@ -21,24 +21,25 @@ import { remainingValue, withNamedFields } from './remaining-value.ts';
 import { entriesOf, ownersAfterUpdate, type Writing } from './tracked-update.ts';
 
 export type Applied =
-  /** The next object, with its managedFields; not defaulted. */
+  /** The resulting object with its managedFields, before defaulting. */
   | { readonly kind: 'applied'; readonly object: JsonObject }
   | { readonly kind: 'conflicts'; readonly conflicts: readonly Conflict[] };
 
 export interface Application extends Writing {
-  /** Takes what others own. */
+  /** Takes ownership of conflicting fields. */
   readonly force: boolean;
 }
 
-/** Owns what is there when an object is applied for the first time whose owners are not known. */
+/** The manager of the existing fields when an object without managedFields is applied for the first time. */
 const unknownOwner = 'before-first-apply';
-/** The one manager that takes over from `kubectl apply` as it was before server-side apply. */
+/** The only manager that may take over fields from client-side `kubectl apply` without a conflict. */
 const kubectl = 'kubectl';
 const lastApplied = 'kubectl.kubernetes.io/last-applied-configuration';
 
 /**
- * Server-side apply: `applied` says all that its manager wants of the object. What it says is merged into the present object, what it said the last
- * time and says no more is removed unless somebody else owns it. `present` is absent when there is no object yet. Throws an `UnmergeableError`.
+ * Server-side apply. `applied` is the manager's complete intent, and is merged into the current object. Fields that the
+ * manager applied before and now omits are removed, unless another manager owns them. `present` is absent if the object
+ * does not exist yet. Throws an `UnmergeableError`.
  */
 export function applyObject(application: Application, present: JsonObject | undefined, applied: JsonObject): Applied {
   const before = present ?? {};
@@ -85,7 +86,7 @@ function merge(application: Application, owners: Owners, before: JsonObject, app
   return { kind: 'applied', object: withOwners(after, withoutIdle(left)) };
 }
 
-/** Without what the manager said the last time, now says no more, and nobody else owns. */
+/** Removes the fields that the manager applied before, now omits, and no other manager owns. */
 function pruned(type: MergeType, merged: unknown, last: FieldSet, owners: Owners): unknown {
   const gone = withNamedFields(type, last);
   if (isEmpty(gone)) return merged;
@@ -105,7 +106,7 @@ function withOwners(object: JsonObject, owners: Owners): JsonObject {
   return { ...object, metadata: managedFields.length === 0 ? metadata : { ...metadata, managedFields } };
 }
 
-/** What `kubectl apply` set from its own side and nobody has changed since. */
+/** The fields that client-side `kubectl apply` set and that have not changed since. */
 function lastAppliedFields({ type, apiVersion }: Application, present: JsonObject): FieldSet {
   const text = annotationsOf(present)[lastApplied];
   const sent = typeof text === 'string' ? parsed(text) : undefined;
@@ -122,7 +123,7 @@ function parsed(text: string): unknown {
   }
 }
 
-/** An object that `kubectl apply` made can still be applied from its side: the server keeps up what that compares with. */
+/** Keeps the last-applied annotation up to date, so that client-side `kubectl apply` still works on the object. */
 function withLastApplied(object: JsonObject, applied: JsonObject): JsonObject {
   const annotations = annotationsOf(object);
   if (typeof annotations[lastApplied] !== 'string' || annotations[lastApplied] === '') return object;

@@ -2,7 +2,7 @@ import { ApiError } from '../errors/api-error.ts';
 import { printPath } from './fields-v1.ts';
 import type { Conflict } from './ownership.ts';
 
-/** 409 that names every field and who has it. */
+/** The 409 error that lists every conflicting field and its manager. */
 export function applyConflict(conflicts: readonly Conflict[]): ApiError {
   const all = conflicts.map(({ owner, path }) => ({ holder: holderText(owner), field: printPath(path) }));
   const [only] = all;

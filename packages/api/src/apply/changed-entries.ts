@@ -4,16 +4,16 @@ import { difference, type FieldSet, isEmpty, noFields, union } from './field-set
 import { decodeFields, encodeFields } from './fields-v1.ts';
 import { entryOrder, updatersMax } from './managers.ts';
 
-/** Who updates, as managedFields name him. */
+/** The manager of an update, as managedFields identify it. */
 export type Updater = Required<Pick<ManagedFieldsEntry, 'manager' | 'apiVersion' | 'time'>> & {
   /** Empty for the object itself. */
   readonly subresource: string;
 };
 
 /**
- * Managed fields after an update, made of those before it: whoever owned a field in `lost` has it no more, and `updater` gets those in `taken`, which are all
- * in `lost`. Entries that this does not concern stay as they are, without being read. Undefined when there may be too many updaters, or an entry is none
- * that a server would write.
+ * Updates managedFields incrementally: all managers lose the fields in `lost`, and `updater` gets those in `taken`, a
+ * subset of `lost`. Unaffected entries are not decoded. Undefined if there may be too many updaters or an entry is
+ * malformed.
  */
 export function changedEntries(
   entries: readonly ManagedFieldsEntry[],
@@ -36,7 +36,7 @@ export function changedEntries(
   return next.sort(entryOrder);
 }
 
-/** Of who has written for the first time. */
+/** The entry for a manager's first update. */
 export function entryOf({ apiVersion, manager, subresource, time }: Updater, fieldsV1: Encoded): ManagedFieldsEntry {
   const through = subresource === '' ? {} : { subresource };
   return { manager, operation: 'Update', apiVersion, time, fieldsType: 'FieldsV1', fieldsV1, ...through };
@@ -85,7 +85,7 @@ function below(encoded: object, element: string): object | undefined {
   return isJsonObject(inner) ? inner : undefined;
 }
 
-/** A field is in the set when nothing stands below it, or `.` does. */
+/** A field is a member of the set if it has no children, or has the child `.`. */
 function isMember(inner: object | undefined): boolean {
   return inner !== undefined && (Object.hasOwn(inner, '.') || Object.keys(inner).length === 0);
 }

@@ -5,14 +5,14 @@ import { elementOf } from './item-identity.ts';
 import type { ItemsType, MergeType, RecordType } from './merge-type.ts';
 import { fieldsIn, isHollow, itemsIn, type Shape, shapeOf, typeOfField } from './shape.ts';
 
-/** What differs between two objects. No field is in more than one of the sets. */
+/** The differences between two objects. The three sets are disjoint. */
 export interface FieldChanges {
   readonly added: FieldSet;
   readonly modified: FieldSet;
   readonly removed: FieldSet;
 }
 
-/** The objects differ in more fields than were wanted. */
+/** The objects differ in more fields than the limit allows. */
 export class TooManyChangesError extends Error {
   constructor(fieldsMax: number) {
     super(`more than ${fieldsMax} fields differ`);
@@ -44,7 +44,7 @@ class ChangeWalk {
     this.#fieldsMax = fieldsMax;
   }
 
-  /** `undefined` is an absent value; at most one of the two is. */
+  /** `undefined` means an absent value; at most one of the two is absent. */
   compare(type: MergeType, before: unknown, after: unknown): void {
     const old = shapeOf(type, before ?? after);
     const now = shapeOf(type, after ?? before);
@@ -60,7 +60,7 @@ class ChangeWalk {
       this.#unit(before, after);
       return false;
     }
-    // Most of an object stays as it is when it is changed; to see that is far less work than to name its fields.
+    // Most of an object is unchanged in an update, and an equality check is far cheaper than walking its fields.
     if (before !== undefined && after !== undefined && deepEqual(before, after)) return true;
     if (shape.kind === 'record') this.#record(shape, before, after);
     else this.#list(shape, before, after);
@@ -86,7 +86,7 @@ class ChangeWalk {
   }
 
   #list(list: ItemsType, before: unknown, after: unknown): void {
-    // Before their keys are looked at, which takes as long as all the rest.
+    // Check the length first: computing the item keys costs as much as all the rest.
     if (itemsIn(after).length > this.#fieldsMax) throw new TooManyChangesError(this.#fieldsMax);
     const old = byElement(list, before);
     const now = byElement(list, after);
@@ -97,7 +97,7 @@ class ChangeWalk {
     }
   }
 
-  /** Items that are there several times are one unit together. */
+  /** Items with the same key are compared together, as one atomic value. */
   #sameItems(type: MergeType, old: readonly unknown[], now: readonly unknown[]): void {
     if (old.length <= 1 && now.length <= 1) this.compare(type, old[0], now[0]);
     else if (old.length > 1 && now.length > 1) {

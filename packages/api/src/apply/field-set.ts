@@ -1,11 +1,11 @@
 /**
- * A set of fields of one object, as managedFields have it. Elements of paths are texts: `f:name` a field, `k:{"name":"a"}` an item known by
- * its keys, `v:"a"` an item of a set.
+ * A set of fields of one object, as in managedFields. Path elements are strings: `f:name` is a field, `k:{"name":"a"}`
+ * a list item identified by its keys, and `v:"a"` an item of a set.
  */
 export interface FieldSet {
   /** Elements that are in the set themselves. */
   readonly members: ReadonlySet<string>;
-  /** What is in the set below an element; never empty. */
+  /** The subset under each element; never empty. */
   readonly children: ReadonlyMap<string, FieldSet>;
 }
 
@@ -17,7 +17,6 @@ export function isEmpty(set: FieldSet): boolean {
   return set.members.size === 0 && set.children.size === 0;
 }
 
-/** Those of either. */
 export function union(one: FieldSet, other: FieldSet): FieldSet {
   if (isEmpty(one)) return other;
   if (isEmpty(other)) return one;
@@ -29,7 +28,6 @@ export function union(one: FieldSet, other: FieldSet): FieldSet {
   return { members: one.members.union(other.members), children };
 }
 
-/** Those of both. */
 export function intersection(one: FieldSet, other: FieldSet): FieldSet {
   return {
     members: one.members.intersection(other.members),
@@ -40,7 +38,7 @@ export function intersection(one: FieldSet, other: FieldSet): FieldSet {
   };
 }
 
-/** Those of `one` that `other` does not name; what lies below a named field stays. */
+/** The fields of `one` that are not in `other`. Descendants of a removed field are kept. */
 export function difference(one: FieldSet, other: FieldSet): FieldSet {
   if (isEmpty(other)) return one;
   return {
@@ -52,7 +50,7 @@ export function difference(one: FieldSet, other: FieldSet): FieldSet {
   };
 }
 
-/** Those of `one` that `other` neither names nor has above them. */
+/** The fields of `one` that are neither in `other` nor descendants of a field in `other`. */
 export function without(one: FieldSet, other: FieldSet): FieldSet {
   if (isEmpty(other)) return one;
   return {
@@ -90,12 +88,12 @@ export function* pathsOf(set: FieldSet, above: FieldPath = []): Generator<FieldP
   for (const [element, below] of set.children) yield* pathsOf(below, [...above, element]);
 }
 
-/** A set while it is collected by a walk over an object. */
+/** A mutable field set that is filled while walking an object. */
 export class FieldCollector implements FieldSet {
   readonly members: Set<string> = new Set();
   readonly children: Map<string, FieldCollector> = new Map();
 
-  /** Nothing is done for the empty path: the object itself is no field. */
+  /** The empty path is ignored: the object itself is not a field. */
   add(path: FieldPath): void {
     let place: FieldCollector = this;
     const last = path.length - 1;

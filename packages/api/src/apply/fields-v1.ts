@@ -2,13 +2,13 @@ import { isJsonObject, type JsonObject } from '../patch/patch-error.ts';
 import { parseExactJson } from '../schema/int64.ts';
 import type { FieldPath, FieldSet } from './field-set.ts';
 
-/** Says that a field with others below it is in the set itself. */
+/** Marks a field with children as a member of the set itself. */
 const itself = '.';
 
-/** What most fields have below them: one for all, since large objects have a hundred thousand of them. */
+/** The shared value of all leaves, because a large object can have a hundred thousand of them. */
 const nothing: JsonObject = Object.freeze({});
 
-/** The set as managedFields write it: nested keys, ascending. */
+/** Encodes a set in the FieldsV1 format, with sorted keys. */
 export function encodeFields(set: FieldSet): JsonObject {
   return encodeBelow(set, {});
 }
@@ -24,7 +24,7 @@ function encodeBelow({ children, members }: FieldSet, encoded: Record<string, Js
   return encoded;
 }
 
-/** Undefined when it is no set of fields. */
+/** Undefined if the value is not valid FieldsV1. */
 export function decodeFields(fields: unknown): FieldSet | undefined {
   if (!isJsonObject(fields)) return undefined;
   const members = new Set<string>();
@@ -41,7 +41,7 @@ export function decodeFields(fields: unknown): FieldSet | undefined {
   return { members, children };
 }
 
-/** For people: `.spec.containers[name="web"].image`. */
+/** Formats a path for messages: `.spec.containers[name="web"].image`. */
 export function printPath(path: FieldPath): string {
   return path.map(printElement).join('');
 }
@@ -62,23 +62,23 @@ function printElement(element: string): string {
   }
 }
 
-/** Of a field by its name. */
+/** The path element of a named field. */
 export function fieldElement(name: string): string {
   return `f:${name}`;
 }
 
-/** Of an item of a set. */
+/** The path element of an item of a set. */
 export function valueElement(value: unknown): string {
   return `v:${JSON.stringify(value)}`;
 }
 
-/** Of an item that is known by some of its fields. */
+/** The path element of a list item that is identified by key fields. */
 export function keyElement(keys: readonly (readonly [name: string, value: unknown])[]): string {
   const inOrder = keys.length < 2 ? keys : keys.toSorted(([one], [other]) => (one < other ? -1 : 1));
   return `k:{${inOrder.map(([name, value]) => `${JSON.stringify(name)}:${JSON.stringify(value)}`).join(',')}}`;
 }
 
-/** The same element written by others, e.g. with spaces. */
+/** Normalizes an element that another program wrote, e.g. with spaces. */
 function canonicalElement(element: string): string | undefined {
   const text = element.slice(2);
   try {

@@ -2,9 +2,9 @@ import { isJsonObject } from '../patch/patch-error.ts';
 import { keyElement, valueElement } from './fields-v1.ts';
 import type { ItemsType } from './merge-type.ts';
 
-/** An applied object that cannot be merged: an item without its key, or twice in one list. */
+/** An applied object cannot be merged, because a list item lacks its key or is a duplicate. */
 export class UnmergeableError extends Error {
-  /** Elements of the way to the value, outermost first. */
+  /** The path elements of the value, outermost first. */
   readonly place: string[] = [];
 
   constructor(message: string) {
@@ -13,10 +13,10 @@ export class UnmergeableError extends Error {
   }
 }
 
-/** How an item of a list is known. */
+/** The path element that identifies a list item. */
 export function elementOf({ keys, keyDefaults }: ItemsType, item: unknown): string {
   if (keys.length === 0) {
-    if (typeof item === 'object') throw new UnmergeableError('items of a set must be plain values');
+    if (typeof item === 'object') throw new UnmergeableError('items of a set must be scalar values');
     return valueElement(item);
   }
   if (!isJsonObject(item)) throw new UnmergeableError('items of a list with keys must be objects');

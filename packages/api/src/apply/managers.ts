@@ -2,11 +2,11 @@ import type { ManagedFieldsEntry } from '../meta/v1/object-meta.ts';
 import { type FieldSet, isEmpty, noFields, union } from './field-set.ts';
 import { decodeFields, encodeFields } from './fields-v1.ts';
 
-/** Somebody who owns fields. The same name that applies and that updates is two of them, and so it is with each sub-resource. */
+/** A field manager. The same name counts as a separate manager for each operation and subresource. */
 export interface Manager {
   readonly name: string;
   readonly operation: 'Apply' | 'Update';
-  /** In which the fields are written. */
+  /** The API version that the field paths refer to. */
   readonly apiVersion: string;
   /** Empty for the object itself. */
   readonly subresource: string;
@@ -21,12 +21,12 @@ export interface Ownership extends Manager {
 /** By `managerKey`. */
 export type Owners = ReadonlyMap<string, Ownership>;
 
-/** Who applies is the same one in each version, who updates is not. */
+/** An applier is the same manager in every API version; an updater is not. */
 export function managerKey({ name, operation, apiVersion, subresource }: Manager): string {
   return JSON.stringify([operation, name, operation === 'Apply' ? '' : apiVersion, subresource]);
 }
 
-/** Undefined when one of the entries is none that a server would write. */
+/** Undefined if an entry is malformed. */
 export function decodeOwners(entries: readonly ManagedFieldsEntry[]): Owners | undefined {
   const owners = new Map<string, Ownership>();
   for (const {
@@ -47,7 +47,7 @@ export function decodeOwners(entries: readonly ManagedFieldsEntry[]): Owners | u
   return owners;
 }
 
-/** In the order of Kubernetes: who applied before who updated, then by time. */
+/** Sorted as in Kubernetes: Apply before Update, then by time. */
 export function encodeOwners(owners: Owners): readonly ManagedFieldsEntry[] {
   return [...owners.values()].toSorted(inOrder).map(({ name, operation, apiVersion, subresource, fields, time }) => ({
     manager: name,
@@ -60,7 +60,7 @@ export function encodeOwners(owners: Owners): readonly ManagedFieldsEntry[] {
   }));
 }
 
-/** The same order for what is written already. */
+/** The same order for encoded entries. */
 export function entryOrder(one: ManagedFieldsEntry, other: ManagedFieldsEntry): number {
   return (
     compare(one.operation ?? '', other.operation ?? '') ||
@@ -86,11 +86,11 @@ function compare(one: string, other: string): number {
   return one < other ? -1 : 1;
 }
 
-/** More who update are not told apart. */
+/** The maximum number of Update entries. Older ones are merged. */
 export const updatersMax = 10;
 const mergedName = 'ancient-changes';
 
-/** Merges those who updated longest ago until there are few enough, each version for itself. */
+/** Merges the oldest Update entries, separately for each API version, until the limit is met. */
 export function limitUpdaters(owners: Owners): Owners {
   const updaters = [...owners].filter(([, { operation }]) => operation === 'Update');
   let surplus = updaters.length - updatersMax;

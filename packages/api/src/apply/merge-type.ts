@@ -2,29 +2,29 @@ import type { Message, NamedField } from '../schema/message.ts';
 import type { ListType, ValueType } from '../schema/value-type.ts';
 
 /**
- * What server-side apply has to know of a value.
- * - `unit`: has one owner as a whole: plain values, and lists and maps that are atomic.
- * - `record`: each of its fields has owners.
- * - `list`: each of its items has owners, wherever it stands.
- * - `free`: nothing is known: objects are records, all else is a unit.
- */
+ How server-side apply treats a value.
+ - `unit`: owned as a whole. These are scalars, and atomic lists and maps.
+ - `record`: each field is owned separately.
+ - `list`: each item is owned separately, regardless of its position.
+ - `free`: no schema. Objects are treated as records, everything else as a unit.
+/
 export type MergeType = { readonly kind: 'unit' } | RecordType | ItemsType | { readonly kind: 'free' };
 
 export interface RecordType {
   readonly kind: 'record';
-  /** Of a field that the schema names. */
+  /** The type of a field that the schema declares. */
   named(field: string): MergeType | undefined;
-  /** Of all other fields; absent: there are none. */
+  /** The type of all other fields; absent if there can be none. */
   readonly others?: MergeType;
-  /** Named fields that every such record has, with what they are when they hold nothing: nobody brings or removes them. */
+  /** Fields that are always present, with their empty values. No manager adds or removes them. */
   readonly constant?: ReadonlyMap<string, unknown>;
 }
 
 export interface ItemsType {
   readonly kind: 'list';
-  /** Fields by which items are known; none: by their value. */
+  /** The fields that identify an item. If empty, items are identified by their value. */
   readonly keys: readonly string[];
-  /** Values of keys that an item leaves out. */
+  /** The defaults for keys that an item omits. */
   readonly keyDefaults: Readonly<Record<string, unknown>>;
   readonly of: MergeType;
 }
@@ -42,7 +42,7 @@ export function mergeTypeOf(message: Message<object>): MergeType {
   return type;
 }
 
-/** Fields are looked at when they are met: messages may hold themselves. */
+/** Field types are resolved lazily, because messages can be recursive. */
 function recordOf({ fieldList, fieldsByName }: Message<object>): RecordType {
   const types = new Map<string, MergeType>();
   const constant = fieldList
@@ -81,7 +81,7 @@ function typeOfList({ listType, mapKeys = [], of }: ListType): MergeType {
   return { kind: 'list', keys: mapKeys, keyDefaults, of: typeOfValue(of) };
 }
 
-/** An item without a key is an item of its own until it is validated. */
+/** An item without a key gets the zero value, and stays a separate item until validation. */
 function keyDefault(field: NamedField | undefined): unknown {
   return field?.default ?? (field?.type.kind === 'integer' ? 0 : '');
 }

@@ -4,8 +4,8 @@ import type { ItemsType, MergeType, RecordType } from './merge-type.ts';
 import { fieldsIn, isHollow, itemsIn, shapeOf, typeOfField } from './shape.ts';
 
 /**
- * The present value with all that the applied one says. `undefined` is an absent value; at most one of the two is. Throws an
- * `UnmergeableError` for an applied item that is there twice.
+ * Merges the applied value into the current one. `undefined` means an absent value; at most one of the two is absent.
+ * Throws an `UnmergeableError` for a duplicate applied item.
  */
 export function mergedValue(type: MergeType, present: unknown, applied: unknown): unknown {
   const shape = shapeOf(type, applied ?? present);
@@ -26,8 +26,8 @@ function mergedRecord(record: RecordType, present: unknown, applied: unknown): u
 }
 
 /**
- * Items of both lists in the applied order; those that were not applied keep their place among the others. An item that the present list
- * has several times becomes the applied one.
+ * Merges two lists in the applied order. Items that were not applied keep their relative position. Duplicates in the
+ * current list are replaced by the applied item.
  */
 function mergedList(list: ItemsType, present: readonly unknown[], applied: readonly unknown[]): readonly unknown[] {
   const old = present.map((item) => elementOf(list, item));
@@ -77,7 +77,7 @@ function firstTwice(elements: readonly string[]): string {
   return (elements.find((element, at) => elements.indexOf(element) !== at) ?? '').slice(2);
 }
 
-/** Notes the place of what cannot be merged. */
+/** Adds the element to the path of an `UnmergeableError`. */
 function within<T>(element: string, work: () => T): T {
   try {
     return work();

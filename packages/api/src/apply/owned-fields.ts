@@ -5,7 +5,7 @@ import { elementOf } from './item-identity.ts';
 import type { ItemsType, MergeType, RecordType } from './merge-type.ts';
 import { fieldsIn, itemsIn, shapeOf, typeOfField } from './shape.ts';
 
-/** All that an object says, as fields that somebody can own. */
+/** The set of all fields that a value contains. */
 export function fieldsOf(type: MergeType, value: unknown): FieldSet {
   const found = new FieldCollector();
   collect(type, value, [], found);
@@ -19,7 +19,7 @@ function collect(type: MergeType, value: unknown, path: string[], found: FieldCo
   else collectItems(shape, value, path, found);
 }
 
-/** A field of a record that the schema names is owned through what is in it, all others by themselves as well. */
+/** A declared field is owned only through its children. Undeclared and empty fields are also owned themselves. */
 function collectFields(record: RecordType, value: unknown, path: string[], found: FieldCollector): void {
   for (const [name, field] of Object.entries(fieldsIn(value))) {
     path.push(fieldElement(name));
@@ -30,7 +30,7 @@ function collectFields(record: RecordType, value: unknown, path: string[], found
   }
 }
 
-/** Items that are there several times are owned together, without what is in them. */
+/** Duplicate items are owned together, without their children. */
 function collectItems(list: ItemsType, value: unknown, path: string[], found: FieldCollector): void {
   const items = itemsIn(value).map((item) => ({ item, element: elementOf(list, item) }));
   const times = new Map<string, number>();

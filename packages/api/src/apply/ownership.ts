@@ -14,7 +14,7 @@ import { decodeFields } from './fields-v1.ts';
 import type { Manager, Owners, Ownership } from './managers.ts';
 import type { MergeType } from './merge-type.ts';
 
-/** Nobody owns what says which object it is, nor what the server alone sets. */
+/** Fields that identify the object or that only the server sets. They have no owner. */
 const ownerless: FieldSet =
   decodeFields({
     'f:apiVersion': {},
@@ -36,7 +36,7 @@ export function ownable(fields: FieldSet): FieldSet {
   return difference(fields, ownerless);
 }
 
-/** A field that somebody else owns and that would change. */
+/** A field that would change and that another manager owns. */
 export interface Conflict {
   readonly owner: Manager & { readonly time?: string | undefined };
   readonly path: FieldPath;
@@ -44,19 +44,19 @@ export interface Conflict {
 
 export interface Change {
   readonly type: MergeType;
-  /** What this request leaves alone, e.g. the status. */
+  /** Fields that this request cannot change, e.g. the status. */
   readonly ignored: FieldSet;
   readonly before: JsonObject;
   readonly after: JsonObject;
 }
 
-/** What a request changes, of the fields that it may. Throws a `TooManyChangesError`. */
+/** The changes of a request, without the ignored fields. Throws a `TooManyChangesError`. */
 export function changesOf({ type, ignored, before, after }: Change, fieldsMax?: number): FieldChanges {
   const { added, modified, removed } = changesBetween(type, before, after, fieldsMax);
   return { added: without(added, ignored), modified: without(modified, ignored), removed: without(removed, ignored) };
 }
 
-/** What others own of what changes. */
+/** The changed fields that other managers own. */
 export function conflictsOf(others: Iterable<Ownership>, changes: FieldChanges): readonly Conflict[] {
   const changed = union(changes.added, changes.modified);
   const conflicts: Conflict[] = [];
@@ -65,7 +65,7 @@ export function conflictsOf(others: Iterable<Ownership>, changes: FieldChanges):
   return conflicts;
 }
 
-/** Everybody but `self` loses what changes. */
+/** Removes the changed fields from every manager except `self`. */
 export function dispossessed(owners: Owners, self: string, { added, modified, removed }: FieldChanges): Owners {
   const lost = union(union(added, modified), removed);
   return new Map(

@@ -26,7 +26,9 @@ export function remainingValue(type: MergeType, value: unknown, gone: FieldSet):
   return items.length === 0 ? null : items;
 }
 
-/** The set with every field of the schema that leads to one of its fields: who gives up all that is in a field gives up the field. */
+/**
+ * Adds the declared ancestors of each field to the set, so that giving up all children of a field gives up the field.
+ */
 export function withNamedFields(type: MergeType, set: FieldSet): FieldSet {
   const members = new Set(set.members);
   const children = new Map<string, FieldSet>();

@@ -4,15 +4,15 @@ import { elementOf } from './item-identity.ts';
 import type { MergeType } from './merge-type.ts';
 import { fieldsIn, isHollow, itemsIn, shapeOf, typeOfField } from './shape.ts';
 
-/** Objects of one kind come in few shapes: most are made from templates. */
+/** Objects of one kind have few distinct shapes, because most are created from templates. */
 const shapesMax = 500;
 const shapeLengthMax = 10_000;
 
 const known = new WeakMap<MergeType, WeakMap<FieldSet, Map<string, JsonObject>>>();
 
 /**
- * What `encode` answers for a new object, kept for others of its shape: who owns which fields depends on their names, and on the keys of items, but not
- * on values. `encode` must depend on nothing else.
+ * Caches the result of `encode` by the shape of a new object. Field ownership depends on field names and item keys, but
+ * not on other values. `encode` must depend on nothing else.
  */
 export function encodedOnce(
   type: MergeType,
@@ -34,7 +34,7 @@ export function encodedOnce(
   return encoded;
 }
 
-/** Every name comes with its length, so that no two shapes have one text. */
+/** Names are prefixed with their length, so that different shapes never give the same string. */
 function shapeText(type: MergeType, value: unknown): string {
   const shape = shapeOf(type, value);
   if (shape.kind === 'unit' || isHollow(shape, undefined, value)) return '.';

@@ -4,7 +4,7 @@ import type { ItemsType, MergeType, RecordType } from './merge-type.ts';
 const freeRecord: RecordType = { kind: 'record', named: () => undefined, others: { kind: 'free' } };
 const unitShape = { kind: 'unit' } as const;
 
-/** What a value is treated as; a type that is free says it only together with a value. */
+/** How a value is merged. For a `free` type, this depends on the value. */
 export type Shape = { readonly kind: 'unit' } | RecordType | ItemsType;
 
 export function shapeOf(type: MergeType, value: unknown): Shape {
@@ -12,7 +12,7 @@ export function shapeOf(type: MergeType, value: unknown): Shape {
   return isJsonObject(value) ? freeRecord : unitShape;
 }
 
-/** Fields of an unknown name have no type: whoever decodes an object refuses them before. */
+/** Unknown fields are treated as units; decoding has normally rejected them already. */
 export function typeOfField(record: RecordType, name: string): MergeType {
   return record.named(name) ?? record.others ?? unitShape;
 }
@@ -26,7 +26,7 @@ export function itemsIn(value: unknown): readonly unknown[] {
   return Array.isArray(value) ? value : [];
 }
 
-/** Whether there is nothing in either value that could be owned by itself: then the values are units. */
+/** Whether neither value has children that could be owned separately. If so, they are treated as units. */
 export function isHollow(shape: Shape, one: unknown, other: unknown): boolean {
   if (shape.kind === 'unit') return true;
   const size = (value: unknown): number =>

@@ -19,7 +19,7 @@ import type { MergeType } from './merge-type.ts';
 import { changesOf, dispossessed, ownable } from './ownership.ts';
 import { encodedOnce } from './shape-cache.ts';
 
-/** Who writes, and what of the object. */
+/** The manager and scope of a write. */
 export interface Writing {
   readonly type: MergeType;
   readonly apiVersion: string;
@@ -27,18 +27,22 @@ export interface Writing {
   readonly manager: string;
   /** Empty for the object itself. */
   readonly subresource: string;
-  /** Fields that this request leaves alone, e.g. the status. */
+  /** Fields that this request cannot change, e.g. the status. */
   readonly ignored: FieldSet;
   /** RFC 3339. */
   readonly time: string;
 }
 
-/** Fields that one update may touch of an object whose owners are followed: their names would fill more of the store than the object itself. */
+/**
+ * The maximum number of fields that one update may change and still be tracked. Beyond it, managedFields would outgrow
+ * the object.
+ */
 const followedFieldsMax = 10_000;
 
 /**
- * The managedFields of an object after a creation or update: who writes takes what changes, from everybody. `before` is absent at the creation.
- * An object whose managedFields were emptied, or that changed in more fields than are followed, has none until it is applied again.
+ * The managedFields after a creation or update: the writer takes the changed fields from all other managers. `before`
+ * is absent for a creation. An object whose managedFields were cleared, or that changed in too many fields, has none
+ * until it is applied again.
  */
 export function managedFieldsAfterUpdate(
   writing: Writing,
@@ -58,13 +62,13 @@ export function managedFieldsAfterUpdate(
     return encodeOwners(ownersAfterUpdate(writing, present, before ?? {}, after, followedFieldsMax));
   } catch (error) {
     if (error instanceof TooManyChangesError) return [];
-    // A list of which an item lost its key: owners stay as they were.
+    // A list item lost its key: keep the ownership unchanged.
     if (!(error instanceof UnmergeableError)) throw error;
     return encodeOwners(present);
   }
 }
 
-/** The one entry of an object whose maker brings none along. Throws a `TooManyChangesError`. */
+/** The single entry of a new object that was sent without managedFields. Throws a `TooManyChangesError`. */
 function entriesOfNew(writing: Writing, object: JsonObject): readonly ManagedFieldsEntry[] | undefined {
   if (entriesOf(object) !== undefined) return undefined;
   const { ignored, type } = writing;
@@ -75,7 +79,7 @@ function entriesOfNew(writing: Writing, object: JsonObject): readonly ManagedFie
   return Object.keys(fieldsV1).length === 0 ? [] : [entryOf(writing, fieldsV1)];
 }
 
-/** Undefined when the client wrote other owners, or none are known. Throws a `TooManyChangesError`. */
+/** Undefined if the client changed managedFields or the object has none. Throws a `TooManyChangesError`. */
 function entriesOfChanged(
   writing: Writing,
   before: JsonObject,
@@ -111,7 +115,7 @@ export function ownersAfterUpdate(
   return limitUpdaters(left);
 }
 
-/** A client may write owners of its own or empty them all; what is none is passed over. */
+/** A client may set or clear managedFields. Malformed entries are ignored. */
 function ownersAfter(before: JsonObject | undefined, after: JsonObject, subresource: string): Owners {
   const present = entriesOf(before) ?? [];
   const sent = subresource === '' ? entriesOf(after) : undefined;

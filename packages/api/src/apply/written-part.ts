@@ -3,12 +3,12 @@ import type { NamedField } from '../schema/message.ts';
 import { FieldCollector, type FieldSet } from './field-set.ts';
 import { fieldElement } from './fields-v1.ts';
 
-/** Of an object's own path, and of its `/status`. */
+/** Whether a request goes to the object's own URL or to `/status`. */
 export type WrittenPart = 'object' | 'status';
 
 const known = new WeakMap<Kind, Readonly<Record<WrittenPart, FieldSet>>>();
 
-/** Fields that a request for one part leaves alone, whatever it says of them: nobody comes to own them by it. */
+/** The fields that a request for one part cannot change. Its manager never gets ownership of them. */
 export function fieldsBeside(kind: Kind, part: WrittenPart): FieldSet {
   let sets = known.get(kind);
   if (sets === undefined) {
@@ -24,7 +24,7 @@ function besideObject({ hasStatus }: Kind): FieldSet {
   return fields;
 }
 
-/** Labels and annotations can be set there as well. */
+/** `/status` can also set labels and annotations. */
 function besideStatus({ message }: Kind): FieldSet {
   const fields = new FieldCollector();
   for (const { name } of message.fieldList)

@@ -8,17 +8,17 @@ import { planExpression } from './run/expression-plan.ts';
 import { readExpression } from './syntax/expression-reader.ts';
 import { type CelValue, Failure } from './value/cel-value.ts';
 
-/** What one run of an expression may cost: the limit of Kubernetes. */
+/** The cost limit for one evaluation, as in Kubernetes. */
 export const expressionCostMax = 1_000_000;
 
-/** An expression that is known to make sense. */
+/** A type-checked expression that is ready to run. */
 export interface Program {
   readonly type: CelType;
   /** Variables that it reads. */
   readonly uses: ReadonlySet<string>;
-  /** The most that a run can cost with values as large as their schemas allow. */
+  /** The worst-case cost with the largest values that the schema allows. */
   costMax(self: DataType): number;
-  /** A run that fails or costs too much ends in a `Failure`. */
+  /** An evaluation that fails or exceeds the cost limit returns a `Failure`. */
   run(variables: Readonly<Record<string, CelValue>>, costMax?: number): Outcome;
 }
 
@@ -27,7 +27,7 @@ export interface Outcome {
   readonly cost: number;
 }
 
-/** Throws an `ExpressionFault` that says what is wrong, and where. */
+/** Throws an `ExpressionFault` with the error and its position. */
 export function compileExpression(
   text: string,
   variables: Readonly<Record<string, CelType>>,
@@ -58,7 +58,7 @@ export function compileExpression(
   };
 }
 
-/** Variables of which nothing is known beforehand. */
+/** Declares variables of type `dyn`. */
 export function untyped(names: readonly string[]): Readonly<Record<string, CelType>> {
   return Object.fromEntries(names.map((name) => [name, dynType]));
 }

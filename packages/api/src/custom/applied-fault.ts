@@ -5,8 +5,8 @@ import { type CustomSchema, fieldOf } from './custom-schema.ts';
 import { checkType } from './value-validation.ts';
 
 /**
- * Values of another type than their fields have in an applied object. Kubernetes merges null like any value and refuses the outcome, unless a default
- * takes its place; what has another type cannot be merged at all.
+ * Finds type errors in an applied object. Kubernetes merges null like any value and rejects the result, unless a
+ * default replaces it. A value of any other wrong type cannot be merged at all.
  */
 export function appliedFaults(
   schema: CustomSchema,

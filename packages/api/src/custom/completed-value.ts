@@ -3,8 +3,8 @@ import { type CustomSchema, fieldOf } from './custom-schema.ts';
 import { prunedDefault } from './pruned-value.ts';
 
 /**
- * A value with the defaults of its schema where a field is missing, and without null where the schema does not allow it. What needs no change stays
- * the same value, so that objects out of the store cost nothing.
+ * Applies the schema's defaults, and removes nulls that it does not allow. Unchanged values keep their identity, so
+ * that reading stored objects copies nothing.
  */
 export function completedValue(schema: CustomSchema | undefined, value: unknown): unknown {
   if (schema === undefined) return value;

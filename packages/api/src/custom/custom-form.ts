@@ -19,13 +19,16 @@ import { prunedObject } from './pruned-value.ts';
 import { publishedSchema } from './published-schema.ts';
 import { checkValue } from './value-validation.ts';
 
-/** Of the garbage collector. */
+/** The garbage collector's finalizers. */
 const ownFinalizers: ReadonlySet<string> = new Set(['foregroundDeletion', 'orphan']);
 
-/** Rules suppose that an object has the types, fields and sizes that its schema says. */
+/** These errors skip the CEL rules, which assume the types, fields and sizes of the schema. */
 const keepFromRules: ReadonlySet<FaultKind> = new Set(['mistyped', 'required', 'too-long', 'too-many', 'unsupported']);
 
-/** How objects look that follow the schema of a custom resource. `definitionName`: of the schema in published documents. */
+/**
+ * The decoding, defaulting and validation of a custom resource. `definitionName` is the schema's name in OpenAPI
+ * documents.
+ */
 export function customForm(schema: CustomSchema, definitionName: string): ObjectForm {
   const rules = schemaRules(schema, true);
   const status = schema.properties?.['status'] ?? {};
@@ -86,7 +89,10 @@ export function customForm(schema: CustomSchema, definitionName: string): Object
   };
 }
 
-/** What is stored may have fields that the schema has lost since, and lack its newer defaults: neither is a change. */
+/**
+ * A stored object may have fields that the schema has since dropped, and lack newer defaults. Neither counts as a
+ * change.
+ */
 function asRead(schema: CustomSchema, { metadata, ...content }: JsonObject): JsonObject {
   return { ...(completedValue(schema, prunedObject(schema, content).value) as JsonObject), metadata };
 }
@@ -95,12 +101,12 @@ function withoutType(object: JsonObject): JsonObject {
   return Object.fromEntries(Object.entries(object).filter(([name]) => !typeFields.includes(name)));
 }
 
-/** Such an update is not held against the schema: whatever is stored can lose its finalizers and go. */
+/** Such an update skips schema validation, so that finalizers can be removed from any stored object. */
 function isMetadataChange({ metadata, ...content }: JsonObject, { metadata: was, ...before }: JsonObject): boolean {
   return deepEqual(content, before) && !deepEqual(metadata, was);
 }
 
-/** An object out of the store as a version with this schema shows it; the same one when nothing differs. */
+/** Converts a stored object to a version with this schema. Returns the same object if nothing differs. */
 export function shownIn(schema: CustomSchema, apiVersion: string, object: JsonObject): JsonObject {
   const own = object['apiVersion'] === apiVersion ? object : { ...object, apiVersion };
   if (own === object) return completedValue(schema, own) as JsonObject;
@@ -108,7 +114,7 @@ export function shownIn(schema: CustomSchema, apiVersion: string, object: JsonOb
   return completedValue(schema, prunedObject(schema, own).value) as JsonObject;
 }
 
-/** Who set which field is written by the names of the facts, as Kubernetes writes it for custom resources. */
+/** Sorts the keys of managedFields entries by name, as Kubernetes does for custom resources. */
 function orderedMeta(metadata: object): ObjectMeta {
   const ordered: ObjectMeta = canonicalOrder(objectMeta, metadata);
   const { managedFields } = ordered;

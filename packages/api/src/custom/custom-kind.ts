@@ -32,12 +32,12 @@ import type { CustomSchema } from './custom-schema.ts';
 /** As Kubernetes lists them. */
 const customVerbs: Kind['verbs'] = ['delete', 'deletecollection', 'get', 'list', 'patch', 'create', 'update', 'watch'];
 
-/** Asks whoever knows how to get from one version to another. */
+/** Calls the conversion webhook. */
 export type AskForVersion = NonNullable<KindConversion['ask']>;
 
 /**
- * The kinds that a definition makes: one for each version that is served. They share the keys of the version that is stored, which need not be served
- * itself. `ask` is there when a webhook converts.
+ * The kinds of a definition, one for each served version. They share the keys of the storage version, which need not be
+ * served itself. `ask` is set if a webhook converts.
  */
 export function customKinds(definition: CustomResourceDefinition, ask?: AskForVersion): readonly Kind[] {
   const { versions } = definition.spec;
@@ -73,7 +73,9 @@ function customKind(
   return made;
 }
 
-/** What another version has sent was held against that version's schema; the stored one only drops what it does not know. */
+/**
+ * An object sent in another version was validated against that version's schema; the storage version only prunes it.
+ */
 function writtenUnchecked(stored: Kind): Kind {
   const nothing = (): undefined => undefined;
   return { ...stored, form: { ...stored.form, check: nothing, checkStatus: nothing } };
@@ -114,7 +116,7 @@ function rulesOf({ spec }: CustomResourceDefinition, version: CustomResourceDefi
     subresources: subresourcesOf(version),
     nameFault: checkDnsSubdomain,
     specChanged: hasStatus ? specDiffers : contentDiffers,
-    // Who makes an object does not say how it is.
+    // A client cannot set the status on creation.
     ...(hasStatus ? { prepareForCreate: withoutStatus } : {}),
     ...(deprecated === true ? { deprecated: deprecationWarning ?? defaultWarning } : {}),
     ...scalePlaces(version),
@@ -137,12 +139,12 @@ function subresourcesOf({ subresources }: CustomResourceDefinitionVersion): read
   ];
 }
 
-/** What is known of every custom resource; its schema says the rest. */
+/** The fields that every custom resource has; its schema declares the rest. */
 function customMessage(name: string): Message<ApiObject> {
   const fields = {
     ...apiObjectFields,
-    spec: json(0, 'What is wished.'),
-    status: json(0, 'What is.'),
+    spec: json(0, 'The desired state.'),
+    status: json(0, 'The observed state.'),
   };
   return message<ApiObject>({ name, description: 'A custom resource.', fields });
 }
@@ -193,7 +195,7 @@ function columnOf({
   };
 }
 
-/** Nothing when the object has no such value, or one of another type. */
+/** Null if the value is missing or has another type. */
 function cellOf(type: string, path: JsonPath, object: ApiObject, nowMs: number): Cell {
   const values = valuesAt(path, object);
   const [value] = values;

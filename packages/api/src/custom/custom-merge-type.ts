@@ -5,7 +5,7 @@ import { type CustomSchema, valuesOf } from './custom-schema.ts';
 const unit: MergeType = { kind: 'unit' };
 const free: MergeType = { kind: 'free' };
 
-/** What server-side apply knows of objects that follow a schema. */
+/** The server-side apply merge type of a custom resource schema. */
 export function customMergeType(schema: CustomSchema): MergeType {
   return typeOf({ ...schema, type: 'object', 'x-kubernetes-embedded-resource': true });
 }

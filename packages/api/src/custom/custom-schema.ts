@@ -29,12 +29,15 @@ export interface CustomSchema extends RuleSchema {
   readonly 'x-kubernetes-map-type'?: string;
 }
 
-/** The schema of the values of a map; undefined when nothing is said of them. */
+/** The schema of the values of a map; undefined if it is not specified. */
 export function valuesOf({ additionalProperties }: CustomSchema): CustomSchema | undefined {
   return typeof additionalProperties === 'object' ? additionalProperties : undefined;
 }
 
-/** Whether every field is refused. Beside `properties`, where only a stored definition can have it, `additionalProperties: false` says nothing. */
+/**
+ * Whether all fields are forbidden. Next to `properties`, which only a stored definition can have,
+ * `additionalProperties: false` is ignored.
+ */
 export function isClosed({ additionalProperties, properties = {} }: CustomSchema): boolean {
   return additionalProperties === false && Object.keys(properties).length === 0;
 }
@@ -45,7 +48,7 @@ export function fieldOf(schema: CustomSchema, name: string): CustomSchema | unde
   return properties !== undefined && Object.hasOwn(properties, name) ? properties[name] : valuesOf(schema);
 }
 
-/** The schemas within `allOf`, `anyOf`, `oneOf` and `not`, each with the step that leads there. */
+/** The schemas in `allOf`, `anyOf`, `oneOf` and `not`, each with its path segment. */
 export function conditionsOf(schema: CustomSchema): readonly (readonly [step: string, condition: CustomSchema])[] {
   const listed = (['allOf', 'anyOf', 'oneOf'] as const).flatMap((name) =>
     (schema[name] ?? []).map((part, index) => [`${name}[${index}]`, part] as const),
@@ -53,7 +56,7 @@ export function conditionsOf(schema: CustomSchema): readonly (readonly [step: st
   return schema.not === undefined ? listed : [...listed, ['not', schema.not]];
 }
 
-/** What a field of a schema holds. `schema`: one, `schemas`: a list of them, `named`: one by name. */
+/** The type of a schema keyword. `schema`: one schema, `schemas`: a list of schemas, `named`: a map of schemas. */
 type Content =
   | 'text'
   | 'number'
@@ -114,7 +117,7 @@ const contents: Readonly<Record<string, Content>> = {
   'x-kubernetes-validations': 'rules',
 };
 
-/** Fields where absence differs from what is empty or false. */
+/** Keywords for which absence differs from an empty or false value. */
 const pointers: ReadonlySet<string> = new Set([
   'x-kubernetes-preserve-unknown-fields',
   'x-kubernetes-list-type',
@@ -130,14 +133,14 @@ const ruleFields: ReadonlySet<string> = new Set([
   'optionalOldSelf',
 ]);
 
-/** Deeper schemas are refused: none that describes anything is a tenth as deep. */
+/** Deeper schemas are rejected. Real ones are less than a tenth as deep. */
 const depthMax = 100;
 
-/** A copy of what somebody sent as a schema, with known fields of the right types alone. */
+/** Copies a submitted schema, keeping only known keywords with the right types. */
 export function readSchema(sent: JsonObject, faults: JsonFaults, place: readonly string[] = []): JsonObject {
   const schema: Record<string, unknown> = {};
   if (place.length > depthMax) {
-    faults.mistyped(place, `a schema less than ${depthMax} deep`, sent);
+    faults.mistyped(place, `a schema less than ${depthMax} levels deep`, sent);
     return schema;
   }
   for (const [name, value] of Object.entries(sent)) {
@@ -174,7 +177,7 @@ function readContent(content: Content, value: unknown, faults: JsonFaults, path:
     case 'anys':
       return Array.isArray(value) ? value : fail('[]JSON');
     case 'schema':
-      // A list and a truth value are kept for the rules to judge.
+      // Lists and booleans are kept, so that validation can report them.
       if (typeof value === 'boolean' || Array.isArray(value)) return value;
       return isJsonObject(value) ? readSchema(value, faults, path) : fail('JSONSchemaProps');
     case 'schemas':

@@ -6,7 +6,7 @@ import { isKnownFormat } from './named-format.ts';
 import { prunedDefault } from './pruned-value.ts';
 import { checkValue } from './value-validation.ts';
 
-/** A default has to fit as it is written, without the defaults of its parts. `faults` stands at the default. */
+/** A default must be valid as written, without the defaults of its children. `faults` must be at the default's path. */
 export function checkDefault(schema: CustomSchema, faults: FaultList): void {
   const { typeFaults, unknownFields, value } = prunedDefault(schema);
   for (const { message } of typeFaults) faults.invalid('', schema.default, message);
@@ -18,7 +18,10 @@ export function checkDefault(schema: CustomSchema, faults: FaultList): void {
   }
 }
 
-/** Holds the defaults of a sound schema against its rules in CEL: as values that stay, and as new ones. Answers what is left of `budget`. */
+/**
+ * Evaluates the CEL rules of a valid schema on its defaults, both as new and as unchanged values. Returns the remaining
+ * budget.
+ */
 export function checkDefaultRules(schema: CustomSchema, faults: FaultList, budget: number): number {
   let left = budget;
   const { default: given = null, items, properties = {} } = schema;
@@ -41,8 +44,8 @@ export function checkDefaultRules(schema: CustomSchema, faults: FaultList, budge
 }
 
 /**
- * Within a default, Kubernetes asks no type of an int-or-string, takes an unknown format for one that every text has, and wants a text wherever
- * a format stands without a type.
+ * Inside a default, Kubernetes does not check the type of an int-or-string, accepts any string for an unknown format,
+ * and requires a string wherever a format has no type.
  */
 function forDefaults(schema: CustomSchema): CustomSchema {
   const { allOf = [], anyOf = [], format, items, not, oneOf = [], properties = {} } = schema;

@@ -6,7 +6,10 @@ import { sortedJson } from '../schema/sorted-json.ts';
 import type { CustomSchema } from './custom-schema.ts';
 import { checkNested } from './nested-values.ts';
 
-/** Sets, and lists with keys, have no item twice. As in Kubernetes, an object that had one twice anywhere `before` is not held to it. */
+/**
+ * Sets and keyed lists must have no duplicates. As in Kubernetes, the check is skipped if `before` had a duplicate
+ * anywhere.
+ */
 export function checkDistinctItems(schema: CustomSchema, object: unknown, before: unknown, faults: FaultList): void {
   const [now, earlier] = [faults.sibling(), faults.sibling()];
   checkNested(schema, object, now, checkList);

@@ -6,21 +6,21 @@ import { checkDns1035Label, checkDnsLabel, checkPathSegment } from '../text/name
 import type { CustomSchema } from './custom-schema.ts';
 import { checkNested } from './nested-values.ts';
 
-/** Checks all objects within a value, also those that an update leaves alone. */
+/** Validates all embedded resources in a value, including those that an update does not change. */
 export function checkEmbeddedObjects(schema: CustomSchema, value: unknown, faults: FaultList): void {
   checkNested(schema, value, faults, (part, object) => {
     if (part['x-kubernetes-embedded-resource'] === true && isJsonObject(object)) checkEmbedded(object, faults);
   });
 }
 
-/** An object within another one has kind, version and metadata like any. */
+/** An embedded resource needs a valid `apiVersion`, `kind` and metadata. */
 function checkEmbedded({ apiVersion, kind, metadata }: JsonObject, faults: FaultList): void {
   if (apiVersion === undefined || apiVersion === '') faults.required('apiVersion', 'must not be empty');
   else if (typeof apiVersion !== 'string' || apiVersion.split('/').length > 2)
     faults.invalid('apiVersion', apiVersion, `unexpected GroupVersion string: ${String(apiVersion)}`);
   if (kind === undefined || kind === '') faults.required('kind', 'must not be empty');
   else {
-    const fault = typeof kind === 'string' ? checkDns1035Label(kind.toLowerCase()) : 'must be a text';
+    const fault = typeof kind === 'string' ? checkDns1035Label(kind.toLowerCase()) : 'must be a string';
     if (fault !== undefined) faults.invalid('kind', kind, `may have mixed case, but should otherwise match: ${fault}`);
   }
   if (isJsonObject(metadata)) faults.within('metadata', () => checkMetadata(metadata, faults));
@@ -30,7 +30,7 @@ function checkMetadata(metadata: ObjectMeta, faults: FaultList): void {
   const { generateName = '', name = '', namespace = '' } = metadata;
   const found = [
     ['name', checkPathSegment(name)],
-    // A random end follows.
+    // A random suffix will be appended.
     ['generateName', checkPathSegment(`${generateName}a`)],
     ['namespace', namespace === '' ? undefined : checkDnsLabel(namespace)],
   ] as const;

@@ -4,7 +4,7 @@ import type { CustomSchema } from './custom-schema.ts';
 const listTypes: readonly string[] = ['atomic', 'map', 'set'];
 const mapTypes: readonly string[] = ['atomic', 'granular'];
 
-/** What a schema says of how lists are merged and compared. */
+/** Validates `x-kubernetes-list-type` and `x-kubernetes-list-map-keys`. */
 export function checkListType(schema: CustomSchema, faults: FaultList): void {
   const listType = schema['x-kubernetes-list-type'];
   const keys = schema['x-kubernetes-list-map-keys'] ?? [];
@@ -29,7 +29,7 @@ export function checkListType(schema: CustomSchema, faults: FaultList): void {
     faults.invalid('x-kubernetes-list-type', listType, 'must be map if x-kubernetes-list-map-keys is non-empty');
 }
 
-/** Items of a set have to be units: something could be in two of them otherwise. */
+/** The items of a set must be atomic, because they are identified by their whole value. */
 function checkSetItem(items: CustomSchema, faults: FaultList): void {
   if (items.nullable === true) faults.forbidden('nullable', 'cannot be nullable when x-kubernetes-list-type is set');
   if (items.type === 'object' && items['x-kubernetes-map-type'] !== 'atomic')
@@ -64,7 +64,7 @@ function checkKeys(items: CustomSchema, keys: readonly string[], faults: FaultLi
   for (const key of keys) {
     const property = items.properties?.[key];
     if (property === undefined) {
-      faults.invalid(field, keys, `entries must all be names of item properties, ${JSON.stringify(key)} is none`);
+      faults.invalid(field, keys, `entries must all be names of item properties, ${JSON.stringify(key)} is not`);
       continue;
     }
     faults.enter('items');

@@ -16,20 +16,23 @@ const isDateTime: Test = (text) => {
   const [date = '', time = ''] = text.split(/t/i);
   return isDate(date) && /^(?:[01]\d|2[0-3]):[0-5]\d:[0-5]\d(?:.\d+)?(?:z|[-+]\d{2}:\d{2})$/i.test(time);
 };
-/** One label, or several of which the last has two letters at least; letters of any script. In a single label Kubernetes takes a dash in second place alone. */
+/**
+ * One label, or several of which the last has at least two letters, in any script. In a single label, Kubernetes allows
+ * a dash only in second position.
+ */
 const hostname =
   /^(?=.{1,255}$)(?:[a-z0-9\p{S}\p{L}](?!.{63})-?[a-z0-9\p{S}\p{L}]*|(?:(?!-)[a-z0-9\-\p{S}\p{L}]{1,63}(?<!-)\.)+[a-z\p{L}]{2,63})$/iu;
 const uuid = (version: string, variant = '[0-9a-f]'): Test =>
   like(new RegExp(`^[0-9a-f]{8}-?[0-9a-f]{4}-?${version}[0-9a-f]{3}-?${variant}[0-9a-f]{3}-?[0-9a-f]{12}$`, 'i'));
 
-/** Formats are older than the rule against leading zeros in addresses. */
+/** Formats predate the rule against leading zeros in addresses. */
 const withoutLeadingZeros = (text: string): string => text.replaceAll(/\b0+(?=[0-9a-f])/gi, '');
 
 const isUri: Test = (text) => {
   if (text === '*') return true;
   // Escapes are read in host and path, not in the query.
   if (/^(?:[a-z][a-z0-9+.-]*:)?\/[^?]*%(?![0-9a-f]{2})/i.test(text)) return false;
-  // Spaces are let pass, but not in the host; of that only the shape is asked.
+  // Spaces are accepted except in the host, of which only the syntax is checked.
   const shape = /^(?:\/|[a-z][a-z0-9+.-]*:(?!\/\/)|[a-z][a-z0-9+.-]*:\/\/[\w.-]*(?::\d*)?(?:[/?]|$))/i;
   return !/[^\S ]/.test(text) && (shape.test(text) || (!text.includes(' ') && URL.canParse(text)));
 };
@@ -41,7 +44,7 @@ const isEmail: Test = (text) => {
   return !hasStrayDot && /^(?:"[^"\r\n]+"|[^\s@<>()[\]\\,;:"]+)@[^\s@<>()[\]\\,;:"]+$/.test(address);
 };
 
-/** How the numbers of the known issuers begin, by their length. */
+/** The prefixes of known card issuers, by number length. */
 const cardStarts: Readonly<Record<number, RegExp>> = {
   13: /^4/,
   14: /^3(?:0[0-5]|6|8)/,
@@ -75,7 +78,7 @@ const isIsbn13: Test = (text) => {
   );
 };
 
-/** The formats of texts that Kubernetes checks; all others say nothing. Dashes in their names do not count. */
+/** The string formats that Kubernetes validates; others are ignored. Dashes in format names are ignored too. */
 const formats: Readonly<Record<string, Test>> = {
   bsonobjectid: like(/^[0-9a-f]{24}$/i),
   uri: isUri,

@@ -2,7 +2,7 @@ import type { FaultList } from '../errors/fault-list.ts';
 import { isJsonObject } from '../patch/patch-error.ts';
 import { type CustomSchema, fieldOf } from './custom-schema.ts';
 
-/** Calls `check` for each list and object that a schema describes, with `faults` standing at its place. */
+/** Calls `check` for each list and object that a schema describes, with `faults` at its path. */
 export function checkNested(
   schema: CustomSchema | undefined,
   value: unknown,

@@ -2,7 +2,7 @@ import type { FaultList } from '../errors/fault-list.ts';
 import { isInteger } from '../schema/int64.ts';
 import type { CustomSchema } from './custom-schema.ts';
 
-/** As in Kubernetes, a whole number is held against limits without their fractions. */
+/** As in Kubernetes, an integer is compared with limits that are truncated to integers. */
 export function checkNumber(schema: CustomSchema, value: number | bigint, faults: FaultList): void {
   const { exclusiveMaximum, exclusiveMinimum, format } = schema;
   const type = schema['x-kubernetes-int-or-string'] === true ? undefined : schema.type;
@@ -15,7 +15,7 @@ export function checkNumber(schema: CustomSchema, value: number | bigint, faults
     // Limits are floating-point numbers, also when the stored text has the form of an integer.
     const written = Number(schema[name]);
     const limit = isInteger(value) ? Math.trunc(written) : written;
-    const why = limit === written ? '' : ` (for a whole number, ${name} ${written} loses its fraction)`;
+    const why = limit === written ? '' : ` (for an integer, ${name} ${written} is truncated)`;
     if (!fits(written)) faults.invalid('', value, `the schema's ${name} must be a valid ${range}: ${written}`);
     else if (!holds(limit)) faults.invalid('', value, `should be ${wish} ${limit}${why}`);
   };

@@ -6,7 +6,7 @@ import { type CustomSchema, isClosed, valuesOf } from './custom-schema.ts';
 
 type Place = readonly (string | number | { readonly key: string })[];
 
-/** Kubernetes writes the key of a map in brackets on the way to metadata, and like a field elsewhere. */
+/** Kubernetes puts map keys in brackets in paths that lead to metadata, and writes them like fields elsewhere. */
 function pathOf(place: Place, keyText = (key: string): string => key): string {
   return joinPath(place.map((step) => (typeof step === 'object' ? keyText(step.key) : step)));
 }
@@ -14,7 +14,10 @@ function pathOf(place: Place, keyText = (key: string): string => key): string {
 /** Fields of every object, whatever its schema says. */
 const objectFields: ReadonlySet<string> = new Set(['apiVersion', 'kind', 'metadata']);
 
-/** A copy of a custom object without what its schema does not know. Metadata, also that of objects within it, has the form that it has everywhere. */
+/**
+ * Copies a custom resource without unknown fields. Metadata, including that of embedded resources, is decoded as
+ * ObjectMeta.
+ */
 export function prunedObject(schema: CustomSchema, sent: JsonObject): Decoded<object> {
   const walk = new PruneWalk('object');
   const value = walk.object({ ...schema, 'x-kubernetes-embedded-resource': true }, sent, []);
@@ -29,7 +32,7 @@ export function prunedObject(schema: CustomSchema, sent: JsonObject): Decoded<ob
   };
 }
 
-/** A copy of a schema's default, pruned like any value. Unknown fields of metadata are not named. */
+/** Copies and prunes a schema's default. Unknown metadata fields are not reported. */
 export function prunedDefault(schema: CustomSchema): Omit<Decoded<object>, 'value'> & { readonly value: unknown } {
   const walk = new PruneWalk('default');
   const pruned = walk.object({ properties: { default: schema } }, { default: structuredClone(schema.default) }, []);
@@ -62,7 +65,7 @@ class PruneWalk {
     return this.#fields(schema ?? {}, sent, place, keepsUnknown);
   }
 
-  /** Within a part that keeps what it does not know: only what has a schema is pruned by it. */
+  /** Inside a value that preserves unknown fields, only children that have a schema are pruned. */
   #kept(schema: CustomSchema | undefined, sent: unknown, place: Place): unknown {
     if (schema === undefined) return sent;
     if (Array.isArray(sent)) return sent.map((item, index) => this.#kept(schema.items, item, [...place, index]));
@@ -87,7 +90,7 @@ class PruneWalk {
   }
 
   #metadata(schema: CustomSchema | undefined, given: unknown, place: Place): ObjectMeta | undefined {
-    // Null goes where a schema forbids it, like any other; elsewhere, and in a default, it is read as empty.
+    // Null is dropped if the schema forbids it. Otherwise, and in a default, it is read as empty.
     if (given === null)
       return schema === undefined || schema.nullable === true || this.#subject === 'default' ? {} : undefined;
     const { value, unknownFields, typeFaults } = structuralDecode(objectMeta, given);

@@ -5,12 +5,15 @@ import type { CustomSchema } from './custom-schema.ts';
 const typeFields = {
   apiVersion: {
     type: 'string',
-    description: 'APIVersion defines group and version of the object, e.g. example.com/v1.',
+    description: 'The API group and version of the object, e.g. example.com/v1.',
   },
-  kind: { type: 'string', description: 'Kind is what the object is, e.g. Widget.' },
+  kind: { type: 'string', description: 'The kind of the object, e.g. Widget.' },
 };
 
-/** The schema of a custom resource as clients are told it: with the fields that every object has. `metadata`: a reference to their schema. */
+/**
+ * The OpenAPI schema that is published for a custom resource, with the standard fields added. `metadata` is a reference
+ * to ObjectMeta.
+ */
 export function publishedSchema(schema: CustomSchema, metadata: OpenApiSchema): OpenApiSchema {
   const described = publishedValue(schema, metadata);
   return { ...described, type: 'object', properties: { ...typeFields, ...withMetadata(described, metadata) } };
@@ -39,14 +42,14 @@ function publishedValue(schema: CustomSchema, metadata: OpenApiSchema): OpenApiS
 
 const integerOrString = [{ type: 'integer' }, { type: 'string' }];
 
-/** A number or a text: said in the words of OpenAPI where the schema does not say so itself. */
+/** Expresses int-or-string in OpenAPI terms, unless the schema already does. */
 function eitherFacts({ allOf = [], anyOf }: CustomSchema): OpenApiSchema {
   const isSaid = [anyOf, allOf[0]?.anyOf].some((choices) => choices?.some(({ type }) => type === 'integer'));
   if (isSaid) return {};
   return anyOf === undefined ? { anyOf: integerOrString } : { allOf: [{ anyOf: integerOrString }, ...allOf] };
 }
 
-/** An object within an object has the fields of all objects, whether its schema names them or not. */
+/** An embedded resource has the standard fields, whether or not its schema declares them. */
 function embeddedResource(value: OpenApiSchema, metadata: OpenApiSchema): OpenApiSchema {
   const required = (value['required'] ?? []) as readonly string[];
   return {
@@ -60,7 +63,7 @@ function withMetadata({ properties }: OpenApiSchema, metadata: OpenApiSchema): J
   return {
     ...(properties as JsonObject | undefined),
     metadata: {
-      description: "Standard object's metadata: name, labels and what else all objects have.",
+      description: "Standard object's metadata, such as the name and labels.",
       allOf: [metadata],
     },
   };

@@ -2,17 +2,17 @@ import type { FaultList } from '../errors/fault-list.ts';
 import { type CustomSchema, conditionsOf } from './custom-schema.ts';
 
 export interface RootUse {
-  /** The status is a sub-resource, and so is checked by its own part of the schema alone. */
+  /** The status is a subresource, so it is validated against only its own part of the schema. */
   readonly hasStatus: boolean;
 }
 
-/** What a schema may say of an object's metadata. */
+/** The metadata fields that a schema may constrain. */
 const describedMetadata: ReadonlySet<string> = new Set(['name', 'generateName']);
 
-/** What says something of several fields at once. */
+/** Keywords that constrain several fields together. */
 const tying = ['allOf', 'anyOf', 'default', 'enum', 'maxProperties', 'minProperties', 'not', 'oneOf'];
 
-/** The rules that hold for the schema of the whole object alone. */
+/** The rules that apply only to the root schema. */
 export function checkRoot(schema: CustomSchema, { hasStatus }: RootUse, faults: FaultList): void {
   if (schema.nullable === true) faults.forbidden('nullable', 'nullable cannot be true at the root');
   if (schema.additionalProperties !== undefined)
@@ -31,7 +31,9 @@ export function checkRoot(schema: CustomSchema, { hasStatus }: RootUse, faults: 
   for (const [step, condition] of conditionsOf(schema)) checkDescribed(schema, condition, step, faults);
 }
 
-/** What a condition names has to be described outside of it: it would be pruned before the condition sees it. */
+/**
+ * A field that a condition names must also be declared outside it; otherwise it is pruned before the condition sees it.
+ */
 function checkDescribed(
   schema: CustomSchema | undefined,
   condition: CustomSchema,

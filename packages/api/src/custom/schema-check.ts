@@ -10,10 +10,10 @@ import { checkRoot, type RootUse } from './root-check.ts';
 
 const types: readonly string[] = ['array', 'boolean', 'integer', 'number', 'object', 'string'];
 
-/** Words of JSON Schema that nothing here would hold an object to. */
+/** The JSON Schema keywords that are not supported. */
 const unsupported = ['$ref', '$schema', 'additionalItems', 'definitions', 'dependencies', 'id', 'patternProperties'];
 
-/** What every object has, whatever its schema says. */
+/** The fields that every object has, regardless of its schema. */
 const objectFieldTypes: ReadonlyMap<string, string> = new Map([
   ['apiVersion', 'string'],
   ['kind', 'string'],
@@ -21,8 +21,8 @@ const objectFieldTypes: ReadonlyMap<string, string> = new Map([
 ]);
 
 /**
- * Says what is wrong with the schema of a new custom resource, at the place where `faults` stands. It has to be structural: each value has one
- * type, said in one place, so that it is known what to keep of an object.
+ * Validates the schema of a new custom resource, relative to the current path of `faults`. The schema must be
+ * structural: each value has one type, declared in one place, so that pruning is well defined.
  */
 export function checkSchema(schema: CustomSchema, use: RootUse, faults: FaultList): void {
   const before = faults.faults.length;
@@ -41,9 +41,9 @@ interface Place {
   readonly isRoot?: true;
   /** Anywhere below `additionalProperties`. */
   readonly isInMap?: true;
-  /** Below `apiVersion`, `kind` or `metadata` of the whole object or an embedded one: which of them. */
+  /** Set below `apiVersion`, `kind` or `metadata` of the root or an embedded resource, to the name of that field. */
   readonly objectField?: string;
-  /** That field is one of the whole object, or this lies in a map within it. */
+  /** That field belongs to the root object, or this schema is in a map inside it. */
   readonly refusesDefaults?: true;
 }
 
@@ -120,7 +120,7 @@ class SchemaCheck {
     }
   }
 
-  /** What is refused in conditions too. */
+  /** The checks that also apply inside conditions. */
   #limits(schema: CustomSchema): void {
     const faults = this.#faults;
     for (const [fact, value] of Object.entries(schema))
@@ -153,11 +153,11 @@ class SchemaCheck {
     const faults = this.#faults;
     if (objectField !== undefined && refusesDefaults === true)
       faults.forbidden('default', `must not be set in ${objectField}`);
-    // Kubernetes does not look at defaults within maps, so definitions with unfit ones are about.
+    // Kubernetes does not validate defaults inside maps, so definitions with invalid ones exist.
     else if (isInMap !== true) faults.within('default', () => checkDefault(schema, faults));
   }
 
-  /** Within `anyOf` and its like a schema may only say more of a value that is described outside. */
+  /** Inside `allOf`, `anyOf`, `oneOf` and `not`, a schema may only constrain a value that is declared outside. */
   #condition(schema: CustomSchema, typed: readonly CustomSchema[]): void {
     if (typed.includes(schema)) return;
     const faults = this.#faults;
@@ -184,7 +184,10 @@ class SchemaCheck {
   }
 }
 
-/** The one place where a type may stand in a condition: `anyOf: [{type: integer}, {type: string}]`, also as the first of `allOf`. */
+/**
+ * The only case in which a condition may have a type: `anyOf: [{type: integer}, {type: string}]`, also as the first
+ * item of `allOf`.
+ */
 function typedConditions({ allOf, anyOf }: CustomSchema): readonly CustomSchema[] {
   return [anyOf, allOf?.[0]?.anyOf].flatMap((either = []) =>
     deepEqual(either, [{ type: 'integer' }, { type: 'string' }]) ? either : [],

@@ -9,15 +9,15 @@ import { hasFormat, isKnownFormat } from './named-format.ts';
 import { checkNumber } from './number-validation.ts';
 
 /**
- * Holds a value of a custom resource against its schema, rules in CEL, embedded objects and repeated items apart. What is as it was in `before` refuses nothing: a schema may become stricter
- * than objects that are there.
+ * Validates a value against its schema, except for CEL rules, embedded resources and duplicate items. Values that are
+ * unchanged from `before` are not validated, because a schema may become stricter than existing objects.
  */
 export function checkValue(schema: CustomSchema, value: unknown, before: unknown, faults: FaultList): void {
   if (isUnchanged(schema, value, before)) return;
-  // Kubernetes lets a list pass for a text with a format.
+  // Kubernetes accepts a list in place of a string with a format.
   if (!(Array.isArray(value) && schema.type === 'string' && isKnownFormat(schema.format ?? '')))
     checkType(schema, value, faults);
-  // Of null only the type is asked, and whether it is listed.
+  // For null, only the type and `enum` are checked.
   if (value !== null) checkCombinations(schema, value, faults);
   if (typeof value === 'string') checkText(schema, value, faults);
   if (isNumeric(value)) checkNumber(schema, value, faults);
@@ -33,7 +33,7 @@ export function checkValue(schema: CustomSchema, value: unknown, before: unknown
   else if (isJsonObject(value)) checkFields(schema, value, isJsonObject(before) ? before : {}, faults);
 }
 
-/** As in Kubernetes, null is never among the values of `enum`, and a number loses its fraction beside a whole one. */
+/** As in Kubernetes, null never matches `enum`, and a number is truncated when it is compared with an integer. */
 function countsAs(allowed: unknown, value: unknown): boolean {
   if (typeof value === 'number' && Number.isInteger(allowed)) return Math.trunc(value) === allowed;
   return value !== null && deepEqual(allowed, value);
@@ -60,7 +60,7 @@ export function checkType(schema: CustomSchema, value: unknown, faults: FaultLis
   if (!fits) faults.mistyped('', found, `must be of type ${wanted.join(',')}`);
 }
 
-/** How well a value fits a part that it does not fit: of several parts the faults of the best one are told. */
+/** The result of validating against one alternative. If none matches, the errors of the closest one are reported. */
 interface Attempt {
   readonly faults: FaultList;
   readonly matches: number;
@@ -72,7 +72,7 @@ function attempt(schema: CustomSchema, value: unknown, faults: FaultList): Attem
   return { faults: own, matches: factCount(schema) - own.faults.length };
 }
 
-/** How much a schema asks, itself and one step below. */
+/** The number of constraints in a schema, including its direct properties. */
 function factCount({ properties = {}, required = [], ...facts }: CustomSchema): number {
   return Object.keys(facts).length + Object.keys(properties).length + required.length;
 }
@@ -121,7 +121,7 @@ function checkCombinations(
     faults.general(`${place} must not validate the schema (not)`);
 }
 
-/** Of length and pattern the first fault is told, as with Kubernetes. */
+/** As in Kubernetes, only the first error of length and pattern is reported. */
 function checkText({ format, maxLength, minLength, pattern }: CustomSchema, value: string, faults: FaultList): void {
   const length = maxLength === undefined && minLength === undefined ? 0 : [...value].length;
   if (maxLength !== undefined && length > maxLength) faults.tooLong('', Number(maxLength));
@@ -133,7 +133,7 @@ function checkText({ format, maxLength, minLength, pattern }: CustomSchema, valu
 
 type Pattern = ReturnType<typeof linearPattern>;
 
-/** Compiled once; a schema names few, and its text is bounded. */
+/** A cache of compiled patterns. A schema has few, and their length is bounded. */
 const patterns = new Map<string, Pattern>();
 const patternsMax = 10_000;
 

@@ -1,10 +1,10 @@
 import { int64Of } from '../schema/int64.ts';
 
-/** One way from a value to others. */
+/** One step of a path, which selects values from the current ones. */
 export type PathStep =
   | { readonly kind: 'fields'; readonly names: readonly string[] }
   | { readonly kind: 'every' }
-  /** The value and all that lies below it. */
+  /** Recursive descent: the value and all its descendants. */
   | { readonly kind: 'all-below' }
   | { readonly kind: 'slice'; readonly from?: number; readonly to?: number; readonly by: number }
   | { readonly kind: 'items'; readonly indexes: readonly number[] }
@@ -20,7 +20,7 @@ export type TemplatePart =
   | { readonly kind: 'path'; readonly path: JsonPath }
   | { readonly kind: 'range'; readonly path: JsonPath; readonly parts: readonly TemplatePart[] };
 
-/** What is wrong with a template or path, with the place. */
+/** A syntax or evaluation error in a template or path. */
 export class JsonPathError extends Error {
   constructor(message: string) {
     super(message);
@@ -28,18 +28,18 @@ export class JsonPathError extends Error {
   }
 }
 
-/** Longer ones are refused. */
+/** The maximum length of a template or path. */
 const lengthMax = 16_384;
 
-/** The dialect of `kubectl -o jsonpath`: texts, and paths in braces. */
+/** Parses the dialect of `kubectl -o jsonpath`: literal text, and paths in braces. */
 export function parseTemplate(template: string): readonly TemplatePart[] {
-  if (template.length > lengthMax) throw new JsonPathError(`a template may have ${lengthMax} characters`);
+  if (template.length > lengthMax) throw new JsonPathError(`a template may have at most ${lengthMax} characters`);
   return new TemplateReader(template).parts({ isRange: false });
 }
 
-/** One path, as columns and selectable fields of custom resources have it: `.spec.replicas`. */
+/** Parses a single path such as `.spec.replicas`, as in the columns and selectable fields of custom resources. */
 export function parseJsonPath(path: string): JsonPath {
-  if (path.length > lengthMax) throw new JsonPathError(`a path may have ${lengthMax} characters`);
+  if (path.length > lengthMax) throw new JsonPathError(`a path may have at most ${lengthMax} characters`);
   const reader = new PathReader(path.replace(/^\{(.*)\}$/s, '$1'));
   const steps = reader.path('end');
   if (steps.length === 0) throw new JsonPathError(`${JSON.stringify(path)} names no field`);
@@ -68,7 +68,7 @@ class TemplateReader {
       const inside = this.#inside(open + 1);
       if (inside !== 'end') parts.push(this.#action(inside));
       else if (isRange) return parts;
-      else throw new JsonPathError('{end} stands without a {range}');
+      else throw new JsonPathError('{end} has no matching {range}');
     }
   }
 
@@ -103,7 +103,7 @@ class PathReader {
     this.#text = text;
   }
 
-  /** Up to the end of the text, or up to what cannot go on. */
+  /** Reads to the end of the text, or to the first character that cannot continue the path. */
   path(until: 'end' | 'operator'): JsonPath {
     const steps: PathStep[] = [];
     this.#skip(/\s*[$@]?/y);
@@ -136,7 +136,7 @@ class PathReader {
     if (!this.#skip(/\]/y)) throw this.#unexpected();
     const text = inside.trim();
     if (text === '*') return { kind: 'every' };
-    // As in Kubernetes, and in the columns of some definitions: the first one.
+    // As in Kubernetes, `[]` selects the first item. The columns of some definitions rely on it.
     if (text === '') return { kind: 'items', indexes: [0] };
     const names = [...text.matchAll(/\s*(['"])((?:\\.|(?!\1)[^\\])*)\1\s*(?:,|$)/gy)];
     if (names.length > 0 && names.reduce((sum, [all]) => sum + all.length, 0) === text.length)
@@ -191,8 +191,8 @@ class PathReader {
 
   #unexpected(): JsonPathError {
     const rest = this.#text.slice(this.#at, this.#at + 20);
-    const found = rest === '' ? 'it ends' : JSON.stringify(rest);
-    return new JsonPathError(`unexpected in the path ${JSON.stringify(this.#text)} at ${this.#at}: ${found}`);
+    const found = rest === '' ? 'end of input' : JSON.stringify(rest);
+    return new JsonPathError(`syntax error in the path ${JSON.stringify(this.#text)} at ${this.#at}: ${found}`);
   }
 }
 

@@ -10,20 +10,20 @@ import {
   type TemplatePart,
 } from './json-path.ts';
 
-/** Values that one template may go through. */
+/** The maximum number of values that one step may select. */
 const valuesMax = 100_000;
 
 interface Missing {
-  /** Whether what a path names and is not there is passed over instead of being an error. */
+  /** Whether a missing field or index is ignored instead of being an error. */
   readonly allowMissing: boolean;
 }
 
-/** All that a path finds in a value, in its order. Empty when nothing is there. */
+/** All values that a path selects, in order. */
 export function valuesAt(path: JsonPath, value: unknown): readonly unknown[] {
   return follow(path, [value], { allowMissing: true });
 }
 
-/** A template filled with the values of an object. Throws a `JsonPathError` for what is not there, unless that is allowed. */
+/** Renders a template for an object. Throws a `JsonPathError` for a missing value, unless that is allowed. */
 export function templateText(parts: readonly TemplatePart[], object: unknown, missing: Missing): string {
   return parts
     .map((part) => {
@@ -43,7 +43,7 @@ export function templateText(parts: readonly TemplatePart[], object: unknown, mi
     .join('');
 }
 
-/** As `kubectl` prints it: texts bare, objects and lists as JSON. */
+/** Formats a value as `kubectl` does: strings unquoted, objects and lists as JSON. */
 export function valueText(value: unknown): string {
   return typeof value === 'string' ? value : sortedJson(value);
 }

@@ -3,14 +3,14 @@ import { filled } from '../schema/field.ts';
 import { nested, text } from '../schema/field-builder.ts';
 import type { FieldsOf } from '../schema/message.ts';
 
-/** What all objects of the API have. */
+/** The fields that all API objects have. */
 export interface ApiObject {
   readonly kind: string;
   readonly apiVersion: string;
   readonly metadata: ObjectMeta;
 }
 
-/** What the server has filled in for every object that it stores. */
+/** The metadata that the server sets on every stored object. */
 export interface StoredMeta extends ObjectMeta {
   readonly name: string;
   readonly uid: string;
@@ -18,19 +18,19 @@ export interface StoredMeta extends ObjectMeta {
   readonly creationTimestamp: string;
 }
 
-/** An object as it comes from the store: named, identified, revisioned, defaulted. */
+/** A stored object: it has a name, a UID, a resourceVersion and its defaults. */
 export type Stored<K extends { readonly metadata: ObjectMeta }> = Omit<K, 'metadata'> & {
   readonly metadata: StoredMeta;
 };
 
-const kindText = 'Kind of the object, e.g. Pod; the path of the request gives it when absent.';
-const apiVersionText = 'Group and version of the kind, e.g. apps/v1; the path of the request gives it when absent.';
+const kindText = 'The kind of the object, e.g. Pod. If omitted, it is inferred from the request URL.';
+const apiVersionText = 'The API group and version, e.g. apps/v1. If omitted, it is inferred from the request URL.';
 
 /** The first fields of every kind, in the order of stored bytes. */
 export const apiObjectFields: FieldsOf<ApiObject> = {
   kind: filled(text(0, kindText)),
   apiVersion: filled(text(0, apiVersionText)),
-  metadata: filled(nested(1, 'Name, labels and what else all objects have.', objectMeta)),
+  metadata: filled(nested(1, 'Standard object metadata, such as the name and labels.', objectMeta)),
 };
 
 interface TypeMeta {
@@ -38,5 +38,5 @@ interface TypeMeta {
   readonly apiVersion?: string;
 }
 
-/** The first fields of bodies that are no objects, e.g. DeleteOptions. */
+/** The first fields of request bodies that are not stored objects, e.g. DeleteOptions. */
 export const typeFields: FieldsOf<TypeMeta> = { kind: text(0, kindText), apiVersion: text(0, apiVersionText) };

@@ -5,7 +5,7 @@ import { evictionMessage } from '../policy/v1/eviction.ts';
 import type { Message } from '../schema/message.ts';
 import type { GroupVersionKind } from './kind.ts';
 
-/** Kinds that travel in the bodies of sub-resources and are not stored. */
+/** Kinds that are sent in the bodies of subresources and are not stored. */
 export const bodyMessages: readonly (GroupVersionKind & { readonly message: Message<object> })[] = [
   { group: '', version: 'v1', kind: 'Binding', message: bindingMessage },
   { group: 'authentication.k8s.io', version: 'v1', kind: 'TokenRequest', message: tokenRequestMessage },

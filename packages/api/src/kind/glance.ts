@@ -1,6 +1,6 @@
 import { regionLabel, zoneLabel } from '../core/v1/topology-labels.ts';
 
-/** Fields that stay; of lists those of each member. */
+/** The fields to keep. For a list, it applies to each item. */
 interface Outline {
   readonly [field: string]: true | Outline;
 }
@@ -59,8 +59,8 @@ const outlines: Readonly<Record<string, Outline>> = {
 };
 
 /**
- * Nodes and pods with no more than what shows them among thousands: where they are, how they are, and what they ask for. A tenth of
- * their size; undefined for kinds that have no such form.
+ * Reduces nodes and pods to what an overview of thousands needs: location, health and resource requests. The result is
+ * about a tenth of the size. Undefined for other kinds.
  */
 export function glanceFor(kind: string): ((object: object) => object) | undefined {
   const outline = outlines[kind];

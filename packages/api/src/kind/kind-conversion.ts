@@ -2,23 +2,23 @@ import type { ApiObject } from './api-object.ts';
 import type { Kind } from './kind.ts';
 
 /**
- * How a version of a kind is shown that is not stored as it is: another version of the same objects, or one whose schema has got new defaults since.
- * All versions share the keys of the stored one and pass through its rules when they are written.
+ * Converts between a served version of a kind and the storage version. It also applies defaults that a schema has
+ * gained since an object was stored. All versions share the keys and validation of the storage version.
  */
 export interface KindConversion {
   readonly stored: Kind;
-  /** An object out of the store as this version has it; the same one when nothing differs. Done twice, it changes nothing more. */
+  /** Converts a stored object to this version; returns the same object if nothing differs. Idempotent. */
   show(object: ApiObject): ApiObject;
-  /** An object of this version, defaulted, as the stored version has it. */
+  /** Converts a defaulted object of this version to the storage version. */
   store(object: ApiObject): ApiObject;
   /**
-   * Where somebody else knows how to get from one version to another: objects of any version in, the same ones in the version asked for out.
-   * It comes before `show` and `store`, for objects of another version than the one wanted.
+   * Calls the conversion webhook, which converts objects of any version to the requested one. It runs before the two
+   * local conversions, for objects in another version.
    */
   ask?(objects: readonly ApiObject[], apiVersion: string): Promise<readonly ApiObject[]>;
 }
 
-/** Between two versions of a built-in kind. */
+/** The conversion between two versions of a built-in kind. */
 export function conversionBetween<Stored extends ApiObject, Shown extends ApiObject>(
   stored: Kind<Stored>,
   show: (object: Stored) => Shown,
@@ -26,23 +26,23 @@ export function conversionBetween<Stored extends ApiObject, Shown extends ApiObj
 ): KindConversion {
   return {
     stored: stored as Kind<ApiObject>,
-    // What lies under the keys of a kind is of its type, and so is what was decoded as one.
+    // The casts are safe: stored and decoded objects have the type of their kind.
     show: (object) => (object.apiVersion === stored.apiVersion ? show(object as Stored) : object),
     store: (object) => store(object as Shown),
   };
 }
 
-/** Whether this is the version that is stored. */
+/** Whether this is the storage version. */
 export function isStored(kind: Kind): boolean {
   return kind.conversion === undefined || kind.conversion.stored === kind;
 }
 
-/** Each kind once, whatever versions of it there are: for those who go over all objects. */
+/** The storage version of each kind, once, for code that iterates over all objects. */
 export function storedKinds(kinds: readonly Kind[]): readonly Kind[] {
   return [...new Map(kinds.map((kind) => [storedKind(kind).resource, storedKind(kind)])).values()];
 }
 
-/** The kind under whose keys and rules objects are stored. */
+/** The storage version of a kind. */
 export function storedKind(kind: Kind): Kind {
   return kind.conversion?.stored ?? kind;
 }

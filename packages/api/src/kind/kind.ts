@@ -16,54 +16,54 @@ export interface GroupVersionKind {
   readonly kind: string;
 }
 
-/** A method's type, so that a kind of one object type fits where any kind is wanted. */
+/** Declared as a method for bivariance, so that a `Kind<T>` is assignable to `Kind`. */
 type FieldReader<T> = { read(object: T): string | undefined }['read'];
 
-/** A sub-resource, e.g. `pods/log` or `deployments/scale`. */
+/** A subresource, e.g. `pods/log` or `deployments/scale`. */
 export interface Subresource {
   readonly name: string;
   readonly verbs: readonly Verb[];
-  /** Of the bodies; absent: those of the kind itself. */
+  /** The kind of its request and response bodies. Default: the parent's kind. */
   readonly body?: GroupVersionKind;
 }
 
-/** Why a pod ends that did not want to. */
+/** The reason for the involuntary termination of a pod. */
 export interface Disruption {
   /** One word, e.g. `PreemptionByScheduler`. */
   readonly reason: string;
   readonly message: string;
 }
 
-/** How objects of a kind end, where it is more than being removed. */
+/** Graceful deletion, for kinds whose objects are not simply removed. */
 export interface KindEnding<T extends ApiObject> {
-  /** Seconds from the request to the deadline of an orderly end; 0 when it may go at once. `asked`: by the request. */
+  /** The grace period in seconds; 0 to delete immediately. `asked` is the value in the request. */
   graceSeconds?(object: T, asked: Int64 | undefined): Int64;
-  /** Changes the object that is marked for deletion, e.g. its phase. `now` is a time stamp. */
+  /** Updates an object that is being marked for deletion, e.g. its phase. `now` is a timestamp. */
   mark?(object: Draft<T>, by: { readonly disruption: Disruption | undefined; readonly now: string }): void;
-  /** The mark is no change of what is desired. */
+  /** Marking an object for deletion does not increment its generation. */
   readonly keepsGeneration?: true;
-  /** Whether something besides the finalizers in its metadata keeps a marked object. */
+  /** Whether something other than `metadata.finalizers` blocks the deletion of a marked object. */
   isHeld?(object: T): boolean;
 }
 
-/** A part of the specification that has a sub-resource of its own. Methods, for the same reason as above. */
+/** A part of the spec that has its own subresource. Declared with methods for bivariance. */
 export interface SpecPart<T> {
-  /** `old` with what belongs to this part as `sent` has it. */
+  /** Returns `old` with this part taken from `sent`. */
   merged(old: T, sent: T): T;
   checkUpdate(object: T, old: T, faults: FaultList): void;
 }
 
-/** Fields that the sub-resource `scale` shows, each as the names on the way to it. */
+/** The paths of the fields that the `scale` subresource exposes. */
 export interface ScalePlaces {
   readonly specReplicas: readonly string[];
   readonly statusReplicas: readonly string[];
-  /** A selector as text. */
+  /** The path of a label selector in string form. */
   readonly labelSelector?: readonly string[];
 }
 
 /**
- * Everything that one kind adds to the generic engine. A kind is one constant in one file; the table in `kinds.ts` lists them.
- * The functions are pure; those that take a draft change it in place.
+ * Everything that one kind adds to the generic machinery. A kind is one constant in one file, listed in `resources.ts`.
+ * The functions are pure, except that those that take a draft modify it in place.
  */
 export interface KindRules<T extends ApiObject> extends GroupVersionKind {
   readonly message: Message<T>;
@@ -74,35 +74,35 @@ export interface KindRules<T extends ApiObject> extends GroupVersionKind {
   readonly namespaced: boolean;
   readonly verbs: readonly Verb[];
   readonly subresources: readonly Subresource[];
-  /** Syntax of `metadata.name`; answers undefined or what is wrong. */
+  /** Validates `metadata.name`; returns the error, or undefined. */
   nameFault(name: string): string | undefined;
-  /** Defaults of a bare object that its messages do not give themselves (templates of the same message stay without). */
+  /** Defaults that apply only to a top-level object, not to templates that use the same message. */
   fill?(object: Draft<T>): void;
-  /** Sets what only the server may say on creation, e.g. the first status. Runs on a defaulted object that has its name. */
+  /** Sets server-owned fields on creation, e.g. the initial status. The object is defaulted and has its name. */
   prepareForCreate?(object: Draft<T>): void;
-  /** Takes over from `old` what an update may not touch, besides the status. */
+  /** Restores from `old` the fields, other than the status, that an update may not change. */
   prepareForUpdate?(object: Draft<T>, old: T): void;
-  /** The status to store for a write to `/status`, where the server adds to it. `now` is a time stamp. */
+  /** The status to store for a write to `/status`, if the server adds to it. `now` is a timestamp. */
   completedStatus?(object: T, old: T, now: string): object | undefined;
   /** Bodies are JSON or YAML: there is no protobuf form. */
   readonly jsonOnly?: true;
-  /** Made by a definition that somebody brought along: no strategic merge patches, and PUT wants a resourceVersion. */
+  /** A custom resource: it has no strategic merge patches, and PUT requires a resourceVersion. */
   readonly isCustom?: true;
-  /** Default: the kind with `List` behind it. */
+  /** Default: the kind followed by `List`. */
   readonly listKind?: string;
-  /** Default: what the message says. */
+  /** Default: derived from the message. */
   readonly form?: ObjectForm;
-  /** Objects lie in the store in another form than this kind shows. */
+  /** Set if objects must be converted between the stored form and this version. */
   readonly conversion?: KindConversion;
-  /** Where the number of replicas stands; default: `spec.replicas`, `status.replicas` and `spec.selector`. */
+  /** The paths for the `scale` subresource. Default: `spec.replicas`, `status.replicas` and `spec.selector`. */
   readonly scale?: ScalePlaces;
   /** Whether an update raises `metadata.generation`; absent: the kind has no generation. */
   specChanged?(object: T, old: T): boolean;
-  /** Rules that hold for a new object alone. */
+  /** Validation that applies only on creation. */
   checkCreate?(object: T, faults: FaultList): void;
-  /** Warnings for a new object alone. */
+  /** Warnings that apply only on creation. */
   warnOfCreate?(object: T, warnings: WarningList): void;
-  /** Rules about what may change. The new object was already checked by itself. */
+  /** Validates what an update changes. The new object has already been validated by itself. */
   checkUpdate?(object: T, old: T, faults: FaultList): void;
   checkStatusUpdate?(object: T, old: T, faults: FaultList): void;
   /**
@@ -110,22 +110,25 @@ export interface KindRules<T extends ApiObject> extends GroupVersionKind {
    * would stop them for this object, and nobody could correct the request.
    */
   checkClientStatus?(object: T, old: T, faults: FaultList): void;
-  /** What `checkUpdate` forbids and a sub-resource of this name is for. */
+  /** Parts of the spec that `checkUpdate` protects and that a subresource can change, by subresource name. */
   readonly specParts?: Readonly<Record<string, SpecPart<T>>>;
   /** Writes to `/status` leave the labels alone; those of other kinds may change them. */
   readonly statusKeepsLabels?: true;
-  /** Told with every answer about the kind: what to use instead. */
+  /** A deprecation warning that names the replacement. It is sent with every response for the kind. */
   readonly deprecated?: string;
-  /** PUT makes an object that is not there yet. */
+  /** PUT creates the object if it does not exist. */
   readonly createdByUpdate?: true;
-  /** DELETE answers the object also when it is gone at once, not a `Success`. */
+  /** DELETE returns the object instead of a `Success` status, even if it was removed immediately. */
   readonly deletionShowsObject?: true;
   readonly ending?: KindEnding<T>;
-  /** Objects are stored and shown, but nothing acts on them yet: what whoever makes one is told, as half a sentence. */
+  /** Set if objects are stored but nothing acts on them yet. It completes the warning "… objects are stored, but". */
   readonly unheeded?: string;
   /** The table of `kubectl get`, without the namespace. */
   readonly columns: readonly Column<T>[];
-  /** Fields that field selectors may name, besides metadata.name and metadata.namespace. An absent field is the empty text. */
+  /**
+   * The fields that field selectors support, besides metadata.name and metadata.namespace. An absent field is the empty
+   * string.
+   */
   readonly selectableFields: Readonly<Record<string, FieldReader<T>>>;
 }
 
@@ -137,7 +140,9 @@ export interface Kind<T extends ApiObject = ApiObject> extends KindRules<T> {
   readonly listKind: string;
   /** `pods`, `deployments.apps`: how store keys, messages and code name the resource. */
   readonly resource: string;
-  /** PUT and PATCH of the object leave the status alone, and those of `/status` all else. */
+  /**
+   * The kind has a status subresource: writes to the object ignore the status, and writes to `/status` ignore the rest.
+   */
   readonly hasStatus: boolean;
 }
 
@@ -172,7 +177,7 @@ export const scaleSubresource: Subresource = {
   body: { group: 'autoscaling', version: 'v1', kind: 'Scale' },
 };
 
-/** Requests to the programs behind an object, with any method. */
+/** Proxies requests of any method to the server behind an object. */
 export function proxySubresource(body: string): Subresource {
   return {
     name: 'proxy',
@@ -181,7 +186,7 @@ export function proxySubresource(body: string): Subresource {
   };
 }
 
-/** The usual answer to what counts as a change of what is desired: everything but metadata and status. */
+/** The usual test for a spec change: anything other than metadata and status differs. */
 export function specDiffers(object: ApiObject, old: ApiObject): boolean {
   return !deepEqual(spec(object), spec(old));
 }

@@ -8,9 +8,11 @@ import type { ApiObject } from './api-object.ts';
 import type { Kind } from './kind.ts';
 
 export interface DecodedObject<T> {
-  /** Fresh, with `kind` and `apiVersion` set; not yet defaulted. */
+  /** A new object with `kind` and `apiVersion` set, before defaulting. */
   readonly object: Draft<T>;
-  /** Dropped fields, e.g. `unknown field "spec.contaners"`: what Strict refuses and Warn tells. */
+  /**
+   * Messages about dropped fields, e.g. `unknown field "spec.contaners"`. Strict rejects them, and Warn reports them.
+   */
   readonly problems: readonly string[];
 }
 
@@ -26,7 +28,7 @@ export function decodeObject<T extends ApiObject>(kind: Kind<T>, body: unknown):
   return { object: object as Draft<T>, problems: unknownFields.map((path) => `unknown field ${JSON.stringify(path)}`) };
 }
 
-/** 400 for what field validation Strict refuses; `problems` are `unknown field "x"` and `duplicate field "x"`. */
+/** The 400 error of strict field validation. `problems` are `unknown field "x"` and `duplicate field "x"`. */
 export function strictDecodingError(kind: Kind, problems: readonly string[]): ApiError {
   return badRequest(
     `${cannotBeHandled(kind, kind.kind, kind.apiVersion)}: strict decoding error: ${problems.join(', ')}`,
@@ -59,7 +61,7 @@ function otherKind(wanted: Kind, kind: string, body: object): ApiError {
 
 function mistyped(kind: Kind, faults: readonly TypeFault[]): ApiError {
   const list = faults.map((fault) => fault.message).join(', ');
-  // What is no object at all has no fields.
+  // An error with an empty path means that the body is not an object, so it has no field to name.
   const causes = faults
     .filter(({ path }) => path !== '')
     .map(({ path, message }) => ({ reason: 'FieldValueTypeInvalid', message, field: path }));

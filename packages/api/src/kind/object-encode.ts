@@ -4,20 +4,21 @@ import type { Kind } from './kind.ts';
 const encoder = new TextEncoder();
 
 /**
- * What an object is stored as: compact JSON in the order of the schema, without `metadata.resourceVersion`. All values of a kind
- * begin with the same bytes (`{"kind":"Pod","apiVersion":"v1","metadata":{`), so that readers can put the version in right there.
+ * The stored form of an object: compact JSON in schema order, without `metadata.resourceVersion`. All values of a kind
+ * start with the same bytes (`{"kind":"Pod","apiVersion":"v1","metadata":{`), so that readers can splice the version in
+ * there.
  */
 export function encodeObject<T extends ApiObject>(kind: Kind<T>, object: T): Uint8Array {
   return encodeOrdered(orderedObject(kind, object));
 }
 
-/** An object with all that `encodeOrdered` writes, where it writes it. */
+/** The first half of `encodeObject`: puts the fields into their stored order. */
 export function orderedObject<T extends ApiObject>(kind: Kind<T>, object: T): object {
   const { resourceVersion: _, ...metadata } = object.metadata;
   return kind.form.ordered({ ...object, kind: kind.kind, apiVersion: kind.apiVersion, metadata });
 }
 
-/** The second half of `encodeObject`, for who makes two steps of it. */
+/** The second half of `encodeObject`, for callers that yield between the two. */
 export function encodeOrdered(ordered: object): Uint8Array {
   return encoder.encode(JSON.stringify(ordered));
 }

@@ -11,37 +11,37 @@ import type { OpenApiSchema, SchemaCollection } from '../schema/openapi-schema.t
 import { type Decoded, structuralDecode } from '../schema/structural-decode.ts';
 
 /**
- * How objects of a kind are read, completed, checked and written. Built-in kinds follow their message; custom resources follow the schema that
- * somebody brought along.
+ * How objects of a kind are decoded, defaulted, validated and encoded. Built-in kinds follow their message; custom
+ * resources follow the schema of their definition.
  */
 export interface ObjectForm {
   /** Parses untrusted JSON into a fresh object. */
   decode(body: unknown): Decoded<object>;
-  /** Fills in place what absent fields are given. Done twice, it changes nothing more. */
+  /** Applies defaults in place. Idempotent. */
   applyDefaults(object: object): void;
-  /** The rules of single fields and messages; `old` is what the object is to replace. */
+  /** Validates fields and messages; `old` is the object being replaced. */
   check(object: object, old: object | undefined, faults: FaultList): void;
   /** The same for metadata and status alone. */
   checkStatus(object: object, old: object, faults: FaultList): void;
-  /** What of an applied object has another type than its fields, where `decode` lets that pass. */
+  /** Finds the type errors in an applied object that `decode` does not detect. */
   checkApplied?(object: object): AppliedFaults;
   warn(object: object, warnings: WarningList): void;
   /** A copy in the order of stored bytes: `kind`, `apiVersion`, `metadata` first. */
   ordered(object: object): object;
-  /** What server-side apply knows of the fields. */
+  /** The merge type for server-side apply. */
   readonly mergeType: MergeType;
-  /** Adds the definition of the objects to a document and refers to it. */
+  /** Adds the kind's schema to an OpenAPI document and returns a reference to it. */
   refer(schemas: SchemaCollection): { readonly name: string; readonly reference: OpenApiSchema };
 }
 
 export interface AppliedFaults {
-  /** Sentences with the paths of fields that could not be merged. */
+  /** Messages with the paths of fields that cannot be merged. */
   readonly unmergeable: readonly string[];
-  /** null where something is wanted. */
+  /** Nulls in fields that do not allow them. */
   readonly nulls: readonly Fault[];
 }
 
-/** The form of kinds whose fields are known beforehand. */
+/** The implementation for built-in kinds. */
 export function messageForm(message: Message<object>): ObjectForm {
   return {
     decode: (body) => structuralDecode(message, body),

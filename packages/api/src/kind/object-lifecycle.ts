@@ -3,15 +3,15 @@ import type { Draft } from '../schema/message.ts';
 import type { ApiObject } from './api-object.ts';
 import type { Kind } from './kind.ts';
 
-/** Fills in place what absent fields are given: by the schema, then by the kind. */
+/** Applies defaults in place: first those of the schema, then those of the kind. */
 export function applyObjectDefaults<T extends ApiObject>(kind: Kind<T>, object: Draft<T>): void {
   kind.form.applyDefaults(object);
   kind.fill?.(object);
 }
 
 /**
- * Makes a defaulted object ready to be stored for the first time: takes away what only the server may say. The caller has set the
- * name, and sets uid and creationTimestamp.
+ * Prepares a defaulted object for creation by clearing server-owned fields. The caller sets the name, uid and
+ * creationTimestamp.
  */
 export function prepareForCreate<T extends ApiObject>(kind: Kind<T>, object: Draft<T>): void {
   const metadata = metadataOf(object);
@@ -24,12 +24,14 @@ export function prepareForCreate<T extends ApiObject>(kind: Kind<T>, object: Dra
   kind.prepareForCreate?.(object);
 }
 
-/** Makes a defaulted object ready to replace `old`: takes over what the server says, leaves the status as it is, moves the generation. */
+/**
+ * Prepares a defaulted object to replace `old`: keeps server-owned fields and the status, and updates the generation.
+ */
 export function prepareForUpdate<T extends ApiObject>(kind: Kind<T>, object: Draft<T>, old: T): void {
   const metadata = metadataOf(object);
   const before = old.metadata;
   metadata.uid ??= before.uid;
-  // What a client says of it is passed over.
+  // The client's value is ignored.
   metadata.creationTimestamp = before.creationTimestamp;
   metadata.deletionTimestamp ??= before.deletionTimestamp;
   metadata.deletionGracePeriodSeconds ??= before.deletionGracePeriodSeconds;
@@ -55,8 +57,8 @@ export function withCurrentDefaults<T extends ApiObject>(kind: Kind<T>, stored: 
 }
 
 /**
- * What a write to `/status` stores: `old` with the status of `next`. `labelsAndAnnotations: 'taken'` is how Kubernetes' HTTP API does it;
- * 'kept' ignores them like all else.
+ * What a write to `/status` stores: `old` with the status of `next`. With `labelsAndAnnotations: 'taken'`, labels and
+ * annotations also come from `next`, as in Kubernetes' HTTP API.
  */
 export function withStatus<T extends ApiObject>(
   old: T,

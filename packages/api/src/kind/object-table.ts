@@ -6,7 +6,7 @@ import type { Kind } from './kind.ts';
 /** What each row carries besides its cells: the query parameter `includeObject`. */
 export type IncludeObject = 'None' | 'Metadata' | 'Object';
 
-/** The head of the table that `kubectl get` prints. */
+/** The header of the table that `kubectl get` prints. */
 export function columnDefinitions(kind: Kind): readonly TableColumnDefinition[] {
   return kind.columns.map(({ name, type, format, description, priority }) => ({
     name,
@@ -17,7 +17,7 @@ export function columnDefinitions(kind: Kind): readonly TableColumnDefinition[] 
   }));
 }
 
-/** One object of the table. `nowMs`: milliseconds since the epoch. */
+/** The table row of one object. `nowMs` is in milliseconds since the epoch. */
 export function tableRow<T extends ApiObject>(
   kind: Kind<T>,
   object: T,

@@ -5,10 +5,10 @@ import type { ApiObject } from './api-object.ts';
 import type { Kind } from './kind.ts';
 import { withCurrentDefaults } from './object-lifecycle.ts';
 
-/** A validation in steps, for who has others to serve between them: the faults come at the end. */
+/** A validation that yields between its steps, so that the caller can do other work. It returns the errors. */
 export type ValidationSteps = Generator<void, readonly Fault[]>;
 
-/** All broken rules of an object that is to be stored for the first time; empty when it is good. */
+/** Validates a new object and returns all errors. */
 export function* creationChecks<T extends ApiObject>(kind: Kind<T>, object: T): ValidationSteps {
   const faults = new FaultList();
   checkNames(kind, object.metadata, faults);
@@ -18,7 +18,7 @@ export function* creationChecks<T extends ApiObject>(kind: Kind<T>, object: T): 
   return faults.faults;
 }
 
-/** The rules that an object breaks which is to replace `old`, except those that `old` breaks in the same way. */
+/** Validates an object that replaces `old`. Errors that `old` already has are dropped. */
 export function* updateChecks<T extends ApiObject>(kind: Kind<T>, object: T, old: T): ValidationSteps {
   const faults = updateFaults(kind, object, old);
   yield;
@@ -32,7 +32,7 @@ function updateFaults<T extends ApiObject>(kind: Kind<T>, object: T, old: T): re
   return [...faults.faults, ...contentFaults(kind, object, old)];
 }
 
-/** The faults of an object without those of its name and identity. Without `old` it is a new object. */
+/** The errors of an object, except those of its name and identity. Without `old`, it is a new object. */
 function contentFaults<T extends ApiObject>(kind: Kind<T>, object: T, old?: T): readonly Fault[] {
   const faults = new FaultList();
   kind.form.check(object, old, faults);
@@ -42,7 +42,7 @@ function contentFaults<T extends ApiObject>(kind: Kind<T>, object: T, old?: T): 
   return faults.faults;
 }
 
-/** For an object in a version that is not stored: the stored version checks the rest after the conversion. */
+/** Validates an object in a served version. The storage version checks the rest after the conversion. */
 export function validateVersion<T extends ApiObject>(kind: Kind<T>, object: T, old: T | undefined): readonly Fault[] {
   const faults = contentFaults(kind, object, old);
   return old === undefined
@@ -51,8 +51,8 @@ export function validateVersion<T extends ApiObject>(kind: Kind<T>, object: T, o
 }
 
 /**
- * The faults of an object that a controller made from a template of `owner`, without those that the template has too.
- * A workload that an earlier version stored must still get its pods.
+ * Drops the errors that an object inherited from the template of its `owner`. A workload that an earlier version stored
+ * must still get its pods.
  */
 export function withoutFaultsOfOwner(faults: readonly Fault[], kind: Kind, owner: ApiObject): readonly Fault[] {
   const current = withCurrentDefaults(kind, owner);
@@ -62,8 +62,9 @@ export function withoutFaultsOfOwner(faults: readonly Fault[], kind: Kind, owner
 }
 
 /**
- * An earlier version may have stored what the rules now reject. Such an object must stay writable, so a fault is dropped
- * when the stored object has it too, at any index of its list. Custom resources have their own ratcheting.
+ * Validation ratcheting. An earlier version may have stored what the rules now reject. Such an object must stay
+ * writable, so an error is dropped if the stored object has it too, at any index of its list. Custom resources have
+ * their own ratcheting.
  */
 function ratcheted<T extends ApiObject>(
   kind: Kind<T>,
@@ -94,7 +95,7 @@ function atOnce(steps: ValidationSteps): readonly Fault[] {
   }
 }
 
-/** The same for a write to the sub-resource of one part of the specification. */
+/** Validates a write to a subresource that changes one part of the spec. */
 export function validateSpecPart<T extends ApiObject>(
   kind: Kind<T>,
   part: string,
@@ -112,7 +113,10 @@ export function validateSpecPart<T extends ApiObject>(
   return [...ratcheted(kind, check(object, old), object, old, check), ...faults.faults];
 }
 
-/** The same for a write to `/status`. The rest of the object is not looked at again. `server`: Berth's controllers and agents. */
+/**
+ * Validates a write to `/status`, without revalidating the rest of the object. `server` means Berth's controllers and
+ * agents.
+ */
 export function validateStatusUpdate<T extends ApiObject>(
   kind: Kind<T>,
   object: T,
@@ -131,7 +135,7 @@ export function validateStatusUpdate<T extends ApiObject>(
 }
 
 function checkGenerateName(kind: Kind, { generateName }: ObjectMeta, faults: FaultList): void {
-  // The random end follows, so a dash may stand last.
+  // A random suffix will be appended, so a trailing dash is allowed.
   if (generateName !== undefined)
     faults.invalidIf('generateName', generateName, kind.nameFault(generateName.replace(/-$/, 'a')));
 }

@@ -7,7 +7,7 @@ import { bodyMessages } from './body-messages.ts';
 import type { GroupVersionKind, Kind } from './kind.ts';
 import { type BodySchemas, kindPaths } from './openapi-paths.ts';
 
-/** What clients learn of one group and version: paths with their operations, and the schemas of their bodies. */
+/** The OpenAPI document of one group and version: paths with their operations, and the schemas of their bodies. */
 export interface OpenApiDocument {
   readonly openapi: '3.0.0';
   readonly info: { readonly title: string; readonly version: string };
@@ -15,7 +15,7 @@ export interface OpenApiDocument {
   readonly components: { readonly schemas: Readonly<Record<string, OpenApiSchema>> };
 }
 
-/** The OpenAPI v3 document of kinds that share a group and version, as `/openapi/v3/…` answers it. */
+/** The OpenAPI v3 document of kinds that share a group and version, as served under `/openapi/v3/`. */
 export function openApiDocument(kinds: readonly Kind[]): OpenApiDocument {
   const schemas = new SchemaCollection();
   const shared = { status: schemas.refer(status), deleteOptions: schemas.refer(deleteOptionsMessage) };
@@ -60,7 +60,7 @@ function referList(kind: Kind, itemName: string, item: OpenApiSchema, schemas: S
     properties: {
       apiVersion: { type: 'string', description: 'Group and version of the list.' },
       kind: { type: 'string', description: 'Kind of the list.' },
-      metadata: { description: 'What the list says about itself.', allOf: [schemas.refer(listMeta)] },
+      metadata: { description: 'Standard list metadata.', allOf: [schemas.refer(listMeta)] },
       items: { type: 'array', description: 'The objects.', items: { allOf: [item], default: {} } },
     },
     ...typeOf({ group: kind.group, version: kind.version, kind: kind.listKind }),

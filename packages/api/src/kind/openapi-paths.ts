@@ -16,7 +16,7 @@ export interface BodySchemas {
 type PathItem = Record<string, unknown>;
 
 interface Operation {
-  /** Kubernetes' word for what is done, finer than the method. */
+  /** The value of `x-kubernetes-action`, which is more specific than the HTTP method. */
   readonly action: string;
   readonly description: string;
   readonly parameters?: readonly Parameter[];
@@ -56,7 +56,7 @@ export function kindPaths(kind: Kind, schemas: BodySchemas): Readonly<Record<str
   return paths;
 }
 
-/** With the names that generated clients have for operations. */
+/** Adds the operation IDs and tags that client generators use. */
 function named(kind: Kind, operations: PathItem, place: Omit<OperationPlace, 'action'> = {}): PathItem {
   return Object.fromEntries(
     Object.entries(operations).map(([method, facts]) => {
@@ -105,7 +105,7 @@ function itemOperations(kind: Kind, schemas: BodySchemas): PathItem {
   const described: readonly (readonly [Verb, string, Operation])[] = [
     ['get', 'get', { action: 'get', description: `Read one ${kind.kind}.`, answer: schemas.object }],
     ['update', 'put', putOperation(`Replace one ${kind.kind}.`, schemas.object)],
-    ['patch', 'patch', patchOperation(kind, `Change parts of one ${kind.kind}.`, schemas.object)],
+    ['patch', 'patch', patchOperation(kind, `Patch one ${kind.kind}.`, schemas.object)],
     [
       'delete',
       'delete',
@@ -127,7 +127,7 @@ function putOperation(description: string, schema: OpenApiSchema): Operation {
 }
 
 function patchOperation(kind: Kind, description: string, schema: OpenApiSchema): Operation {
-  const body = { description: 'The change, in the form that the content type says.', type: 'object' };
+  const body = { description: 'The patch, in the format given by the content type.', type: 'object' };
   const parameters = [...queryParameters.write, ...queryParameters.patch];
   return { action: 'patch', description, parameters, body, bodyTypes: patchMediaTypes(kind), answer: schema };
 }
@@ -139,7 +139,7 @@ function subresourceOperations(kind: Kind, subresource: Subresource, schemas: Bo
   const describe: Readonly<Partial<Record<Verb, readonly [string, Operation]>>> = {
     get: ['get', { action: 'get', description: `Read ${what}.`, answer: schema }],
     update: ['put', putOperation(`Replace ${what}.`, schema)],
-    patch: ['patch', patchOperation(kind, `Change parts of ${what}.`, schema)],
+    patch: ['patch', patchOperation(kind, `Patch ${what}.`, schema)],
     create: [
       'post',
       {

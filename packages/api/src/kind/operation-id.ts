@@ -1,6 +1,6 @@
 import type { Kind } from './kind.ts';
 
-/** Where an operation happens, as the names that generated clients call it by have it. */
+/** The inputs of an operation ID, besides the kind. */
 export interface OperationPlace {
   readonly action: string;
   /** A list over all namespaces. */
@@ -24,7 +24,7 @@ export function operationId(kind: Kind, { action, isEverywhere = false, subresou
   return `${verbs[action] ?? action}${group}${capital(kind.version)}${collection}${scope}${kind.kind}${end}`;
 }
 
-/** `apps_v1`: what generators make one class of. */
+/** E.g. `apps_v1`. Client generators create one class per tag. */
 export function operationTag(kind: Kind): string {
   const [first = '', ...rest] = groupWords(kind);
   return `${first}${rest.map(capital).join('')}_${kind.version}`;

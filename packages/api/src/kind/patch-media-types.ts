@@ -1,6 +1,9 @@
 import type { Kind } from './kind.ts';
 
-/** The forms of patches that a kind takes. kubectl reads them in OpenAPI, and sends a strategic one wherever it is named. */
+/**
+ * The patch types that a kind accepts. kubectl reads them from OpenAPI, and uses a strategic merge patch if it is
+ * listed.
+ */
 export function patchMediaTypes({ isCustom }: Pick<Kind, 'isCustom'>): readonly string[] {
   return [
     'application/json-patch+json',

@@ -7,8 +7,8 @@ import { type ProtobufBounds, ProtobufError, ProtobufReader } from '../schema/pr
 const magic: readonly number[] = [0x6b, 0x38, 0x73, 0x00];
 
 /**
- * The JSON form of a body of content type `application/vnd.kubernetes.protobuf`, with its `apiVersion` and `kind`. Decode it like any
- * JSON afterwards. Throws `BadRequest`, also once there is more in it than `bounds` allow.
+ * Converts a body of type `application/vnd.kubernetes.protobuf` to JSON, including `apiVersion` and `kind`. Decode the
+ * result like any JSON body. Throws `BadRequest`, also if the body exceeds `bounds`.
  */
 export function decodeProtobufBody(
   message: Message<object>,
@@ -48,7 +48,7 @@ function readEnvelope(reader: ProtobufReader): Envelope {
     } else if (number === 2 && wire === 2) {
       raw = reader.bytes();
     } else if (number === 3 && wire === 2) {
-      if (reader.text() !== '') throw new ProtobufError('an encoded content is not read here');
+      if (reader.text() !== '') throw new ProtobufError('contentEncoding is not supported');
     } else {
       reader.skip(wire);
     }

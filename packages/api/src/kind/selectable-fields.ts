@@ -2,7 +2,7 @@ import type { FieldRequirements } from '../selector/field-query.ts';
 import type { ApiObject } from './api-object.ts';
 import type { Kind } from './kind.ts';
 
-/** How `matchesFields` reads the fields of an object. Unknown fields read as empty; refuse them first. */
+/** How `matchesFields` reads the fields of an object. Unknown fields read as empty, so reject them first. */
 export function fieldReader<T extends ApiObject>(kind: Kind<T>, object: T): (field: string) => string {
   return (field) => {
     if (field === 'metadata.name') return object.metadata.name ?? '';
@@ -11,7 +11,7 @@ export function fieldReader<T extends ApiObject>(kind: Kind<T>, object: T): (fie
   };
 }
 
-/** Fields of a selector that the kind cannot be selected by: answer `field label not supported: x`. */
+/** The fields of a selector that the kind does not support. Report them as `field label not supported: x`. */
 export function unselectableFields(kind: Kind, requirements: FieldRequirements): readonly string[] {
   return requirements.map(({ field }) => field).filter((field) => !isSelectable(kind, field));
 }

@@ -1,7 +1,7 @@
 import { formatAge } from '../text/age.ts';
 import type { ApiObject } from './api-object.ts';
 
-/** One cell of a table row; texts are ready to print. */
+/** One cell of a table row. Strings are ready to print. */
 export type Cell = string | number | bigint | boolean | null;
 
 /** A column of the table that `kubectl get` prints for a kind. */
@@ -12,7 +12,7 @@ export interface Column<T> {
   /** `name` marks the column that identifies the row. */
   readonly format: string;
   readonly description: string;
-  /** Above 0: shown by `-o wide` alone. */
+  /** If above 0, the column is shown only with `-o wide`. */
   readonly priority: number;
   /** `nowMs`: milliseconds since the epoch, for ages. */
   cell(object: T, nowMs: number): Cell;
@@ -28,7 +28,7 @@ export function numberColumn<T>(name: string, description: string, cell: CellOf<
   return { name, type: 'integer', format: '', description, priority: 0, cell };
 }
 
-/** Shown by `-o wide` alone. */
+/** Marks a column as shown only with `-o wide`. */
 export function wide<T>(column: Column<T>): Column<T> {
   return { ...column, priority: 1 };
 }
@@ -45,14 +45,14 @@ export const nameColumn: Column<ApiObject> = {
 
 export const ageColumn: Column<ApiObject> = textColumn(
   'Age',
-  'Time since the object was made.',
+  'Time since the object was created.',
   ({ metadata }, nowMs) => formatAge(metadata.creationTimestamp, nowMs),
 );
 
 /** For kinds that `kubectl` shows with their time of creation instead of their age. */
 export const createdColumn: Column<ApiObject> = textColumn(
   'Created At',
-  'When the object was made.',
+  'When the object was created.',
   ({ metadata }) => metadata.creationTimestamp ?? '',
 );
 

@@ -49,7 +49,7 @@ function parseOperations(patch: unknown): readonly Operation[] {
   checkDepth(patch);
   return patch.map((operation: unknown, index) => {
     if (!isJsonObject(operation))
-      throw new PatchError('malformed', `operation ${index} of the JSON patch is no object`);
+      throw new PatchError('malformed', `operation ${index} of the JSON patch is not an object`);
     return parseOperation(operation, index);
   });
 }
@@ -147,7 +147,7 @@ function remove(root: Root, path: readonly string[]): unknown {
   return removed;
 }
 
-/** A field may be missing: Kubernetes is as generous. */
+/** As in Kubernetes, the field to replace may be missing. */
 function replace(root: Root, path: readonly string[], value: unknown): void {
   const { parent, token } = locate(root, path);
   if (Array.isArray(parent)) parent[listIndex(token, parent.length - 1)] = value;
@@ -158,7 +158,7 @@ function valueAt(root: Root, path: readonly string[]): unknown {
   return path.reduce(step, root.document);
 }
 
-/** A field that is missing passes as null, as in Kubernetes; what it would stand in has to be there. */
+/** As in Kubernetes, a missing field counts as null, but its parent must exist. */
 function testedValue(root: Root, path: readonly string[]): unknown {
   const { parent, token } = locate(root, path);
   return Array.isArray(parent) || Object.hasOwn(parent, token) ? valueAt(root, path) : null;
@@ -179,7 +179,7 @@ function step(value: unknown, token: string): unknown {
 }
 
 function missing(token: string): PatchError {
-  return new PatchError('inapplicable', `there is no ${JSON.stringify(token)} to go to`);
+  return new PatchError('inapplicable', `the path segment ${JSON.stringify(token)} does not exist`);
 }
 
 function startsWith(path: readonly string[], prefix: readonly string[]): boolean {

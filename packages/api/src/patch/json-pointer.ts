@@ -22,12 +22,15 @@ function unescapeToken(token: string): string {
   return plain;
 }
 
-/** A place in a list: digits without a leading zero, up to and with `limit`. As in Kubernetes, `-1` is `limit` itself, `-2` the place before. */
+/**
+ * Parses a list index: digits without a leading zero, at most `limit`. As in Kubernetes, `-1` is `limit` and `-2` the
+ * index before it.
+ */
 export function listIndex(token: string, limit: number): number {
   const written = /^(?:0|-?[1-9][0-9]{0,9})$/.test(token) ? Number(token) : Number.NaN;
   const index = written < 0 ? limit + 1 + written : written;
   if (!(index >= 0 && index <= limit)) {
-    throw new PatchError('inapplicable', `${JSON.stringify(token)} is no place in a list of ${limit} elements`);
+    throw new PatchError('inapplicable', `${JSON.stringify(token)} is not a valid index in a list of ${limit} elements`);
   }
   return index;
 }

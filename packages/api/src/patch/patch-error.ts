@@ -1,7 +1,7 @@
 /**
- * - `malformed`: the patch itself is wrong; answer 400.
- * - `inapplicable`: it does not fit the object, e.g. a failed `test`; answer 422.
- * - `too-large`: more operations or copied bytes than allowed; answer 413.
+ * - `malformed`: the patch itself is invalid (400).
+ * - `inapplicable`: it cannot be applied to the object, e.g. a failed `test` (422).
+ * - `too-large`: more operations or copied bytes than allowed (413).
  */
 export type PatchFault = 'malformed' | 'inapplicable' | 'too-large';
 
@@ -21,12 +21,12 @@ export function isJsonObject(value: unknown): value is JsonObject {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** A key that would change the prototype of whatever it is put into. */
+/** Rejects the key that would change an object's prototype. */
 export function refusePrototypeKey(key: string): void {
   if (key === '__proto__') throw new PatchError('malformed', 'the key "__proto__" is not accepted in a patch');
 }
 
-/** Deeper patches are attacks on the stack; no kind is a tenth as deep. */
+/** Deeper patches could overflow the stack. No kind is a tenth as deep. */
 const depthMax = 200;
 
 export function checkDepth(value: unknown, depth = 0): void {

@@ -1,25 +1,25 @@
 import { isJsonObject, type JsonObject, PatchError, refusePrototypeKey } from './patch-error.ts';
 
-/** Words with which a strategic merge patch says more than values can. */
+/** The directives of a strategic merge patch. */
 export const patchDirective = '$patch';
 export const retainKeysDirective = '$retainKeys';
 const orderPrefix = '$setElementOrder/';
 const deletePrefix = '$deleteFromPrimitiveList/';
 
-/** Beside a list: the order that its elements are wished to have. */
+/** The directive that gives the desired order of a list. */
 export function orderDirective(list: string): string {
   return orderPrefix + list;
 }
 
-/** Beside a list of values: those to take out of it. */
+/** The directive that lists values to remove from a list of scalars. */
 export function deleteListDirective(list: string): string {
   return deletePrefix + list;
 }
 
 export interface ListDirectives {
-  /** The wished order of each list. */
+  /** The desired order of each list. */
   readonly orders: ReadonlyMap<string, readonly unknown[]>;
-  /** Values to take out of each list of values. */
+  /** The values to remove from each list of scalars. */
   readonly deletions: ReadonlyMap<string, readonly unknown[]>;
 }
 
@@ -39,7 +39,7 @@ export function isDirective(key: string): boolean {
   );
 }
 
-/** What a directive `$patch` says, or undefined when there is none. */
+/** The value of the `$patch` directive, or undefined if there is none. */
 export function patchDirectiveOf(patch: JsonObject): 'replace' | 'delete' | 'merge' | undefined {
   if (!Object.hasOwn(patch, patchDirective)) return undefined;
   const word = patch[patchDirective];
@@ -50,7 +50,7 @@ export function patchDirectiveOf(patch: JsonObject): 'replace' | 'delete' | 'mer
   );
 }
 
-/** The value that a patch puts where there was nothing: without directives, and without nulls, which only delete. */
+/** The value that a patch inserts for a missing field: without directives, and without nulls, which only delete. */
 export function plainValue(patch: unknown): unknown {
   if (Array.isArray(patch)) {
     return patch.filter((element) => !isDeletion(element)).map((element) => plainElement(element));
@@ -68,12 +68,12 @@ function plainElement(element: unknown): unknown {
   return typeof element === 'object' && element !== null ? plainValue(element) : element;
 }
 
-/** An element of a list that stands for an instruction alone. */
+/** Whether a list element is only a directive. */
 function isDeletion(element: unknown): boolean {
   return isDeleteMark(element) || isReplaceMark(element);
 }
 
-/** Where there is nothing to delete, nothing comes to be. */
+/** Whether the value is `{"$patch":"delete"}`. It inserts nothing if there is nothing to delete. */
 export function isDeleteMark(value: unknown): boolean {
   return isJsonObject(value) && value[patchDirective] === 'delete';
 }

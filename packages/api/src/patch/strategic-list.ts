@@ -8,12 +8,15 @@ export function byKey(mergeKey: string): Identity {
   return (element) => (isJsonObject(element) ? element[mergeKey] : undefined);
 }
 
-/** Lists of values merge as sets. */
+/** Lists of scalars merge as sets. */
 export function mergeValues(original: readonly unknown[], patch: readonly unknown[]): readonly unknown[] {
   return [...new Set([...original, ...patch])];
 }
 
-/** What a list of messages becomes: elements with the same merge key are merged, new ones follow, `$patch: delete` takes one away. */
+/**
+ * Merges a list of messages: elements with the same merge key are merged, new ones are appended, and `$patch: delete`
+ * removes one.
+ */
 export function mergeElements(
   field: string,
   original: readonly unknown[],
@@ -47,7 +50,7 @@ export function mergeElements(
   return merged;
 }
 
-/** Elements of the patch that stay in the list, i.e. those that order is about. */
+/** The elements of the patch that are not directives. Only these are ordered. */
 export function stayingElements(patch: readonly unknown[]): readonly unknown[] {
   return patch.filter((element) => !isJsonObject(element) || patchDirectiveOf(element) === undefined);
 }

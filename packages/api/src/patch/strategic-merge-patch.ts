@@ -14,8 +14,8 @@ import { byKey, itself, mergeElements, mergeValues, stayingElements } from './st
 import { checkOrder, type Identity, orderMerged } from './strategic-order.ts';
 
 /**
- * Kubernetes' own kind of patch: like a merge patch, but lists are merged by the facts of their fields (`patchStrategy`,
- * `mergeKey`) and directives say what values cannot. Neither argument is changed. Throws a `PatchError`.
+ * Applies a strategic merge patch: like a merge patch, but lists are merged according to `patchStrategy` and
+ * `mergeKey`, and directives are supported. Neither argument is changed. Throws a `PatchError`.
  */
 export function applyStrategicMergePatch(message: Message<object>, document: JsonObject, patch: unknown): JsonObject {
   if (!isJsonObject(patch)) throw new PatchError('malformed', 'a strategic merge patch must be an object');
@@ -23,7 +23,7 @@ export function applyStrategicMergePatch(message: Message<object>, document: Jso
   return mergeObject(message, document, patch);
 }
 
-/** `message` is undefined inside maps and unknown fields, where nothing is known of lists. */
+/** `message` is undefined inside maps and unknown fields, where lists have no patch strategy. */
 function mergeObject(message: Message<object> | undefined, original: JsonObject, patch: JsonObject): JsonObject {
   switch (patchDirectiveOf(patch)) {
     case 'replace':
@@ -56,7 +56,7 @@ function mergeObject(message: Message<object> | undefined, original: JsonObject,
   return merged;
 }
 
-/** `$retainKeys` lists all fields that may be there afterwards; it is how one member of a union gives way to another. */
+/** `$retainKeys` lists all fields that may remain. It is used to switch between the members of a union. */
 function retained(original: JsonObject, patch: JsonObject): Record<string, unknown> {
   if (!Object.hasOwn(patch, retainKeysDirective)) return { ...original };
   const keys = new Set(asList(retainKeysDirective, patch[retainKeysDirective]));

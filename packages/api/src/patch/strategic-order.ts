@@ -1,11 +1,11 @@
 import { PatchError } from './patch-error.ts';
 
-/** How elements of a list are told apart: by themselves, or by the value of their merge key. */
+/** Identifies a list element: by its own value, or by that of its merge key. */
 export type Identity = (element: unknown) => unknown;
 
 /**
- * Puts a merged list in order: elements that the patch speaks of as the patch has them, all others as they stood,
- * woven together so that each other element stays before the named ones that it stood before.
+ * Orders a merged list. Elements that the patch names follow the patch's order, and the others keep their original
+ * order. Each other element stays before the named ones that it originally preceded.
  */
 export function orderMerged(
   merged: readonly unknown[],
@@ -45,7 +45,7 @@ function weave(
   return [...woven, ...others.slice(next)];
 }
 
-/** The patch may only list what the wished order lists, and in that order: otherwise one of them is a mistake. */
+/** The patch may only contain elements that `$setElementOrder` lists, in the same order. */
 export function checkOrder(
   field: string,
   patch: readonly unknown[],

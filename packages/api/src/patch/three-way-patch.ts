@@ -4,20 +4,20 @@ import type { Message, NamedField } from '../schema/message.ts';
 import { checkDepth, isJsonObject, type JsonObject, PatchError, refusePrototypeKey } from './patch-error.ts';
 import { deleteListDirective, orderDirective, patchDirective, retainKeysDirective } from './strategic-directive.ts';
 
-/** The three texts that a client-side apply knows of an object. */
+/** The three versions of an object that client-side apply compares. */
 export interface AppliedVersions {
-  /** What was applied last; undefined when nothing is known of it. Only what it has and `wanted` lacks is deleted. */
+  /** The last applied configuration, if known. Only fields that it has and `wanted` lacks are deleted. */
   readonly applied: JsonObject | undefined;
-  /** What the server has now. */
+  /** The live object. */
   readonly current: JsonObject;
-  /** What is to be. */
+  /** The desired configuration. */
   readonly wanted: JsonObject;
 }
 
 /**
- * The patch that makes of `current` what `wanted` says, takes away what only `applied` said, and leaves alone what others have set: what
- * kubectl's client-side apply sends. A strategic merge patch by the facts of `message`; with `message` undefined (a kind without a known
- * schema) a JSON merge patch, in which lists are replaced. Empty when there is nothing to do. Throws a `PatchError`.
+ * Computes the patch that client-side `kubectl apply` sends: it sets the fields of `wanted`, removes those that only
+ * `applied` has, and keeps those that others set. The result is a strategic merge patch for `message`, or a JSON merge
+ * patch, which replaces lists, if `message` is undefined. Empty if nothing changes. Throws a `PatchError`.
  */
 export function threeWayPatch(
   message: Message<object> | undefined,
@@ -50,14 +50,14 @@ function objectPatch(
     if (!isGiven(wanted, name) && isGiven(current, name)) patch[name] = null;
   }
   if (strategy?.endsWith('retainKeys') === true) {
-    // Members of a union: what the server has filled in beside the old member must not stay beside the new one.
+    // In a union, defaults that the server set for the old member must be removed with it.
     const isMore = Object.keys(current).some((name) => isGiven(current, name) && !isGiven(wanted, name));
     if (isMore || !isEmpty(patch)) patch[retainKeysDirective] = keysOf(wanted).sort();
   }
   return patch;
 }
 
-/** What the patch of an object says of one field: nothing, its value, and for lists directives beside it. */
+/** The patch entries for one field: none, or its value and any list directives. */
 function fieldPatch(field: NamedField | undefined, name: string, versions: Versions<unknown>): JsonObject {
   const { applied, current, wanted } = versions;
   if (Array.isArray(wanted) && Array.isArray(current) && field?.patchStrategy?.startsWith('merge') === true) {
@@ -81,12 +81,12 @@ function listPatch(field: NamedField, versions: Versions<readonly unknown[]>): J
     wanted: elementsOf(versions.wanted),
   };
   const isAmbiguous = [elements.current, elements.wanted].some((list) => !haveDistinctKeys(list, mergeKey));
-  // The key does not tell these elements apart (two ports of one number, TCP and UDP): the list goes as a whole.
+  // The merge key is ambiguous (e.g. one port number for TCP and UDP), so replace the whole list.
   if (isAmbiguous) return replacement(field.name, versions);
   return elementsPatch(field, element.message, mergeKey, elements);
 }
 
-/** Lists of messages that are known by one of their fields. */
+/** The patch for a list of messages with a merge key. */
 function elementsPatch(
   { name, patchStrategy }: NamedField,
   message: Message<object>,
@@ -116,7 +116,7 @@ function elementsPatch(
   };
 }
 
-/** Lists of values that are merged as sets. */
+/** The patch for a list of scalars that is merged as a set. */
 function valuesPatch(name: string, { applied, current, wanted }: Versions<readonly unknown[]>): JsonObject {
   const added = wanted.filter((value) => !current.includes(value));
   const deleted = applied.filter((value) => !wanted.includes(value) && current.includes(value));
@@ -132,7 +132,7 @@ function replacement(name: string, { current, wanted }: Versions<readonly unknow
   return deepEqual(current, wanted) ? {} : { [name]: [{ [patchDirective]: 'replace' }, ...wanted] };
 }
 
-/** Whether the wanted ones stand in the list in their order, whatever stands between them. */
+/** Whether the common elements have the same relative order in both lists. */
 function isSameOrder(list: readonly unknown[], wanted: readonly unknown[]): boolean {
   return deepEqual(
     list.filter((key) => wanted.includes(key)),
@@ -145,7 +145,7 @@ function haveDistinctKeys(list: readonly JsonObject[], mergeKey: string): boolea
   return new Set(keys).size === list.length;
 }
 
-/** A list with anything else than objects in it is a mistake, which the server explains; it is not told apart here. */
+/** A list with non-object elements is invalid. Treat it as ambiguous, and let the server report the error. */
 function elementsOf(list: readonly unknown[]): readonly JsonObject[] {
   return list.every(isJsonObject) ? list : list.map(() => ({}));
 }
@@ -158,7 +158,7 @@ function own(object: JsonObject, name: string): unknown {
   return Object.hasOwn(object, name) ? object[name] : undefined;
 }
 
-/** A field that is null is one that is not there. */
+/** A null field counts as absent. */
 function isGiven(object: JsonObject, name: string): boolean {
   const value = own(object, name);
   return value !== undefined && value !== null;

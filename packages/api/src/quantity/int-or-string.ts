@@ -3,7 +3,7 @@ export type IntOrString = number | string;
 
 const percentShape = /^([0-9]+)%$/;
 
-/** The number in front of the `%`, or undefined when the text is no percentage. */
+/** The number before the `%`, or undefined if the string is not a percentage. */
 export function percentOf(text: string): number | undefined {
   const parts = percentShape.exec(text);
   return parts === null ? undefined : Number(parts[1]);
@@ -17,7 +17,7 @@ export function scaledValue(value: IntOrString, total: number, rounding: 'up' | 
   if (typeof value === 'number') return value;
   const percent = percentOf(value);
   if (percent === undefined)
-    throw new RangeError(`a number or percentage such as "25%" is wanted, got ${JSON.stringify(value)}`);
+    throw new RangeError(`expected a number or a percentage such as "25%", got ${JSON.stringify(value)}`);
   const exact = (percent * total) / 100;
   return rounding === 'up' ? Math.ceil(exact) : Math.floor(exact);
 }

@@ -22,7 +22,7 @@ export class QuantityError extends Error {
 
 const nano = 1_000_000_000n;
 const largestBinary = (2n ** 63n - 1n) * nano;
-/** Longer texts are no amounts; bounds the work on hostile input. */
+/** The maximum length of a quantity, which bounds the work on hostile input. */
 const textLengthMax = 64;
 const exponentMax = 64;
 
@@ -40,7 +40,7 @@ const decimalExponents: Readonly<Record<string, number>> = {
   E: 18,
 };
 const decimalSuffixes: readonly string[] = ['n', 'u', 'm', '', 'k', 'M', 'G', 'T', 'P', 'E'];
-/** Power of 1024 of each binary suffix is its place plus one. */
+/** The power of 1024 of each binary suffix is its index plus one. */
 const binarySuffixes: readonly string[] = ['Ki', 'Mi', 'Gi', 'Ti', 'Pi', 'Ei'];
 
 const shape = /^([+-]?)([0-9]*)(?:\.([0-9]*))?(?:([KMGTPE]i)|([numkMGTPE]?)|[eE]([+-]?[0-9]{1,9}))$/;
@@ -50,7 +50,7 @@ export function parseQuantity(text: string): Quantity {
   const parts = text.length > textLengthMax ? null : shape.exec(text);
   if (parts === null) throw new QuantityError(text);
   const [, sign, whole = '', fraction = '', binary, decimal, exponent] = parts;
-  // As in Kubernetes, a suffix without digits is nothing.
+  // As in Kubernetes, a suffix without digits means zero; only the empty string is invalid.
   if (text === '') throw new QuantityError(text);
   const digits = BigInt(`0${whole}${fraction}`);
   const magnitude =
@@ -86,8 +86,8 @@ const uncappedBinary = 8_000_000;
 const plainShape = /^([1-9][0-9]{0,14})(m|k|M|G|T|Ki|Mi|Gi|Ti)?$/;
 
 /**
- * `formatQuantity(parseQuantity(text))`, quick for the texts that people write. Kubernetes leaves a text as it is whose number need not change:
- * `+1`, `010`, `5.` and `1E3` stay.
+ * `formatQuantity(parseQuantity(text))`, with a fast path for common values. Like Kubernetes, it keeps the spelling if
+ * the number need not change: `+1`, `010`, `5.` and `1E3` stay.
  */
 export function canonicalQuantity(text: string): string {
   const plain = plainShape.exec(text);
@@ -102,7 +102,7 @@ export function canonicalQuantity(text: string): string {
   return hasNumberOf(trimmed, canonical) ? trimmed : canonical;
 }
 
-/** Whether a text says the same whole number with the same suffix, but for signs and zeros that mean nothing. */
+/** Whether a string has the canonical integer and suffix, apart from redundant signs and zeros. */
 function hasNumberOf(text: string, canonical: string): boolean {
   const [, sign = '', digits = '', suffix = ''] = /^[+]?(-?)0*([0-9]{1,18})\.?([^0-9.].*)?$/.exec(text) ?? [];
   return (

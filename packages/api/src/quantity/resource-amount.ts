@@ -1,8 +1,8 @@
 import { parseQuantity } from './quantity.ts';
 
 /**
- * Amounts as plain numbers for arithmetic in hot paths. Rounded up to the unit; above 2^53 - 1 they stay there.
- * All throw a `QuantityError` on text that is no quantity.
+ * Quantities as plain numbers, for arithmetic in hot paths. They are rounded up to the unit and capped at 2^53 - 1. All
+ * functions throw a `QuantityError` for an invalid quantity.
  */
 
 const plain = /^([0-9]{1,12})(m|k|M|G|Ki|Mi|Gi)?$/;

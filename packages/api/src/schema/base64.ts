@@ -1,8 +1,8 @@
-/** Standard base64 with padding (RFC 4648, section 4); line breaks inside are passed over, as Go's decoder does. */
+/** Standard base64 with padding (RFC 4648, section 4). Line breaks are ignored, as in Go's decoder. */
 
 const lineBreaks = /[\r\n]/g;
 
-/** Undefined, or what is wrong with the text. */
+/** Returns the error, or undefined if the text is valid. */
 export function base64Fault(text: string): string | undefined {
   const plain = withoutLineBreaks(text);
   const unpadded = plain.endsWith('==') ? plain.slice(0, -2) : plain.endsWith('=') ? plain.slice(0, -1) : plain;
@@ -18,13 +18,13 @@ export function base64Encode(bytes: Uint8Array): string {
   return btoa(binary);
 }
 
-/** Bytes of a text that `base64Fault` has nothing against. */
+/** Decodes a text that `base64Fault` accepts. */
 export function base64Decode(text: string): Uint8Array {
   const binary = atob(withoutLineBreaks(text));
   return Uint8Array.from(binary, (character) => character.charCodeAt(0));
 }
 
-/** Number of bytes that the text stands for. */
+/** The decoded length in bytes. */
 export function base64Length(text: string): number {
   const plain = withoutLineBreaks(text);
   const padding = plain.endsWith('==') ? 2 : plain.endsWith('=') ? 1 : 0;

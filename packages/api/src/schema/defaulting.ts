@@ -4,7 +4,7 @@ import type { ValueType } from './value-type.ts';
 
 type Fields = Record<string, unknown>;
 
-/** Fills in place what absent fields of a decoded object are given, from the outside in. Done twice, it changes nothing more. */
+/** Applies defaults to a decoded object in place, from the outside in. Idempotent. */
 export function applyDefaults<T extends object>(message: Message<T>, value: T): void {
   message.fill?.(value as Draft<T>);
   const fields = value as Fields;
@@ -27,7 +27,7 @@ function descend(type: ValueType, value: unknown): void {
   } else if (type.kind === 'map' && type.of.kind === 'quantity') roundAmounts(value as Record<string, string>);
 }
 
-/** Texts that cannot be finer than a thousandth, which spares the exact arithmetic. */
+/** Quantities that cannot be finer than a thousandth, and so need no exact arithmetic. */
 const coarse = /^[0-9]+(?:m|k|M|G|T|P|E|Ki|Mi|Gi|Ti|Pi|Ei)?$/;
 
 /** In a list of resources, amounts finer than a thousandth are rounded up. */

@@ -1,19 +1,16 @@
 import { joinPath } from '../errors/fault-list.ts';
 
-/** Reports are cut off here; more help nobody. */
+/** The maximum number of duplicates that are reported. */
 const reportsMax = 100;
 
 interface Frame {
   readonly keys: Set<string> | undefined;
-  /** In an array: place of the current element. */
+  /** In an array, the index of the current element. */
   index: number;
   key: string;
 }
 
-/**
- * Paths of keys that stand twice in one object of a JSON text, which `JSON.parse` passes over in silence. The text must be one that
- * `JSON.parse` accepts.
- */
+/** The paths of duplicate keys in a JSON text, which `JSON.parse` silently accepts. The text must be valid JSON. */
 export function duplicateFields(text: string): readonly string[] {
   const duplicates: string[] = [];
   const frames: Frame[] = [];
@@ -59,7 +56,7 @@ export function duplicateFields(text: string): readonly string[] {
   return duplicates;
 }
 
-/** Place of the closing quote of the JSON string that opens at `open`; the end of the text when there is none. */
+/** The offset of the closing quote of the JSON string that starts at `open`; the text's length if there is none. */
 export function endOfString(text: string, open: number): number {
   for (let quote = text.indexOf('"', open + 1); ; quote = text.indexOf('"', quote + 1)) {
     if (quote === -1) return text.length;

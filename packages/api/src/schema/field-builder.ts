@@ -4,7 +4,10 @@ import type { Int64 } from './int64.ts';
 import type { FieldsOf, Message } from './message.ts';
 import type { IntegerType, JsonType, ListFacts, MapType, TextType, ValueType } from './value-type.ts';
 
-/** The words of schema constants: one function per shape of a field, each taking protobuf number and description first. */
+/**
+ * The builders for schema constants: one function per field type, each taking the protobuf number and description
+ * first.
+ */
 
 type Optional<Value> = Field<Value, 'optional'>;
 type TextFacts = FieldFacts<string> & Omit<TextType, 'kind'>;
@@ -65,7 +68,7 @@ export function json(
   return optional(number, description, { kind: 'json' }, facts);
 }
 
-/** A JSON object that rules of its own read, since its fields are not those of a message. */
+/** A JSON object with a custom reader, because its fields are not those of a message. */
 export function readJson<Value extends object>(
   number: number,
   description: string,
@@ -159,7 +162,7 @@ export function nestedMap<Value extends object>(
   return optional(number, description, { kind: 'map', of: { kind: 'message', message } }, facts);
 }
 
-/** All fields of a message, directly in JSON; in protobuf they lie in a nested message with this number. */
+/** The fields of an embedded struct: inlined in JSON, but in a nested message with this number in protobuf. */
 export function embedded<Value extends object>(number: number, message: Message<Value>): FieldsOf<Value> {
   const fields = message.fieldList.map(({ name, ...field }) => [
     name,
@@ -200,7 +203,7 @@ function optional<Value>(
 
 type MayLack<T, K extends keyof T> = undefined extends T[K] ? K : never;
 
-/** Without what is undefined: a field is there or it is not. */
+/** The type with possibly undefined fields made optional. */
 export type Given<T> = { [K in keyof T as Exclude<K, MayLack<T, K>>]: T[K] } & {
   [K in keyof T as MayLack<T, K>]?: Exclude<T[K], undefined>;
 };

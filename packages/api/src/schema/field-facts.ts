@@ -1,12 +1,12 @@
 import type { PatchStrategy } from './field.ts';
 import type { ListFacts } from './value-type.ts';
 
-/** Facts that many fields share. */
+/** Options that many fields share. */
 
-/** A list that is one unit for server-side apply, and is replaced as a whole by patches. */
+/** A list that is atomic for server-side apply, and is replaced as a whole by patches. */
 export const atomicList: ListFacts = { listType: 'atomic' };
 
-/** A list whose elements are known by one field, in patches and in server-side apply. */
+/** A list whose elements are identified by one field, in patches and in server-side apply. */
 export function mergedBy(key: string): ListFacts & { readonly patchStrategy: PatchStrategy } {
   return { listType: 'map', mapKeys: [key], mergeKey: key, patchStrategy: 'merge' };
 }
@@ -26,7 +26,7 @@ export const schedulingWeight: { readonly min: number; readonly max: number; rea
   rule: 'must be in the range 1-100',
 };
 
-/** Why a field that Kubernetes defines is refused rather than accepted and passed over. */
+/** The message for a Kubernetes field that Berth rejects instead of silently ignoring it. */
 export function notServed(what: string): string {
   return `${what} are not served by Berth yet`;
 }

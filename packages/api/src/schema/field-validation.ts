@@ -6,8 +6,8 @@ import type { IntegerType, ListType, TextType, ValueType } from './value-type.ts
 type Fields = Readonly<Record<string, unknown>>;
 
 /**
- * Checks a defaulted object against the facts of its fields and the rules of its messages. A rule looks only at messages that have
- * all that they require, down to the last.
+ * Validates a defaulted object against the constraints of its fields and the rules of its messages. A message's rule
+ * runs only if no required field is absent in it or its descendants.
  */
 export function validateFields<T extends object>(message: Message<T>, value: T, faults: FaultList): void {
   const fields = value as Fields;
@@ -105,7 +105,7 @@ function placeOf(step: string | number): string {
   return typeof step === 'number' ? `[${step}]` : step;
 }
 
-/** Bytes in UTF-8, which is what limits are about. */
+/** The length in UTF-8 bytes, which is how limits are measured. */
 export function utf8Length(text: string): number {
   let bytes = text.length;
   for (let at = 0; at < text.length; at += 1) {
@@ -115,7 +115,7 @@ export function utf8Length(text: string): number {
   return bytes;
 }
 
-/** The indexes of the values that stood earlier in the list already. */
+/** The indexes of the values that repeat an earlier one. */
 export function repeatedIndexes(values: readonly unknown[]): readonly number[] {
   const seen = new Set<unknown>();
   return values.flatMap((value, index) => (seen.size === seen.add(value).size ? [index] : []));

@@ -3,7 +3,7 @@ import type { Message } from './message.ts';
 import { asksForSomething } from './request-of-field.ts';
 import type { ValueType } from './value-type.ts';
 
-/** Collects what a client should know about an object that is accepted all the same. */
+/** Collects the warnings about an accepted object. */
 export class WarningList {
   readonly #texts: string[] = [];
   readonly #place: (string | number)[] = [];
@@ -12,12 +12,12 @@ export class WarningList {
     return this.#texts;
   }
 
-  /** Where the walk stands, and `field` below it. */
+  /** The path of `field` under the current path. */
   pathOf(field: string): string {
     return joinPath([...this.#place, field]);
   }
 
-  /** `field` is relative to the message whose rule speaks. */
+  /** `field` is relative to the current message. */
   add(field: string, text: string): void {
     this.#texts.push(`${this.pathOf(field)}: ${text}`);
   }
@@ -26,12 +26,12 @@ export class WarningList {
     if (text !== undefined) this.add(field, text);
   }
 
-  /** A whole sentence that names its fields itself. */
+  /** Adds a complete message, without a path prefix. */
   say(text: string): void {
     this.#texts.push(text);
   }
 
-  /** Looks one step further in. */
+  /** Runs a function with `step` appended to the current path. */
   within(step: string | number, look: () => void): void {
     this.#place.push(step);
     look();
@@ -39,7 +39,7 @@ export class WarningList {
   }
 }
 
-/** Tells of fields that have no effect, and what the messages' own rules warn of. */
+/** Warns about fields that have no effect, and runs the warning rules of the messages. */
 export function warnOfFields<T extends object>(message: Message<T>, value: T, warnings: WarningList): void {
   if (!message.warns) return;
   for (const [name, given] of Object.entries(value)) {
@@ -51,7 +51,7 @@ export function warnOfFields<T extends object>(message: Message<T>, value: T, wa
   message.warn?.(value, warnings);
 }
 
-/** Whether anything of this type could be warned of: most messages need no look. */
+/** Whether a value of this type can cause a warning. Most messages can be skipped. */
 export function mayWarn(type: ValueType): boolean {
   if (type.kind === 'message') return type.message.warns;
   return type.kind === 'list' && mayWarn(type.of);

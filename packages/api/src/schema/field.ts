@@ -1,8 +1,8 @@
 import type { ValueType } from './value-type.ts';
 
 /**
- * - `required`: defaulting gives an absent one its zero value, as Go does. An empty text or list is then rejected; a number or
- *   a message is judged by its own rules.
+ * - `required`: defaulting gives an absent one its zero value, as Go does. An empty string or list is then rejected; a number or
+ *   a message is validated by its own rules.
  * - `filled`: may be left out of a request; every stored object has it (an empty message if nothing else).
  * - `optional`: may be absent.
  */
@@ -10,36 +10,39 @@ type Presence = 'required' | 'filled' | 'optional';
 
 declare const value: unique symbol;
 
-/** All that is known of one field of a message. `Value` is its type in the interface. */
+/** The description of one field of a message. `Value` is its type in the interface. */
 export interface Field<Value, P extends Presence = Presence> extends FieldFacts<Value> {
-  /** Number in protobuf; 0 for what travels in JSON alone. */
+  /** The protobuf field number; 0 for JSON-only fields. */
   readonly number: number;
   readonly description: string;
   readonly presence: P;
   readonly type: ValueType;
-  /** Numbers of the nested messages, the outer first, that hold this field in protobuf, where JSON has it directly (Go's embedded structs). */
+  /**
+   * For a field of an embedded Go struct: the numbers of the enclosing protobuf messages, outermost first. JSON inlines
+   * it.
+   */
   readonly embeddedIn?: readonly number[];
   /** Ties the field to its type in the interface; never set. */
   readonly [value]?: (value: Value) => Value;
 }
 
 export interface FieldFacts<Value> {
-  /** What an absent field is given. */
+  /** The default for an absent field. */
   readonly default?: Value;
   /**
    * Absence differs from 0, false and "" (a pointer in Go). Otherwise these are dropped on arrival, like empty
    * lists and maps, so that equal objects have equal bytes.
    */
   readonly keepZero?: boolean;
-  /** The empty text or list is valid, although the field is required or has a format. */
+  /** An empty string or list is valid, although the field is required or has a format. */
   readonly mayBeEmpty?: boolean;
   /** A required field gets no zero value (a pointer in Go). The rules of its message must expect it to be absent. */
   readonly staysAbsent?: boolean;
   /** May not change once the object exists. */
   readonly immutable?: boolean;
-  /** Why asking for something with the field is refused, e.g. `NFS volumes are not served by Berth yet`. */
+  /** The field is not supported: a non-empty value is rejected with this message. */
   readonly refused?: string;
-  /** The field is accepted and changes nothing: what the client is told then, e.g. `is not enforced yet`. */
+  /** The field is accepted but has no effect: this is the warning, e.g. `is not enforced yet`. */
   readonly unheeded?: string;
   /** What a strategic merge patch does; absent: lists are replaced, messages and maps merged. */
   readonly patchStrategy?: PatchStrategy;

@@ -10,14 +10,14 @@ type FieldOf<T, K extends keyof T> =
     ? Field<Exclude<T[K], undefined>, 'optional'>
     : Field<T[K], 'required' | 'filled'>;
 
-/** The same object while it is being made: fields may be set, nested objects too. */
+/** A deeply mutable version of a type. */
 export type Draft<T> = T extends readonly (infer Element)[]
   ? Draft<Element>[]
   : T extends object
     ? { -readonly [K in keyof T]: Draft<T[K]> }
     : T;
 
-/** What the rules of a message know besides its fields. */
+/** The definition of a message: its fields and rules. */
 export interface MessageRules<T> {
   /** As in Kubernetes' definitions, without `io.k8s.api.`: `core.v1.Container`. */
   readonly name: string;
@@ -25,24 +25,24 @@ export interface MessageRules<T> {
   readonly fields: FieldsOf<T>;
   /** Server-side apply treats the message as one unit. */
   readonly atomic?: boolean;
-  /** Which field is there says something whatever it holds, as with the kinds of volumes. */
+  /** The presence of a field is significant even if it is empty, as with volume sources. */
   readonly union?: boolean;
   /** Defaults that depend on other fields. Runs before the defaults of the fields. */
   fill?(value: Draft<T>): void;
-  /** Rules over several fields; those of one field are facts. Runs after the fields were checked. */
+  /** Validation across several fields. Runs after the individual fields were validated. */
   check?(value: T, faults: FaultList): void;
-  /** What a client should know about a value that is accepted. */
+  /** Adds warnings about an accepted value. */
   warn?(value: T, warnings: WarningList): void;
 }
 
-/** A message ready for the walkers. */
+/** A message with precomputed lookups for the schema walkers. */
 export interface Message<T> extends MessageRules<T> {
   /** In the order of the interface, which is the order of stored bytes. */
   readonly fieldList: readonly NamedField[];
   readonly fieldsByName: ReadonlyMap<string, NamedField>;
-  /** Fields with something to do when they are absent: required, filled or with a default. */
+  /** The fields that need handling when they are absent: required, filled or with a default. */
   readonly awaited: readonly NamedField[];
-  /** Whether there is anything to warn of, here or below. */
+  /** Whether this message or a descendant can cause a warning. */
   readonly warns: boolean;
 }
 

@@ -18,7 +18,7 @@ const scalarSchemas = {
   'int-or-string': {
     name: `${apimachinery}.util.intstr.IntOrString`,
     schema: {
-      description: 'A whole number or a text, e.g. a port by number or by name.',
+      description: 'An integer or a string, e.g. a port number or name.',
       format: 'int-or-string',
       oneOf: [{ type: 'integer' }, { type: 'string' }],
     },
@@ -41,7 +41,7 @@ const scalarSchemas = {
 export class SchemaCollection {
   readonly #schemas = new Map<string, OpenApiSchema>();
 
-  /** Adds a message and all that it uses; answers a reference to it. */
+  /** Adds a message and everything it uses, and returns a reference to it. */
   refer(message: Message<object>): OpenApiSchema {
     const name = definitionName(message.name);
     if (!this.#schemas.has(name)) {
@@ -56,7 +56,7 @@ export class SchemaCollection {
     return { name: definitionName(message.name), reference: this.refer(message) };
   }
 
-  /** Adds facts to a definition, e.g. its group, version and kind. */
+  /** Adds keywords to a definition, e.g. its group, version and kind. */
   extend(name: string, facts: OpenApiSchema): void {
     this.#schemas.set(name, { ...this.#schemas.get(name), ...facts });
   }
@@ -81,12 +81,12 @@ export class SchemaCollection {
   #fieldSchema(field: NamedField): OpenApiSchema {
     const { description, type, patchStrategy } = field;
     const own = {
-      description: field.refused === undefined ? description : `${description} (Refused: ${field.refused}.)`,
+      description: field.refused === undefined ? description : `${description} (Rejected: ${field.refused}.)`,
       ...(field.default === undefined ? {} : { default: field.default }),
       ...(patchStrategy === undefined ? {} : { 'x-kubernetes-patch-strategy': patchStrategy }),
     };
     const value = this.#valueSchema(type);
-    // Nothing may stand beside a reference, so it is wrapped.
+    // `$ref` may have no siblings, so it is wrapped in `allOf`.
     return '$ref' in value ? { ...own, allOf: [value] } : { ...own, ...value };
   }
 

@@ -9,8 +9,9 @@ import type { ValueType } from './value-type.ts';
 type Fields = Record<string, unknown>;
 
 /**
- * Reads a message of Kubernetes' protobuf encoding into its JSON form, which still is to be decoded like any JSON: zero values
- * are in it, and unknown fields were passed over. Rules: embedded structs are nested messages, a Time without seconds is null.
+ * Converts a message in Kubernetes' protobuf encoding to JSON, which must then be decoded like any JSON: it includes
+ * zero values, and unknown fields are skipped. Embedded structs are nested messages, and a Time without seconds is
+ * null.
  */
 export function protobufDecode(message: Message<object>, reader: ProtobufReader): Readonly<Fields> {
   const value: Fields = {};
@@ -20,7 +21,7 @@ export function protobufDecode(message: Message<object>, reader: ProtobufReader)
 
 interface FieldTable {
   readonly byNumber: ReadonlyMap<number, NamedField>;
-  /** Tables of nested messages whose fields JSON has directly. */
+  /** The tables of nested messages whose fields are inlined in JSON. */
   readonly embedded: ReadonlyMap<number, FieldTable>;
 }
 
@@ -35,7 +36,7 @@ function tableOf(message: Message<object>): FieldTable {
   return table;
 }
 
-/** Of the fields that lie at least so many messages down. */
+/** The table for the fields that are embedded at least `depth` levels deep. */
 function tableFor(fields: readonly NamedField[], depth: number): FieldTable {
   const own = fields.filter(({ embeddedIn = [], number }) => embeddedIn.length === depth && number > 0);
   const below = fields.filter(({ embeddedIn = [] }) => embeddedIn.length > depth);
@@ -89,7 +90,7 @@ function readEntry(of: ValueType, reader: ProtobufReader, map: Fields): void {
     else reader.skip(wire);
   }
   reader.key(map);
-  // An own property whatever the key is: decoding refuses this one later.
+  // Define an own property even for `__proto__`, which decoding rejects later.
   Object.defineProperty(map, key, { value, enumerable: true, configurable: true, writable: true });
 }
 
@@ -122,7 +123,7 @@ function readValue(type: ValueType, wire: WireType, reader: ProtobufReader): unk
     case 'list':
       return readItems(type.of, inner(wire, reader));
     case 'map':
-      throw new ProtobufError('a map cannot stand inside a list or map');
+      throw new ProtobufError('a map cannot be nested in a list or map');
     default:
       return unreachable(type);
   }
@@ -181,7 +182,7 @@ function readJson(reader: ProtobufReader): unknown {
   try {
     return parseExactJson(text);
   } catch {
-    throw new ProtobufError('a raw field holds no JSON');
+    throw new ProtobufError('a raw field does not contain valid JSON');
   }
 }
 
@@ -212,5 +213,5 @@ function inner(wire: WireType, reader: ProtobufReader): ProtobufReader {
 }
 
 function expectWire(wanted: WireType, found: WireType): void {
-  if (wanted !== found) throw new ProtobufError(`wire type ${wanted} is wanted, found ${found}`);
+  if (wanted !== found) throw new ProtobufError(`expected wire type ${wanted}, found ${found}`);
 }

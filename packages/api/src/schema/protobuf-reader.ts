@@ -1,6 +1,6 @@
 import { type Int64, int64Of } from './int64.ts';
 
-/** The body is no protobuf of the expected shape. */
+/** The body is not a valid protobuf message of the expected type. */
 export class ProtobufError extends Error {
   constructor(message: string) {
     super(message);
@@ -13,9 +13,9 @@ export type WireType = 0 | 1 | 2 | 5;
 
 const utf8 = new TextDecoder('utf-8', { fatal: true });
 
-/** How much a body may hold. */
+/** The size limits for a body. */
 export interface ProtobufBounds {
-  /** Messages within each other. */
+  /** The nesting depth of messages. */
   readonly depth: number;
   /** Fields, and elements of packed lists; unknown ones count as well. */
   readonly entries: number;
@@ -23,7 +23,7 @@ export interface ProtobufBounds {
   readonly keys: number;
 }
 
-/** Counts while a body is read, so that one that holds too much is not read to its end. */
+/** Enforces the limits while reading, so that an oversized body is rejected early. */
 class ProtobufBudget {
   readonly bounds: ProtobufBounds;
   readonly #keys = new WeakMap<object, number>();
@@ -80,8 +80,8 @@ export class ProtobufReader {
     const tag = this.#small();
     const wire = tag % 8;
     const number = Math.floor(tag / 8);
-    if (number < 1 || number > 0x1fff_ffff) throw new ProtobufError(`${number} is no field number`);
-    if (wire !== 0 && wire !== 1 && wire !== 2 && wire !== 5) throw new ProtobufError(`${wire} is no wire type`);
+    if (number < 1 || number > 0x1fff_ffff) throw new ProtobufError(`${number} is not a valid field number`);
+    if (wire !== 0 && wire !== 1 && wire !== 2 && wire !== 5) throw new ProtobufError(`${wire} is not a valid wire type`);
     return { number, wire };
   }
 
@@ -140,7 +140,7 @@ export class ProtobufReader {
       return utf8.decode(this.bytes());
     } catch (error) {
       if (error instanceof ProtobufError) throw error;
-      throw new ProtobufError('a text is not UTF-8');
+      throw new ProtobufError('a string is not valid UTF-8');
     }
   }
 

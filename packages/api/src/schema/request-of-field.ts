@@ -1,6 +1,6 @@
 /**
- * Whether what stands in a field asks for anything. `{}`, `""`, `0`, `false`, an empty list, and objects of nothing but these do not:
- * templates print them where nobody set a value, and a field that is not served may hold them.
+ * Whether a value is non-empty. `{}`, `""`, `0`, `false`, an empty list, and objects that contain only these are empty:
+ * templates print them for unset values, so an unsupported field may hold them.
  */
 export function asksForSomething(value: unknown): boolean {
   if (value === undefined || value === null || value === '' || value === '0' || value === 0 || value === false)

@@ -7,14 +7,14 @@ import { type Int64, isNumeric } from './int64.ts';
 import type { Message, NamedField } from './message.ts';
 import type { IntegerType, JsonType, ValueType } from './value-type.ts';
 
-/** A value whose JSON type is not the field's, in the words of Kubernetes' decoder. */
+/** A value of the wrong JSON type, reported in the wording of Kubernetes' decoder. */
 export interface TypeFault {
   readonly path: string;
   readonly message: string;
 }
 
 export interface Decoded<T> {
-  /** A fresh object: known fields only, quantities and times in canonical text, nothing that means absence. */
+  /** A new object with known fields only, canonical quantities and times, and no values that mean absence. */
   readonly value: T;
   /** Paths of dropped fields, e.g. `spec.containers[0].imag`, in the order of the input. */
   readonly unknownFields: readonly string[];
@@ -23,7 +23,7 @@ export interface Decoded<T> {
 
 type Json = Readonly<Record<string, unknown>>;
 
-/** Reports of one kind are cut off here; more help nobody. */
+/** The maximum number of unknown fields, and of type errors, that are reported. */
 const reportsMax = 100;
 
 /** Parses untrusted JSON by the schema. `null` means absence, as in Go. The input is not changed. */

@@ -14,7 +14,7 @@ import { checkNoStepUp } from '../text/relative-path.ts';
 import { checkSignalName } from '../text/signal-name.ts';
 import type { TextFormat } from './value-type.ts';
 
-/** Syntaxes as facts of fields.  */
+/** String formats for field definitions. */
 export const dnsLabel: TextFormat = { name: 'RFC 1123 label', check: checkDnsLabel };
 export const dnsSubdomain: TextFormat = { name: 'RFC 1123 subdomain', check: checkDnsSubdomain };
 export const qualifiedName: TextFormat = { name: 'qualified name', check: checkQualifiedName };

@@ -1,15 +1,15 @@
 import type { Message } from './message.ts';
 
-/** A syntax of text. `check` answers undefined, or what is wrong. */
+/** A string format. `check` returns the error, or undefined. */
 export interface TextFormat {
-  /** For OpenAPI and people. */
+  /** A readable name, also used in OpenAPI. */
   readonly name: string;
   check(text: string): string | undefined;
   /** The spelling that is stored, where several are accepted. */
   canonical?(text: string): string;
 }
 
-/** What a value looks like in JSON, and how protobuf carries it. The walkers of this folder switch over `kind`. */
+/** How a value is represented in JSON and protobuf. The walkers in this directory switch on `kind`. */
 export type ValueType =
   | TextType
   | IntegerType
@@ -18,7 +18,7 @@ export type ValueType =
   | { readonly kind: 'quantity' }
   /** RFC 3339 text; kept in UTC, in whole seconds or microseconds. */
   | { readonly kind: 'time'; readonly precision: 'seconds' | 'micros' }
-  /** A number or a text, e.g. a port or its name. */
+  /** An integer or a string, e.g. a port number or name. */
   | { readonly kind: 'int-or-string' }
   /** Base64 text. */
   | { readonly kind: 'bytes' }
@@ -27,10 +27,10 @@ export type ValueType =
   | MapType
   | { readonly kind: 'message'; readonly message: Message<object> };
 
-/** Any JSON object: not looked into, or read by rules of its own. */
+/** Any JSON object, either opaque or with a custom reader. */
 export interface JsonType {
   readonly kind: 'json';
-  /** Makes a copy with what it knows. Paths begin below the field. */
+  /** Returns a copy with only the known fields. Paths are relative to the field. */
   readonly read?: (sent: Readonly<Record<string, unknown>>, faults: JsonFaults) => Readonly<Record<string, unknown>>;
 }
 
@@ -41,7 +41,7 @@ export interface JsonFaults {
 
 export interface TextType {
   readonly kind: 'text';
-  /** The only texts allowed. */
+  /** The allowed values. */
   readonly values?: readonly string[];
   readonly format?: TextFormat;
   readonly bytesMax?: number;
@@ -52,7 +52,7 @@ export interface IntegerType {
   readonly bits: 32 | 64;
   readonly min?: number;
   readonly max?: number;
-  /** Kubernetes' words for the range, where they are special. */
+  /** Kubernetes' message for the range, if it has a special one. */
   readonly rule?: string;
 }
 
@@ -63,10 +63,10 @@ export interface ListType extends ListFacts {
 
 /** How lists behave under the kinds of patches. */
 export interface ListFacts {
-  /** Server-side apply: one unit, a set of values, or elements known by `mapKeys`. */
+  /** For server-side apply: atomic, a set of values, or a map keyed by `mapKeys`. */
   readonly listType?: 'atomic' | 'set' | 'map';
   readonly mapKeys?: readonly string[];
-  /** Strategic merge patch: the field by which elements are known. */
+  /** For strategic merge patches: the field that identifies an element. */
   readonly mergeKey?: string;
   /** Elements may not share the value of this field; validation says `Duplicate value`. */
   readonly unique?: string;

@@ -19,7 +19,7 @@ export function parseFieldQuery(text: string): FieldRequirements {
   return terms.map(readTerm);
 }
 
-/** `fields` answers the value of a selectable field; an absent one is the empty text. */
+/** `fields` returns the value of a selectable field, or the empty string if it is absent. */
 export function matchesFields(requirements: FieldRequirements, fields: (field: string) => string): boolean {
   for (const { field, operator, value } of requirements) {
     if ((fields(field) === value) !== (operator === '=')) return false;

@@ -1,7 +1,7 @@
 import { checkLabelValue, checkQualifiedName } from '../text/name-format.ts';
 import type { LabelRequirement, LabelRequirements } from './label-requirement.ts';
 
-/** A selector of a query that cannot be read. The message is for the client: answer it as `BadRequest`. */
+/** A selector in a query cannot be parsed. Return the message to the client as `BadRequest`. */
 export class SelectorError extends Error {
   constructor(message: string) {
     super(message);
@@ -82,7 +82,7 @@ function readTerm(reader: TokenReader): LabelRequirement {
   }
 }
 
-/** What stands after `=` may be nothing: `a=` and `a=,b` mean the empty value. */
+/** The value after `=` may be empty, as in `a=` and `a=,b`. */
 function exactValue(reader: TokenReader, key: string): string {
   const upcoming = reader.peek();
   return upcoming === undefined || upcoming === ',' ? '' : labelValue(key, reader.next());

@@ -10,7 +10,7 @@ const operators: Readonly<Record<string, LabelOperator>> = {
   Lt: 'lt',
 };
 
-/** A condition of a node selector as one on labels; what is no operator matches nothing. */
+/** Converts a node selector requirement to a label requirement. An unknown operator matches nothing. */
 export function nodeRequirement({ key, operator, values }: NodeSelectorRequirement): LabelRequirement {
   return { key, operator: operators[operator] ?? 'never', values: [...(values ?? [])].sort() };
 }

@@ -8,7 +8,7 @@ interface CronInterval {
   readonly everyMs: number;
 }
 
-/** The times of a schedule in the form of cron: what each field allows. */
+/** A cron schedule: the values that each field allows. */
 export interface CronFields {
   readonly kind: 'fields';
   readonly minutes: ReadonlySet<number>;
@@ -17,9 +17,12 @@ export interface CronFields {
   readonly months: ReadonlySet<number>;
   /** 0 is Sunday. */
   readonly weekdays: ReadonlySet<number>;
-  /** Both days and weekdays are limited: then either is enough. */
+  /** Both days and weekdays are restricted, so a date needs to match only one of them. */
   readonly eitherDay: boolean;
-  /** It names its hours, so it follows the wall clock when that is changed. Others follow the time that passes. */
+  /**
+   * The schedule lists specific hours, so it follows the wall clock across daylight saving changes. Others follow
+   * elapsed time.
+   */
   readonly hasFixedHours: boolean;
 }
 
@@ -27,7 +30,7 @@ interface CronField {
   readonly name: string;
   readonly min: number;
   readonly max: number;
-  /** Words for the numbers from `min` on. */
+  /** Names for the values, starting at `min`. */
   readonly words?: readonly string[];
 }
 
@@ -56,13 +59,13 @@ const everyPrefix = '@every ';
 /** Jobs are named after their minute, so there can be only one in each. */
 const intervalMinMs = 60_000;
 
-/** Undefined, or what is wrong. */
+/** Returns the error, or undefined if the schedule is valid. */
 export function cronScheduleFault(text: string): string | undefined {
   const schedule = parseCronSchedule(text);
   return typeof schedule === 'string' ? schedule : undefined;
 }
 
-/** Five fields, one of the shortcuts, or `@every DURATION`. Answers what is wrong as a text. */
+/** Parses five fields, a shortcut such as `@daily`, or `@every DURATION`. Returns an error as a string. */
 export function parseCronSchedule(text: string): CronSchedule | string {
   if (text.startsWith(everyPrefix)) return parseInterval(text.slice(everyPrefix.length));
   const parts = (shortcuts[text.trim()] ?? text).trim().split(/\s+/);
@@ -110,7 +113,7 @@ function parseField(text: string, field: CronField): ReadonlySet<number> | strin
 function parseRange(text: string, field: CronField): { first: number; last: number; step: number } | string {
   const [span = '', stepText, ...rest] = text.split('/');
   const step = stepText === undefined ? 1 : Number(stepText);
-  const wrong = `${JSON.stringify(text)} is no ${field.name}: a number from ${field.min} to ${field.max}, a range, a list or * is wanted`;
+  const wrong = `${JSON.stringify(text)} is not a valid ${field.name}: expected a number from ${field.min} to ${field.max}, a range, a list or *`;
   if (rest.length > 0 || !Number.isSafeInteger(step) || step < 1 || stepText === '') return wrong;
   // Kubernetes ignores the end of a range that begins with a star.
   if (/^[*?](?:-|$)/.test(span)) return { first: field.min, last: field.max, step };

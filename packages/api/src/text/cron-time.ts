@@ -4,12 +4,15 @@ import { civilFromDays, daysFromCivil } from './time.ts';
 const minuteMs = 60_000;
 const hourMs = 60 * minuteMs;
 const dayMs = 24 * hourMs;
-/** Beyond this no date fits any more, e.g. for the 30th of February. */
+/** The search limit, for schedules that never match, such as February 30. */
 const searchMaxMs = 5 * 366 * dayMs;
 /** No zone changes its clocks twice within this time, or by as much. */
 const changesApartMs = 2 * dayMs;
 
-/** Minutes are counted in two ways here: as moments, in milliseconds since the epoch, and as wall times, which are moments plus the zone's offset. */
+/**
+ * Times here are either instants, in milliseconds since the epoch, or wall times, which are instants plus the zone's
+ * offset.
+ */
 type OffsetAt = (ms: number) => number;
 
 /**
@@ -86,7 +89,7 @@ export function latestCronTime(
     const ms = first + Math.floor((untilMs - first) / schedule.everyMs) * schedule.everyMs;
     return { ms, isFirst: ms === first };
   }
-  // Of a long time only the end is walked through, as far back as it takes to find one.
+  // For a long interval, scan only its end, widening the window until a time is found.
   let latest = first;
   for (const backMs of [hourMs, dayMs, 32 * dayMs, 367 * dayMs]) {
     const fromMs = Math.max(afterMs, untilMs - backMs);

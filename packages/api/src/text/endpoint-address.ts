@@ -1,4 +1,4 @@
-/** Traffic to these addresses would leave the service's idea of a pod: it stays on the node or reaches many. */
+/** Rejects addresses that cannot be a pod's: traffic to them stays on the node or reaches many hosts. */
 export function checkEndpointAddress(ip: string): string | undefined {
   const lower = ip.toLowerCase();
   if (ip === '0.0.0.0' || lower === '::') return `may not be unspecified (${ip})`;

@@ -1,4 +1,4 @@
-/** IP addresses and networks as text. Numbers with leading zeros are refused: readers disagree about them. */
+/** IP addresses and networks as strings. Leading zeros are rejected, because parsers disagree about them. */
 
 export function isIpv4(text: string): boolean {
   const parts = text.split('.');

@@ -6,7 +6,7 @@ export interface IpNumber {
   readonly value: bigint;
 }
 
-/** Undefined when the text is no address. */
+/** Undefined if the string is not an IP address. */
 export function parseIpNumber(text: string): IpNumber | undefined {
   if (isIpv4(text)) return { bits: 32, value: fromParts(text.split('.').map(BigInt), 8n) };
   if (!isIpv6(text)) return undefined;
@@ -17,7 +17,7 @@ export function parseIpNumber(text: string): IpNumber | undefined {
   return { bits: 128, value: fromParts([...before, ...middle, ...after], 16n) };
 }
 
-/** The one way to write it (RFC 5952): small letters, the longest run of zeros left out. */
+/** The canonical form (RFC 5952): lowercase, with the longest run of zeros compressed. */
 export function ipNumberText({ bits, value }: IpNumber): string {
   if (bits === 32) return toParts(value, 4, 8n).join('.');
   const written = toParts(value, 8, 16n)
@@ -31,7 +31,7 @@ export function ipNumberText({ bits, value }: IpNumber): string {
   return `${written.slice(0, at).replace(/:$/, '')}::${written.slice(at + longest.length).replace(/^:/, '')}`;
 }
 
-/** The first address and the prefix length of a network such as `10.0.0.0/8`; undefined when the text is none. */
+/** The first address and prefix length of a network such as `10.0.0.0/8`; undefined if it is invalid. */
 export function parseNetwork(text: string): (IpNumber & { readonly prefix: number }) | undefined {
   const [address = '', length] = text.split('/');
   const number = parseIpNumber(address);
@@ -40,7 +40,7 @@ export function parseNetwork(text: string): (IpNumber & { readonly prefix: numbe
   return { bits: number.bits, value: (number.value >> hostBits) << hostBits, prefix: Number(length) };
 }
 
-/** What is unclear about a valid network whose address has bits set after the prefix. */
+/** The warning for a valid CIDR whose address has host bits set. */
 export function ambiguityOfCidr(text: string): string | undefined {
   const [network, address] = [parseNetwork(text), parseIpNumber(text.split('/')[0] ?? '')];
   if (network === undefined || address === undefined || network.value === address.value) return undefined;

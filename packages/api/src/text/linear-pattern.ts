@@ -1,8 +1,8 @@
 import { RE2JS } from 're2js';
 
 /**
- * A regular expression of a user, in the syntax of RE2. Matching takes time in proportion to the text, whatever the pattern:
- * JavaScript's own can take hours for a text of a hundred characters.
+ * A user's regular expression, in RE2 syntax. Matching takes linear time for any pattern, whereas JavaScript's engine
+ * can take hours for a hundred characters.
  */
 export interface LinearPattern {
   /** Whether it matches anywhere in the text. */
@@ -11,10 +11,10 @@ export interface LinearPattern {
   find(text: string, max: number): readonly string[];
 }
 
-/** Longer patterns are refused. */
+/** The maximum length of a pattern. */
 const patternLengthMax = 16_384;
 
-/** What is wrong with the pattern, when something is. */
+/** Compiles a pattern, or returns its error. */
 export function linearPattern(pattern: string): LinearPattern | { readonly fault: string } {
   if (pattern.length > patternLengthMax) return { fault: `pattern is longer than ${patternLengthMax} characters` };
   try {

@@ -1,6 +1,6 @@
 /**
- * The syntaxes of names. Each check answers undefined, or what is wrong in Kubernetes' words.
- * (RFC 1123 labels and subdomains, RFC 1035 labels, qualified names, label values.)
+ * Name validation: RFC 1123 labels and subdomains, RFC 1035 labels, qualified names and label values. Each check
+ * returns the error in Kubernetes' wording, or undefined.
  */
 
 const dnsLabel = /^[a-z0-9](?:[-a-z0-9]*[a-z0-9])?$/;
@@ -40,7 +40,7 @@ const qualifiedNameRule =
   "name part must consist of alphanumeric characters, '-', '_' or '.', and must start and end with an alphanumeric character " +
   "(e.g. 'MyName',  or 'my.name',  or '123-abc', regex used for validation is '([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]')";
 
-/** What may stand between two slashes of a URL: names of roles, e.g. `system:node`. */
+/** A valid URL path segment, such as the role name `system:node`. */
 export function checkPathSegment(text: string): string | undefined {
   if (text === '.' || text === '..') return `may not be '${text}'`;
   const forbidden = ['/', '%'].find((character) => text.includes(character));
@@ -60,7 +60,7 @@ export function checkDriverName(text: string): string | undefined {
   return text.length > 63 ? tooLong(63) : checkDnsSubdomain(text.toLowerCase());
 }
 
-/** Nearly all qualified names, in one look: an object may have tens of thousands. */
+/** A fast path for nearly all qualified names: an object may have tens of thousands. */
 const usualQualifiedName = /^(?:[a-z0-9]+(?:[-.][a-z0-9]+)*\/)?[A-Za-z0-9]+(?:[-._][A-Za-z0-9]+)*$/;
 
 /** Keys of labels, annotations, taints and resources: an optional DNS subdomain, a slash, and a name. */

@@ -4,7 +4,7 @@ const alphabet = 'bcdfghjklmnpqrstvwxz2456789';
 const nameLengthMax = 63;
 export const nameSuffixLength = 5;
 
-/** The random end of a generated name. `integer(below)` gives a whole number in [0, below). */
+/** The random suffix of a generated name. `integer(below)` returns an integer in [0, below). */
 export function nameSuffix(integer: (below: number) => number): string {
   let suffix = '';
   for (let at = 0; at < nameSuffixLength; at += 1) suffix += alphabet.charAt(integer(alphabet.length));

@@ -1,15 +1,15 @@
-/** One `-----BEGIN LABEL-----` with all up to its end. */
+/** One block, from `-----BEGIN LABEL-----` to its END line. */
 export interface PemBlock {
   readonly label: string;
   /** Base64 without white space. */
   readonly body: string;
-  /** Lines like `Proc-Type: 4,ENCRYPTED` stood before the body. */
+  /** Whether headers such as `Proc-Type: 4,ENCRYPTED` precede the body. */
   readonly hasHeaders: boolean;
 }
 
 const boundary = /^-----(BEGIN|END) ([^-]*)-----\s*$/;
 
-/** The blocks of a text (RFC 7468). What lies between them, and what has no end, counts for nothing. */
+/** Parses PEM blocks (RFC 7468). Text between blocks and unterminated blocks are ignored. */
 export function pemBlocks(text: string): readonly PemBlock[] {
   const blocks: PemBlock[] = [];
   let open: { readonly label: string; readonly lines: string[] } | undefined;

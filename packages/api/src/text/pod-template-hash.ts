@@ -2,9 +2,9 @@ import { sortedJson } from '../schema/sorted-json.ts';
 import { safeText } from './name-suffix.ts';
 
 /**
- * Names a pod template: the value of the label `pod-template-hash` and the end of a ReplicaSet's name. The same for
- * templates that are equal, in whatever order their keys stand. `collisionCount` is raised by the Deployment controller when two different
- * templates meet in one hash.
+ * The hash of a pod template: the value of the `pod-template-hash` label and the suffix of a ReplicaSet's name. It does
+ * not depend on key order. The Deployment controller increments `collisionCount` when two different templates have the
+ * same hash.
  */
 export function podTemplateHash(template: unknown, collisionCount?: number): string {
   let hash = fnv1a(0x811c9dc5, sortedJson(template));

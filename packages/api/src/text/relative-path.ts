@@ -1,4 +1,4 @@
-/** Paths inside volumes: relative, and never out of them. Answers undefined or what is wrong. */
+/** A path inside a volume must be relative and must not escape it. Returns the error, or undefined. */
 export function checkRelativePath(path: string): string | undefined {
   if (path.startsWith('/')) return 'must be a relative path';
   return checkNoStepUp(path);

@@ -1,4 +1,7 @@
-/** Times travel as RFC 3339 text; inside they are milliseconds since the Unix epoch. Conversions are pure arithmetic. */
+/**
+ * Times are RFC 3339 strings in the API, and milliseconds since the Unix epoch internally. Conversions are pure
+ * arithmetic.
+ */
 
 const dayMs = 86_400_000;
 const shape =
@@ -16,7 +19,7 @@ export function formatMicroTime(wallMs: number): string {
   return `${formatSeconds(seconds)}.${pad(micros, 6)}Z`;
 }
 
-/** Milliseconds since the epoch (with a fraction for finer texts), or undefined when the text is no RFC 3339 time. */
+/** Milliseconds since the epoch, possibly fractional; undefined if the string is not an RFC 3339 time. */
 export function parseTime(text: string): number | undefined {
   const parts = shape.exec(text);
   if (parts === null) return undefined;

@@ -10,19 +10,19 @@ interface Properties {
 }
 
 const flowEnds = ',]}';
-/** No plain text begins with one of these. */
+/** A plain scalar cannot start with one of these. */
 const reserved = ',[]{}#&*!|>\'"%@`';
 
-export const belongsToNothing = 'this belongs to nothing before it: look at the indentation and the quotes';
+export const belongsToNothing = 'unexpected content: check the indentation and the quotes';
 
 /**
- * Reads one document into nodes, in one pass. Blocks follow their indentation; what stands between quotes or brackets may go on
- * anywhere, as libyaml, and so kubectl, has it.
+ * Parses one document into nodes, in one pass. Blocks follow their indentation. As in libyaml, and so in kubectl,
+ * quoted and flow content may continue at any indentation.
  */
 export class NodeReader {
   readonly #cursor: TextCursor;
   readonly #budget: YamlBudget;
-  /** By name: what was called so last, and where it was. */
+  /** The latest definition of each anchor, with its offset. */
   readonly #anchors = new Map<string, { readonly node: YamlNode; readonly start: number }>();
 
   constructor(cursor: TextCursor, budget: YamlBudget) {
@@ -30,14 +30,14 @@ export class NodeReader {
     this.#budget = budget;
   }
 
-  /** The node of the whole document; the cursor stands at its beginning, or behind `---`. */
+  /** Parses the root node. The cursor is at the start of the document, or after `---`. */
   read(isBehindMarker: boolean): YamlNode {
     return this.#blockNode({ indent: -1, mayNest: !isBehindMarker, mayBeFlush: false });
   }
 
   /**
-   * The node that comes next in a block whose column is `indent`; an empty text when nothing does. `mayNest`: another block may begin in
-   * this very line, as behind a dash. `mayBeFlush`: a list may stand as far left as the key that it belongs to.
+   * Parses the next node of a block at column `indent`; an empty scalar if there is none. `mayNest`: another block may
+   * start on this line, as after a dash. `mayBeFlush`: a list may have the same indentation as its key.
    */
   #blockNode(place: { readonly indent: number; readonly mayNest: boolean; readonly mayBeFlush: boolean }): YamlNode {
     const cursor = this.#cursor;
@@ -61,7 +61,7 @@ export class NodeReader {
     return this.#isKey(lineStart) ? this.#blockMap(column, mayNest, node) : node;
   }
 
-  /** A list, a map, or a single node; the cursor stands at its first character. */
+  /** Parses a list, a map or a single node. The cursor is at its first character. */
   #blockContent(indent: number, column: number, mayNest: boolean): YamlNode {
     const cursor = this.#cursor;
     if (cursor.isAtIndicator('-')) return this.#blockList(column, mayNest);
@@ -82,7 +82,7 @@ export class NodeReader {
   #blockList(column: number, mayNest: boolean): YamlNode {
     const cursor = this.#cursor;
     const start = cursor.position;
-    if (!mayNest) cursor.fail('a list begins on a line of its own, not behind a key');
+    if (!mayNest) cursor.fail('a list must start on its own line, not after a key');
     cursor.refuseTab();
     const items: YamlNode[] = [];
     return this.#budget.within(cursor, () => {
@@ -97,12 +97,12 @@ export class NodeReader {
     });
   }
 
-  /** `first` is the first key when it has been read already; the cursor then stands at its colon. */
+  /** `first` is the first key if it has already been read; the cursor is then at its colon. */
   #blockMap(column: number, mayNest: boolean, first?: YamlNode): YamlNode {
     const cursor = this.#cursor;
     const start = first?.start ?? cursor.position;
     if (!mayNest)
-      cursor.fail('a map cannot begin here: put the text in quotes, or the map on a line of its own', start);
+      cursor.fail('a map cannot begin here: put the value in quotes, or the map on a line of its own', start);
     cursor.refuseTab();
     const pairs: YamlPair[] = [];
     return this.#budget.within(cursor, () => {
@@ -150,7 +150,7 @@ export class NodeReader {
     return properties === undefined ? key : this.#described(key, properties);
   }
 
-  /** Text, an alias, or what stands in brackets. */
+  /** Parses a scalar, an alias or a flow collection. */
   #inlineNode(indent: number): YamlNode {
     const cursor = this.#cursor;
     const first = cursor.text[cursor.position] ?? '';
@@ -180,7 +180,7 @@ export class NodeReader {
         if (!isBlankOrEnd(cursor.code(1))) break;
         return cursor.fail(`a value cannot begin with "${first} "`);
       default:
-        if (reserved.includes(first)) cursor.fail(`a text that begins with ${first} needs quotes`);
+        if (reserved.includes(first)) cursor.fail(`a value that begins with ${first} needs quotes`);
     }
     return { kind: 'text', start, text: readPlainText(cursor, context), isPlain: true };
   }
@@ -216,7 +216,7 @@ export class NodeReader {
     });
   }
 
-  /** What stands between commas up to the closing bracket; the last comma may be one too many. */
+  /** Parses comma-separated entries up to the closing bracket. A trailing comma is allowed. */
   #flowEntries(close: ']' | '}', readEntry: () => void): void {
     const cursor = this.#cursor;
     const open = cursor.position++;
@@ -229,7 +229,7 @@ export class NodeReader {
       cursor.skip();
       if (cursor.text[cursor.position] === ',') cursor.position++;
       else if (cursor.isAtDocumentEnd()) cursor.fail(`the closing ${close} is missing`, open);
-      else if (cursor.text[cursor.position] !== close) cursor.fail(`a comma or ${close} must stand here`);
+      else if (cursor.text[cursor.position] !== close) cursor.fail(`expected a comma or ${close}`);
     }
     cursor.position++;
   }
@@ -245,7 +245,7 @@ export class NodeReader {
     const key = this.#flowNode();
     cursor.skip();
     const isPair = cursor.text[cursor.position] === ':';
-    if (cursor.position === start) cursor.fail('a value must stand here');
+    if (cursor.position === start) cursor.fail('expected a value');
     if (!isPair) return { key, value: isExplicit ? emptyNode(cursor.position) : undefined };
     cursor.position++;
     cursor.skip();
@@ -285,11 +285,11 @@ export class NodeReader {
     return anchor === undefined && tag === undefined ? undefined : { anchor, tag, start };
   }
 
-  /** What stands behind `&`, `*` or `!`. */
+  /** The name after `&`, `*` or `!`. */
   #name(form = /[^\s,[\]{}:]+/y): string {
     const cursor = this.#cursor;
     form.lastIndex = cursor.position + 1;
-    const name = form.exec(cursor.text)?.[0] ?? cursor.fail(`a name must stand behind ${cursor.text[cursor.position]}`);
+    const name = form.exec(cursor.text)?.[0] ?? cursor.fail(`expected a name after ${cursor.text[cursor.position]}`);
     cursor.position += 1 + name.length;
     return name;
   }
@@ -299,13 +299,13 @@ export class NodeReader {
     const start = cursor.position;
     const name = this.#name();
     const target =
-      this.#anchors.get(name)?.node ?? cursor.fail(`nothing before this is called &${excerpt(name)}`, start);
+      this.#anchors.get(name)?.node ?? cursor.fail(`unknown anchor &${excerpt(name)}`, start);
     return { kind: 'alias', start, target };
   }
 
   #described(node: YamlNode, { anchor, start, tag }: Properties): YamlNode {
     const described = tag === undefined ? node : { ...node, tag };
-    // A name that was given again within the node itself stays with the later one.
+    // If the anchor was redefined inside the node, the later definition wins.
     if (anchor !== undefined && !((this.#anchors.get(anchor)?.start ?? -1) > start))
       this.#anchors.set(anchor, { node: described, start });
     return described;

@@ -5,35 +5,38 @@ import { excerpt, type TextCursor } from './text-cursor.ts';
 import { type Meaning, plainMeaning } from './text-meaning.ts';
 import type { MapNode, TextNode, YamlBudget, YamlNode } from './yaml-node.ts';
 
-/** A key that stands twice in one map; the last one counts. */
+/** A duplicate key in a map. The last value wins. */
 export interface DuplicateKey {
   /** `spec.containers[0].image` */
   readonly path: string;
   /** The last step of the path. */
   readonly key: string;
-  /** Characters from the beginning of the text to the later one. */
+  /** The offset of the later key. */
   readonly start: number;
 }
 
-/** Reports are cut off here; more help nobody. */
+/** The maximum number of duplicates that are reported. */
 const duplicatesMax = 100;
 
 type Values = Record<string, unknown>;
 
-/** What a word without quotes is: what it looks like (a number, a truth value, nothing), or a text unless it is nothing. */
+/**
+ * How unquoted scalars are resolved: `typed` as numbers, booleans or null where they look like one; `text` as strings,
+ * except null.
+ */
 export type PlainForm = 'typed' | 'text';
 
-/** Turns the nodes of one document into what JSON can say; aliases are written out. */
+/** Converts the nodes of one document to JSON values, expanding aliases. */
 export class PlainValues {
   readonly #cursor: TextCursor;
   readonly #budget: YamlBudget;
   readonly #plain: PlainForm;
   readonly #path: (string | number)[] = [];
-  /** Repeated text was reported where it stands. */
+  /** The alias depth. Duplicates inside aliases were already reported at the anchor. */
   #aliases = 0;
   readonly duplicates: DuplicateKey[] = [];
 
-  /** `cursor` is that of the text, for places of mistakes. */
+  /** `cursor` is used only for error positions. */
   constructor(cursor: TextCursor, budget: YamlBudget, plain: PlainForm) {
     this.#cursor = cursor;
     this.#budget = budget;
@@ -90,7 +93,7 @@ export class PlainValues {
       this.duplicates.push({ path: joinPath(this.#path), key: String(this.#path.at(-1)), start });
   }
 
-  /** What is merged replaces what stands before it, and the first of several maps comes before the others. */
+  /** Merged keys override earlier ones. Among several merged maps, the first takes precedence. */
   #merge(values: Values, node: YamlNode): void {
     const target = resolved(node);
     const maps = target.kind === 'list' ? target.items.toReversed().map(resolved) : [target];
@@ -105,9 +108,9 @@ export class PlainValues {
 
   #keyText(key: YamlNode): string {
     const node = resolved(key);
-    if (node.kind !== 'text') return this.#cursor.fail('a key must be a text', key.start);
+    if (node.kind !== 'text') return this.#cursor.fail('a key must be a string', key.start);
     const value = this.#meaning(node);
-    if (value === null) return this.#cursor.fail('a key must be a text, got nothing', key.start);
+    if (value === null) return this.#cursor.fail('a key must be a string, got null', key.start);
     if (typeof value !== 'number' || Number.isFinite(value)) return String(value);
     return node.text;
   }
@@ -115,7 +118,7 @@ export class PlainValues {
   #textValue(node: TextNode): Meaning {
     const value = this.#meaning(node);
     if (typeof value === 'number' && !Number.isFinite(value))
-      this.#cursor.fail(`no field takes ${excerpt(node.text)}: put it in quotes if it is a text`, node.start);
+      this.#cursor.fail(`${excerpt(node.text)} is not a finite number: put it in quotes if it is a string`, node.start);
     return value;
   }
 
@@ -126,10 +129,10 @@ export class PlainValues {
     const meaning = plainMeaning(text);
     if (type === undefined && this.#plain === 'text') return meaning === null ? null : text;
     const isOfType = type === undefined || typesOfTags.get(type)?.(meaning) === true;
-    return isOfType ? meaning : this.#cursor.fail(`${JSON.stringify(excerpt(text))} is no ${type}`, start);
+    return isOfType ? meaning : this.#cursor.fail(`${JSON.stringify(excerpt(text))} is not a valid ${type}`, start);
   }
 
-  /** JSON has no bytes: they are the text that they spell. */
+  /** JSON has no binary type, so the bytes are decoded as a string. */
   #binaryText(text: string, start: number): string {
     const plain = text.replaceAll(/\s/g, '');
     const fault = base64Fault(plain);
@@ -155,7 +158,7 @@ function isMergeKey(key: YamlNode): boolean {
   return key.kind === 'text' && key.isPlain && key.text === '<<' && (key.tag === undefined || key.tag === '!!merge');
 }
 
-/** Also for `__proto__`, which is a key like any other in a text. */
+/** Also handles `__proto__`, which is an ordinary key in YAML. */
 function set(values: Values, name: string, value: unknown): void {
   if (name !== '__proto__') values[name] = value;
   else Object.defineProperty(values, name, { value, configurable: true, enumerable: true, writable: true });

@@ -1,10 +1,10 @@
 import { isBlank, isBlankOrEnd, isLineEnd, type TextCursor } from './text-cursor.ts';
 
-/** Where a plain text stands. */
+/** The context of a plain scalar. */
 export interface PlainContext {
-  /** Column of the block around it; lines that go on stand further right. */
+  /** The column of the enclosing block. Continuation lines are indented further. */
   readonly indent: number;
-  /** Between brackets, where more characters end a text. */
+  /** Inside a flow collection, where more characters terminate a scalar. */
   readonly inFlow: boolean;
 }
 
@@ -12,7 +12,7 @@ const flowEnds = new Set([...',[]{}'].map((character) => character.charCodeAt(0)
 const colon = 0x3a;
 const hash = 0x23;
 
-/** A text without quotes. Its lines are joined by spaces, an empty line between them is a line's end. */
+/** Reads an unquoted scalar. Its lines are joined by spaces, and an empty line becomes a line break. */
 export function readPlainText(cursor: TextCursor, { indent, inFlow }: PlainContext): string {
   let text = '';
   for (;;) {
@@ -46,7 +46,7 @@ function isFlowToken(cursor: TextCursor): boolean {
   return flowEnds.has(cursor.code()) || cursor.isAtIndicator(':');
 }
 
-/** Goes over line ends and the blanks around them, and gives what they are in a folded text. */
+/** Skips line breaks and the blanks around them, and returns their folded form. */
 function foldLines(cursor: TextCursor): string {
   let count = 0;
   cursor.skipBlanks();
@@ -58,12 +58,12 @@ function foldLines(cursor: TextCursor): string {
   return foldedBreaks(count);
 }
 
-/** One line end between two lines is a space, of more the first is left out. */
+/** A single line break folds to a space. Of several, the first is dropped. */
 function foldedBreaks(count: number): string {
   return count === 1 ? ' ' : '\n'.repeat(Math.max(0, count - 1));
 }
 
-/** `'it''s'`; the cursor stands at the first quote. */
+/** `'it''s'`; the cursor is at the first quote. */
 export function readSingleQuoted(cursor: TextCursor): string {
   return readQuoted(cursor, "'", () => {
     if (cursor.text[cursor.position + 1] !== "'") return undefined;
@@ -72,12 +72,12 @@ export function readSingleQuoted(cursor: TextCursor): string {
   });
 }
 
-/** `"a\tb"`; the cursor stands at the first quote. */
+/** `"a\tb"`; the cursor is at the first quote. */
 export function readDoubleQuoted(cursor: TextCursor): string {
   return readQuoted(cursor, '"', () => (cursor.text[cursor.position] === '\\' ? readEscape(cursor) : undefined));
 }
 
-/** `special` reads what is more than itself, and answers undefined at the closing quote. */
+/** `special` reads an escape sequence, and returns undefined at the closing quote. */
 function readQuoted(cursor: TextCursor, quote: '"' | "'", special: () => string | undefined): string {
   const open = cursor.position++;
   let text = '';
@@ -143,7 +143,7 @@ function readEscape(cursor: TextCursor): string {
   }
   const letter = cursor.text[cursor.position++] ?? '';
   const digits = escapeDigits[letter];
-  if (digits === undefined) return escapes[letter] ?? cursor.fail(`\\${letter} is no escape of YAML`, start);
+  if (digits === undefined) return escapes[letter] ?? cursor.fail(`\\${letter} is not a valid YAML escape sequence`, start);
   const hex = cursor.text.slice(cursor.position, cursor.position + digits);
   const code = /^[0-9a-fA-F]+$/.test(hex) && hex.length === digits ? Number.parseInt(hex, 16) : Number.NaN;
   if (!(code <= 0x10ffff)) cursor.fail(`\\${letter} needs ${digits} hexadecimal digits of a character`, start);
@@ -151,20 +151,20 @@ function readEscape(cursor: TextCursor): string {
   return digits === 4 ? String.fromCharCode(code) : String.fromCodePoint(code);
 }
 
-/** What stands behind `|` and `>`. */
+/** The header of a block scalar, after `|` or `>`. */
 interface BlockHeader {
   readonly folded: boolean;
   readonly chomping: '' | '-' | '+';
-  /** Columns beyond the block around it, when they are told. */
+  /** The explicit indentation, relative to the enclosing block. */
   readonly deeper: number | undefined;
 }
 
-/** The lines behind `|` or `>`, where the cursor stands; `indent` is the column of the block around them. */
+/** Reads a block scalar. The cursor is at `|` or `>`, and `indent` is the column of the enclosing block. */
 export function readBlockText(cursor: TextCursor, indent: number): string {
   const header = readHeader(cursor);
   const told = header.deeper === undefined ? undefined : Math.max(indent, 0) + header.deeper;
   let text = '';
-  /** Line ends since the last line that says something. */
+  /** The line breaks since the last non-empty line. */
   let breaks = 0;
   let column = told;
   let wasIndented = false;
@@ -190,7 +190,7 @@ export function readBlockText(cursor: TextCursor, indent: number): string {
     breaks = 1;
     if (cursor.position < cursor.text.length) cursor.newLine();
   }
-  // What comes next stands in this line: its indentation counts.
+  // The next node is on this line, so return to its indentation.
   if (cursor.position < cursor.text.length) cursor.position = cursor.lineStart;
   if (header.chomping === '+') return text + '\n'.repeat(breaks);
   return header.chomping === '-' || text === '' || breaks === 0 ? text : `${text}\n`;
@@ -210,10 +210,10 @@ function readHeader(cursor: TextCursor): BlockHeader {
   if (before !== '' && after !== '') cursor.fail(badHeader, start);
   cursor.skipBlanks();
   if (cursor.code() === hash) cursor.skipToLineEnd();
-  if (!isLineEnd(cursor.code())) cursor.fail('the text of | and > begins on the next line');
+  if (!isLineEnd(cursor.code())) cursor.fail('the content of a | or > block must start on the next line');
   if (cursor.position < cursor.text.length) cursor.newLine();
   const chomping = (before || after) as BlockHeader['chomping'];
   return { folded, chomping, deeper: digit === '' || digit === undefined ? undefined : Number(digit) };
 }
 
-const badHeader = 'behind | or > may stand one digit from 1 to 9, and - or +';
+const badHeader = '| or > may be followed only by one digit from 1 to 9, and - or +';

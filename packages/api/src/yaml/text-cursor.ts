@@ -1,10 +1,10 @@
-/** Where something stands in a text; both count from 1. */
+/** A position in a text. Line and column start at 1. */
 export interface TextPlace {
   readonly line: number;
   readonly column: number;
 }
 
-/** A text that is no YAML, or more than is taken; the message is for whoever wrote it. */
+/** The text is not valid YAML or exceeds a limit. The message is meant for its author. */
 export class YamlError extends Error {
   readonly place: TextPlace;
 
@@ -21,19 +21,19 @@ const carriageReturn = 0x0d;
 const space = 0x20;
 const hash = 0x23;
 
-const tabMessage = 'a tab stands where spaces must indent';
+const tabMessage = 'tabs cannot be used for indentation; use spaces';
 
 export const isLineEnd = (code: number): boolean => code === lineFeed || code === carriageReturn || Number.isNaN(code);
 export const isBlank = (code: number): boolean => code === space || code === tab;
 export const isBlankOrEnd = (code: number): boolean => isBlank(code) || isLineEnd(code);
 
-/** A place in a text that moves forward only, and knows the line it is in. */
+/** A forward-only position in a text that tracks the current line. */
 export class TextCursor {
   readonly text: string;
   position = 0;
-  /** Where the present line begins. */
+  /** The offset of the current line. */
   lineStart = 0;
-  /** Since the last line began, or since the last call of `skip`: where a tab stood first. */
+  /** The offset of the first tab since the start of the line or the last call of `skip`. */
   #tabAt: number | undefined;
 
   constructor(text: string) {
@@ -45,12 +45,12 @@ export class TextCursor {
     return this.position - this.lineStart;
   }
 
-  /** The character there as a number, or NaN behind the end. */
+  /** The character code at the position, or NaN past the end. */
   code(ahead = 0): number {
     return this.text.charCodeAt(this.position + ahead);
   }
 
-  /** One of the characters `-`, `?` and `:` that stands for itself: a blank or the line's end follows. */
+  /** Whether `-`, `?` or `:` is an indicator here: a blank or line break follows. */
   isAtIndicator(character: '-' | '?' | ':'): boolean {
     return this.text[this.position] === character && isBlankOrEnd(this.code(1));
   }
@@ -65,7 +65,7 @@ export class TextCursor {
     return this.column === 0 && this.text.startsWith(marker, this.position) && isBlankOrEnd(this.code(3));
   }
 
-  /** Goes over one line end, of any system. */
+  /** Skips one line break: LF, CRLF or CR. */
   newLine(): void {
     this.position += this.code() === carriageReturn && this.code(1) === lineFeed ? 2 : 1;
     this.lineStart = this.position;
@@ -75,7 +75,7 @@ export class TextCursor {
     while (isBlank(this.code())) this.position++;
   }
 
-  /** Goes to what comes next, over blanks, comments and empty lines; true when it stands on another line. */
+  /** Skips blanks, comments and empty lines. Returns whether it moved to another line. */
   skip(): boolean {
     const { lineStart } = this;
     this.#tabAt = undefined;
@@ -95,7 +95,7 @@ export class TextCursor {
     while (!isLineEnd(this.code())) this.position++;
   }
 
-  /** What begins here gives those behind it their indentation, which is not to be guessed from a tab. */
+  /** A block that starts here sets the indentation of what follows, which a tab would make ambiguous. */
   refuseTab(): void {
     if (this.#tabAt !== undefined) this.fail(tabMessage, this.#tabAt);
   }
@@ -109,10 +109,10 @@ export class TextCursor {
   }
 }
 
-/** What looks like syntax but is text, so that reading fails some lines later, where nothing is wrong. */
+/** Text that looks like syntax but is not, so that parsing fails a few lines later, where nothing is wrong. */
 const lookalikes: readonly (readonly [RegExp, string])[] = [
   [/(?:^ *-?|:)\u00a0/m, 'has a no-break space (U+00A0), as text copied from a web page may: type a plain one'],
-  [/^[ \t]*\/[/*]/m, 'is no comment: only # begins one'],
+  [/^[ \t]*\/[/*]/m, 'is not a comment: comments start with #'],
 ];
 const hintReachCharacters = 200;
 
@@ -139,7 +139,7 @@ export function placeIn(text: string, position: number): TextPlace {
   return { line, column: position - lineStart + 1 };
 }
 
-/** As much of a text as a message can hold. */
+/** Truncates a text for an error message. */
 export function excerpt(text: string): string {
   return text.length > 60 ? `${text.slice(0, 60)}…` : text;
 }

@@ -1,6 +1,6 @@
 import { int64Of } from '../schema/int64.ts';
 
-/** What a text without quotes may stand for. */
+/** The value that a plain scalar resolves to. */
 export type Meaning = string | number | bigint | boolean | null;
 
 const words: ReadonlyMap<string, Meaning> = new Map<string, Meaning>([
@@ -23,8 +23,8 @@ const prefixed = /^([-+]?)0([bB][01]+|[oO]?[0-7]+|[xX][0-9a-fA-F]+)$/;
 const decimal = /^[-+]?(?:\.[0-9]+|[0-9]+(?:\.[0-9]*)?)(?:[eE][-+]?[0-9]+)?$/;
 
 /**
- * The YAML of Kubernetes is 1.1 without its dates and times, and with the `0o17` of 1.2: `yes` is true, `0777` is 511, while `12:30` and `.`
- * are texts.
+ * Kubernetes uses YAML 1.1 without dates and times, plus the `0o17` of 1.2: `yes` is true and `0777` is 511, while
+ * `12:30` and `.` are strings.
  */
 export function plainMeaning(text: string): Meaning {
   if (text.length <= 5) {
@@ -44,7 +44,7 @@ export function plainMeaning(text: string): Meaning {
 /** A 64-bit integer has at most this many characters, in binary with its prefix. */
 const digitsMax = 66;
 
-/** `literal` as the language writes it; a number that is too large for any is a text. */
+/** `literal` is in JavaScript syntax. A number that is too large to represent stays a string. */
 function wholeNumber(literal: string, sign: string | undefined, text: string): Meaning {
   const number = Number(literal);
   if (number > Number.MAX_SAFE_INTEGER && literal.length <= digitsMax)

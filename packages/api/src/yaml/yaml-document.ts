@@ -5,15 +5,15 @@ import { type YamlBounds, YamlBudget, type YamlNode } from './yaml-node.ts';
 
 /** One document of a YAML text. */
 export interface YamlDocument {
-  /** What JSON can say of it. */
+  /** The document as a JSON value. */
   readonly value: unknown;
-  /** The same as it is written, with tags, anchors and merges, for whoever has a meaning of their own for them. */
+  /** The syntax tree, with tags, anchors and merge keys, for callers that interpret them differently. */
   readonly root: YamlNode;
-  /** Paths and places of keys that stand twice in one map; the last one counts. */
+  /** The paths and positions of duplicate keys. The last value wins. */
   readonly duplicates: readonly { readonly path: string; readonly key: string; readonly place: TextPlace }[];
   /**
-   * Where a field stands, called as validation calls it (`spec.containers[0].image`); the nearest one around it when it is not written
-   * down.
+   * The position of a field, given its validation path (`spec.containers[0].image`). For a field that is not in the
+   * text, that of its nearest ancestor.
    */
   placeOf(fieldPath: string): TextPlace;
   /** Where a node of `root` begins. */
@@ -21,13 +21,13 @@ export interface YamlDocument {
 }
 
 /**
- * Reads YAML as kubectl does, JSON included: the one reader for all that people write. Documents that hold nothing are left out; objects in
- * braces may follow each other without `---`. Throws a `YamlError` at the first mistake, or once there is more than `bounds` allow.
- * `plain: 'text'` is for files that hold nothing but texts: `no` and `12` are texts too.
+ * Parses YAML or JSON as kubectl does; all user input goes through it. Empty documents are skipped, and objects in
+ * braces may follow each other without `---`. Throws a `YamlError` at the first error, or when `bounds` are exceeded.
+ * With `plain: 'text'`, scalars such as `no` and `12` stay strings.
  */
 export function readYaml(text: string, bounds: YamlBounds, plain: PlainForm = 'typed'): readonly YamlDocument[] {
   const cursor = new TextCursor(text);
-  // What is written, and what it stands for once aliases are written out.
+  // One budget for the source, and one for the result of expanding aliases.
   const [written, meant] = [new YamlBudget(bounds), new YamlBudget(bounds)];
   const documents: YamlDocument[] = [];
   for (;;) {
@@ -62,7 +62,7 @@ function documentOf(node: YamlNode, values: PlainValues, text: string): YamlDocu
   };
 }
 
-/** The key of the field, the element of a list, or the nearest thing around it. */
+/** The offset of the field's key or list element, or of its nearest ancestor. */
 function startOf(root: YamlNode, fieldPath: string): number {
   let { start } = root;
   let value = root;
@@ -84,13 +84,15 @@ function startOf(root: YamlNode, fieldPath: string): number {
   return start;
 }
 
-/** Files of Windows may be UTF-16: the mark at their beginning says so. */
+/** Files from Windows may be UTF-16, indicated by a byte order mark. */
 const encodings: readonly { readonly name: string; readonly mark: readonly number[] }[] = [
   { name: 'utf-16le', mark: [0xff, 0xfe] },
   { name: 'utf-16be', mark: [0xfe, 0xff] },
 ];
 
-/** Bytes of a file or a body as text, in the encoding that their mark tells, else UTF-8. Throws a `YamlError` when they are not. */
+/**
+ * Decodes bytes in the encoding of their byte order mark, by default UTF-8. Throws a `YamlError` if they are invalid.
+ */
 export function decodeYamlText(bytes: Uint8Array): string {
   const encoding = encodings.find(({ mark }) => mark.every((byte, index) => bytes[index] === byte))?.name ?? 'utf-8';
   try {

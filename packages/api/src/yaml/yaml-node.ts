@@ -1,19 +1,19 @@
 import type { TextCursor } from './text-cursor.ts';
 
-/** What a text is made of, before anybody asks what it means. */
+/** A node of the syntax tree, before scalars are resolved. */
 export type YamlNode = TextNode | MapNode | ListNode | AliasNode;
 
 interface Placed {
-  /** Characters from the beginning of the text. */
+  /** The offset in the text. */
   readonly start: number;
-  /** `!!str`, `!mine`; absent when the text does not say. */
+  /** The explicit tag, e.g. `!!str`. */
   readonly tag?: string;
 }
 
 export interface TextNode extends Placed {
   readonly kind: 'text';
   readonly text: string;
-  /** Without quotes: it may mean a number, a truth value or nothing. */
+  /** Unquoted, so it may resolve to a number, a boolean or null. */
   readonly isPlain: boolean;
 }
 
@@ -37,9 +37,9 @@ export interface AliasNode extends Placed {
   readonly target: YamlNode;
 }
 
-/** How much a text may hold. */
+/** The size limits for a text. */
 export interface YamlBounds {
-  /** Maps and lists within each other. */
+  /** The nesting depth of maps and lists. */
   readonly depth: number;
   /** Documents, and members of their maps and lists; those that aliases repeat count each time. */
   readonly entries: number;
@@ -49,7 +49,7 @@ export function emptyNode(start: number): TextNode {
   return { kind: 'text', start, text: '', isPlain: true };
 }
 
-/** Counts while a text is read, so that one that holds too much is not read to its end. */
+/** Enforces the limits while parsing, so that an oversized text is rejected early. */
 export class YamlBudget {
   readonly #bounds: YamlBounds;
   #depth = 0;

@@ -1,19 +1,19 @@
 import { plainMeaning } from './text-meaning.ts';
 
-/** What no text may hold outside of quotes: control characters, and the line ends of YAML 1.1 that others read as such. */
+/** Characters that need quoting: control characters, and the additional line breaks of YAML 1.1. */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for.
 const unprintable = /[\x00-\x08\x0b-\x1f\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]|\p{Surrogate}/u;
-/** Beginnings, ends and parts that mean something else without quotes. */
+/** Prefixes, suffixes and substrings that are syntax if unquoted. */
 const marked = /^[-?:](?:\s|$)|^[,[\]{}#&*!|>'"%@`=\s]|^(?:---|\.\.\.)|:(?:\s|$)|\s#|\s$|^<<$/;
-/** Times, dates and stray dots: numbers and dates to other readers of YAML 1.1. */
+/** Times, dates and stray dots, which other YAML 1.1 parsers read as numbers or dates. */
 const numberElsewhere = /^[-+]?\d[\d_]*(?::[0-5]?\d)+(?:\.\d*)?$|^\d{4}-\d\d?-\d\d?(?:[Tt\s]|$)|^[-+]?[._]+$/;
 
-/** Plain values as YAML that every reader of 1.1 or 1.2, kubectl and `readYaml` among them, takes for the same values. */
+/** Formats JSON values as YAML that every 1.1 or 1.2 parser, including kubectl and `readYaml`, reads back unchanged. */
 export function formatYaml(value: unknown): string {
   return `${blockOf(value, 0).replace(/^\n/, '')}\n`;
 }
 
-/** What stands behind `key:` or `-`: a text in the same line, or a block that begins with a line's end. */
+/** The text after `key:` or `-`: a scalar on the same line, or a block that starts with a line break. */
 function blockOf(value: unknown, depth: number): string {
   if (typeof value === 'string') return textOf(value, depth);
   if (typeof value !== 'object' || value === null) return String(value ?? null);
@@ -38,7 +38,7 @@ function keyOf(key: string): string {
 
 function textOf(text: string, depth: number): string {
   if (!text.includes('\n')) return needsQuotes(text) ? quoted(text) : text;
-  // A first line that is empty or indented would need its indentation told; trailing blanks get lost in editors.
+  // An empty or indented first line would need an indentation indicator, and editors strip trailing blanks.
   if (unprintable.test(text) || /^\s|[ \t](?:\n|$)/.test(text)) return quoted(text);
   const indent = '  '.repeat(Math.max(depth, 1));
   const chomping = text.endsWith('\n\n') ? '+' : text.endsWith('\n') ? '' : '-';

@@ -14,7 +14,7 @@ interface Recorded {
   readonly out: { readonly allowed: boolean; readonly reason: string };
 }
 
-/** What Kubernetes' own library answered. */
+/** Results recorded from Kubernetes' own library. */
 const recorded = JSON.parse(
   readFileSync(new URL('../fixtures/pod-security.json', import.meta.url), 'utf8'),
 ) as readonly Recorded[];
@@ -24,7 +24,7 @@ test.each(recorded)('$name', ({ in: { level, pod, version = 'latest' }, out }) =
   expect({ allowed: found.length === 0, reason: found.map(({ reason }) => reason).join(', ') }).toEqual(out);
 });
 
-test('a refusal says which containers have to be changed, and how', () => {
+test('a denial names the containers that must be changed, and how', () => {
   const spec = {
     containers: [{ name: 'a' }, { name: 'b', securityContext: { privileged: true } }],
   } as object as Pod['spec'];
@@ -33,7 +33,7 @@ test('a refusal says which containers have to be changed, and how', () => {
   );
 });
 
-test('a level that does not exist lets no pod in, and warns of none', () => {
+test('an unknown level denies every pod and warns about none', () => {
   const labels = { 'pod-security.kubernetes.io/enforce': 'strict', 'pod-security.kubernetes.io/warn': 'strict' };
   expect([podSecurityPolicy(labels, 'enforce').level, podSecurityPolicy(labels, 'warn').level]).toEqual([
     'restricted',

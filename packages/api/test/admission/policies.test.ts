@@ -29,7 +29,7 @@ interface Recorded {
   readonly out: object;
 }
 
-/** What Kubernetes' own libraries answered. */
+/** Results recorded from Kubernetes' own libraries. */
 const recorded = JSON.parse(
   readFileSync(new URL('../fixtures/admission-policies.json', import.meta.url), 'utf8'),
 ) as readonly Recorded[];

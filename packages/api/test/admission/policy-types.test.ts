@@ -44,11 +44,11 @@ test.each([
   ['object.spec.masts > 1 && object.metadata.name != object.spec.name', ['boats']],
   ['object.spec.nothing', ['*']],
   ['object.spec.nothing', ['fleets']],
-])('%s fits %s', (expression, resources) => {
+])('%s type-checks against %s', (expression, resources) => {
   expect(warnings(expression, resources)).toEqual([]);
 });
 
-test('a field that the objects do not have is told, for each kind that lacks it', () => {
+test('an undefined field is reported for each kind that lacks it', () => {
   const expression = 'object.spec.replicas > 1 && object.spec.masts > 1';
   expect(warnings(expression, ['deployments', 'daemonsets'])).toEqual([
     "spec.validations[0].expression: apps/v1, Kind=Deployment: ERROR: <input>:1:40: undefined field 'masts'\n" +
@@ -56,7 +56,7 @@ test('a field that the objects do not have is told, for each kind that lacks it'
   ]);
 });
 
-test('types go through variables', () => {
+test('types propagate through variables', () => {
   const variables = [{ name: 'masts', expression: 'object.spec.masts' }];
   expect(warnings("variables.masts == 'two'", ['boats'], { variables })).toEqual([
     expect.stringContaining("example.com/v1, Kind=Boat: ERROR: <input>:1:17: found no matching overload for '_==_'"),

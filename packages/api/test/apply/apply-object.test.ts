@@ -5,7 +5,7 @@ import { History, type Step } from './steps.ts';
 const data = (fields: Readonly<Record<string, string>>): Step['object'] => ({ data: fields });
 const podWith = (...containers: readonly object[]): Step['object'] => ({ spec: { containers } });
 
-test('who applies owns what it says; what it says no more is removed', () => {
+test('an applier owns the fields it sets, and fields it omits later are removed', () => {
   const map = new History('configmaps');
   map.take({ apply: 'red', object: data({ a: '1', b: '1' }) });
   expect(map.owners).toEqual({ 'red Apply': { 'f:data': { 'f:a': {}, 'f:b': {} } } });
@@ -14,7 +14,7 @@ test('who applies owns what it says; what it says no more is removed', () => {
   expect(map.owners).toEqual({});
 });
 
-test('two may say the same; another value is a conflict that names the holder, unless it is taken by force', () => {
+test('managers share equal values; a different value is a conflict that names the owner, unless it is forced', () => {
   const map = new History('configmaps');
   map.take({ apply: 'red', object: data({ a: '1' }) });
   map.take({ apply: 'blue', object: data({ a: '1', b: '1' }) });
@@ -24,7 +24,7 @@ test('two may say the same; another value is a conflict that names the holder, u
   expect(map.take({ apply: 'red', object: data({ a: '1' }) })).toEqual(['blue f:data f:a']);
 });
 
-test('what others own stays when one gives it up', () => {
+test('a shared field stays when one manager gives it up', () => {
   const map = new History('configmaps');
   map.take({ apply: 'red', object: data({ a: '1', b: '1' }) });
   map.take({ apply: 'blue', object: data({ a: '1' }) });
@@ -32,7 +32,7 @@ test('what others own stays when one gives it up', () => {
   expect(map.owners).toEqual({ 'blue Apply': { 'f:data': { 'f:a': {} } }, 'red Apply': { 'f:data': {} } });
 });
 
-test('an empty map of one stays owned when the other takes its last entry away', () => {
+test('an empty map stays owned when another manager removes its last entry', () => {
   const map = new History('configmaps');
   map.take({ apply: 'red', object: data({ a: '1' }) });
   map.take({ apply: 'blue', object: data({}) });
@@ -40,7 +40,7 @@ test('an empty map of one stays owned when the other takes its last entry away',
   expect(map.owners).toEqual({ 'blue Apply': { 'f:data': {} } });
 });
 
-test('an update takes what it changes and nothing else', () => {
+test('an update takes ownership only of the fields it changes', () => {
   const map = new History('configmaps');
   map.take({ apply: 'red', object: data({ a: '1', b: '1' }) });
   map.take({ update: 'hand', object: data({ a: '2', b: '1', c: '1' }) });
@@ -51,7 +51,7 @@ test('an update takes what it changes and nothing else', () => {
   expect(map.take({ apply: 'red', object: data({ a: '1', b: '1' }) })).toEqual(['hand f:data f:a']);
 });
 
-test('items of a list belong to whoever named them, by their key', () => {
+test('list items are owned by key', () => {
   const pod = new History('pods');
   pod.take({ apply: 'red', object: podWith({ name: 'web', image: 'web:1' }) });
   const both = pod.take({
@@ -104,12 +104,12 @@ test('a port without a protocol is the TCP one', () => {
   });
 });
 
-test('an item twice cannot be applied', () => {
+test('a duplicate item cannot be applied', () => {
   const twice = podWith({ name: 'web', image: 'i' }, { name: 'web', image: 'i' });
   expect(() => new History('pods').take({ apply: 'red', object: twice })).toThrow(UnmergeableError);
 });
 
-test('the status is owned through its sub-resource alone', () => {
+test('the status is owned only through its subresource', () => {
   const pod = new History('pods');
   pod.take({ apply: 'red', object: { ...podWith({ name: 'web', image: 'i' }), status: { phase: 'Failed' } } });
   expect(pod.owners['red Apply']).not.toHaveProperty('f:status');
@@ -117,7 +117,7 @@ test('the status is owned through its sub-resource alone', () => {
   expect(pod.owners['agent Apply status']).toEqual({ 'f:status': { 'f:phase': {} } });
 });
 
-test('an object whose managers were forgotten belongs to "before-first-apply"', () => {
+test('an object without managedFields belongs to "before-first-apply"', () => {
   const map = new History('configmaps');
   map.take({ apply: 'red', object: data({ a: '1' }) });
   map.take({ update: 'hand', object: { ...data({ a: '1' }), metadata: { managedFields: [{}] } } });
@@ -125,7 +125,7 @@ test('an object whose managers were forgotten belongs to "before-first-apply"', 
   expect(map.take({ apply: 'red', object: data({ a: '2' }) })).toEqual(['before-first-apply f:data f:a']);
 });
 
-test('more than ten who update are merged, the oldest first', () => {
+test('more than ten updaters are merged, oldest first', () => {
   const map = new History('configmaps');
   const fields: Record<string, string> = {};
   for (let at = 1; at <= 12; at += 1) {
@@ -138,14 +138,14 @@ test('more than ten who update are merged, the oldest first', () => {
 
 const annotation = 'kubectl.kubernetes.io/last-applied-configuration';
 
-/** As `kubectl apply` makes an object from its own side. */
+/** An object as client-side `kubectl apply` creates it. */
 function fromClient(fields: Readonly<Record<string, string>>): Step {
   const sent = JSON.stringify({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'one' }, data: fields });
   const metadata = { annotations: { [annotation]: sent } };
   return { update: 'kubectl-client-side-apply', object: { ...data(fields), metadata } };
 }
 
-test('kubectl takes over what it applied from its own side, and keeps that up', () => {
+test('kubectl takes over from client-side apply and keeps the annotation up to date', () => {
   const map = new History('configmaps');
   map.take(fromClient({ a: '1' }));
   expect(map.take({ apply: 'other', object: data({ a: '2' }) })).toEqual(['kubectl-client-side-apply f:data f:a']);
@@ -159,7 +159,7 @@ test('kubectl takes over what it applied from its own side, and keeps that up', 
   });
 });
 
-test('kubectl does not take over what somebody has changed since', () => {
+test('kubectl does not take over fields that another manager has changed since', () => {
   const map = new History('configmaps');
   const made = fromClient({ a: '1', b: '1' });
   map.take(made);
@@ -167,7 +167,7 @@ test('kubectl does not take over what somebody has changed since', () => {
   expect(map.take({ apply: 'kubectl', object: data({ a: '2', b: '2' }) })).toEqual(['hand f:data f:a']);
 });
 
-test('owners of an object that is changed in more than 10,000 fields are not followed until it is applied', () => {
+test('ownership is not tracked after a change of more than 10,000 fields, until the next apply', () => {
   const history = new History('configmaps');
   const data = (count: number): Readonly<Record<string, unknown>> => ({
     data: Object.fromEntries(Array.from({ length: count }, (_, key) => [`k${key}`, ''])),
@@ -180,7 +180,7 @@ test('owners of an object that is changed in more than 10,000 fields are not fol
   expect(Object.keys(history.owners)).toEqual(['b Apply', 'before-first-apply Update']);
 });
 
-test('who makes an object owns the fields that it has, whatever its values', () => {
+test('the creator of an object owns its fields, whatever their values', () => {
   const ownersOf = (fields: Readonly<Record<string, string>>): unknown => {
     const history = new History('configmaps');
     history.take({ update: 'a', object: data(fields) });

@@ -16,9 +16,9 @@ type Outcome =
   | { readonly conflicts: readonly { readonly manager: string | undefined; readonly field: string | undefined }[] }
   | { readonly error: true };
 
-/** What is decided outside of what is called here. */
+/** Cases that are decided outside the code under test. */
 const decidedElsewhere: ReadonlySet<string> = new Set([
-  // The registry refuses these bodies.
+  // The registry rejects these bodies.
   'managedFields in an apply are refused',
   'an unknown field is refused',
   // The registry keeps what a request may not change.
@@ -29,7 +29,7 @@ const decidedElsewhere: ReadonlySet<string> = new Set([
   'the same name twice, made by an update, then applied',
 ]);
 
-/** Times and the order of managers, which depends on them, are the clock's. */
+/** Drops the times, and the order of managers that depends on them. */
 function timeless(object: ApiObject): object {
   const { managedFields = [], ...metadata } = object.metadata;
   const entries = managedFields.map(({ time: _, ...entry }) => [JSON.stringify(Object.entries(entry).sort()), entry]);

@@ -12,7 +12,7 @@ import {
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** One request: `name` applies or updates; through `/status` where `status` is set. */
+/** One apply or update request by the named manager; to `/status` if `status` is set. */
 export interface Step {
   readonly apply?: string;
   readonly update?: string;
@@ -21,7 +21,7 @@ export interface Step {
   readonly object: Fields;
 }
 
-/** Plays requests for one object of a kind, as the server does without defaults. Every step has a second of its own. */
+/** Runs requests on one object as the server does, but without defaulting. The clock advances one second per step. */
 export class History {
   readonly #kind: Kind;
   #stored: Fields | undefined;
@@ -70,7 +70,7 @@ export class History {
     return { kind: 'applied', object: this.#stored };
   }
 
-  /** Who owns what: `name operation` with the paths of each. */
+  /** The owned fields, by `manager operation`. */
   get owners(): Readonly<Record<string, unknown>> {
     const { managedFields = [] } = (this.#stored?.['metadata'] ?? {}) as ApiObject['metadata'];
     return Object.fromEntries(

@@ -10,7 +10,7 @@ interface Recorded {
   readonly out: Readonly<Record<string, unknown>>;
 }
 
-/** What Kubernetes' own libraries answered. */
+/** Results recorded from Kubernetes' own libraries. */
 const recorded = JSON.parse(
   readFileSync(new URL('../fixtures/cel.json', import.meta.url), 'utf8'),
 ) as readonly Recorded[];
@@ -55,7 +55,7 @@ test.each([
   ['"é" + @', "ERROR: <input>:1:7: Syntax error: token recognition error at: '@'"],
   ['int("five")', "ERROR: <input>:1:4: type conversion error from 'string' to 'int'"],
   ['"a".matches("(")', 'ERROR: <input>:1:13: invalid matches argument'],
-])('%s is refused with the place of the fault', (expression, message) => {
+])('%s is rejected with the position of the error', (expression, message) => {
   expect(() => run(expression)).toThrow(message);
 });
 
@@ -68,7 +68,7 @@ test.each([
   ['http://u%zz@a', false],
   ['http://a#b', false],
   ['http://a/#%zz', false],
-])('whether %s is a URL is said as by Kubernetes', (text, isUrl) => {
+])('isURL of %s agrees with Kubernetes', (text, isUrl) => {
   expect(run('isURL(text)', { text }).value).toBe(isUrl);
 });
 
@@ -81,35 +81,35 @@ test.each([
   'object.list.all(item, item == null)',
   'object.?a.value() == null',
   'object.?none.orValue(null) == null',
-])('null is a value like others: %s', (expression) => {
+])('null is an ordinary value: %s', (expression) => {
   expect(run(expression, { object: { a: null, list: [null] }, oldObject: null }).value).toBe(true);
 });
 
-test('a run ends when it has cost what it may', () => {
+test('an evaluation stops at its cost limit', () => {
   const numbers = Array.from({ length: 1000 }, (_, index) => index);
   const { cost, value } = run('l.all(a, l.all(b, a + b >= 0))', { l: numbers }, 5000);
   expect(value).toEqual(new Failure('operation cancelled: actual cost limit exceeded'));
   expect(cost).toBeLessThan(5100);
 });
 
-test('a pattern takes no longer than its text, however it is made', () => {
+test('any pattern matches in linear time', () => {
   const { value } = run('s.matches("^(a+)+$")', { s: `${'a'.repeat(50_000)}!` });
   expect(value).toBe(false);
 });
 
-test('a text that would fill the memory is not made', () => {
+test('a string that would exhaust memory is not built', () => {
   const { value } = run('s.replace("a", s).replace("a", s)', { s: 'a'.repeat(4000) });
   expect(value).toBeInstanceOf(Failure);
 });
 
 test.each(['('.repeat(300), `${'['.repeat(300)}`, `1${' + 1'.repeat(300)}`, `a${'.a'.repeat(300)}`])(
-  'what is nested too deep is refused, not read: %s',
+  'excessive nesting is rejected: %s',
   (expression) => {
     expect(() => run(expression, { a: {} })).toThrow('nested more than 250 deep');
   },
 );
 
-test('messages of objects hide nothing: a field called as one of JavaScript is a field like others', () => {
+test('a field named like a member of Object.prototype is an ordinary field', () => {
   expect(run('has(o.constructor) || has(o.toString) || "hasOwnProperty" in o', { o: {} }).value).toBe(false);
   expect(run('o.constructor', { o: { constructor: 'a' } }).value).toBe('a');
 });

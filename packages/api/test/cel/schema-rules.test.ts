@@ -47,7 +47,7 @@ const spec = (rule: object, more: object = {}): RuleSchema => ({
   },
 });
 
-test('the message of a rule is told, or the one that it makes', () => {
+test('a failed rule reports its message or the result of its messageExpression', () => {
   const rule = { rule: 'self.size < 5', message: 'too large' };
   const object = { spec: { size: 7 } };
   expect(check(spec(rule), object).faults[0]?.body).toBe('Invalid value: too large');
@@ -55,7 +55,7 @@ test('the message of a rule is told, or the one that it makes', () => {
   expect(check(spec(made), object).faults[0]?.body).toBe('Invalid value: 7 is more than 4');
 });
 
-test('what holds a null that its schema forbids is not equal to itself, as in Kubernetes', () => {
+test('a value with a null that its schema forbids is not equal to itself, as in Kubernetes', () => {
   const list = { type: 'array', items: { 'x-kubernetes-preserve-unknown-fields': true } };
   const faultsOf = (rule: string, items: readonly unknown[]) =>
     check(spec({ rule }, { list }), { spec: { list: items } }).faults;
@@ -64,7 +64,7 @@ test('what holds a null that its schema forbids is not equal to itself, as in Ku
   expect(faultsOf('self != self', [null])).toEqual([]);
 });
 
-test('what was wrong before may stay as it is, with a warning', () => {
+test('an existing error in an unchanged value is only a warning', () => {
   const schema = spec({ rule: 'self.size < 5' });
   const object = { spec: { size: 7 } };
   expect(check(schema, { ...object, other: 1 }, object)).toMatchObject({
@@ -84,7 +84,7 @@ const texts = { type: 'array', items: { type: 'string' } };
 const few = { type: 'array', maxItems: 10, items: { type: 'string', maxLength: 5 } };
 const pairs = { rule: 'self.a.all(x, self.a.all(y, x == y || x != y))' };
 
-test('a rule that could take too long is refused with its definition, unless the schema bounds what it looks at', () => {
+test('a rule that could be too expensive is rejected, unless the schema bounds its input', () => {
   const place = 'properties[spec].x-kubernetes-validations[0].rule: Forbidden: ';
   expect(definitionFaults(spec(pairs, { a: texts }))).toEqual([
     expect.stringContaining(`${place}estimated rule cost exceeds budget by factor of more than 100x`),
@@ -112,13 +112,13 @@ test.each([
     { rule: 'true', optionalOldSelf: true },
     'optionalOldSelf: Invalid value: true: may not be set if oldSelf is not used in rule',
   ],
-])('a definition with %j is refused', (rule, fault) => {
+])('a definition with %j is rejected', (rule, fault) => {
   const [first = '', ...more] = definitionFaults(spec(rule));
   expect(first).toContain(`properties[spec].x-kubernetes-validations[0].${fault}`);
   expect(more).toEqual([]);
 });
 
-test('a rule cannot compare items that nothing ties to those before', () => {
+test('a rule cannot use oldSelf on items that cannot be correlated', () => {
   const items = { type: 'integer', 'x-kubernetes-validations': [{ rule: 'self >= oldSelf' }] };
   expect(definitionFaults({ type: 'object', properties: { a: { type: 'array', items } } })).toEqual([
     expect.stringContaining('oldSelf cannot be used on the uncorrelatable portion of the schema'),

@@ -9,7 +9,7 @@ import {
   validateCreate,
 } from '@berth/api';
 
-/** A definition as the server has it before it checks it. */
+/** A definition as the server has it before validation. */
 export function draftOf(sent: object): CustomResourceDefinition {
   const kind = resources.customResourceDefinitions;
   const { object } = decodeObject(kind, structuredClone(sent));

@@ -12,7 +12,7 @@ import {
 import { describe, expect, test } from 'vitest';
 import { createFaultList, draftOf } from './definitions.ts';
 
-/** What Kubernetes' own libraries answered to the same questions. */
+/** Results recorded from Kubernetes' own libraries for the same inputs. */
 function recorded<In, Out>(name: string): readonly { readonly name: string; readonly in: In; readonly out: Out }[] {
   const file = new URL(`../fixtures/${name}.json`, import.meta.url);
   return (JSON.parse(readFileSync(file, 'utf8')) as { readonly cases: [] }).cases;
@@ -59,7 +59,7 @@ type SchemaAnswer =
   | { readonly error: true }
   | { readonly object: object; readonly unknown: readonly string[]; readonly causes: readonly Cause[] };
 
-describe('objects of a custom resource are pruned, completed and refused as by Kubernetes', () => {
+describe('custom resources are pruned, defaulted and rejected as in Kubernetes', () => {
   test.each(recorded<SchemaQuestion, SchemaAnswer>('schema'))('$name', ({ in: { object, old, schema }, out }) => {
     const form = customForm(schema, 'com.example.v1.Thing');
     const decoded = form.decode(structuredClone(object));
@@ -76,7 +76,7 @@ describe('objects of a custom resource are pruned, completed and refused as by K
   });
 });
 
-describe('definitions are refused as by Kubernetes', () => {
+describe('definitions are rejected as in Kubernetes', () => {
   test.each(recorded<CustomResourceDefinition, { readonly causes: readonly Cause[] }>('crd'))(
     '$name',
     ({ in: sent, out }) => {
@@ -91,7 +91,7 @@ interface TemplateQuestion {
   readonly allowMissing?: boolean;
 }
 
-describe('templates say the same as with kubectl', () => {
+describe('JSONPath templates print the same as in kubectl', () => {
   test.each(recorded<TemplateQuestion, { readonly text?: string; readonly error?: true }>('jsonpath'))(
     '$in.template',
     ({ in: { allowMissing = false, object, template }, out }) => {

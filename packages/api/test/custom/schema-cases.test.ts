@@ -62,7 +62,7 @@ describe('as in Kubernetes', () => {
     [{ type: 'string', maxLength: 0 }, '', 'a'],
     [{ type: 'integer', maximum: 0 }, 0, 1],
     [{ type: 'integer', minimum: 0 }, 0, -1],
-  ])('0 is a limit: %j takes %j and refuses %j', (schema, within, beyond) => {
+  ])('0 is a limit: %j accepts %j and rejects %j', (schema, within, beyond) => {
     expect(refusalOf(schema, { spec: within })).toBe('');
     expect(refusalOf(schema, { spec: beyond })).toContain('spec');
   });
@@ -73,16 +73,16 @@ describe('as in Kubernetes', () => {
     expect(unknownFields).toEqual(['spec.a.b', 'spec[a].metadata.c']);
   });
 
-  test.each(refusedSchemas)('a definition with %j is refused: %s', (schema, refusal) => {
+  test.each(refusedSchemas)('a definition with %j is rejected: %s', (schema, refusal) => {
     expect(told(createFaultList(definitions, definitionOf(schema)))).toContain(refusal);
   });
 
-  test.each(refusedRoots)('a definition with %j at its root is refused: %s', (facts, refusal) => {
+  test.each(refusedRoots)('a definition with %j at its root is rejected: %s', (facts, refusal) => {
     const schema = { openAPIV3Schema: { ...rootOf({ type: 'string' }), ...facts } };
     expect(told(createFaultList(definitions, definitionWith({ schema })))).toContain(refusal);
   });
 
-  test('with a status that is written by itself, the root ties no fields together', () => {
+  test('with a status subresource, the root schema cannot constrain fields together', () => {
     const schema = { openAPIV3Schema: { ...rootOf({ type: 'string' }), anyOf: [{ required: ['spec'] }] } };
     expect(createFaultList(definitions, definitionWith({ schema }))).toEqual([]);
     expect(told(createFaultList(definitions, definitionWith({ schema, subresources: { status: {} } })))).toContain(
@@ -95,7 +95,7 @@ describe('as in Kubernetes', () => {
   });
 });
 
-describe('what is stored and would be refused today', () => {
+describe('stored data that would now be rejected', () => {
   test.each(refusedSchemas)('a definition with %j changes in all but its schema', (schema, refusal) => {
     const old = definitionOf(schema);
     const held = { ...old, metadata: { ...old.metadata, finalizers: ['example.com/a'] } };
@@ -126,7 +126,7 @@ describe('what is stored and would be refused today', () => {
     expect(refusalOf({ type: 'integer' }, sent, { spec: 1 })).toContain('must be of type integer');
   });
 
-  test('a status is held against its own schema alone', () => {
+  test('a status is validated only against its own schema', () => {
     const [schema, old] = [{ type: 'object', additionalProperties: false }, { spec: { a: 1 } }];
     expect(refusalOf(schema, { ...old, status: 1 }, old, 'checkStatus')).toBe('');
     expect(refusalOf(schema, { ...old, status: 'x' }, old, 'checkStatus')).toContain('must be of type integer');

@@ -1,4 +1,7 @@
-/** The schema of `spec`, its value, and a part of the refusal; none when Kubernetes accepts. `old` was stored under a laxer schema. */
+/**
+ * The schema of `spec`, its value, and a part of the error; empty if Kubernetes accepts it. `old` was stored under a
+ * laxer schema.
+ */
 export type ObjectCase = readonly [schema: object, value: unknown, refusal: string, old?: unknown];
 
 const integer = { type: 'integer' };
@@ -45,7 +48,7 @@ export const objectCases: readonly ObjectCase[] = [
   [{ type: 'number', minimum: 0.5 }, 0, ''],
   [{ type: 'number', minimum: 0.5 }, 0.3, 'greater than or equal to 0.5'],
   [{ type: 'number', multipleOf: 0.5 }, 1.5, ''],
-  [{ type: 'number', multipleOf: 0.5 }, 1, 'multipleOf 0.5 loses its fraction'],
+  [{ type: 'number', multipleOf: 0.5 }, 1, 'multipleOf 0.5 is truncated'],
   [{ ...integer, maximum: 1.5 }, 1, 'maximum must be a valid int64: 1.5'],
   [{ ...integer, 'x-kubernetes-int-or-string': true, maximum: 1.5 }, 1, ''],
   [{ ...integer, maximum: 2 ** 63 }, 1, 'maximum must be a valid int64'],
@@ -108,7 +111,7 @@ export const refusedSchemas: readonly (readonly [schema: object, refusal: string
   [{ ...open, anyOf: [{ properties: { metadata: {} } }] }, 'must not be specified in a nested context'],
 ];
 
-/** What is added to the schema of the whole object. */
+/** Keywords that are added to the root schema. */
 export const refusedRoots: readonly (readonly [facts: object, refusal: string])[] = [
   [{ nullable: true }, 'nullable cannot be true at the root'],
   [{ properties: {}, additionalProperties: integer }, 'must not be used at the root'],

@@ -30,7 +30,7 @@ export function anonymousVolume({ at, owner, target }: AnonymousMount, storage: 
   const deployed = cluster?.workloads.get(objectName(main.name));
   const holder = isBound(cluster?.claims.get(claimName)) ? undefined : holderOf(deployed, objectName(owner), target);
   if (holder !== undefined && cluster?.outdatedNodes.has(holder.node) === true)
-    return ephemeral(`the agent of ${holder.node} is not reachable, or too old to move it into a claim`);
+    return ephemeral(`the agent of ${holder.node} is unreachable, or too old to move the data into a claim`);
   const annotations = { [anonymousVolumeAnnotation]: `${owner}:${target}` };
   storage.claims.set(claimName, claimOf(claimName, storage.conversion, { annotations }));
   let seed = deployedSeed(claimName, storage);
@@ -44,7 +44,10 @@ export function anonymousVolume({ at, owner, target }: AnonymousMount, storage: 
   return { hint: 'anonymous', source: { persistentVolumeClaim: { claimName } }, seed };
 }
 
-/** The only pod of a workload, if it keeps data at this path outside of any claim: in an `emptyDir`, or in a `VOLUME` that no deploy has known of. */
+/**
+ * The only pod of a workload, if it keeps data at this path outside any claim: in an `emptyDir`, or in a `VOLUME` that
+ * earlier deploys did not detect.
+ */
 function holderOf(
   deployed: DeployedWorkload | undefined,
   container: string,

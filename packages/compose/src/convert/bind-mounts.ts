@@ -7,17 +7,17 @@ import { type Conversion, metadataOf, objectName, present } from './object-parts
 import type { ResolvedMount, StackStorage } from './stack-storage.ts';
 import { claimOf } from './volume-sources.ts';
 
-/** As much as one ConfigMap holds. Larger contents are sent as an image. */
+/** The size limit of a ConfigMap. Larger contents are sent as an image. */
 const bytesMax = 1024 * 1024;
 const filesMax = 1_000;
 
-/** The directory of an image that holds a copy of files of this machine. */
+/** The directory in an image that holds the copied local files. */
 export const copyRoot = 'files';
 
 /**
- * An absolute path is one of the node, and so is every path while all nodes are on this machine. Otherwise a relative directory that any service writes
- * becomes a claim that is filled from it once, and other relative paths become read-only copies. A directory that already has data in one of the two
- * places stays there when nodes join or leave.
+ * An absolute path refers to the node, as does every path while all nodes are on this machine. Otherwise, a relative
+ * directory that any service writes to becomes a claim that is seeded from it once, and other relative paths become
+ * read-only copies. A directory that already has data on the node or in a claim stays there when nodes join or leave.
  */
 export function bindMount(mount: BindMount, storage: StackStorage): ResolvedMount | undefined {
   const { cluster, hasLocalNodes } = storage.conversion;
@@ -69,7 +69,7 @@ function directoryClaim(
     cluster === undefined ? 'only `berth stack deploy` copies the files into it' : 'the files are copied into it once';
   problems.warn(
     at,
-    `${local} is a directory of this machine, so the data is kept in the claim ${claimName}; ${filling}`,
+    `${local} is a local directory, so the data is kept in the claim ${claimName}; ${filling}`,
   );
   return {
     hint: 'dir',
@@ -88,7 +88,7 @@ function readOnlyCopy({ at, path, readOnly }: BindMount, storage: StackStorage):
     problems.refuse(at, `${local} is neither a file nor a directory, so it cannot be copied to other machines`);
     return undefined;
   }
-  if (!readOnly) problems.warn(at, 'the container gets a copy that it cannot write');
+  if (!readOnly) problems.warn(at, 'the container gets a read-only copy');
   const name = nameFor('files', path, conversion);
   const names = kind === 'file' ? [''] : (files.list(local) ?? []);
   const part = { readOnly: true, subPath: kind === 'file' ? 'file' : undefined };
@@ -117,12 +117,12 @@ function readOnlyCopy({ at, path, readOnly }: BindMount, storage: StackStorage):
   return { ...part, hint: 'files', identity: name, source: { emptyDir: {} }, seed };
 }
 
-/** The path as the port to the files takes it, and as the user knows it. */
+/** The path in the form that `ProjectFiles` accepts and that the user knows. */
 function localPath(path: string, { directory }: Conversion): string {
   return pathBelow(directory, path) === undefined ? path : relativePath(directory, path);
 }
 
-/** Follows from the place within the project, so that it is the same from any working directory and in any checkout. */
+/** Derived from the path within the project, so that it is the same from any working directory and in any checkout. */
 function nameFor(prefix: string, path: string, { directory, namespace, project, stack }: Conversion): string {
   const own = relativePath(resolvePath(directory, project.folder), path);
   const hash = podTemplateHash(stack === namespace ? own : [stack, own]);

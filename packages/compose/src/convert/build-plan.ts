@@ -4,13 +4,13 @@ import { hostPath, resolvePath } from '../syntax/file-path.ts';
 import { extraHosts } from './names.ts';
 import { type ComposeService, type Conversion, imageName } from './object-parts.ts';
 
-/** An image that is to be built before the stack is deployed. */
+/** An image that must be built before the stack is deployed. */
 export interface BuildPlan {
-  /** As the file calls it, or `STACK-SERVICE`. */
+  /** The name in the Compose file, or `STACK-SERVICE`. */
   readonly image: string;
   /** The options of `docker build`. */
   readonly args: readonly string[];
-  /** Dockerfile that stands in the compose file, for standard input. */
+  /** The content of `dockerfile_inline`, passed on standard input. */
   readonly dockerfile: string | undefined;
   readonly context: string;
   /** Variables that `docker build` reads build secrets from; they may come from an env file. */
@@ -26,7 +26,7 @@ export function buildPlans(services: readonly ComposeService[], conversion: Conv
       const base = contextService(context, conversion);
       if (base !== undefined && !chain.includes(base.name)) visit(base, [...chain, base.name]);
       else if (context.startsWith('service:')) {
-        const why = base === undefined ? 'names no service of the file' : 'depends on this build in turn';
+        const why = base === undefined ? 'is not a service in the file' : 'creates a dependency cycle';
         conversion.problems.refuse(at, `${context} ${why}`);
       }
     }
@@ -93,7 +93,7 @@ function repeated(name: string, build: Fields, key: string): readonly string[] {
   return build.texts(key).flatMap(({ text }) => option(name, text));
 }
 
-/** A name alone takes its value from the variables of the project. */
+/** A name without a value takes its value from the project's variables. */
 function pairs(name: string, build: Fields, key: string, { project }: Conversion): readonly string[] {
   return build.pairs(key).flatMap(([variable, written]) => {
     const value = written ?? project.variables.get(variable);
@@ -103,7 +103,7 @@ function pairs(name: string, build: Fields, key: string, { project }: Conversion
 
 function platform(build: Fields, service: Fields): readonly string[] {
   const [first, another] = build.texts('platforms');
-  if (another !== undefined) build.refuse('platforms', 'not served: several; the image is built for one');
+  if (another !== undefined) build.refuse('platforms', 'not supported: multiple platforms; specify one');
   return option('platform', service.text('platform') ?? first?.text);
 }
 
@@ -127,7 +127,7 @@ function secretOf(secret: Fields, environment: Record<string, string>, { project
   if (known !== undefined && file !== undefined)
     return `${id},src=${hostPath(known.at('file'), file, project.variables)}`;
   if (variable === undefined)
-    return secret.refuse('source', `the file has no secrets.${source} with a file or a variable`);
+    return secret.refuse('source', `secrets.${source} is not defined with a file or an environment variable`);
   const value = project.variables.get(variable);
   if (value === undefined) return known?.refuse('environment', `the variable ${variable} is not set`);
   environment[variable] = value;

@@ -1,7 +1,7 @@
 import type { ImageHealthcheck, PersistentVolumeClaim, Volume } from '@berth/api';
 import type { Workload } from './workloads.ts';
 
-/** What an image declares that a Compose file does not show. */
+/** The settings of an image that a Compose file does not show. */
 export interface ImageFacts {
   /** Paths of its `VOLUME` instructions. */
   readonly volumes: readonly string[];

@@ -6,13 +6,16 @@ import { hostPath, isAbsolute } from '../syntax/file-path.ts';
 import { shellWords } from '../syntax/shell-words.ts';
 import { type ComposeService, type Conversion, literalText, present } from './object-parts.ts';
 
-/** Program and arguments: a list as it is, a text taken apart as a shell would. Undefined when nothing is said; empty when it is taken away. */
+/**
+ * A command as a list of arguments; a string is split as a shell would. Undefined if it is not set; empty if it is
+ * cleared.
+ */
 export function commandOf(fields: Fields, name: string): readonly string[] | undefined {
   const value = fields.find(name);
   if (value === undefined) return undefined;
   if (value.kind === 'list') return fields.texts(name).map(({ text }) => text);
-  if (value.kind === 'map') return fields.refuse(name, `wanted a text or a list of texts, got ${shown(value)}`);
-  return shellWords(value.text) ?? fields.refuse(name, 'a quote is never closed');
+  if (value.kind === 'map') return fields.refuse(name, `expected a string or a list of strings, got ${shown(value)}`);
+  return shellWords(value.text) ?? fields.refuse(name, 'unterminated quote');
 }
 
 export function entryOf(fields: Fields): Pick<Container, 'command' | 'args'> {
@@ -23,7 +26,10 @@ export function entryOf(fields: Fields): Pick<Container, 'command' | 'args'> {
   return present({ command: entrypoint?.map(literalText), args: command?.length === 0 ? undefined : command });
 }
 
-/** Variables of the files and, over them, those of the service; a name alone takes its value from the variables of the project. */
+/**
+ * The variables from `env_file`, overridden by `environment`. A name without a value takes it from the project's
+ * variables.
+ */
 export function environmentOf({ fields }: ComposeService, conversion: Conversion): readonly EnvVar[] {
   const { files, problems, project } = conversion;
   const values = new Map<string, string>();
@@ -47,7 +53,7 @@ export function environmentOf({ fields }: ComposeService, conversion: Conversion
   return [...values].map(([name, value]) => ({ name, value: literalText(value) }));
 }
 
-/** `post_start` and `pre_stop`; a signal other than the image's. */
+/** Converts `post_start`, `pre_stop` and `stop_signal`. */
 export function lifecycleOf(fields: Fields): Lifecycle | undefined {
   const lifecycle = present({
     postStart: hookOf(fields, 'post_start'),
@@ -59,7 +65,7 @@ export function lifecycleOf(fields: Fields): Lifecycle | undefined {
 
 function hookOf(fields: Fields, name: string): LifecycleHandler | undefined {
   const [hook, another] = fields.items(name);
-  if (another !== undefined) return fields.refuse(name, 'not served: one hook is, got more; join their commands');
+  if (another !== undefined) return fields.refuse(name, 'not supported: more than one hook; combine the commands into one');
   const command = hook === undefined ? undefined : commandOf(hook, 'command');
   return command === undefined ? undefined : { exec: { command } };
 }
@@ -68,7 +74,7 @@ function signalOf(fields: Fields): string | undefined {
   const signal = fields.text('stop_signal')?.toUpperCase();
   if (signal === undefined || signal === '') return undefined;
   if (/^\d+$/.test(signal))
-    return numberedSignal(Number(signal)) ?? fields.refuse('stop_signal', 'wanted the name of a signal');
+    return numberedSignal(Number(signal)) ?? fields.refuse('stop_signal', 'expected a signal name');
   return signal.startsWith('SIG') ? signal : `SIG${signal}`;
 }
 
@@ -84,10 +90,10 @@ function numberedSignal(number: number): string | undefined {
   return name === undefined ? undefined : `SIG${name}`;
 }
 
-/** Must be absolute for a mount or a working folder. */
+/** Checks that a mount target or working directory is absolute. */
 export function checkContainerPath(fields: Fields, name: string): string | undefined {
   const path = fields.text(name);
   if (path === undefined || isAbsolute(path)) return path;
   if (path === '' && name === 'working_dir') return undefined;
-  return fields.refuse(name, `wanted an absolute path in the container, got ${JSON.stringify(path)}`);
+  return fields.refuse(name, `expected an absolute path in the container, got ${JSON.stringify(path)}`);
 }

@@ -80,17 +80,17 @@ function bytesOf(member: Fields, { files, project }: Conversion): Uint8Array | u
       : new TextEncoder().encode(value);
   }
   if (path === undefined) {
-    member.problems.refuse(member.value.at, 'wanted file, environment, content or external, got none of them');
+    member.problems.refuse(member.value.at, 'expected one of file, environment, content or external');
     return undefined;
   }
   const bytes = files.read(hostPath(member.at('file'), path, project.variables));
-  if (bytes === undefined) return member.refuse('file', `there is no file ${path}`);
+  if (bytes === undefined) return member.refuse('file', `the file ${path} does not exist`);
   if (bytes.length > bytesMax)
-    return member.refuse('file', `${path} has ${bytes.length} bytes; at most ${bytesMax} are kept`);
+    return member.refuse('file', `${path} has ${bytes.length} bytes; the limit is ${bytesMax}`);
   return bytes;
 }
 
-/** Undefined for bytes that are no text. */
+/** Undefined if the bytes are not valid UTF-8. */
 function textOf(bytes: Uint8Array): string | undefined {
   try {
     return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);
@@ -151,12 +151,12 @@ function itemsOf(section: Section, { fields }: ComposeService, conversion: Conve
   return fields.items(section).flatMap((wanted) => {
     const source = wanted.text('source');
     if (source === undefined || known?.has(source) !== true) {
-      wanted.refuse('source', `the file has no ${section}.${source ?? 'NAME'}`);
+      wanted.refuse('source', `${section}.${source ?? 'NAME'} is not defined`);
       return [];
     }
     const content = contentOf(section, source, conversion);
     const written = wanted.text('target') ?? source;
-    // The folder of secrets cannot be written, so nothing can be mounted in it either.
+    // The secrets directory is read-only, so nothing can be mounted inside it.
     const isThere = section === 'secrets' && written.startsWith(`${secretsFolder}/`);
     const target = isThere ? written.slice(secretsFolder.length + 1) : written;
     const path = isAbsolute(target) ? baseName(target) : target;
@@ -164,12 +164,15 @@ function itemsOf(section: Section, { fields }: ComposeService, conversion: Conve
   });
 }
 
-/** The file belongs to root, and nobody but the container sees it: who is to own it can read it. */
+/**
+ * The file is always owned by root, and only the container sees it. With `uid` or `gid`, it is made readable for all
+ * users.
+ */
 function modeOf(wanted: Fields): number {
   const text = wanted.text('mode') ?? '';
   const mode = text === '' ? usualMode : parseMode(text);
   if (mode === undefined) {
-    wanted.refuse('mode', `wanted permission bits such as 0440, got ${JSON.stringify(text)}`);
+    wanted.refuse('mode', `expected permission bits such as 0440, got ${JSON.stringify(text)}`);
     return usualMode;
   }
   return wanted.has('uid') || wanted.has('gid') ? mode | usualMode : mode;

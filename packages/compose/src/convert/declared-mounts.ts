@@ -8,7 +8,7 @@ import { type ComposeService, type Conversion, imageName } from './object-parts.
 interface MountBase {
   /** Absolute and normalized. */
   readonly target: string;
-  /** The same as the file writes it. Pods keep that spelling, so that those of earlier deploys are not replaced. */
+  /** The target as written in the file. Pods keep that spelling, so that pods of earlier deploys are not replaced. */
   readonly written?: string;
   readonly readOnly: boolean;
   readonly at: Origin;
@@ -19,7 +19,7 @@ export interface BindMount extends MountBase {
   readonly item: Fields;
   /** Absolute. */
   readonly path: string;
-  /** The file gives the path relative to itself, so it means a file of this machine and not one of the node. */
+  /** The path is relative to the Compose file, so it refers to this machine and not to the node. */
   readonly isRelative: boolean;
 }
 
@@ -100,7 +100,7 @@ function declaredMount(item: Fields, owner: string, { directory, project }: Conv
       const isFilled = options?.flag('nocopy') !== true && !base.readOnly;
       if (source === '') return [{ ...base, type: 'anonymous', owner, isFilled }];
       if (project.top.fields('volumes')?.value.entries.has(source) !== true) {
-        item.refuse('source', `the file has no volumes.${source}; a path begins with ./ or /`);
+        item.refuse('source', `volumes.${source} is not defined; a host path must start with ./ or /`);
         return [];
       }
       const volume = project.top.fields('volumes')?.fields(source);
@@ -110,7 +110,7 @@ function declaredMount(item: Fields, owner: string, { directory, project }: Conv
       ];
     }
     default:
-      item.refuse('type', `not served: ${type}; volume, bind and tmpfs are`);
+      item.refuse('type', `not supported: ${type}; use volume, bind or tmpfs`);
       return [];
   }
 }
@@ -150,7 +150,7 @@ function inherited(
   return fields.texts('volumes_from').flatMap(({ at, text }) => {
     const from = volumesFromEntry(text, conversion.project);
     if (from === undefined || chain.includes(from.service.name)) {
-      conversion.problems.refuse(at, `wanted the name of another service, got ${JSON.stringify(text)}`);
+      conversion.problems.refuse(at, `expected the name of another service, got ${JSON.stringify(text)}`);
       return [];
     }
     return declaredMounts(from.service, conversion, chain)

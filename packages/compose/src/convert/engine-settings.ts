@@ -3,7 +3,10 @@ import type { Fields } from '../document/fields.ts';
 import { parseWhole } from '../syntax/units.ts';
 import type { Mounts } from './mounts.ts';
 
-/** The annotation for what Kubernetes has no field for: `init`, `ulimits`, user and group names, devices and the filling of volumes. */
+/**
+ * The annotation for settings that have no Kubernetes field: `init`, `ulimits`, user and group names, devices and
+ * volume seeding.
+ */
 export function engineAnnotations(
   container: string,
   fields: Fields,
@@ -31,7 +34,7 @@ function limitsOf(fields: Fields): Readonly<Record<string, ProcessLimit>> {
         ? [limits?.fields(name)?.whole('soft'), limits?.fields(name)?.whole('hard')]
         : [parseWhole(limits?.text(name) ?? ''), undefined];
     if (soft !== undefined) return [[name, { soft, hard: hard ?? soft }]];
-    limits?.refuse(name, 'wanted a number, or soft and hard');
+    limits?.refuse(name, 'expected a number, or soft and hard');
     return [];
   });
   return Object.fromEntries(entries);

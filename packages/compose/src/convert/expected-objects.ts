@@ -1,13 +1,13 @@
 import { contentOf, usedContents } from './contents.ts';
 import { type ComposeService, type Conversion, givenName, isExternal, objectName } from './object-parts.ts';
 
-/** Something that the file calls `external`: the stack neither creates nor deletes it. */
+/** An object that the file marks as `external`: the stack neither creates nor deletes it. */
 export interface ExpectedObject {
   readonly kind: 'ConfigMap' | 'Secret' | 'PersistentVolumeClaim';
   readonly name: string;
-  /** As the file calls it. */
+  /** Its path in the Compose file. */
   readonly path: string;
-  /** The command that makes it. */
+  /** The command that creates it. */
   readonly command: string;
 }
 
@@ -52,7 +52,10 @@ export function externalObjects(
   };
 }
 
-/** Docker tells `my_data` from `my-data`, but object names do not: two such volumes would mix their data, and one of two such secrets would be lost. */
+/**
+ * Docker distinguishes `my_data` from `my-data`, but object names do not: two such volumes would mix their data, and
+ * one of two such secrets would be lost.
+ */
 export function checkDistinctNames({ problems, project }: Conversion): void {
   for (const section of sections) {
     const members = project.top.fields(section);

@@ -4,7 +4,7 @@ import type { Fields } from '../document/fields.ts';
 import type { ImageFacts } from './cluster-facts.ts';
 import { commandOf } from './commands.ts';
 
-/** Docker's defaults, which 0 means too. */
+/** Docker's defaults, which also apply to a value of 0. */
 const usual = { interval: 30, timeout: 30, retries: 3, startInterval: 5, startPeriod: 0 };
 
 /** What is known of the image of a service, and whether another service waits for this one to be healthy. */
@@ -14,9 +14,9 @@ export interface HealthContext {
 }
 
 /**
- * A health check as three probes. The first one asks often until the container is well, for as long as `start_period` and the retries allow; after that
- * one that fails takes the copy out of its service and restarts it. Docker only reports the result of the image's own `HEALTHCHECK`, so that one is used
- * only where the file relies on it.
+ * Converts a health check to three probes. The startup probe runs often until the container is healthy, for as long as
+ * `start_period` and the retries allow. After that, a failure marks the replica unready and restarts it. Docker only
+ * reports the result of the image's own `HEALTHCHECK`, so that check is used only if the file relies on it.
  */
 export function probesOf(
   fields: Fields,
@@ -56,7 +56,7 @@ export function probesOf(
 
 function warnOfMissingCheck(fields: Fields, { image, isAwaited }: HealthContext): void {
   const why = image === undefined ? 'the HEALTHCHECK of the image is not known' : 'the image has no HEALTHCHECK';
-  const effect = isAwaited ? 'services that wait for `service_healthy` start once this one runs' : 'nothing is checked';
+  const effect = isAwaited ? 'services that wait for `service_healthy` start once this one runs' : 'no health check runs';
   fields.warn('healthcheck', `the file has no test and ${why}: ${effect}`);
 }
 
@@ -65,9 +65,9 @@ function testOf(check: Fields): readonly string[] | undefined {
   if (test?.kind === 'text') return test.text === '' ? undefined : commandOfTest(['CMD-SHELL', test.text]);
   const words = commandOf(check, 'test') ?? [];
   const [how = 'NONE'] = words;
-  if (how === 'CMD' && words.length === 1) return check.refuse('test', 'wanted a command behind CMD, got nothing');
+  if (how === 'CMD' && words.length === 1) return check.refuse('test', 'expected a command after CMD');
   if (['', 'NONE', 'CMD', 'CMD-SHELL'].includes(how)) return commandOfTest(words);
-  return check.refuse('test', `wanted a list that begins with CMD, CMD-SHELL or NONE, got ${shown(test)}`);
+  return check.refuse('test', `expected a list that begins with CMD, CMD-SHELL or NONE, got ${shown(test)}`);
 }
 
 function commandOfTest([how, ...words]: readonly string[]): readonly string[] | undefined {

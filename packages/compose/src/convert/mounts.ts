@@ -12,13 +12,13 @@ import { namedVolume } from './volume-sources.ts';
 
 export interface Mounts {
   readonly mounts: readonly VolumeMount[];
-  /** Paths that the files of the image are to fill while their volume is empty. */
+  /** Mount paths whose volume is populated from the image while it is empty. */
   readonly filled: readonly string[];
   /** By volume name. */
   readonly seeds: Readonly<Record<string, VolumeSeed>>;
   /** Paths of devices. */
   readonly devices: readonly string[];
-  /** For the pod. */
+  /** Annotations for the pod. */
   readonly annotations: Readonly<Record<string, string>>;
 }
 

@@ -18,13 +18,14 @@ interface Name {
 
 /** In `extra_hosts`: the address of the machine that the container runs on. */
 export const hostGateway = 'host-gateway';
-/** The name under which every node answers with its own address. */
+/** The name that resolves to the local node's address on every node. */
 const nodeName = 'host.docker.internal';
 
 /**
- * The names by which services find each other: their own, those of their containers, host names, and the aliases of networks and links. As in Compose
- * a name leads to the replicas themselves, at any port; with `endpoint_mode: vip` to one address that stays. A name that a Service cannot have, such as
- * one with dots, and a name that several services share, becomes a DNS alias of the service's own Service.
+ * Creates Services for the names by which Compose services find each other: service names, container names, host names,
+ * and network and link aliases. As in Compose, a name resolves to the replicas themselves, for any port; with
+ * `endpoint_mode: vip`, to one stable address. A name that is invalid for a Service, such as one with dots, or that
+ * several services share, becomes a DNS alias of the service's own Service.
  */
 export function nameServices(
   services: readonly ComposeService[],
@@ -41,13 +42,13 @@ export function nameServices(
     if (isFitting && owner === undefined) owners.set(name, service);
     else if (isFitting && owner === service) return;
     else if (isDnsAlias(text.toLowerCase())) aliases.get(service)?.add(text.toLowerCase());
-    else problems.warn(at, `without effect: ${text} is not a valid host name`);
+    else problems.warn(at, `ignored: ${text} is not a valid host name`);
   };
   for (const service of services) {
     const name = serviceObjectName(service.name);
     const other = owners.get(name);
     if (other === undefined) owners.set(name, service);
-    else problems.refuse(service.fields.value.at, `${other.name} and ${service.name} both go by the name ${name}`);
+    else problems.refuse(service.fields.value.at, `${other.name} and ${service.name} would both be named ${name}`);
   }
   for (const service of services)
     for (const name of [{ text: service.name, at: service.fields.value.at }, ...aliasesOf(service)]) add(service, name);
@@ -82,7 +83,7 @@ export function extraHosts(fields: Fields): readonly { readonly host: string; re
   );
 }
 
-/** The address of the node is not known in advance, so names for `host-gateway` are aliases of the name that nodes answer with it. */
+/** The node's address is not known in advance, so names for `host-gateway` are aliases of `host.docker.internal`. */
 function gatewayService(services: readonly ComposeService[], conversion: Conversion): readonly Service[] {
   const hosts = services
     .flatMap(({ fields }) => extraHosts(fields))
@@ -101,7 +102,7 @@ function aliasesOf({ fields }: ComposeService): readonly Name[] {
 
 function nameIn(fields: Fields, key: string): readonly Name[] {
   const text = fields.text(key) ?? '';
-  // A host name with a domain is found by its first part too.
+  // A host name with a domain also resolves by its first label.
   const texts = key === 'hostname' ? [text.split('.')[0] ?? '', text] : [text];
   return text === '' ? [] : [...new Set(texts)].map((each) => ({ text: each, at: fields.at(key) }));
 }
@@ -116,9 +117,9 @@ function nameService(
   const ports = knownPorts(service);
   const isStable = deploy?.oneOf('endpoint_mode', ['vip', 'dnsrr']) === 'vip';
   if (isStable && ports.length === 0)
-    deploy?.refuse('endpoint_mode', 'vip needs to know the ports: name them in `expose`');
+    deploy?.refuse('endpoint_mode', 'vip requires ports: list them in `expose`');
   const metadata = { ...metadataOf(conversion, name), labels: labelsOf(conversion, service.name) };
-  // A copy may have to call itself by name before it is well, e.g. in its health check: the name is there from the beginning.
+  // A replica may need to resolve its own name before it is ready, e.g. in its health check.
   const address = isStable ? {} : { clusterIP: 'None', publishNotReadyAddresses: true };
   return {
     apiVersion: 'v1',

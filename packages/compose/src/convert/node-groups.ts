@@ -26,11 +26,11 @@ interface NodePath {
   readonly isWritten: boolean;
 }
 
-/** Every node has its own, and they hold no data of an application. */
+/** Paths that exist on every node and hold no application data. */
 const systemPath =
   /^\/(?:(?:dev|proc|sys|run|var\/run|(?:usr\/)?lib\/modules)(?:\/.*)?|etc\/(?:localtime|timezone)|)$|\.sock$/;
 
-/** The class of directories on nodes: its volumes tie their pods to one node. */
+/** The StorageClass of local volumes, which tie their pods to one node. */
 const nodeClass = 'standard';
 const pinBytes = 2 ** 20;
 

@@ -9,10 +9,12 @@ import {
   validateCreate,
 } from '@berth/api';
 
-/** What the API would refuse of an object, in its words: told before anything is sent. */
+/**
+ * The validation errors that the API would return for an object, so that they can be reported before anything is sent.
+ */
 export function objectFaults(object: ApiObject): readonly string[] {
   const kind = kindOfObject(object.apiVersion, object.kind);
-  if (kind === undefined) return [`there is no kind ${object.kind}`];
+  if (kind === undefined) return [`unknown kind ${object.kind}`];
   try {
     const { object: decoded, problems } = decodeObject(kind, structuredClone(object));
     applyObjectDefaults(kind, decoded);

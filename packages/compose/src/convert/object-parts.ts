@@ -6,12 +6,12 @@ import type { Project } from '../project/load-project.ts';
 import type { ProjectFiles } from '../project/project-files.ts';
 import type { ClusterFacts } from './cluster-facts.ts';
 
-/** On everything that a stack is made of: names the stack. */
+/** The label with the stack name, on every object of a stack. */
 export const stackLabel = 'berth.dev/stack';
-/** On workloads and their pods: names the service. */
+/** The label with the service name, on workloads and their pods. */
 export const serviceLabel = 'berth.dev/service';
 
-/** What the conversion of one project shares. */
+/** The context that all conversion steps of a project share. */
 export interface Conversion {
   /** Name of the stack. */
   readonly stack: string;
@@ -19,7 +19,7 @@ export interface Conversion {
   readonly project: Project;
   readonly files: ProjectFiles;
   readonly problems: Problems;
-  /** Absolute: where relative paths of the project begin. */
+  /** The absolute directory that relative paths of the project are resolved against. */
   readonly directory: string;
   /** Whether nodes see the files of this machine, or need copies. */
   readonly hasLocalNodes: boolean;
@@ -37,14 +37,16 @@ type Present<T> = { [K in keyof T as undefined extends T[K] ? never : K]: T[K] }
   [K in keyof T as undefined extends T[K] ? K : never]?: Exclude<T[K], undefined>;
 };
 
-/** The fields that have a value: objects of the API have no undefined ones. */
+/** Drops undefined fields, which API objects must not have. */
 export function present<T extends object>(fields: T): Present<T> {
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as Present<T>;
 }
 
 const nameMax = 63;
 
-/** A name as objects may have it: `my_App.db` as `my-app-db`. The name servers of nodes find it under both. */
+/**
+ * Converts a name to a valid object name: `my_App.db` becomes `my-app-db`. The nodes' DNS servers resolve both forms.
+ */
 export function objectName(name: string): string {
   const plain = name
     .toLowerCase()
@@ -96,20 +98,23 @@ export function metadataOf(
 
 const annotationKey = /^(?:[a-z0-9](?:[-a-z0-9.]*[a-z0-9])?\/)?[A-Za-z0-9](?:[-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$/;
 
-/** Labels of Compose hold any text, so they become annotations, whose keys are bound to a form. */
+/**
+ * Compose labels may hold any string, so they become annotations. Keys that are invalid for annotations are dropped
+ * with a warning.
+ */
 export function annotationsOf(
   pairs: readonly (readonly [string, string | undefined, Origin])[],
   problems: Problems,
 ): Readonly<Record<string, string>> {
   const fitting = pairs.filter(([key, , at]) => {
     const fits = annotationKey.test(key);
-    if (!fits) problems.warn(at, `without effect: ${JSON.stringify(key)} cannot be the key of an annotation`);
+    if (!fits) problems.warn(at, `ignored: ${JSON.stringify(key)} is not a valid annotation key`);
     return fits;
   });
   return Object.fromEntries(fitting.map(([key, value]) => [key, value ?? '']));
 }
 
-/** `$(NAME)` would be replaced by a variable of the container, and `$$` by one dollar sign. */
+/** Escapes `$(NAME)` and `$$`, which Kubernetes would otherwise expand. */
 export function literalText(text: string): string {
   return text.replaceAll(/\$(?=[$(])/g, () => '$$');
 }

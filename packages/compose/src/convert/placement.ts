@@ -10,12 +10,15 @@ interface Requirement {
   readonly values: readonly string[];
 }
 
-/** More nodes than any cluster has. With fewer places than this the emptiest one counts as empty, which turns a difference into a limit. */
+/**
+ * More domains than any cluster has. With fewer domains than `minDomains`, the global minimum is 0, which turns
+ * `maxSkew` into a limit.
+ */
 const placesMax = 1_000_000;
 
 const processors: Readonly<Record<string, string>> = { x86_64: 'amd64', aarch64: 'arm64', armhf: 'arm', armv7l: 'arm' };
 
-/** Which nodes, and how the copies spread over them. */
+/** The node affinity and topology spread constraints of a service. */
 export function placementOf(
   service: ComposeService,
   conversion: Conversion,
@@ -39,7 +42,7 @@ function platformOf(fields: Fields): readonly Requirement[] {
   if (platform === '') return [];
   const [system, processor] = platform.toLowerCase().split('/');
   if (system !== 'linux') {
-    fields.refuse('platform', `wanted linux/PROCESSOR, got ${JSON.stringify(platform)}`);
+    fields.refuse('platform', `expected linux/ARCH, got ${JSON.stringify(platform)}`);
     return [];
   }
   return processor === undefined ? [] : [processorRequirement(processor, 'In')];
@@ -63,13 +66,13 @@ function requirementOf({ at, text }: TextValue, problems: Problems): readonly Re
       return [processorRequirement(value.toLowerCase(), operator)];
     case 'node.role':
       if ((value === 'manager') === (operator === 'In')) {
-        problems.warn(at, 'without effect: servers of the control plane run no containers, so every node is a worker');
+        problems.warn(at, 'ignored: control plane servers run no containers, so every node is a worker');
       }
       return [];
     default:
       problems.refuse(
         at,
-        `wanted node.hostname, node.labels.NAME or node.platform.arch with == or !=, got ${JSON.stringify(text)}`,
+        `expected node.hostname, node.labels.NAME or node.platform.arch with == or !=, got ${JSON.stringify(text)}`,
       );
       return [];
   }
@@ -85,7 +88,7 @@ function spreadOf(
       const spread = preference.text('spread') ?? '';
       const key = /^node\.labels\.(.+)$/.exec(spread)?.[1];
       if (key === undefined) {
-        problems.refuse(preference.at('spread'), `wanted node.labels.NAME, got ${JSON.stringify(spread)}`);
+        problems.refuse(preference.at('spread'), `expected node.labels.NAME, got ${JSON.stringify(spread)}`);
         return [];
       }
       return [{ maxSkew: 1, topologyKey: key, whenUnsatisfiable: 'ScheduleAnyway', labelSelector }];

@@ -24,7 +24,7 @@ import { accountNames, podSecurityOf, securityOf } from './security.ts';
 import type { StackStorage } from './stack-storage.ts';
 import { VolumeSet } from './volume-set.ts';
 
-/** A service, and those that share its network: they are one pod. */
+/** A service and those that share its network. Together they form one pod. */
 export interface PodGroup {
   readonly main: ComposeService;
   readonly members: readonly ComposeService[];
@@ -39,7 +39,7 @@ export interface PodContext {
   readonly built: ReadonlySet<string>;
 }
 
-/** Docker's own. */
+/** Docker's default. */
 const usualGraceSeconds = 10;
 const nameserversMax = 3;
 
@@ -59,7 +59,7 @@ export function podTemplate({ main, members }: PodGroup, context: PodContext): P
     const ports = containerPorts(service, conversion);
     const name = objectName(service.name);
     const image = imageName(service, conversion);
-    if (image === '') conversion.problems.refuse(fields.value.at, 'wanted image or build, got neither');
+    if (image === '') conversion.problems.refuse(fields.value.at, 'expected image or build');
     const settings = engineAnnotations(name, fields, folders, accountNames(fields, { isMain: service === main }));
     Object.assign(annotations, ownAnnotations(service, conversion), folders.annotations, settings);
     const policy = pullPolicyOf(fields);
@@ -84,7 +84,7 @@ export function podTemplate({ main, members }: PodGroup, context: PodContext): P
   const spec: PodSpec = present({
     containers,
     volumes: volumes.volumes.length === 0 ? undefined : volumes.volumes,
-    // Applications of Compose files know nothing of the API; variables for every service would only get in their way.
+    // Compose applications do not use the API, and service link variables could conflict with their own.
     automountServiceAccountToken: false,
     enableServiceLinks: false,
     terminationGracePeriodSeconds: Math.ceil(
@@ -100,7 +100,7 @@ export function podTemplate({ main, members }: PodGroup, context: PodContext): P
     ...dnsOf(main.fields),
     securityContext: podSecurityOf(main.fields),
     ...placementOf(main, conversion),
-    // Signals have names only where the system is known.
+    // `stopSignal` requires `os.name`.
     os: containers.some(({ lifecycle }) => lifecycle?.stopSignal !== undefined) ? { name: 'linux' } : undefined,
   });
   const metadata = {
@@ -120,14 +120,14 @@ function ownAnnotations({ fields }: ComposeService, conversion: Conversion): Rea
   return annotationsOf([...ofFiles, ...fields.pairs('labels'), ...fields.pairs('annotations')], problems);
 }
 
-/** As in Compose an image that is there is not asked for again, whatever its tag. */
+/** As in Compose, an image that is already present is not pulled again, whatever its tag. */
 function pullPolicyOf(fields: Fields): string {
   const policy = fields.text('pull_policy') ?? '';
   if (policy === 'always' || policy === 'never') return policy === 'always' ? 'Always' : 'Never';
   if (!['', 'missing', 'if_not_present', 'build'].includes(policy) && !isRefreshed(fields)) {
     fields.refuse(
       'pull_policy',
-      `wanted always, missing, never, build, daily, weekly or every_DURATION, got ${JSON.stringify(policy)}`,
+      `expected always, missing, never, build, daily, weekly or every_DURATION, got ${JSON.stringify(policy)}`,
     );
   }
   return 'IfNotPresent';
@@ -141,7 +141,7 @@ export function isRefreshed(fields: Fields): boolean {
 function hostnameOf(fields: Fields): string | undefined {
   const [name = ''] = (fields.text('hostname') ?? '').split('.');
   if ((fields.text('hostname') ?? '').includes('.')) {
-    fields.warn('hostname', `the copies are called ${objectName(name)}; names end in the domain of the cluster`);
+    fields.warn('hostname', `the host name is shortened to ${objectName(name)}; pods always use the cluster domain`);
   }
   return name === '' ? undefined : objectName(name);
 }
@@ -153,21 +153,21 @@ function hostAliasesOf(fields: Fields): readonly HostAlias[] | undefined {
   return names.size === 0 ? undefined : [...names].map(([ip, hostnames]) => ({ ip, hostnames }));
 }
 
-/** What the pod shares with its node, without processes. */
+/** The network and IPC namespaces that the pod shares with its node. */
 function namespacesOf(fields: Fields, group: readonly ComposeService[]): Partial<PodSpec> {
   const [network, ipc] = ['network_mode', 'ipc'].map((name) => fields.text(name) ?? '');
   if (!['', 'bridge', 'default', 'host'].includes(network ?? '')) {
-    fields.refuse('network_mode', `not served: ${network}; host, bridge and service:NAME are`);
+    fields.refuse('network_mode', `not supported: ${network}; use host, bridge or service:NAME`);
   }
   if (!['', 'host', 'private', 'shareable', 'none'].includes(ipc ?? '') && !sharedService(ipc ?? '', group))
-    fields.refuse('ipc', `not served: ${ipc}; host is, and service:NAME of one with the same network`);
+    fields.refuse('ipc', `not supported: ${ipc}; use host, or service:NAME of a service that shares this network`);
   return {
     ...(network === 'host' && { hostNetwork: true, dnsPolicy: 'ClusterFirstWithHostNet' }),
     ...(ipc === 'host' && { hostIPC: true }),
   };
 }
 
-/** Containers of a pod see the processes of all of them, or each its own. */
+/** Either all containers of a pod share a PID namespace, or none does. */
 function processesOf(group: readonly ComposeService[]): Pick<PodSpec, 'hostPID' | 'shareProcessNamespace'> {
   const sharing = group.filter(({ fields }) => (fields.text('pid') ?? '') !== '');
   if (sharing.length === 0) return {};
@@ -175,12 +175,12 @@ function processesOf(group: readonly ComposeService[]): Pick<PodSpec, 'hostPID' 
   for (const { fields } of sharing) {
     const pid = fields.text('pid') ?? '';
     if (sharedService(pid, group) === undefined)
-      fields.refuse('pid', `not served: ${pid}; host is, and service:NAME of one with the same network`);
+      fields.refuse('pid', `not supported: ${pid}; use host, or service:NAME of a service that shares this network`);
   }
   return { shareProcessNamespace: true };
 }
 
-/** The service that `service:NAME` or `container:NAME` leads to. */
+/** The service that `service:NAME` or `container:NAME` refers to. */
 export function sharedService(text: string, services: readonly ComposeService[]): ComposeService | undefined {
   const [, kind, name] = /^(service|container):(.+)$/.exec(text) ?? [];
   const isCalled = ({ fields }: ComposeService): boolean =>
@@ -194,7 +194,7 @@ function dnsOf(fields: Fields): Pick<PodSpec, 'dnsConfig'> {
   if (servers.length > nameserversMax)
     fields.warn(
       'dns',
-      `without effect: ${servers.slice(nameserversMax).join(', ')}; a pod has at most ${nameserversMax}`,
+      `ignored: ${servers.slice(nameserversMax).join(', ')}; a pod has at most ${nameserversMax} name servers`,
     );
   const nameservers = servers.slice(0, nameserversMax);
   const options = texts('dns_opt').map((option) => {

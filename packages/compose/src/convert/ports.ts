@@ -5,13 +5,13 @@ import { type ComposeService, type Conversion, metadataOf, present, serviceObjec
 
 type Protocol = 'TCP' | 'UDP' | 'SCTP';
 
-/** One port of the container, and where it is reached from outside. */
+/** A container port and where it is published. */
 interface PublishedPort {
   readonly target: number;
   readonly protocol: Protocol;
-  /** Undefined: any that is free. */
+  /** Undefined means any free port. */
   readonly published: number | undefined;
-  /** Empty for all addresses of the machines. */
+  /** Empty for all addresses of the nodes. */
   readonly hostIp: string;
   readonly onOneNode: boolean;
   readonly appProtocol: string | undefined;
@@ -30,8 +30,8 @@ function publishedPorts(fields: Fields): readonly PublishedPort[] {
       const isSame = (other: Fields): boolean =>
         ['target', 'published'].every((key) => other.text(key) === port.text(key));
       const hasIpv4 = items.some((other) => isSame(other) && !other.text('host_ip')?.includes(':'));
-      if (hasIpv4) port.warn('host_ip', `without effect: the port is open at its IPv4 address only, not at ${hostIp}`);
-      else port.refuse('host_ip', `not served: IPv6 addresses such as ${hostIp}`);
+      if (hasIpv4) port.warn('host_ip', `ignored: the port is open at its IPv4 address only, not at ${hostIp}`);
+      else port.refuse('host_ip', `not supported: IPv6 addresses such as ${hostIp}`);
       return [];
     }
     return [
@@ -50,18 +50,18 @@ function publishedPorts(fields: Fields): readonly PublishedPort[] {
 function portOf(port: Fields, name: string): number | undefined {
   const text = port.text(name) ?? '';
   if (text === '' && name === 'published') return undefined;
-  return parseRange(text)?.first ?? port.refuse(name, `wanted a port from 1 to 65535, got ${JSON.stringify(text)}`);
+  return parseRange(text)?.first ?? port.refuse(name, `expected a port from 1 to 65535, got ${JSON.stringify(text)}`);
 }
 
 function protocolOf(port: Fields): Protocol {
   const name = port.text('protocol')?.toUpperCase() ?? '';
   if (name === '' || name === 'TCP') return 'TCP';
   if (name === 'UDP' || name === 'SCTP') return name;
-  port.refuse('protocol', `wanted tcp or udp, got ${JSON.stringify(port.text('protocol'))}`);
+  port.refuse('protocol', `expected tcp or udp, got ${JSON.stringify(port.text('protocol'))}`);
   return 'TCP';
 }
 
-/** The ports that a container opens, and those that lead to it from the machine that it runs on. */
+/** The ports of a container, including its host ports. */
 export function containerPorts(
   { fields, name }: ComposeService,
   { namespace, stack }: Conversion,
@@ -83,10 +83,13 @@ export function containerPorts(
   return [...ports.values()];
 }
 
-/** Above the ports that Linux gives to programs that ask for any. */
+/** Above Linux's ephemeral port range. */
 const anyPorts = { first: 61_000, count: 4_536 };
 
-/** A port of one node that the file leaves open. It follows from the service, so that it stays across deploys; the scheduler picks a node where it is free. */
+/**
+ * Picks a host port if the file specifies none. It is derived from the service, so that it is stable across deploys;
+ * the scheduler picks a node where it is free.
+ */
 function anyHostPort(identity: readonly string[]): number {
   return anyPorts.first + (Number.parseInt(podTemplateHash(identity), 36) % anyPorts.count);
 }
@@ -96,7 +99,7 @@ function exposedPorts(fields: Fields): readonly { readonly target: number; reado
     const [ports = '', protocol = 'tcp'] = text.split('/');
     const range = parseRange(ports);
     if (range === undefined) {
-      fields.refuse('expose', `wanted ports such as "3000" or "8000-8010/tcp", got ${JSON.stringify(text)}`);
+      fields.refuse('expose', `expected ports such as "3000" or "8000-8010/tcp", got ${JSON.stringify(text)}`);
       return [];
     }
     const kind: Protocol = ({ udp: 'UDP', sctp: 'SCTP' } as const)[protocol.toLowerCase()] ?? 'TCP';
@@ -107,7 +110,7 @@ function exposedPorts(fields: Fields): readonly { readonly target: number; reado
   });
 }
 
-/** What others may know of the service: `ports` and `expose`. */
+/** The ports that the service declares in `ports` and `expose`. */
 export function knownPorts(service: ComposeService): readonly ServicePort[] {
   const ports = [...exposedPorts(service.fields), ...publishedPorts(service.fields)];
   const known = new Map(ports.map((port) => [`${port.protocol}-${port.target}`.toLowerCase(), port]));
@@ -115,7 +118,8 @@ export function knownPorts(service: ComposeService): readonly ServicePort[] {
 }
 
 /**
- * The services behind `ports`: a load balancer answers at the port on every node, and where the file leaves the port open, the cluster chooses one.
+ * The Services for `ports`: a LoadBalancer that listens on every node, and a NodePort Service for ports without a
+ * published number.
  */
 export function publishingServices(
   service: ComposeService,

@@ -2,8 +2,8 @@ import type { ResourceRequirements } from '@berth/api';
 import type { Fields } from '../document/fields.ts';
 
 /**
- * What a container may use, and what is set aside for it. Without a reservation nothing is: in Compose a limit takes no room from others, while in Kubernetes it
- * would count as the request.
+ * The requests and limits of a container. Without a reservation the request is 0: in Compose a limit reserves nothing,
+ * while Kubernetes would default the request to it.
  */
 export function resourcesOf(fields: Fields): ResourceRequirements | undefined {
   const resources = fields.fields('deploy')?.fields('resources');
@@ -13,7 +13,7 @@ export function resourcesOf(fields: Fields): ResourceRequirements | undefined {
   const shares = fields.whole('cpu_shares');
   const ofQuota = quota === undefined || quota <= 0 ? undefined : quota / (fields.whole('cpu_period') || 100_000);
   const cpus = limits?.decimal('cpus') ?? fields.decimal('cpus') ?? ofQuota;
-  // For Docker shares are a weight, which may be more than the limit; a request may not.
+  // In Docker, shares are a weight and may exceed the limit; a request may not.
   const ofShares = shares === undefined ? undefined : Math.min(shares / 1024, cpus || Number.POSITIVE_INFINITY);
   const most = amounts({ cpu: cpus, memory: limits?.bytes('memory') ?? fields.bytes('mem_limit') });
   const least = amounts({
@@ -30,7 +30,7 @@ export function resourcesOf(fields: Fields): ResourceRequirements | undefined {
   };
 }
 
-/** By driver, the resource under which nodes offer the GPUs. */
+/** The extended resource name of GPUs, by driver. */
 const gpuResources: Readonly<Record<string, string>> = { nvidia: 'nvidia.com/gpu', amd: 'amd.com/gpu' };
 
 function gpusOf(devices: readonly Fields[]): Readonly<Record<string, string>> {
@@ -38,16 +38,16 @@ function gpusOf(devices: readonly Fields[]): Readonly<Record<string, string>> {
   for (const device of devices) {
     const resource = gpuResources[device.text('driver') ?? 'nvidia'];
     const count = device.whole('count');
-    if (resource === undefined) device.refuse('driver', `wanted ${Object.keys(gpuResources).join(' or ')}`);
+    if (resource === undefined) device.refuse('driver', `expected ${Object.keys(gpuResources).join(' or ')}`);
     else if (!device.texts('capabilities').some(({ text }) => text === 'gpu'))
-      device.refuse('capabilities', 'not served: other devices than GPUs, `[gpu]`');
+      device.refuse('capabilities', 'not supported: devices other than GPUs; use `[gpu]`');
     else if (count !== undefined) found[resource] = String(count);
-    else if (!device.has('count')) device.refuse('count', 'say how many GPUs the container needs');
+    else if (!device.has('count')) device.refuse('count', 'specify how many GPUs the container needs');
   }
   return found;
 }
 
-/** Zero is no limit. */
+/** Zero means no limit. */
 function amounts(wanted: {
   readonly cpu: number | undefined;
   readonly memory: number | undefined;
@@ -56,7 +56,7 @@ function amounts(wanted: {
   return { ...(cpu > 0 && { cpu: `${Math.ceil(cpu * 1_000)}m` }), ...(memory > 0 && { memory: bytesText(memory) }) };
 }
 
-/** The largest unit that says it in whole numbers. */
+/** Formats a size in the largest unit that gives an integer. */
 export function bytesText(bytes: number): string {
   const unit = (['Gi', 'Mi', 'Ki'] as const).find((_, index) => bytes % 1024 ** (3 - index) === 0);
   return unit === undefined ? String(bytes) : `${bytes / 1024 ** { Gi: 3, Mi: 2, Ki: 1 }[unit]}${unit}`;

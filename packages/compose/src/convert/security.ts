@@ -18,7 +18,7 @@ interface SecurityOptions {
   seLinuxOptions?: SELinuxOptions;
 }
 
-/** What a container may do. */
+/** The security context of a container. */
 export function securityOf(fields: Fields, { problems }: Conversion): SecurityContext | undefined {
   const privileged = fields.flag('privileged') === true ? true : undefined;
   const add = capabilities(fields, 'cap_add');
@@ -38,12 +38,12 @@ function capabilities(fields: Fields, name: string): readonly string[] {
   return [...new Set(fields.texts(name).map(({ text }) => text.toUpperCase().replace(/^CAP_/, '')))];
 }
 
-/** Either part may be empty, as after a variable that is not set: then the image decides. */
+/** Either part may be empty, e.g. because a variable is not set. The image's default then applies. */
 function userParts(fields: Fields): readonly [user: string, group: string] {
   const text = fields.text('user') ?? '';
   const [user = '', group = '', ...more] = text.split(':').map((part) => (part === 'root' ? '0' : part));
   if (more.length === 0 && [user, group].every((part) => part === '' || isAccountName(part))) return [user, group];
-  fields.refuse('user', `wanted USER or USER:GROUP, as names or numbers, got ${JSON.stringify(text)}`);
+  fields.refuse('user', `expected USER or USER:GROUP, as names or numbers, got ${JSON.stringify(text)}`);
   return ['', ''];
 }
 
@@ -57,7 +57,7 @@ function userOf(fields: Fields): Pick<SecurityContext, 'runAsUser' | 'runAsGroup
 function groupsOf(fields: Fields): readonly string[] {
   return fields.texts('group_add').flatMap(({ at, text }) => {
     if (isAccountName(text)) return [text === 'root' ? '0' : text];
-    if (text !== '') fields.problems.refuse(at, `wanted the name or number of a group, got ${JSON.stringify(text)}`);
+    if (text !== '') fields.problems.refuse(at, `expected the name or number of a group, got ${JSON.stringify(text)}`);
     return [];
   });
 }
@@ -86,28 +86,28 @@ function securityOptions(fields: Fields, problems: Problems): SecurityOptions {
     else {
       problems.refuse(
         option.at,
-        `not served: ${JSON.stringify(option.text)}; no-new-privileges, seccomp:unconfined, apparmor:unconfined and label are`,
+        `not supported: ${JSON.stringify(option.text)}; use no-new-privileges, seccomp:unconfined, apparmor:unconfined or label`,
       );
     }
   }
   return options;
 }
 
-/** `disable` is a type of its own, which everything is allowed. */
+/** `disable` maps to the unconfined type `spc_t`. */
 function seLinuxOption(option: TextValue, value: string, problems: Problems): SELinuxOptions {
   if (value === 'disable') return { type: 'spc_t' };
   const [, part, label] = /^(user|role|type|level)[:=](.+)$/.exec(value) ?? [];
   if (part !== undefined && label !== undefined) return { [part]: label };
-  problems.refuse(option.at, `wanted label:disable or label:type:NAME, got ${JSON.stringify(option.text)}`);
+  problems.refuse(option.at, `expected label:disable or label:type:NAME, got ${JSON.stringify(option.text)}`);
   return {};
 }
 
-/** What holds for all containers of a pod. */
+/** The pod-level security context. */
 export function podSecurityOf(fields: Fields): PodSecurityContext | undefined {
   const groups = groupsOf(fields).filter(isNumber).map(Number);
   const sysctls = fields.pairs('sysctls').map(([name, value = '', at]) => {
     if (!isSafeSysctl(name))
-      fields.problems.refuse(at, `not served: ${name}; pods may set those of their network, net.*`);
+      fields.problems.refuse(at, `not supported: ${name}; pods may set only network sysctls (net.*)`);
     return { name, value };
   });
   const context = present({

@@ -5,20 +5,20 @@ import type { PodGroup } from './pods.ts';
 
 /** What a declared mount becomes in a pod. */
 export interface ResolvedMount {
-  /** Start of the name of the volume. */
+  /** The prefix of the volume's name. */
   readonly hint: string;
   readonly source: VolumeSource;
-  /** Tells apart volumes with equal sources, such as two `emptyDir`s. */
+  /** Distinguishes volumes with equal sources, such as two `emptyDir`s. */
   readonly identity?: string;
   readonly subPath?: string | undefined;
   /** The source cannot be written, whatever the file says. */
   readonly readOnly?: boolean;
-  /** What fills the volume in place of the image of the container. */
+  /** Populates the volume instead of the container's image. */
   readonly seed?: VolumeSeed | undefined;
   readonly nfsOptions?: readonly string[];
 }
 
-/** A file or directory of this machine that has to be sent to the nodes as an image before pods start. */
+/** A local file or directory that must be sent to the nodes as an image before pods start. */
 export interface DirectoryCopy {
   /** Absolute. */
   readonly path: string;
@@ -33,7 +33,7 @@ export interface Handover {
   readonly image: string;
 }
 
-/** The mounts of all services, and the objects and transfers that resolving them has called for so far. */
+/** The mounts of all services, and the objects and transfers that the mounts resolved so far require. */
 export class StackStorage {
   readonly conversion: Conversion;
   /** The claims that the stack owns, by name. */

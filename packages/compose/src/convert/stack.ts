@@ -35,7 +35,7 @@ export interface ServiceImage {
 }
 
 export interface StackService {
-  /** As the file calls it. */
+  /** The name in the Compose file. */
   readonly name: string;
   readonly workload: Workload;
   readonly waitsFor: readonly Dependency[];
@@ -46,7 +46,7 @@ export interface StackService {
 
 /** A project as objects of the API. */
 export interface Stack extends ExternalObjects {
-  /** Configs, secrets, claims and services: what workloads find when they start. */
+  /** The configs, secrets, claims and Services that must exist before the workloads start. */
   readonly shared: readonly ApiObject[];
   readonly services: readonly StackService[];
   /** In the order in which they have to run. */
@@ -57,16 +57,16 @@ export interface Stack extends ExternalObjects {
   readonly inactive: ReadonlySet<string>;
 }
 
-/** Converts a project. What cannot be served is among the problems; the stack is good when there is no refusal. */
+/** Converts a project. Unsupported settings are added to `problems`; the stack is valid only if there are no errors. */
 export function stackOf(given: Conversion): Stack {
   const conversion = withRunningMembers(given);
   const { problems, project } = conversion;
   checkProjectKeys(conversion);
   checkDistinctNames(conversion);
-  // After a syntax error, most other faults would only be its consequences.
+  // After a syntax error, most other errors would only be its consequences.
   const services = [...(project.isComplete ? project.services : [])].map(([name, fields]) => ({ name, fields }));
   if (services.length === 0 && project.isComplete)
-    problems.refuse(project.top.at('services'), `wanted at least one service, got none${profileHint(conversion)}`);
+    problems.refuse(project.top.at('services'), `expected at least one service, got none${profileHint(conversion)}`);
   for (const { fields } of services) checkKeys(fields.value, serviceKeys, problems);
   const groups = groupsOf(services);
   const storage = new StackStorage(groups, conversion);
@@ -175,14 +175,14 @@ function profileHint({ project }: Conversion): string {
   return profiles.length === 0 ? '' : `; select a profile with --profile: ${[...new Set(profiles)].join(', ')}`;
 }
 
-/** Services that share the network of another one come into its pod. */
+/** Services that share the network of another service join its pod. */
 function groupsOf(services: readonly ComposeService[]): readonly PodGroup[] {
   const modeOf = ({ fields }: ComposeService): string => fields.text('network_mode') ?? '';
   const mains = services.filter((service) => !/^(?:service|container):/.test(modeOf(service)));
   const hosts = new Map(services.map((service) => [service, sharedService(modeOf(service), mains)]));
   for (const service of services) {
     if (mains.includes(service) || hosts.get(service) !== undefined) continue;
-    service.fields.refuse('network_mode', `wanted a service with a network of its own, got ${modeOf(service)}`);
+    service.fields.refuse('network_mode', `expected a service with a network of its own, got ${modeOf(service)}`);
   }
   return mains.map((main) => ({ main, members: services.filter((service) => hosts.get(service) === main) }));
 }
@@ -196,7 +196,7 @@ const sectionKeys: Readonly<Record<string, KeyTable>> = {
 
 function checkProjectKeys({ problems, project }: Conversion): void {
   const { value } = project.top;
-  // One file in a thousand has `Version:`.
+  // Some real files spell it `Version:`.
   const known = [...value.entries].filter(([name]) => name.toLowerCase() !== 'version');
   checkKeys({ ...value, entries: new Map<string, ComposeValue>(known) }, projectKeys, problems);
   for (const [section, table] of Object.entries(sectionKeys)) {
@@ -208,7 +208,7 @@ function checkProjectKeys({ problems, project }: Conversion): void {
   }
 }
 
-/** What only the rules of the API find is told at the service that it comes from. */
+/** Reports API validation errors at the service that caused them. */
 function checkObjects(
   { problems, project }: Conversion,
   services: readonly ComposeService[],

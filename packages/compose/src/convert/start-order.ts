@@ -8,23 +8,23 @@ import type { Workload } from './workloads.ts';
 
 export type Condition = 'service_started' | 'service_healthy' | 'service_completed_successfully';
 
-/** What has to be so before a service is started. */
+/** A condition that must be met before a service starts. */
 export interface Dependency {
   readonly service: string;
   readonly condition: Condition;
-  /** False: the start goes on without it. */
+  /** If false, the service starts even if the dependency is missing. */
   readonly isRequired: boolean;
 }
 
 const conditions = ['service_started', 'service_healthy', 'service_completed_successfully'] as const;
 
-/** `depends_on`; services that are linked, or whose volumes are taken, have to be there as well. */
+/** The dependencies from `depends_on`, and the implicit ones from `links` and `volumes_from`. */
 export function dependenciesOf({ fields, name }: ComposeService, project: Project): readonly Dependency[] {
   const found = new Map<string, Dependency>();
   const add = (service: string, at: Origin, condition: Condition, isRequired: boolean): void => {
     if (project.services.has(service) && service !== name) found.set(service, { service, condition, isRequired });
     else if (isRequired) {
-      const why = project.inactive.has(service) ? 'belongs to a profile that is not asked for' : 'is not in the file';
+      const why = project.inactive.has(service) ? 'belongs to a profile that is not enabled' : 'is not in the file';
       fields.problems.refuse(
         at,
         service === name ? 'a service cannot wait for itself' : `the service ${service} ${why}`,
@@ -45,7 +45,7 @@ export function dependenciesOf({ fields, name }: ComposeService, project: Projec
   return [...found.values()];
 }
 
-/** Refuses services that wait for each other. */
+/** Rejects dependency cycles. */
 export function checkOrder(
   services: readonly ComposeService[],
   waitsFor: ReadonlyMap<string, readonly Dependency[]>,
@@ -65,7 +65,7 @@ export function checkOrder(
   for (const { fields, name } of services) {
     const circle = visit(name, []);
     if (circle === undefined) continue;
-    problems.refuse(fields.at('depends_on'), `these wait for each other: ${circle.join(' → ')}`);
+    problems.refuse(fields.at('depends_on'), `dependency cycle: ${circle.join(' → ')}`);
     return;
   }
 }
@@ -114,7 +114,7 @@ export function podDependencies(
       const isRequired = known.isRequired || dependency.isRequired;
       if (!reaches(service, pod))
         result.get(pod)?.set(service, { service, condition: strictest.condition, isRequired });
-      else fields.warn('depends_on', `without effect: ${name} is in the pod of ${pod}, which ${service} waits for`);
+      else fields.warn('depends_on', `ignored: ${name} is in the pod of ${pod}, which ${service} waits for`);
     }
   }
   return new Map([...result].map(([pod, dependencies]) => [pod, [...dependencies.values()]]));

@@ -1,7 +1,7 @@
 import { podTemplateHash, type Volume } from '@berth/api';
 import { objectName } from './object-parts.ts';
 
-/** The volumes of a pod. What comes from one source is one volume, however many containers mount it. */
+/** The volumes of a pod. Each source becomes one volume, however many containers mount it. */
 export class VolumeSet {
   readonly #volumes = new Map<string, Volume>();
 
@@ -9,14 +9,14 @@ export class VolumeSet {
     return [...this.#volumes.values()];
   }
 
-  /** Answers the name of the volume: it follows from the source, so that it stays when a file is put into another order. */
+  /** Returns the name of the volume. It is derived from the source, so reordering the file does not change it. */
   add(hint: string, source: Omit<Volume, 'name'>): string {
     const name = `${objectName(hint).slice(0, 40)}-${podTemplateHash(source)}`;
     this.#volumes.set(name, { name, ...source });
     return name;
   }
 
-  /** One that nobody else shares. */
+  /** Adds a volume that is not shared with other owners. */
   addOwn(hint: string, owner: string, source: Omit<Volume, 'name'>): string {
     const name = `${objectName(hint).slice(0, 40)}-${podTemplateHash([owner, hint, source])}`;
     this.#volumes.set(name, { name, ...source });

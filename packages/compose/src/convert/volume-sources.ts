@@ -16,7 +16,7 @@ import {
 import { bytesText } from './resources.ts';
 import type { ResolvedMount, StackStorage } from './stack-storage.ts';
 
-/** Compose knows no sizes, claims need one. */
+/** Compose volumes have no size, but claims need one. */
 const usualBytes = 10 * 2 ** 30;
 
 interface ClaimOptions {
@@ -85,10 +85,10 @@ function claimName(name: string, volume: Fields | undefined): string {
 
 type OtherSource = Pick<ResolvedMount, 'source' | 'nfsOptions' | 'readOnly'>;
 
-/** The driver `local` mounts what `mount` would: NFS, a directory of the machine, memory. */
+/** The `local` driver accepts the options of `mount`: NFS, a host directory or tmpfs. */
 function otherSource(volume: Fields, { project }: Conversion): OtherSource | undefined {
   const driver = volume.text('driver') ?? 'local';
-  if (!['', 'default', 'local'].includes(driver)) return volume.refuse('driver', `not served: ${driver}; local is`);
+  if (!['', 'default', 'local'].includes(driver)) return volume.refuse('driver', `not supported: ${driver}; use local`);
   const options = volume.fields('driver_opts');
   const device = options?.text('device') ?? '';
   const type = options?.text('type') ?? '';
@@ -97,7 +97,7 @@ function otherSource(volume: Fields, { project }: Conversion): OtherSource | und
   if (/^nfs4?$/.test(type)) return nfsSource(options, flags);
   const ignore = (known: RegExp): void => {
     const others = flags.filter((flag) => !known.test(flag));
-    if (others.length > 0) options.warn('o', `without effect: ${others.join(',')}`);
+    if (others.length > 0) options.warn('o', `ignored: ${others.join(',')}`);
   };
   if (type === 'tmpfs') {
     ignore(/^(?:size=|rw$)/);
@@ -105,10 +105,10 @@ function otherSource(volume: Fields, { project }: Conversion): OtherSource | und
     return { source: { emptyDir: { medium: 'Memory', ...(size ? { sizeLimit: bytesText(size) } : {}) } } };
   }
   if (!flags.includes('bind') && !flags.includes('rbind'))
-    return options.refuse('type', `not served: ${JSON.stringify(type)}; nfs, tmpfs and o: bind are`);
+    return options.refuse('type', `not supported: ${JSON.stringify(type)}; use nfs, tmpfs or o: bind`);
   const path = hostPath(options.at('device'), device, project.variables);
   if (device === '' || !isAbsolute(path))
-    return options.refuse('device', 'wanted the path of a directory, got nothing');
+    return options.refuse('device', 'expected the path of a directory');
   ignore(/^(?:r?bind|rw|ro)$/);
   return { source: { hostPath: { path, type: 'Directory' } }, ...(flags.includes('ro') && { readOnly: true }) };
 }
@@ -118,10 +118,10 @@ function nfsSource(options: Fields, flags: readonly string[]): OtherSource | und
   const server = flagValue('addr', flags) ?? /^([^:]+):/.exec(device)?.[1];
   const path = device.replace(/^[^:]*:/, '');
   if (server === undefined || !isAbsolute(path))
-    return options.refuse('device', 'wanted o: addr=SERVER and device: :/PATH');
+    return options.refuse('device', 'expected o: addr=SERVER and device: :/PATH');
   const given = flags.filter((flag) => !/^(?:addr=|r[ow]$|defaults$)/.test(flag));
   const unknown = given.find((flag) => !isNfsOption(flag));
-  if (unknown !== undefined) return options.refuse('o', `not served: the NFS mount option ${JSON.stringify(unknown)}`);
+  if (unknown !== undefined) return options.refuse('o', `not supported: the NFS mount option ${JSON.stringify(unknown)}`);
   const needsVersion = options.text('type') === 'nfs4' && !given.some((flag) => /^(?:nfs)?vers=/.test(flag));
   return {
     source: { nfs: { server, path, ...(flags.includes('ro') && { readOnly: true }) } },

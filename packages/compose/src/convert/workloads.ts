@@ -19,7 +19,7 @@ import {
 } from './object-parts.ts';
 import type { PodGroup } from './pods.ts';
 
-/** Told apart by their kind. */
+/** A union discriminated by `kind`. */
 export type Workload =
   | (Deployment & { readonly kind: 'Deployment' })
   | (DaemonSet & { readonly kind: 'DaemonSet' })
@@ -27,9 +27,9 @@ export type Workload =
 
 type Form = Workload['kind'];
 
-/** Tries of a Job that is to be started again until it ends well. */
+/** The `backoffLimit` of a Job that is retried until it succeeds. */
 const triesMax = 1_000_000;
-/** Kubernetes' own; longer only for copies that must be ready for long. */
+/** The Kubernetes default. It is raised only for a long `minReadySeconds`. */
 const usualDeadlineSeconds = 600;
 
 interface WorkloadOptions {
@@ -40,7 +40,7 @@ interface WorkloadOptions {
   readonly annotations: Readonly<Record<string, string>>;
 }
 
-/** What keeps the replicas of a service running. */
+/** The Deployment, DaemonSet or Job of a service. */
 export function workloadOf(
   { main: service, members }: PodGroup,
   template: PodTemplateSpec,
@@ -113,12 +113,12 @@ export function workloadOf(
 
 interface Update {
   readonly startsFirst: boolean;
-  /** Copies, or a share of them. */
+  /** A number or percentage of replicas. */
   readonly atOnce: number | string;
   readonly readySeconds: number;
 }
 
-/** Docker's own: who is well for so long is well. A health check knows better. */
+/** Docker's default: a container that runs this long counts as healthy. Not used if there is a health check. */
 const usualMonitorSeconds = 5;
 
 function updateOf(fields: Fields): Update {
@@ -142,14 +142,14 @@ function rollbackAnnotation(fields: Fields, form: Form, { readySeconds }: Update
   if (form === 'Job') {
     update.warn(
       'failure_action',
-      'without effect: the service is a Job, which has no earlier revision to roll back to',
+      'ignored: the service is a Job, which has no earlier revision to roll back to',
     );
     return {};
   }
   return { [autoRollbackAnnotation]: `${Math.min(Math.max(readySeconds, rollbackSeconds.min), rollbackSeconds.max)}s` };
 }
 
-/** With one copy the old one has to be gone before the new one comes: two would write to one volume. */
+/** With one replica, the old pod must stop before the new one starts; otherwise both would write to one volume. */
 function strategyOf({ atOnce, startsFirst }: Update, replicas: number): DeploymentStrategy {
   if (startsFirst) return { type: 'RollingUpdate', rollingUpdate: { maxSurge: atOnce, maxUnavailable: 0 } };
   if (replicas <= 1) return { type: 'Recreate' };
@@ -157,20 +157,21 @@ function strategyOf({ atOnce, startsFirst }: Update, replicas: number): Deployme
 }
 
 /**
- * Most services without `restart` are servers that are to run on, so they are Deployments. A Job is what somebody waits for the end of, what is not to be started
- * again, and what is started again only after a failure, if nothing says that it serves others.
+ * Most services without `restart` are long-running servers, so they become Deployments. A service becomes a Job if
+ * another one waits for its completion, if it is never restarted, or if it is restarted only on failure and does not
+ * look like a server.
  */
 function formOf(fields: Fields, isAwaited: boolean): Form {
   const deploy = fields.fields('deploy');
   const mode = deploy?.oneOf('mode', ['replicated', 'global', 'replicated-job', 'global-job']);
-  if (mode === 'global-job') deploy?.refuse('mode', 'not served: a job on every node');
+  if (mode === 'global-job') deploy?.refuse('mode', 'not supported: global-job');
   if (mode === 'global') return 'DaemonSet';
   if (mode === 'replicated-job' || isAwaited) return 'Job';
   const restart = restartOf(fields);
   return restart === 'no' || (restart === 'on-failure' && !serves(fields)) ? 'Job' : 'Deployment';
 }
 
-/** Whether something says that others need it. */
+/** Whether the service looks like a server that others use. */
 function serves(fields: Fields): boolean {
   return (
     replicasOf(fields) !== 1 ||
@@ -210,7 +211,10 @@ function replicasOf(fields: Fields): number {
   return fields.whole('scale') ?? fields.fields('deploy')?.whole('replicas') ?? 1;
 }
 
-/** Without `restart` nobody can tell a server from a script before it has ended: with 0 it was one, and is done. */
+/**
+ * Without `restart`, a server cannot be distinguished from a script until it exits. Exit code 0 then counts as
+ * completion.
+ */
 function withEnds(template: PodTemplateSpec, services: readonly ComposeService[]): PodTemplateSpec {
   const scripts = services.filter(({ fields }) => restartOf(fields) === undefined && !serves(fields));
   if (scripts.length === 0) return template;
@@ -234,7 +238,7 @@ function restartOf(fields: Fields): Restart {
   if (/^on-failure(?::\d+)?$/.test(restart)) return 'on-failure';
   return fields.refuse(
     'restart',
-    `wanted no, always, on-failure[:TRIES] or unless-stopped, got ${JSON.stringify(restart)}`,
+    `expected no, always, on-failure[:RETRIES] or unless-stopped, got ${JSON.stringify(restart)}`,
   );
 }
 
@@ -246,6 +250,6 @@ function triesOf(fields: Fields): number {
   if (!isRetried(fields)) return 0;
   const attempts = fields.fields('deploy')?.fields('restart_policy')?.whole('max_attempts');
   const written = /^on-failure:(\d+)$/.exec(fields.text('restart') ?? '')?.[1];
-  // For Docker 0 is no limit.
+  // In Docker, 0 means no limit.
   return (attempts ?? Number(written ?? 0)) || triesMax;
 }

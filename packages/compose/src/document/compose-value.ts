@@ -2,15 +2,15 @@ import type { TextPlace } from '@berth/api';
 
 /** A file of a project. */
 export interface SourceFile {
-  /** As the user named it, or as another file did, seen from the folder of the command. */
+  /** The name that the user or another file gave, relative to the working directory. */
   readonly name: string;
-  /** Where relative paths in it begin. */
+  /** The directory that its relative paths are resolved against. */
   readonly folder: string;
   /** `start` counts characters from the beginning. Undefined for a file that cannot be read. */
   placeOf(start: number): TextPlace | undefined;
 }
 
-/** Where something is written, for whoever has to find it there. It stays with a value through merges and extensions. */
+/** The source location of a value, for error messages. It is preserved through merges and `extends`. */
 export interface Origin {
   readonly source: SourceFile;
   readonly start: number;
@@ -18,7 +18,7 @@ export interface Origin {
   readonly path: string;
 }
 
-/** What `!reset` and `!override` say to a value of an earlier file. */
+/** The YAML tags `!reset` and `!override`, which control how a value is merged. */
 export type Mark = 'reset' | 'override';
 
 interface Placed {
@@ -26,7 +26,7 @@ interface Placed {
   readonly mark?: Mark;
 }
 
-/** Numbers and truth values are texts too: who reads a field knows what it takes. */
+/** Numbers and booleans are strings too: the reader of a field parses them. */
 export interface TextValue extends Placed {
   readonly kind: 'text';
   readonly text: string;
@@ -49,7 +49,7 @@ export interface MapValue extends Placed {
 
 export type ComposeValue = TextValue | NothingValue | ListValue | MapValue;
 
-/** A file as a whole, where none of its text is known. */
+/** The location of a whole file, without line and column. */
 export function wholeFile(name: string): Origin {
   return { source: { name, folder: '.', placeOf: () => undefined }, start: 0, path: '' };
 }
@@ -66,13 +66,13 @@ export function listValue(at: Origin, items: readonly ComposeValue[]): ListValue
   return { kind: 'list', at, items };
 }
 
-/** The place of a member: a name in a map, a number in a list. */
+/** The location of a map entry or list item. */
 export function below(at: Origin, step: string | number): Origin {
   const path = typeof step === 'number' ? `${at.path}[${step}]` : at.path === '' ? step : `${at.path}.${step}`;
   return { ...at, path };
 }
 
-/** How a value is called in a sentence that says what was found. */
+/** Describes a value for an error message. */
 export function shown(value: ComposeValue | undefined): string {
   switch (value?.kind) {
     case undefined:

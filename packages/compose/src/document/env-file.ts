@@ -1,9 +1,9 @@
 import { interpolate, type Variables } from './interpolation.ts';
 
-/** Variables of a file in its order; undefined for a name that stands alone and takes its value from outside. */
+/** The variables of a file, in order. A name without a value is undefined, and takes its value from the environment. */
 export type EnvFile = ReadonlyMap<string, string | undefined>;
 
-/** A line of an env file that says nothing; `line` counts from 1. */
+/** A syntax error in an env file. `line` starts at 1. */
 export class EnvFileError extends Error {
   readonly line: number;
 
@@ -22,8 +22,8 @@ const unquoted = /[^\n]*/y;
 const nextAssignment = /^[^\S\n]+[\w.-]+=/;
 
 /**
- * Reads a file of `NAME=value` lines as Compose does: quotes, values over several lines, comments, and variables in all that is not in single
- * quotes. `variables` come before those of the file itself.
+ * Parses `NAME=value` lines as Compose does: quotes, multi-line values, comments, and interpolation outside single
+ * quotes. `variables` take precedence over those of the file.
  */
 export function parseEnvFile(text: string, variables: Variables, unset: (name: string) => void): EnvFile {
   const source = text.replace(/^\ufeff/, '').replaceAll(/\r\n?/g, '\n');
@@ -41,14 +41,14 @@ export function parseEnvFile(text: string, variables: Variables, unset: (name: s
   };
   while (position < source.length) {
     if (take(emptyLine) !== null) continue;
-    const [, name, sign, gap] = take(assignment) ?? fail(`wanted NAME=value, got ${excerpt(source, position)}`);
+    const [, name, sign, gap] = take(assignment) ?? fail(`expected NAME=value, got ${excerpt(source, position)}`);
     if (name === undefined) continue;
     if (sign === undefined) values.set(name, undefined);
     else if (source.charAt(position) === "'") {
-      const [, value = ''] = take(singleQuoted) ?? fail(`the quote before the value of ${name} is never closed`);
+      const [, value = ''] = take(singleQuoted) ?? fail(`unterminated quote in the value of ${name}`);
       values.set(name, value.replaceAll("\\'", "'"));
     } else if (source.charAt(position) === '"') {
-      const [, value = ''] = take(doubleQuoted) ?? fail(`the quote before the value of ${name} is never closed`);
+      const [, value = ''] = take(doubleQuoted) ?? fail(`unterminated quote in the value of ${name}`);
       values.set(name, interpolate(unescaped(value), known, unset));
     } else {
       const [value = ''] = take(unquoted) ?? [];
@@ -69,7 +69,7 @@ function withoutComment(value: string, followsSpace: boolean): string {
   return value.replace(/ #.*$/s, '').trim();
 }
 
-/** The format `raw`: everything behind the first equals sign is the value, quotes and dollar signs too. */
+/** The format `raw`: everything after the first equals sign is the value, including quotes and dollar signs. */
 export function parseRawEnvFile(text: string): EnvFile {
   const lines = text
     .replace(/^\ufeff/, '')

@@ -3,8 +3,9 @@ import { below, type ComposeValue, type MapValue, type Origin, shown, type TextV
 import type { Problems } from './problems.ts';
 
 /**
- * Reads the members of a map by their names. What is of another form than wanted is refused with its place, and counts as absent, so that everything that
- * is wrong can be told at once. An empty text is absent where no text is wanted: a variable may have left it.
+ * Reads the entries of a map by name. A value of the wrong type is recorded as an error and treated as absent, so that
+ * all errors can be reported at once. An empty string is absent for non-string fields, because it may come from an
+ * unset variable.
  */
 export class Fields {
   readonly value: MapValue;
@@ -23,7 +24,7 @@ export class Fields {
     return this.find(name) !== undefined;
   }
 
-  /** Where the member stands, or would. */
+  /** The location of the entry, even if it is absent. */
   at(name: string): Origin {
     return this.value.entries.get(name)?.at ?? below(this.value.at, name);
   }
@@ -46,7 +47,7 @@ export class Fields {
   text(name: string): string | undefined {
     const value = this.find(name);
     if (value === undefined || value.kind === 'text') return value?.text;
-    return this.refuse(name, `wanted a text, got ${shown(value)}`);
+    return this.refuse(name, `expected a string, got ${shown(value)}`);
   }
 
   flag(name: string): boolean | undefined {
@@ -54,7 +55,7 @@ export class Fields {
   }
 
   whole(name: string): number | undefined {
-    return this.#parsed(name, parseWhole, 'a whole number');
+    return this.#parsed(name, parseWhole, 'an integer');
   }
 
   decimal(name: string): number | undefined {
@@ -66,7 +67,7 @@ export class Fields {
   }
 
   seconds(name: string): number | undefined {
-    return this.#parsed(name, parseSeconds, 'a time such as 1m30s');
+    return this.#parsed(name, parseSeconds, 'a duration such as 1m30s');
   }
 
   oneOf<const T extends string>(name: string, allowed: readonly T[]): T | undefined {
@@ -78,35 +79,35 @@ export class Fields {
     const value = this.find(name);
     if (value === undefined) return undefined;
     if (value.kind === 'map') return new Fields(value, this.problems);
-    return this.refuse(name, `wanted a map, got ${shown(value)}`);
+    return this.refuse(name, `expected a map, got ${shown(value)}`);
   }
 
-  /** One text counts as a list of one. */
+  /** A single string counts as a list of one item. */
   list(name: string): readonly ComposeValue[] {
     const value = this.find(name);
     if (value?.kind === 'list') return value.items;
     if (value?.kind === 'text') return value.text === '' ? [] : [value];
-    if (value !== undefined) this.refuse(name, `wanted a list, got ${shown(value)}`);
+    if (value !== undefined) this.refuse(name, `expected a list, got ${shown(value)}`);
     return [];
   }
 
   texts(name: string): readonly TextValue[] {
     return this.list(name).filter((item): item is TextValue => {
-      if (item.kind !== 'text') this.problems.refuse(item.at, `wanted a text, got ${shown(item)}`);
+      if (item.kind !== 'text') this.problems.refuse(item.at, `expected a string, got ${shown(item)}`);
       return item.kind === 'text';
     });
   }
 
-  /** The members of a list whose items are maps, as the normal form of a service has them. */
+  /** The items of a list of maps, as in the normalized form of a service. */
   items(name: string): readonly Fields[] {
     return this.list(name).flatMap((item) => {
       if (item.kind === 'map') return [new Fields(item, this.problems)];
-      this.problems.refuse(item.at, `wanted a map, got ${shown(item)}`);
+      this.problems.refuse(item.at, `expected a map, got ${shown(item)}`);
       return [];
     });
   }
 
-  /** A map of texts; those without a value are undefined. */
+  /** The entries of a map of strings. Entries without a value are undefined. */
   pairs(name: string): readonly (readonly [string, string | undefined, Origin])[] {
     const members = this.fields(name);
     return (members?.names ?? []).map((key) => [key, members?.text(key), members?.at(key) ?? this.at(name)]);
@@ -116,6 +117,6 @@ export class Fields {
     const value = this.find(name);
     if (value === undefined || (value.kind === 'text' && value.text === '')) return undefined;
     const parsed = value.kind === 'text' ? parse(value.text.trim()) : undefined;
-    return parsed ?? this.refuse(name, `wanted ${wanted}, got ${shown(value)}`);
+    return parsed ?? this.refuse(name, `expected ${wanted}, got ${shown(value)}`);
   }
 }

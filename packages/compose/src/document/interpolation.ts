@@ -1,9 +1,9 @@
-/** Variables by name; a `Map` is one. */
+/** Variables by name, e.g. a `Map`. */
 export interface Variables {
   get(name: string): string | undefined;
 }
 
-/** A text with a `$` that means nothing, or a variable that must be there and is not. */
+/** Invalid interpolation syntax, or a required variable that is not set. */
 export class InterpolationError extends Error {}
 
 type Operator = '' | '-' | ':-' | '?' | ':?' | '+' | ':+';
@@ -11,18 +11,19 @@ type Operator = '' | '-' | ':-' | '?' | ':?' | '+' | ':+';
 interface Substitution {
   readonly name: string;
   readonly operator: Operator;
-  /** Behind the operator: the default, the message or the alternative. */
+  /** The part after the operator: the default, the message or the alternative. */
   readonly word: Template;
 }
 
 type Template = readonly (string | Substitution)[];
 
-/** Defaults within defaults. */
+/** The maximum nesting depth of substitutions. */
 const depthMax = 20;
 
 /**
- * Puts values in the place of `$NAME`, `${NAME}` and the forms with a default (`:-`, `-`), a message (`:?`, `?`) or an alternative (`:+`, `+`), which may hold
- * variables themselves. `$$` is a dollar sign, and so is one before anything else. `unset` is told the names that have no value and no default.
+ * Substitutes `$NAME`, `${NAME}` and the forms with a default (`:-`, `-`), an error message (`:?`, `?`) or an
+ * alternative (`:+`, `+`), which may be nested. `$$` is a literal dollar sign, as is `$` before any other character.
+ * `unset` is called for each variable that has neither a value nor a default.
  */
 export function interpolate(text: string, variables: Variables, unset: (name: string) => void): string {
   return text.includes('$') ? evaluated(new TemplateReader(text).read(), variables, unset) : text;
@@ -71,7 +72,7 @@ class TemplateReader {
     this.#text = text;
   }
 
-  /** Up to the end, or within braces to the one that closes them. */
+  /** Reads to the end of the text or, inside braces, to the closing brace. */
   read(): Template {
     const parts: (string | Substitution)[] = [];
     let openBraces = 0;
@@ -95,7 +96,7 @@ class TemplateReader {
     return [...parts, literal];
   }
 
-  /** At a dollar sign: what it stands for. */
+  /** Reads the substitution or literal that starts at a dollar sign. */
   #variable(): string | Substitution {
     this.#position++;
     const next = this.#text.charAt(this.#position);
@@ -114,7 +115,7 @@ class TemplateReader {
     const name = this.#take(nameForm);
     const operator = name === undefined ? undefined : this.#take(operatorForm);
     if (name === undefined || operator === undefined) throw this.#wrong(start);
-    if (++this.#depth > depthMax) throw new InterpolationError(`variables stand within each other ${depthMax} times`);
+    if (++this.#depth > depthMax) throw new InterpolationError(`variables are nested more than ${depthMax} levels deep`);
     const word = this.read();
     this.#depth--;
     if (this.#text.charAt(this.#position) !== '}') throw this.#wrong(start);
@@ -132,7 +133,7 @@ class TemplateReader {
   #wrong(start: number): InterpolationError {
     const found = this.#text.slice(start, start + 40);
     return new InterpolationError(
-      `wanted a variable such as \${NAME} or \${NAME:-default}, got ${JSON.stringify(found)}; a dollar sign itself is $$`,
+      `expected a variable such as \${NAME} or \${NAME:-default}, got ${JSON.stringify(found)}; write $$ for a literal dollar sign`,
     );
   }
 }

@@ -1,6 +1,6 @@
 import type { Origin } from './compose-value.ts';
 
-/** What is wrong, or will be otherwise than written, with its place. */
+/** An error or warning, with its location. */
 export interface Problem {
   /** `compose.yaml:12:5` */
   readonly place: string;
@@ -9,10 +9,10 @@ export interface Problem {
   readonly message: string;
 }
 
-/** One file can be wrong in so many places; more help nobody. */
+/** The maximum number of errors, and of warnings, that are collected. */
 const problemsMax = 100;
 
-/** Collects everything that is to be told of a project, each thing once. Nothing is started when there is a refusal. */
+/** Collects the errors and warnings of a project, without duplicates. Nothing is deployed if there is an error. */
 export class Problems {
   readonly #refusals = new Map<string, Problem>();
   readonly #warnings = new Map<string, Problem>();

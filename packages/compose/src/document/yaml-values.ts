@@ -11,8 +11,8 @@ interface Reading {
 type MapNode = Extract<YamlNode, { readonly kind: 'map' }>;
 
 /**
- * The values of a YAML document with the places where they stand, and with variables put in. Unlike in manifests a key of the map itself counts more than one
- * that is merged in by `<<`, wherever that stands, and a key that stands twice is refused: both as the readers of Compose do it.
+ * Converts a YAML document to interpolated values with locations. As in Compose, and unlike in manifests, a map's own
+ * key always overrides one merged by `<<`, and a duplicate key is an error.
  */
 export function composeValues(root: YamlNode, source: SourceFile, reading: Reading): ComposeValue {
   return composeValue(root, { source, start: root.start, path: '' }, reading);
@@ -47,7 +47,7 @@ function markOf(tag: string | undefined): Mark | undefined {
 function textOf(text: string, at: Origin, { problems, variables }: Reading): string {
   try {
     return interpolate(text, variables, (name) =>
-      problems.warn({ ...at, path: '' }, `the variable ${name} is not set: an empty text stands in its place`),
+      problems.warn({ ...at, path: '' }, `the variable ${name} is not set: using an empty string`),
     );
   } catch (error) {
     if (!(error instanceof InterpolationError)) throw error;
@@ -68,7 +68,7 @@ function entriesOf({ pairs }: MapNode, at: Origin, reading: Reading): ReadonlyMa
       continue;
     }
     const place = { ...below(at, name.text), start: key.start };
-    if (entries.has(name.text)) reading.problems.refuse(place, 'this key stands twice');
+    if (entries.has(name.text)) reading.problems.refuse(place, 'duplicate key');
     entries.set(name.text, composeValue(value, place, reading));
   }
   for (const node of merged.map(resolved)) {

@@ -1,6 +1,6 @@
 import { asSpecified, type KeyTable, refused, served, withoutEffect } from './key-facts.ts';
 
-/** The keys below `build`: what `docker build` is told. */
+/** The keys under `build`, which become options of `docker build`. */
 export const buildKeys: KeyTable = {
   additional_contexts: asSpecified,
   args: asSpecified,
@@ -11,21 +11,21 @@ export const buildKeys: KeyTable = {
   dockerfile_inline: asSpecified,
   entitlements: asSpecified,
   extra_hosts: asSpecified,
-  isolation: refused('Windows'),
+  isolation: refused('Windows only'),
   labels: asSpecified,
   network: asSpecified,
   no_cache: asSpecified,
   platforms: served('one platform'),
-  privileged: refused('the builder has no such right: use `entitlements`'),
+  privileged: refused('privileged builds; use `entitlements`'),
   provenance: asSpecified,
   pull: asSpecified,
   sbom: asSpecified,
   secrets: served('', {
     source: asSpecified,
     target: asSpecified,
-    uid: withoutEffect('the Dockerfile says who may read it'),
-    gid: withoutEffect('the Dockerfile says who may read it'),
-    mode: withoutEffect('the Dockerfile says who may read it'),
+    uid: withoutEffect('set the permissions in the Dockerfile'),
+    gid: withoutEffect('set the permissions in the Dockerfile'),
+    mode: withoutEffect('set the permissions in the Dockerfile'),
   }),
   shm_size: asSpecified,
   ssh: asSpecified,

@@ -1,21 +1,21 @@
 import { asSpecified, type KeyTable, refused, served, withoutEffect } from './key-facts.ts';
 
 const updateKeys: KeyTable = {
-  delay: served('a new copy has to be ready for so long'),
-  failure_action: served('[`rollback`](#rollback); otherwise a failed update stops where it is'),
-  max_failure_ratio: withoutEffect('one copy that does not get ready stops an update'),
-  monitor: served('a new copy has to be ready for so long'),
+  delay: served('how long a new replica must be ready'),
+  failure_action: served('[`rollback`](#rollback); otherwise a failed update pauses'),
+  max_failure_ratio: withoutEffect('a single replica that does not become ready stops an update'),
+  monitor: served('how long a new replica must be ready'),
   order: asSpecified,
   parallelism: asSpecified,
 };
 
-const rollbackText = 'an undone update goes the way of `update_config`';
+const rollbackText = 'a rollback uses the settings of `update_config`';
 
 /** The keys below `deploy`. */
 export const deployKeys: KeyTable = {
-  endpoint_mode: served('`vip`: one address, for the ports of `ports` and `expose`; `dnsrr`: those of the copies'),
+  endpoint_mode: served('`vip`: one address, for the ports of `ports` and `expose`; `dnsrr`: the addresses of the replicas'),
   labels: served('annotations of the workload'),
-  mode: served('`replicated`: Deployment; `global`: DaemonSet; `replicated-job`: Job; `global-job` is refused'),
+  mode: served('`replicated`: Deployment; `global`: DaemonSet; `replicated-job`: Job; `global-job` is rejected'),
   placement: served('', {
     constraints: served('node affinity: `node.hostname`, `node.labels.NAME`, `node.platform`'),
     max_replicas_per_node: served('spread constraint'),
@@ -29,23 +29,23 @@ export const deployKeys: KeyTable = {
       pids: withoutEffect('the number of processes is not limited'),
     }),
     reservations: served('', {
-      cpus: served('request of CPU'),
+      cpus: served('CPU request'),
       devices: served('GPUs: `nvidia.com/gpu` or `amd.com/gpu`, by `driver`', {
         capabilities: served('`[gpu]`'),
-        count: served('needed: nodes differ in how many they have'),
-        device_ids: refused('the scheduler chooses the devices'),
-        driver: served('`nvidia`, unless said, or `amd`'),
-        options: withoutEffect('drivers get no options'),
+        count: served('required, because nodes have different numbers of GPUs'),
+        device_ids: refused('device IDs; the scheduler chooses the devices'),
+        driver: served('`nvidia` (default) or `amd`'),
+        options: withoutEffect('driver options are not passed on'),
       }),
-      generic_resources: refused('resources of your own: request them in a Kubernetes manifest'),
-      memory: served('request of memory'),
+      generic_resources: refused('generic resources; request them in a Kubernetes manifest'),
+      memory: served('memory request'),
     }),
   }),
   restart_policy: served('', {
     condition: served('`none` and `on-failure` can make it a Job, see above'),
-    delay: withoutEffect('waits grow from 10 s to 5 min'),
-    max_attempts: served('counts for Jobs'),
-    window: withoutEffect('10 minutes of running forgive every restart'),
+    delay: withoutEffect('the restart backoff grows from 10 s to 5 min'),
+    max_attempts: served('applies to Jobs'),
+    window: withoutEffect('the restart backoff resets after 10 minutes of running'),
   }),
   rollback_config: served('', {
     delay: withoutEffect(rollbackText),

@@ -2,7 +2,8 @@ import { type ComposeValue, type MapValue, shown } from '../document/compose-val
 import type { Problems } from '../document/problems.ts';
 
 /**
- * What becomes of a key. Refused is what an application would miss if it were passed over; without effect, and told in a warning, what it can do without.
+ * How a Compose key is supported. An unsupported key is an error if ignoring it could break the application, and
+ * otherwise a warning.
  */
 export type KeyFact =
   | { readonly fate: 'served'; readonly text: string; readonly below?: KeyTable }
@@ -15,7 +16,7 @@ export function served(text: string, members?: KeyTable): KeyFact {
   return { fate: 'served', text, ...(members === undefined ? {} : { below: members }) };
 }
 
-/** Does what the Compose specification says: the manual needs no word about it. */
+/** The key behaves as the Compose specification says, so the manual needs no note. */
 export const asSpecified: KeyFact = served('');
 
 export function withoutEffect(text: string): KeyFact {
@@ -26,16 +27,19 @@ export function refused(text: string): KeyFact {
   return { fate: 'refused', text };
 }
 
-/** Refuses what has no meaning here (`*` in a table stands for names of the user's own), and warns of what changes nothing. Keys that begin with `x-` are everybody's own. */
+/**
+ * Reports unknown and unsupported keys as errors, and ignored keys as warnings. `*` in a table matches user-defined
+ * names. Extension keys (`x-`) are skipped.
+ */
 export function checkKeys(value: MapValue, table: KeyTable, problems: Problems): void {
   for (const [name, member] of value.entries) {
     if (name.startsWith('x-')) continue;
     const fact = Object.hasOwn(table, name) ? table[name] : table['*'];
-    if (fact === undefined) problems.refuse(member.at, `there is no such key${suggestion(name, table)}`);
+    if (fact === undefined) problems.refuse(member.at, `unknown key${suggestion(name, table)}`);
     else if (fact.fate === 'served') checkBelow(member, fact.below, problems);
     else if (!asksForNothing(member)) {
-      if (fact.fate === 'refused') problems.refuse(member.at, `not served: ${fact.text}`);
-      else problems.warn(member.at, `without effect: ${fact.text}`);
+      if (fact.fate === 'refused') problems.refuse(member.at, `not supported: ${fact.text}`);
+      else problems.warn(member.at, `ignored: ${fact.text}`);
     }
   }
 }
@@ -47,7 +51,7 @@ function checkBelow(member: ComposeValue, table: KeyTable | undefined, problems:
   else if (member.kind === 'text' && member.text !== '') {
     problems.refuse(
       member.at,
-      `wanted a map with ${Object.keys(table).slice(0, 3).join(', ')} …, got ${shown(member)}`,
+      `expected a map with ${Object.keys(table).slice(0, 3).join(', ')} …, got ${shown(member)}`,
     );
   }
 }
@@ -65,14 +69,14 @@ function asksForNothing(value: ComposeValue): boolean {
   }
 }
 
-/** The key that differs least, when it is nearly the same. */
+/** Suggests a known key that is nearly the same. */
 function suggestion(name: string, table: KeyTable): string {
   const plain = (key: string) => key.toLowerCase().replaceAll(/[-_]|s$/g, '');
   const near = Object.keys(table).find((key) => plain(key) === plain(name) || isNear(key, name));
-  return near === undefined ? '' : `; ${near} is one`;
+  return near === undefined ? '' : `; did you mean ${near}?`;
 }
 
-/** One character more, less, changed or swapped with the next. */
+/** Whether the names differ by one insertion, deletion, substitution or transposition. */
 function isNear(key: string, name: string): boolean {
   if (Math.abs(key.length - name.length) > 1 || name.length < 4) return false;
   let start = 0;

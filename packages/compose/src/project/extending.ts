@@ -4,7 +4,7 @@ import { folderOf, hostPath } from '../syntax/file-path.ts';
 import { mergedMaps } from './merging.ts';
 import { type ReadingContext, readComposeFile } from './project-files.ts';
 
-/** Services that extend each other in a row. */
+/** The maximum length of an `extends` chain. */
 const chainMax = 50;
 
 interface Reference {
@@ -12,7 +12,7 @@ interface Reference {
   readonly service: string;
 }
 
-/** The file with every service laid over the one that it extends, in this file, in those that it includes, or in another. */
+/** Resolves `extends` for every service. The base service may be in this file, an included file or another file. */
 export function withExtensions(file: MapValue, name: string, context: ReadingContext, included: MapValue): MapValue {
   const services = file.entries.get('services');
   if (services?.kind !== 'map') return file;
@@ -39,13 +39,13 @@ function laidOver(
   const path = wanted.text('file');
   const here = chain.at(-1)?.file ?? '';
   if (name === undefined) {
-    problems.refuse(wanted.value.at, 'wanted the name of a service, got nothing');
+    problems.refuse(wanted.value.at, 'expected a service name');
     return own;
   }
   const file = path === undefined ? here : hostPath(wanted.at('file'), path, context.variables);
   if (chain.length > chainMax || chain.some((each) => each.file === file && each.service === name)) {
     const names = [...chain.map((each) => each.service), name].join(' → ');
-    problems.refuse(wanted.value.at, `services extend each other in a circle: ${names}`);
+    problems.refuse(wanted.value.at, `services extend each other in a cycle: ${names}`);
     return own;
   }
   const others = file === here ? services : servicesOf(file, wanted.at('file'), context);
@@ -57,7 +57,7 @@ function laidOver(
   return mergedMaps(laidOver(base, others ?? services, [...chain, { file, service: name }], context), own);
 }
 
-/** Undefined when the file is refused. */
+/** Undefined if the file cannot be read or parsed. */
 function servicesOf(path: string, asked: Origin, context: ReadingContext): MapValue | undefined {
   const file = readComposeFile(path, folderOf(path), context, asked);
   const services = file?.entries.get('services');

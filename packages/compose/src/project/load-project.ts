@@ -8,7 +8,7 @@ import { mergedFiles } from './merging.ts';
 import { type ProjectFiles, type ReadingContext, readComposeFile } from './project-files.ts';
 import { type LocationRequest, listIn, locateProject, withEnvFiles } from './project-location.ts';
 
-/** What a project is read from. */
+/** The inputs for loading a project. */
 export interface ProjectRequest extends LocationRequest {
   /** Takes precedence over env files. */
   readonly environment: Variables;
@@ -18,10 +18,10 @@ export interface ProjectRequest extends LocationRequest {
 
 const sections: ReadonlySet<string> = new Set(['services', 'networks', 'volumes', 'configs', 'secrets', 'models']);
 
-/** Everything that the files of a project say together. */
+/** The merged content of a project's files. */
 export interface Project {
   readonly top: Fields;
-  /** Of the profiles that are asked for. */
+  /** The services of the enabled profiles. */
   readonly services: ReadonlyMap<string, Fields>;
   /** Services of other profiles. */
   readonly inactive: ReadonlyMap<string, Fields>;
@@ -32,7 +32,7 @@ export interface Project {
   readonly isComplete: boolean;
 }
 
-/** Files that include each other in a row. */
+/** The maximum depth of `include`. */
 const includesMax = 20;
 
 export function loadProject(request: ProjectRequest, files: ProjectFiles, problems: Problems): Project {
@@ -62,7 +62,7 @@ interface Part {
   readonly paths: readonly string[];
   readonly folder: string;
   readonly depth: number;
-  /** Where the files are asked for, unless on the command line. */
+  /** The location that references the files, unless they were given on the command line. */
   readonly asked?: Origin;
   /** Collects the files that cannot be read. */
   readonly unread: Set<string>;
@@ -88,12 +88,12 @@ function includedBy(file: MapValue, part: Part, context: ReadingContext): MapVal
   let result = mapValue(file.at, []);
   for (const item of new Fields(file, problems).list('include')) {
     if (part.depth >= includesMax) {
-      problems.refuse(item.at, `files include each other ${includesMax} times: a circle?`);
+      problems.refuse(item.at, `includes are nested more than ${includesMax} levels deep; check for a cycle`);
       return result;
     }
     const long = item.kind === 'text' ? mapValue(item.at, [['path', item]]) : item;
     if (long.kind !== 'map') {
-      problems.refuse(item.at, 'wanted a path, or a map with a path');
+      problems.refuse(item.at, 'expected a path, or a map with a path');
       continue;
     }
     const fields = new Fields(long, problems);

@@ -1,14 +1,14 @@
 import { type ComposeValue, listValue, type MapValue, mapValue } from '../document/compose-value.ts';
 import { resolvePath } from '../syntax/file-path.ts';
 
-/** A command is one thing: a later one takes the place of an earlier one. */
+/** Commands are replaced as a whole, not merged. */
 const replaced: ReadonlySet<string> = new Set(['command', 'entrypoint', 'test']);
-/** In these maps a name without a value says something: take it from outside. */
+/** In these maps, a name without a value is meaningful: it takes its value from the environment. */
 const namesCount: ReadonlySet<string> = new Set(['args', 'environment']);
-/** In these lists a text that stands twice has a meaning. */
+/** In these lists, duplicates are meaningful. */
 const mayRepeat: ReadonlySet<string> = new Set(['env_file']);
 
-/** What makes two items of a list the same one, so that the later counts. */
+/** The keys that identify a list item. A later item overrides an earlier one with the same identity. */
 const identities: Readonly<Record<string, readonly string[]>> = {
   configs: ['target', 'source'],
   devices: ['target', 'source'],
@@ -18,8 +18,8 @@ const identities: Readonly<Record<string, readonly string[]>> = {
 };
 
 /**
- * A value of an earlier file, or of a service that is extended, with a later one laid over it: maps are merged, lists are joined, texts replaced. `name` is the
- * key of both. Undefined when `!reset` takes it away.
+ * Merges an override into a value of an earlier file or an extended service: maps are merged, lists are joined and
+ * strings are replaced. `name` is the key of both. Undefined if `!reset` removes the value.
  */
 function merged(name: string, before: ComposeValue | undefined, after: ComposeValue): ComposeValue | undefined {
   if (after.mark === 'reset') return undefined;
@@ -33,7 +33,7 @@ function merged(name: string, before: ComposeValue | undefined, after: ComposeVa
   return after;
 }
 
-/** Two files: what stands in their sections goes by its name, whatever that is. */
+/** Merges two files. Names in the top-level sections are user-defined, so they get no key-specific treatment. */
 export function mergedFiles(before: MapValue, after: MapValue): MapValue {
   const entries = new Map(before.entries);
   for (const [section, value] of after.entries) {
@@ -68,7 +68,7 @@ export function mergedMaps(before: MapValue, after: MapValue, options = { namesC
   return mapValue(after.at, entries);
 }
 
-/** What takes away finds nothing where nothing was before. */
+/** Drops `!reset` entries, which have nothing to remove if there is no earlier value. */
 function withoutResets(value: ComposeValue): ComposeValue {
   if (value.kind !== 'map') return value;
   const entries = [...value.entries].filter(([, member]) => member.mark !== 'reset');
@@ -104,7 +104,7 @@ function identityOf(name: string, item: ComposeValue): string | undefined {
     const part = item.entries.get(key);
     return part?.kind === 'text' ? part.text : '';
   });
-  // A secret without a target goes by its source, whichever of the two forms is used.
+  // A secret without a target is identified by its source, in both the short and the long syntax.
   if (name === 'volumes') return resolvePath('/', parts.join());
   return name === 'ports' ? parts.join('|') : parts.find((part) => part !== '');
 }

@@ -17,29 +17,32 @@ import { normalService } from './service-form.ts';
 
 export type FileKind = 'file' | 'folder' | 'socket' | 'other';
 
-/** The files beside a compose file. Paths are absolute, or begin where the command was started. */
+/** Access to the files of a project. Paths are absolute or relative to the working directory. */
 export interface ProjectFiles {
   /** Undefined when there is no file that can be read. */
   read(path: string): Uint8Array | undefined;
-  /** Undefined when there is nothing. */
+  /** Undefined if the path does not exist. */
   kindOf(path: string): FileKind | undefined;
-  /** Files in a folder and the folders below it, seen from there, in order; undefined when it is none. */
+  /** The files in a directory, recursively, as sorted relative paths; undefined if the path is not a directory. */
   list(path: string): readonly string[] | undefined;
   /** Total size of a file or directory, and a digest of its contents. Absent where large contents cannot be sent to nodes. */
   measure?(path: string): { readonly bytes: number; readonly digest: string };
 }
 
-/** What reading a file takes. */
+/** The dependencies for reading a file. */
 export interface ReadingContext {
   readonly files: ProjectFiles;
   readonly variables: Variables;
   readonly problems: Problems;
 }
 
-/** Nobody writes as much by hand; a text that multiplies itself does. */
+/** Far above any handwritten file; guards against exponential alias expansion. */
 const bounds = { depth: 100, entries: 100_000 };
 
-/** One compose file with its services in their long forms; undefined when it is refused. Relative paths in it begin at `folder`. */
+/**
+ * Reads one Compose file and normalizes its services to the long syntax; undefined on an error. Relative paths are
+ * resolved against `dir`.
+ */
 export function readComposeFile(
   path: string,
   folder: string,
@@ -48,7 +51,7 @@ export function readComposeFile(
 ): MapValue | undefined {
   const bytes = files.read(path);
   if (bytes === undefined) {
-    problems.refuse(asked, asked.source.name === path ? 'there is no such file' : `there is no file ${path}`);
+    problems.refuse(asked, asked.source.name === path ? 'the file does not exist' : `the file ${path} does not exist`);
     return undefined;
   }
   let whole: MapValue | undefined;
@@ -58,7 +61,7 @@ export function readComposeFile(
     const source: SourceFile = { name: path, folder, placeOf: (start) => document.placeOfNode({ start }) };
     const value = composeValues(document.root, source, { variables, problems });
     if (value.kind !== 'map') {
-      problems.refuse(value.at, `wanted a map with services, got ${shown(value)}`);
+      problems.refuse(value.at, `expected a map with services, got ${shown(value)}`);
       return undefined;
     }
     const normal = withNormalServices(value, problems);
@@ -91,7 +94,7 @@ function withNormalServices(file: MapValue, problems: Problems): MapValue {
 
 interface EnvFileRequest {
   readonly path: string;
-  /** Where it is asked for. */
+  /** The location that references the file. */
   readonly at: Origin;
   readonly isRaw?: boolean;
   readonly isRequired?: boolean;
@@ -104,7 +107,7 @@ export function readEnvFile(
 ): ReadonlyMap<string, string | undefined> {
   const bytes = files.read(path);
   if (bytes === undefined) {
-    if (isRequired) problems.refuse(at, at.source.name === path ? 'there is no such file' : `there is no file ${path}`);
+    if (isRequired) problems.refuse(at, at.source.name === path ? 'the file does not exist' : `the file ${path} does not exist`);
     return new Map();
   }
   const placed = (line: number): Origin => {
@@ -114,7 +117,7 @@ export function readEnvFile(
     const text = decodeYamlText(bytes);
     if (isRaw) return parseRawEnvFile(text);
     return parseEnvFile(text, variables, (name) =>
-      problems.warn(wholeFile(path), `the variable ${name} is not set: an empty text stands in its place`),
+      problems.warn(wholeFile(path), `the variable ${name} is not set: using an empty string`),
     );
   } catch (error) {
     if (error instanceof EnvFileError) problems.refuse(placed(error.line), error.message);

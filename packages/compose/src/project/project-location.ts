@@ -49,7 +49,7 @@ export function locateProject(request: LocationRequest, context: ReadingContext)
   return { paths, folder, variables: isRead ? variables : withEnvFiles(undefined, folder, { ...context, variables }) };
 }
 
-/** The given variables, then those of the env files, of which later ones win. Without `named`, the optional `.env` of `folder` is read. */
+/** The given variables, then those of the env files, of which later ones win. Without `named`, the optional `.env` of `dir` is read. */
 export function withEnvFiles(
   named: readonly string[] | undefined,
   folder: string,
@@ -82,7 +82,7 @@ function defaultFiles(directory: string, context: ReadingContext): readonly stri
     const main = preferred(mainNames, folder, context);
     if (main.length > 0) return [...main, ...preferred(overrideNames, folder, context)];
   }
-  const message = 'there is no such file in this directory or its parents: name the file with -c';
+  const message = 'not found in this directory or its parents; specify the file with -c';
   context.problems.refuse(wholeFile('compose.yaml'), message);
   return [];
 }

@@ -49,7 +49,7 @@ const buildForms: Readonly<Record<string, Form>> = {
   ssh: named,
 };
 
-/** A service with everything in its long form, so that files merge alike whichever form they chose. */
+/** Converts a service to the long syntax, so that files merge the same way whichever syntax they use. */
 export function normalService(service: MapValue, problems: Problems): MapValue {
   return withForms(service, forms, problems);
 }
@@ -125,7 +125,7 @@ function textAs(key: string): (value: ComposeValue) => ComposeValue {
     value.kind === 'text' ? mapValue(value.at, [[key, { ...value, at: below(value.at, key) }]]) : value;
 }
 
-/** Replaces the texts of a list by what they are short for; one text alone is a list. */
+/** Expands the short-syntax strings of a list. A single string counts as a list. */
 function eachText(long: (text: TextValue, problems: Problems) => readonly ComposeValue[]): Form {
   return (value, problems) => {
     if (value.kind !== 'list' && value.kind !== 'text') return value;

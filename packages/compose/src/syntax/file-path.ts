@@ -1,7 +1,7 @@
 import type { Origin } from '../document/compose-value.ts';
 import type { Variables } from '../document/interpolation.ts';
 
-/** Paths with slashes; those of a project may be relative to the folder that the command was started in. */
+/** POSIX paths. Project paths may be relative to the working directory. */
 
 export function isAbsolute(path: string): boolean {
   return path.startsWith('/');
@@ -16,7 +16,7 @@ export function baseName(path: string): string {
   return path.slice(path.lastIndexOf('/') + 1);
 }
 
-/** `path` as seen from `folder`, without steps that take each other back. */
+/** Resolves `path` against `dir` and normalizes it. */
 export function resolvePath(folder: string, path: string): string {
   const whole = isAbsolute(path) ? path : `${folder}/${path}`;
   const steps: string[] = [];
@@ -37,14 +37,14 @@ export function hostPath(at: Origin, text: string, variables: Variables): string
   );
 }
 
-/** The part of `path` below `folder`, empty when both are the same, and undefined when it is outside. Both must be normalized. */
+/** The part of `path` below `dir`, empty when both are the same, and undefined when it is outside. Both must be normalized. */
 export function pathBelow(folder: string, path: string): string | undefined {
   if (path === folder) return '';
   const prefix = folder === '/' ? '/' : `${folder}/`;
   return path.startsWith(prefix) ? path.slice(prefix.length) : undefined;
 }
 
-/** The way from one absolute, normalized path to another. */
+/** The relative path from one absolute, normalized path to another. */
 export function relativePath(folder: string, path: string): string {
   const below = pathBelow(folder, path);
   return resolvePath('.', below ?? `../${relativePath(folderOf(folder), path)}`);

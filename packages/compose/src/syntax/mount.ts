@@ -1,7 +1,7 @@
 import { type ComposeValue, mapValue, type TextValue, textValue } from '../document/compose-value.ts';
 import type { Problems } from '../document/problems.ts';
 
-/** What may stand behind the second colon. Labels of SELinux and hints about caches change nothing here. */
+/** The options after the second colon. SELinux labels and cache hints are ignored. */
 const accessModes: ReadonlySet<string> = new Set(['rw', 'ro', 'z', 'Z', 'cached', 'delegated', 'consistent', 'nocopy']);
 const propagations: ReadonlySet<string> = new Set(['private', 'rprivate', 'shared', 'rshared', 'slave', 'rslave']);
 
@@ -11,11 +11,11 @@ export function mount(item: TextValue, problems: Problems): ComposeValue | undef
   const [source, target, modes = ''] = parts.length === 1 ? [undefined, parts[0]] : parts;
   const options = modes.split(',').filter((option) => option !== '');
   if (target === undefined || target === '' || source === '' || parts.length > 3) {
-    problems.refuse(item.at, `wanted SOURCE:TARGET or SOURCE:TARGET:ro, got ${JSON.stringify(item.text)}`);
+    problems.refuse(item.at, `expected SOURCE:TARGET or SOURCE:TARGET:ro, got ${JSON.stringify(item.text)}`);
     return undefined;
   }
   for (const option of options.filter((each) => !accessModes.has(each) && !propagations.has(each)))
-    problems.warn(item.at, `without effect: ${JSON.stringify(option)} is not a mount mode`);
+    problems.warn(item.at, `ignored: ${JSON.stringify(option)} is not a mount mode`);
   const isReadOnly = options.findLast((option) => option === 'ro' || option === 'rw') === 'ro';
   const text = (value: string): ComposeValue => textValue(item.at, value);
   const isBind = source !== undefined && /^[./~]/.test(source);

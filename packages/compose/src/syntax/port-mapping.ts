@@ -6,10 +6,10 @@ interface PortRange {
   readonly last: number;
 }
 
-/** One line may open so many ports. */
+/** The maximum number of ports in one range. */
 const rangeMax = 1_000;
 
-const wanted = 'wanted ports such as "8080:80", "127.0.0.1:8080:80/udp" or "80"';
+const wanted = 'expected ports such as "8080:80", "127.0.0.1:8080:80/udp" or "80"';
 
 /** The long forms of one `[[IP:]HOST:]CONTAINER[/PROTOCOL]`: one for each port of a range. */
 export function portMappings(item: TextValue, problems: Problems): readonly ComposeValue[] {
@@ -25,12 +25,12 @@ export function portMappings(item: TextValue, problems: Problems): readonly Comp
   }
   const count = inside.last - inside.first + 1;
   if (count > rangeMax) {
-    problems.refuse(item.at, `${count} ports; at most ${rangeMax} may stand in one line`);
+    problems.refuse(item.at, `the range has ${count} ports; the limit is ${rangeMax}`);
     return [];
   }
   // `8000-9000:80` means one of them: the first is as good as any.
   if (outside !== undefined && count > 1 && outside.last - outside.first + 1 !== count) {
-    problems.refuse(item.at, `the two ranges of ${JSON.stringify(item.text)} are of different length`);
+    problems.refuse(item.at, `the two ranges of ${JSON.stringify(item.text)} have different lengths`);
     return [];
   }
   return Array.from({ length: count }, (_, index) =>

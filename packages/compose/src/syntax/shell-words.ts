@@ -1,6 +1,9 @@
 const word = /[^\s'"\\]+|'([^']*)'|"((?:\\[\s\S]|[^"\\])*)"|\\([\s\S])/y;
 
-/** Takes a command line apart as a shell would: words, quotes and backslashes, and nothing else. Undefined when a quote is never closed. */
+/**
+ * Splits a command line as a shell would, handling only words, quotes and backslashes. Undefined if a quote is
+ * unterminated.
+ */
 export function shellWords(line: string): readonly string[] | undefined {
   const words: string[] = [];
   let position = 0;

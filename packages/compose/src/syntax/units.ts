@@ -1,8 +1,8 @@
-/** Small texts with a meaning of their own. Each reader answers undefined for a text that is none. */
+/** Parsers for sizes, durations, booleans and numbers. Each returns undefined for invalid input. */
 
 const byteUnits: Readonly<Record<string, number>> = { '': 1, b: 1, k: 2 ** 10, m: 2 ** 20, g: 2 ** 30, t: 2 ** 40 };
 
-/** `512m`, `1.5gb`, `64KiB`, `1048576`: all units count in steps of 1,024, as Docker has it. */
+/** `512m`, `1.5gb`, `64KiB`, `1048576`. As in Docker, all units are powers of 1,024. */
 export function parseBytes(text: string): number | undefined {
   // Both -1 and 0 mean unlimited.
   if (text === '-1') return 0;
@@ -45,13 +45,13 @@ export function parseDecimal(text: string): number | undefined {
   return /^\d+(?:\.\d*)?$|^\.\d+$/.test(text) ? Number(text) : undefined;
 }
 
-/** Also with a sign, and with the underscores of YAML. */
+/** Accepts a sign and YAML's digit separators. */
 export function parseWhole(text: string): number | undefined {
   const digits = text.replaceAll('_', '');
   return /^[-+]?\d{1,15}$/.test(digits) ? Number(digits) : undefined;
 }
 
-/** Permission bits: octal with a zero in front, as YAML reads them, else decimal. */
+/** Permission bits: octal with a leading zero, as in YAML, and otherwise decimal. */
 export function parseMode(text: string): number | undefined {
   const octal = /^0o?([0-7]{1,4})$/.exec(text)?.[1];
   if (octal !== undefined) return Number.parseInt(octal, 8);

@@ -4,10 +4,12 @@ import type { Companions } from '../write/companions.ts';
 import type { ObjectDraft } from '../write/object-draft.ts';
 import type { StateReader } from '../write/state-reader.ts';
 
-/** What a request wants to do to an object. `bind`: give a pod its node. `resize`: give one that runs another size. */
+/**
+ * What a request does to an object. `bind` assigns a pod to a node; `resize` changes the resources of a running pod.
+ */
 export type WriteOperation = 'create' | 'update' | 'status' | 'delete' | 'bind' | 'resize';
 
-/** One write, as the steps see it. */
+/** One write, as admission steps see it. */
 export interface AdmissionRequest {
   readonly operation: WriteOperation;
   readonly kind: Kind;
@@ -15,27 +17,27 @@ export interface AdmissionRequest {
   readonly context: WriteContext;
   /** The stored object; absent for a new one. */
   readonly before?: StoredObject;
-  /** What a decision depends on is read here: when it turns out to be old, all is decided anew. */
+  /** Reads the state that a decision depends on. If that state turns out to be stale, admission runs again. */
   readonly reader: StateReader;
-  /** What the write takes, frees and supposes besides the object. */
+  /** Allocations, releases and conditions that go into the same transaction as the object. */
   readonly companions: Companions;
 }
 
 /**
- * One rule about a write: it completes an object or refuses it, by what else the cluster holds. Rules of a kind alone are in `@berth/api`.
- * To refuse, throw an `ApiError`, or add to `faults` what is wrong with a field. Drafts are changed by replacing their top-level
- * fields: what lies below may be shared with an earlier attempt.
+ * A built-in admission plugin: it mutates or rejects an object based on other cluster state. Rules that need only the
+ * object are in `@berth/api`. To reject, throw an `ApiError` or add a field error to `faults`. Change a draft only by
+ * replacing its top-level fields: nested values may be shared with an earlier attempt.
  */
 export interface AdmissionStep {
-  /** In kebab-case, for people: `namespace-lifecycle`. */
+  /** A readable name in kebab-case, e.g. `namespace-lifecycle`. */
   readonly name: string;
   concerns(kind: Kind, operation: WriteOperation): boolean;
-  /** Whether the write may be made here at all, whatever it says. Comes first. */
+  /** Checks whether the write is allowed at all, regardless of its content. Runs first. */
   permit?(request: AdmissionRequest): Promise<void> | void;
-  /** Fills in what the sender left out, before the object is validated. */
+  /** Fills in what the client omitted, before the object is validated. */
   complete?(draft: ObjectDraft, request: AdmissionRequest): Promise<void> | void;
-  /** Looks at an object that is valid by itself, and takes what it needs. For a deletion, at the stored one. */
+  /** Checks a valid object and allocates what it needs. For a deletion, it receives the stored object. */
   admit?(draft: ObjectDraft, request: AdmissionRequest, faults: FaultList): Promise<void> | void;
-  /** Gives back what the object held when it goes, for kinds that `concerns` names for `delete`. */
+  /** Releases the allocations of a deleted object. Called for kinds whose `delete` operation `concerns` accepts. */
   release?(object: StoredObject, companions: Companions): void;
 }

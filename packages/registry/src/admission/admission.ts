@@ -4,7 +4,7 @@ import type { Companions } from '../write/companions.ts';
 import { type ObjectDraft, refuse } from '../write/object-draft.ts';
 import type { AdmissionRequest, AdmissionStep, WriteOperation } from './admission-step.ts';
 
-/** All rules about writes, in their order. */
+/** Runs the built-in admission steps in order. */
 export class Admission {
   readonly #steps: readonly AdmissionStep[];
   readonly #concerned = new WeakMap<Kind, Map<WriteOperation, readonly AdmissionStep[]>>();
@@ -13,7 +13,7 @@ export class Admission {
     this.#steps = steps;
   }
 
-  /** Whether an object may be changed before it is validated: then it cannot be judged by itself. */
+  /** Whether a step may mutate the object. If so, validation must wait until the steps have run. */
   completes(kind: Kind, operation: WriteOperation): boolean {
     return this.#of(kind, operation).some(({ complete }) => complete !== undefined);
   }
@@ -26,7 +26,7 @@ export class Admission {
     for (const step of this.#of(request.kind, request.operation)) await step.complete?.(draft, request);
   }
 
-  /** Refuses with all faults that were found. */
+  /** Rejects the write with all field errors that the steps found. */
   async admit(draft: ObjectDraft, request: AdmissionRequest): Promise<void> {
     const faults = new FaultList();
     for (const step of this.#of(request.kind, request.operation)) await step.admit?.(draft, request, faults);

@@ -75,7 +75,7 @@ function restrictionOn(
   { key, rule }: AnnotationChange,
   { before, kind, operation }: AdmissionRequest,
 ): string | undefined {
-  if (rule?.setBy === 'administrator') return 'is a setting of the whole cluster';
+  if (rule?.setBy === 'administrator') return 'is a cluster-wide setting';
   if (rule?.setBy === 'binding' && operation !== 'bind') return 'is set by the scheduler when it binds the pod';
   if (rule?.isImmutable !== true || before === undefined || kind.resource !== resources.pods.resource) return undefined;
   const { containers, ephemeralContainers = [], initContainers = [] } = before['spec'] as PodSpec;

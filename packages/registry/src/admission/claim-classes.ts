@@ -17,7 +17,7 @@ import type { AdmissionStep } from './admission-step.ts';
 
 const { persistentVolumeClaims, storageClasses } = resources;
 
-/** A claim that names no class gets the default one, if there is any; the empty name asks for none. */
+/** A claim without a StorageClass gets the default class, if there is one. An empty class name requests no class. */
 export const defaultStorageClass: AdmissionStep = {
   name: 'default-storage-class',
   concerns: ({ resource }, operation) => resource === persistentVolumeClaims.resource && operation === 'create',
@@ -30,7 +30,7 @@ export const defaultStorageClass: AdmissionStep = {
   },
 };
 
-/** A claim may ask for more where its class allows it. */
+/** A claim can be expanded only if its StorageClass allows volume expansion. */
 export const claimGrowth: AdmissionStep = {
   name: 'persistent-volume-claim-resize',
   concerns: ({ resource }, operation) => resource === persistentVolumeClaims.resource && operation === 'update',

@@ -4,8 +4,8 @@ import { decodeStored } from '../stored/stored-object.ts';
 import type { AdmissionStep } from './admission-step.ts';
 
 /**
- * A definition that is being deleted takes the objects of its kind along, and no new ones come in meanwhile: that it lives is a condition of the
- * transaction.
+ * Prevents new custom resources while their CustomResourceDefinition is being deleted. The transaction is conditional
+ * on the definition being unchanged.
  */
 export const customResourceLifecycle: AdmissionStep = {
   name: 'custom-resource-lifecycle',

@@ -5,7 +5,7 @@ import type { AdmissionStep } from './admission-step.ts';
 
 const defaultAnnotation = 'ingressclass.kubernetes.io/is-default-class';
 
-/** A new Ingress that names no class, neither by its field nor by the old annotation, gets the default one. */
+/** A new Ingress that sets neither `ingressClassName` nor the legacy annotation gets the default IngressClass. */
 export const defaultIngressClass: AdmissionStep = {
   name: 'default-ingress-class',
   concerns: ({ resource }, operation) => resource === resources.ingresses.resource && operation === 'create',

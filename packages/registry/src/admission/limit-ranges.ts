@@ -22,10 +22,10 @@ import type { AdmissionRequest, AdmissionStep } from './admission-step.ts';
 
 const { limitRanges: limitRangeKind, persistentVolumeClaims, pods } = resources;
 
-/** What was filled in, for people who wonder where it comes from. */
+/** Records which defaults were applied. */
 const annotation = 'kubernetes.io/limit-ranger';
 
-/** Containers get what the namespace gives to those that ask for nothing, and nothing may ask for more or less than it allows. */
+/** Applies the default requests and limits of the namespace's LimitRanges, and enforces their minimums and maximums. */
 export const limitRanges: AdmissionStep = {
   name: 'limit-ranges',
   concerns: ({ resource }, operation) =>
@@ -148,7 +148,7 @@ function onlyOf(bounds: Readonly<Record<string, string>> = {}, amounts: Amounts)
   return Object.fromEntries(Object.entries(bounds).filter(([name]) => amounts.has(name)));
 }
 
-/** A container whose limit is far above its request can surprise its neighbours. */
+/** Enforces `maxLimitRequestRatio`: a limit far above the request can starve other containers on the node. */
 function tooUneven(
   { maxLimitRequestRatio, type }: LimitRangeItem,
   requests: Amounts,

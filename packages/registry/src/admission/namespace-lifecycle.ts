@@ -3,12 +3,12 @@ import { storageKey } from '../stored/resource-key.ts';
 import { decodeStored } from '../stored/stored-object.ts';
 import type { AdmissionStep } from './admission-step.ts';
 
-/** Every cluster has them, and what runs the cluster relies on them. */
+/** System namespaces, which cannot be deleted. */
 const permanent = new Set(['default', 'kube-system', 'kube-public']);
 
 /**
- * New objects only go into namespaces that exist and are not being emptied. The namespace as it was read becomes a condition of the
- * transaction, so that nothing slips in behind the namespace controller's last look.
+ * Objects can be created only in namespaces that exist and are not terminating. The transaction is conditional on the
+ * namespace being unchanged, so no object appears after the namespace controller's final check.
  */
 export const namespaceLifecycle: AdmissionStep = {
   name: 'namespace-lifecycle',

@@ -8,7 +8,7 @@ import type { StoredObject } from '../registry.ts';
 import type { ObjectDraft } from '../write/object-draft.ts';
 import type { AdmissionStep } from './admission-step.ts';
 
-/** The networks that the cluster hands out of. All servers must be given the same. */
+/** The ranges from which addresses and ports are allocated. They must be the same on all servers. */
 export interface NetworkRanges {
   /** Default `10.96.0.0/16`. */
   readonly serviceCidr?: string;
@@ -23,7 +23,7 @@ export interface NetworkRanges {
 const defaultServiceCidr = '10.96.0.0/16';
 const defaultPodCidr = '10.244.0.0/16';
 
-/** Every node has its own block of pod addresses from the moment it exists until it is deleted. */
+/** Allocates a pod CIDR to each node when it is created, and releases it when the node is deleted. */
 export function nodeAddressBlocks(ranges: NetworkRanges, world: Pick<World, 'clock'>): AdmissionStep {
   const podCidrs = new PodCidrAllocation(ranges.podCidr ?? defaultPodCidr, world.clock);
   const specOf = (node: ObjectDraft | StoredObject): NodeSpec => (node['spec'] as NodeSpec | undefined) ?? {};
@@ -44,7 +44,7 @@ export function nodeAddressBlocks(ranges: NetworkRanges, world: Pick<World, 'clo
   };
 }
 
-/** Services get their virtual address and node ports with the write that asks for them. */
+/** Allocates the cluster IP and node ports of a Service in the same transaction that stores it. */
 export function serviceAddresses(ranges: NetworkRanges): AdmissionStep {
   const pools = {
     clusterIps: new ClusterIpAllocation(ranges.serviceCidr ?? defaultServiceCidr),

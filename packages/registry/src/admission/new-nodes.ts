@@ -5,8 +5,8 @@ import type { AdmissionStep } from './admission-step.ts';
 const notReady = { key: 'node.kubernetes.io/not-ready', effect: 'NoSchedule' };
 
 /**
- * A Node that a client creates gets no pods before the node controller has looked at it, unless it is created as ready.
- * Agents register their nodes with the conditions already known.
+ * A Node that a client creates is tainted until the node controller has checked it, unless it is created as Ready.
+ * Agents register their nodes with the conditions already set.
  */
 export const newNodeTaint: AdmissionStep = {
   name: 'taint-nodes-by-condition',

@@ -3,7 +3,7 @@ import { isStorableName, storageKey } from '../stored/resource-key.ts';
 import { decodeStored } from '../stored/stored-object.ts';
 import type { AdmissionStep } from './admission-step.ts';
 
-/** A new pod of a revision with pinned image digests starts with them, whatever its tags point to by now. */
+/** A new pod of a revision with pinned image digests uses those digests, even if the tags have moved since. */
 export const pinnedImages: AdmissionStep = {
   name: 'pinned-images',
   concerns: ({ resource }, operation) => resource === resources.pods.resource && operation === 'create',

@@ -20,7 +20,7 @@ const defaultServiceAccount = 'default';
 const concernsNewPods: AdmissionStep['concerns'] = (kind, operation) =>
   kind.resource === resources.pods.resource && operation === 'create';
 
-/** The number that stands behind the class of a pod's priority. */
+/** Sets a pod's priority from its PriorityClass. */
 export const podPriority: AdmissionStep = {
   name: 'priority',
   concerns: concernsNewPods,
@@ -44,7 +44,7 @@ export const podPriority: AdmissionStep = {
       throw forbidden(
         pods,
         name,
-        `preemptionPolicy is ${JSON.stringify(spec.preemptionPolicy)}, but the PriorityClass gives ${policy}; leave the field out`,
+        `preemptionPolicy is ${JSON.stringify(spec.preemptionPolicy)}, but the PriorityClass specifies ${policy}; remove the field`,
       );
     draft['spec'] = {
       ...spec,
@@ -78,7 +78,7 @@ interface FoundClass {
   readonly preemptionPolicy: string | undefined;
 }
 
-/** The classes of the system are there also before anybody has made their objects. */
+/** The system PriorityClasses resolve even before their objects have been created. */
 async function classNamed(name: string, reader: StateReader): Promise<FoundClass | undefined> {
   const value = systemPriorities[name];
   if (value !== undefined) return { name, value, preemptionPolicy: undefined };
@@ -86,7 +86,7 @@ async function classNamed(name: string, reader: StateReader): Promise<FoundClass
   return kv === undefined ? undefined : foundClass(decodeStored<PriorityClass>(kv));
 }
 
-/** Of several that want to be the default the least important one is. */
+/** If several classes are marked as default, the one with the lowest value wins. */
 async function defaultClass(reader: StateReader): Promise<FoundClass | undefined> {
   const { kvs } = await reader.range(storageRange(resources.priorityClasses));
   const classes = kvs
@@ -101,8 +101,8 @@ function foundClass({ metadata: { name }, preemptionPolicy, value }: Stored<Prio
 }
 
 /**
- * Pods run as `default` unless they name another account, and get a token of it. `default` itself is made by a controller soon after its namespace, and a
- * pod need not wait for that; any other account must exist.
+ * Sets a pod's ServiceAccount, `default` unless it names another, and mounts its token. A controller creates `default`
+ * shortly after the namespace, and pods need not wait for it. Any other account must exist.
  */
 export const podServiceAccount: AdmissionStep = {
   name: 'service-account',
@@ -131,7 +131,7 @@ export const podServiceAccount: AdmissionStep = {
   },
   async admit(draft, { before, reader }) {
     const spec = podSpecOf(draft);
-    // Of a pod that exists, only new debugging containers can name further Secrets.
+    // In an existing pod, only new ephemeral containers can reference further Secrets.
     if (
       before !== undefined &&
       (before['spec'] as PodSpec).ephemeralContainers?.length === spec.ephemeralContainers?.length

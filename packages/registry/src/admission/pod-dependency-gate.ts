@@ -1,7 +1,7 @@
 import { dependencyGate, type Pod, podDependencies, resources, schedulingGated } from '@berth/api';
 import type { AdmissionStep } from './admission-step.ts';
 
-/** A pod that depends on other workloads gets no node before they work; a control loop opens the gate. */
+/** Adds a scheduling gate to a pod that depends on other workloads. A controller removes it when they are ready. */
 export const podDependencyGate: AdmissionStep = {
   name: 'pod-dependency-gate',
   concerns: (kind, operation) => kind.resource === resources.pods.resource && operation === 'create',

@@ -26,8 +26,9 @@ type Labels = Readonly<Record<string, string>>;
 type Mode = keyof PodSecuritySettings['defaults'];
 
 /**
- * Pod Security Standards, at the level that a namespace's labels or the cluster's default ask for. A pod that violates
- * the enforced level is refused. A workload only gets a warning, because its pods are checked when they are created.
+ * Enforces the Pod Security Standards at the level set by the namespace's labels or the cluster default. A pod that
+ * violates the enforced level is denied. A workload only gets a warning, because its pods are checked when they are
+ * created.
  */
 export const podSecurity: AdmissionStep = {
   name: 'pod-security',
@@ -89,10 +90,10 @@ function policyOf(
   return podSecurityPolicy(labels, mode, namespace === podSecurityHome ? undefined : defaults[mode]);
 }
 
-/** Pods of a namespace that are looked at when it gets stricter. */
+/** The maximum number of existing pods that are checked when a namespace gets a stricter level. */
 const podsLookedAtMax = 3_000;
 
-/** Lets no label in that means nothing, and tells which pods a stricter level would not let in again. */
+/** Rejects invalid Pod Security labels, and warns about existing pods that violate a stricter level. */
 export const podSecurityLabels: AdmissionStep = {
   name: 'pod-security-labels',
   concerns: ({ resource }, operation) =>

@@ -3,27 +3,27 @@ import { type Operation, prefixRange } from '@berth/store';
 import { nextKey } from '../stored/resource-key.ts';
 import type { Companions } from '../write/companions.ts';
 
-/** A quota as it is once the writes are done that are on their way. */
+/** The expected state of a quota once all pending writes have been committed. */
 export interface Foreseen {
   readonly quota: Stored<ResourceQuota>;
-  /** How often it was written by then. */
+  /** The store's version of the quota's key at that point. */
   readonly version: number;
 }
 
-/** Writes of one server to one namespace that follow one another without waiting for their answers. */
+/** Pipelined writes of one server to one namespace: each is sent without waiting for the previous one. */
 export interface Chain {
-  /** Written by each of them and by nobody else: its version tells how many were made. */
+  /** Only the writes of this chain put this key, so its version counts how many were committed. */
   readonly key: string;
   readonly length: number;
-  /** By their keys. */
+  /** By storage key. */
   readonly quotas: ReadonlyMap<string, Foreseen>;
 }
 
 const noBytes = new Uint8Array(0);
 
 /**
- * What quotas will have counted when all that was sent is done. So nobody waits for the disks of those before him: each write
- * supposes that those before it were made, and is decided anew if one was not.
+ * Tracks the quota usage of writes that were sent but are not committed yet, so that a write need not wait for earlier
+ * ones to reach disk. Each write is conditional on the earlier ones, and is retried if one of them failed.
  */
 export class QuotasUnderWay {
   readonly #chains = new Map<string, Chain>();
@@ -33,12 +33,12 @@ export class QuotasUnderWay {
     return this.#chains.get(namespace);
   }
 
-  /** Resolves when nothing that counts for quotas of this namespace is on its way. */
+  /** Resolves when no write that counts against this namespace's quotas is pending. */
   async settled(namespace: string): Promise<void> {
     await Promise.all(this.#writes.get(namespace) ?? []);
   }
 
-  /** Puts a write behind those that it was decided upon. It counts from the moment in which it is sent until it is done. */
+  /** Appends a write to the chain on which it was admitted. It is counted from when it is sent until it settles. */
   add(namespace: string, ahead: Chain | undefined, changed: Chain['quotas'], companions: Companions): void {
     const { key, length, quotas } = ahead ?? newChain(namespace, companions);
     companions.suppose({ key, target: 'version', is: '=', version: length });
@@ -51,7 +51,7 @@ export class QuotasUnderWay {
       this.#writes.set(namespace, writes.add(promise));
     });
     companions.whenSettled((at) => {
-      // What others have built upon a write that was not made comes to nothing, too.
+      // If this write failed, the writes that depend on it fail too.
       if (at === undefined || this.#chains.get(namespace) === chain) this.#chains.delete(namespace);
       writes.delete(promise);
       if (writes.size === 0 && this.#writes.get(namespace) === writes) this.#writes.delete(namespace);
@@ -60,7 +60,7 @@ export class QuotasUnderWay {
   }
 }
 
-/** For a quota that goes. */
+/** Deletes the chain keys of a namespace. Used when a quota is deleted. */
 export function forgetChains(namespace: string): Operation {
   return { kind: 'delete', ...prefixRange(prefixOf(namespace)) };
 }
@@ -69,7 +69,10 @@ function prefixOf(namespace: string): string {
   return `/berth/quota-chains/${namespace}/`;
 }
 
-/** Its first write removes the key of the chain before, in two ranges: a transaction may not put what it deletes. */
+/**
+ * The first write of a chain deletes the previous chain's key. It uses two ranges, because a transaction may not put a
+ * key that it deletes.
+ */
 function newChain(namespace: string, companions: Companions): Chain {
   const { from, to } = prefixRange(prefixOf(namespace));
   const key = `${from}${companions.integer(2 ** 32)}`;

@@ -28,14 +28,14 @@ import { type Foreseen, forgetChains, QuotasUnderWay } from './quotas-under-way.
 
 const { resourceQuotas: quotaKind } = resources;
 
-/** Kinds whose objects can come to need more while they exist, or come into a scope. */
+/** Resources whose updates can increase usage or move an object into a quota's scope. */
 const growing: ReadonlySet<string> = new Set(['persistentvolumeclaims', 'pods', 'services']);
-/** With a quota for one of these, no container may leave it open. */
+/** If a quota limits one of these resources, every container must specify it. */
 const mustBeNamed = /^((requests|limits)\.)?(cpu|memory)$/;
 
 /**
- * What a write adds is added to the quotas of its namespace in the same transaction: however many write at once, never is
- * there more than allowed. What goes is taken off by the controller, which counts anew.
+ * Adds the usage of a write to the namespace's quotas in the same transaction, so concurrent writes cannot exceed a
+ * quota. The quota controller recounts usage after deletions.
  */
 export function resourceQuotas(): AdmissionStep {
   const turns = new Turns();
@@ -55,10 +55,10 @@ export function resourceQuotas(): AdmissionStep {
       const { namespace = '' } = name;
       const range = storageRange(quotaKind, namespace);
       if ((await companions.reader.keys(range)).length === 0) return;
-      // One after the other: they would only lose races for the quota's object.
+      // Serialize the writes: concurrent ones would only conflict on the quota object.
       const end = await turns.next(namespace);
       companions.whenSettled(end);
-      // Nobody is refused for what others may not get either: who is asked again waits for them.
+      // Pending writes may still fail, so the final attempt waits for them before it can deny this one.
       if (companions.reader.isNewest) await underWay.settled(namespace);
       else companions.whenSent(end);
       const { kvs } = await companions.reader.range(range);
@@ -83,12 +83,15 @@ export function resourceQuotas(): AdmissionStep {
   };
 }
 
-/** The one thing that an update changes of a pod's scopes. */
+/** The only field that an update can change and that affects a pod's quota scopes. */
 function hasDeadline(pod: ApiObject | undefined): boolean {
   return (pod as Pod | undefined)?.spec.activeDeadlineSeconds !== undefined;
 }
 
-/** What the quota's status says once the write is done; undefined where it does not concern the quota. Refuses what is too much. */
+/**
+ * The quota's `status.used` after the write; undefined if the write does not affect it. Throws if the quota is
+ * exceeded.
+ */
 async function usedWith(
   quota: Stored<ResourceQuota>,
   draft: ApiObject,
@@ -133,7 +136,7 @@ async function usedWith(
   };
 }
 
-/** `limits.cpu for: web,log` for each resource that a container does not name. */
+/** Returns e.g. `limits.cpu for: web,log` for each required resource that a container does not specify. */
 function leftOpen(draft: ApiObject, hard: readonly (readonly [string, string])[]): readonly string[] {
   const {
     containers = [],
@@ -153,7 +156,7 @@ function leftOpen(draft: ApiObject, hard: readonly (readonly [string, string])[]
     });
 }
 
-/** A quota that the controller has not seen yet holds from its first moment, too. */
+/** Counts usage for a quota that the controller has not processed yet, so that it applies immediately. */
 async function count(
   { metadata, spec = {} }: Stored<ResourceQuota>,
   kind: Kind,

@@ -14,7 +14,7 @@ import type { AdmissionStep } from './admission-step.ts';
 
 type Amounts = Readonly<Record<string, string>>;
 
-/** A pod that names a RuntimeClass gets what the class takes, and goes to the nodes that have it. */
+/** Applies the overhead, node selector and tolerations of a pod's RuntimeClass. */
 export const runtimeClasses: AdmissionStep = {
   name: 'runtime-class',
   concerns: ({ resource }, operation) => resource === resources.pods.resource && operation === 'create',

@@ -1,14 +1,14 @@
 import { type Container, nameSuffix, type PodSpec, type ServiceAccount, type Volume } from '@berth/api';
 
-/** Where programs look for the token, the CA and the namespace; client libraries know it. */
+/** The standard path where client libraries find the token, the CA certificate and the namespace. */
 const mountPath = '/var/run/secrets/kubernetes.io/serviceaccount';
-/** A life that nobody asks for by chance: it marks tokens that were not asked for. The same as in Kubernetes. */
+/** As in Kubernetes, this unusual lifetime marks tokens that were injected rather than requested. */
 const expirationSeconds = 3607;
 const namePrefix = 'kube-api-access-';
 
 /**
- * A pod with the volume by which its programs reach the API, mounted into every container that has nothing else in that place. The pod's own word
- * counts more than that of its account; without any they get it.
+ * Adds the ServiceAccount token volume, and mounts it in every container that has no other mount at that path. The
+ * pod's `automountServiceAccountToken` overrides that of its account; the default is true.
  */
 export function withTokenVolume(
   spec: PodSpec,
@@ -26,14 +26,14 @@ export function withTokenVolume(
       : { ...container, volumeMounts: [...(container.volumeMounts ?? []), { name, readOnly: true, mountPath }] };
   return {
     ...spec,
-    // A container that came later gets what the others have.
+    // A container that was added later shares the existing volume.
     volumes: [...(spec.volumes ?? []), ...(present === undefined ? [tokenVolume(name)] : [])],
     ...(initContainers === undefined ? {} : { initContainers: initContainers.map(mounted) }),
     containers: containers.map(mounted),
   };
 }
 
-/** The same however often the pod's creation is decided on: webhooks are asked again about whatever differs. */
+/** Derived from the UID, so that it is stable across retries: any difference would call the webhooks again. */
 function suffixOf(uid: string): string {
   let rest = Number.parseInt(uid.slice(0, 8), 16);
   return nameSuffix((below) => {

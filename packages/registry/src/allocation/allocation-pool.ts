@@ -4,10 +4,10 @@ import type { StateReader } from '../write/state-reader.ts';
 const allocationsPrefix = '/berth/allocations/';
 const text = new TextEncoder();
 
-/** Random draws before the whole pool is looked through. */
+/** The number of random attempts before the whole pool is scanned. */
 const drawsMax = 6;
 
-/** What may be handed out, the preferred ones first: the rest is left to those who ask for a certain one. */
+/** The allocatable items, preferred ones first. The rest are kept for explicit requests as long as possible. */
 export interface Candidates {
   readonly count: number;
   readonly preferred: number;
@@ -15,8 +15,9 @@ export interface Candidates {
 }
 
 /**
- * Things of which each may belong to one object at a time. Taking one writes a key on condition that it is not there, in the
- * transaction that writes its owner; so no two servers can hand out the same one, and nothing leaks when a write fails.
+ * A pool of items that each belong to at most one object. An allocation creates a key, conditional on its absence, in
+ * the transaction that writes the owner. So two servers cannot allocate the same item, and a failed write leaks
+ * nothing.
  */
 export class AllocationPool {
   readonly #prefix: string;
@@ -48,8 +49,8 @@ export class AllocationPool {
   }
 
   /**
-   * A free candidate, drawn by chance so that servers seldom want the same; undefined when none is free. `also` are those
-   * that this very write takes already.
+   * Picks a free candidate at random, so that servers rarely conflict; undefined if none is free. `also` holds the
+   * items that the same write has already allocated.
    */
   async draw(
     reader: StateReader,

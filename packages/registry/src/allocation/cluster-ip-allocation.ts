@@ -5,7 +5,7 @@ import { containsAddress, formatIpv4, type Ipv4Range, parseIpv4, parseIpv4Range 
 
 const addresses = new AllocationPool('cluster-ips');
 
-/** Hands out the virtual addresses of services. */
+/** Allocates the cluster IPs of Services. */
 export class ClusterIpAllocation {
   readonly #range: Ipv4Range;
   readonly #candidates: Candidates;
@@ -40,8 +40,8 @@ export class ClusterIpAllocation {
 }
 
 /**
- * As Kubernetes does, chance draws from the upper part, so that the lower addresses stay free for those who ask for a
- * certain one; they are used only when nothing else is left. The first and last address of the range are never used.
+ * As in Kubernetes, dynamic allocation prefers the upper part of the range, which keeps the lower addresses free for
+ * static requests until nothing else is left. The first and last address of the range are never used.
  */
 function candidatesOf(range: Ipv4Range): Candidates {
   const usable = range.size - 2;

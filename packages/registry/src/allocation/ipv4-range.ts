@@ -14,14 +14,14 @@ export function parseIpv4Range(text: string): Ipv4Range {
   const [address = '', bits = '', ...rest] = text.split('/');
   const length = Number(bits);
   if (!isIPv4(address) || rest.length > 0 || !/^[0-9]{1,2}$/.test(bits) || length > 32)
-    throw new RangeError(`an IPv4 range such as "10.96.0.0/16" is wanted, got ${JSON.stringify(text)}`);
+    throw new RangeError(`expected an IPv4 range such as "10.96.0.0/16", got ${JSON.stringify(text)}`);
   const size = 2 ** (32 - length);
   const first = parseIpv4(address);
   if (first % size !== 0) throw new RangeError(`${text} has bits set beyond its prefix length`);
   return { first, size, text };
 }
 
-/** Of an address that is known to be IPv4. */
+/** `text` must be a valid IPv4 address. */
 export function parseIpv4(text: string): number {
   return text.split('.').reduce((sum, part) => sum * 256 + Number(part), 0);
 }

@@ -2,7 +2,7 @@ import { type FaultList, internalError } from '@berth/api';
 import type { Companions } from '../write/companions.ts';
 import { AllocationPool, type Candidates } from './allocation-pool.ts';
 
-/** Both ends are part of it. */
+/** Both bounds are inclusive. */
 export interface PortRange {
   readonly first: number;
   readonly last: number;
@@ -12,7 +12,7 @@ export const defaultNodePorts: PortRange = { first: 30_000, last: 32_767 };
 
 const ports = new AllocationPool('node-ports');
 
-/** Hands out the ports under which every node answers for a service. A port is taken for all protocols at once. */
+/** Allocates the node ports of Services. A port is allocated for all protocols at once. */
 export class NodePortAllocation {
   readonly #range: PortRange;
   readonly #candidates: Candidates;
@@ -32,7 +32,7 @@ export class NodePortAllocation {
     return Number(port);
   }
 
-  /** `field` is the port's place in the service, e.g. `spec.ports[0].nodePort`. */
+  /** `field` is the port's path in the Service, e.g. `spec.ports[0].nodePort`. */
   async takeThis(companions: Companions, port: number, field: string, faults: FaultList): Promise<void> {
     const { first, last } = this.#range;
     if (port < first || port > last)
@@ -51,7 +51,7 @@ export class NodePortAllocation {
   }
 }
 
-/** Chance leaves the first ports to those who ask for a certain one, as long as others are free. */
+/** Dynamic allocation keeps the first ports for static requests, as long as other ports are free. */
 function candidatesOf({ first, last }: PortRange): Candidates {
   const count = last - first + 1;
   const reserved = Math.min(Math.max(16, Math.floor(count / 32)), 128, Math.floor(count / 2));

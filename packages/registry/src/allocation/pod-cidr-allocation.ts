@@ -8,16 +8,16 @@ import { formatIpv4, type Ipv4Range, parseIpv4Range } from './ipv4-range.ts';
 const prefixLength = 24;
 const blockSize = 2 ** (32 - prefixLength);
 
-/** A write that takes longer than this may find its block taken, and begins again. */
+/** How long a block stays reserved for a write. A slower write may find its block taken, and is then retried. */
 const offerMs = 2_000;
 
 const blocks = new AllocationPool('pod-cidrs');
 
-/** Hands out the address blocks of nodes from the cluster's pod network. */
+/** Allocates the pod CIDRs of nodes from the cluster's pod network. */
 export class PodCidrAllocation {
   readonly #network: Ipv4Range;
   readonly #clock: Pick<Clock, 'monotonicMs'>;
-  /** Addresses offered to writes that may still be on their way, and when; oldest first. */
+  /** Blocks reserved for writes that may still be pending, with the time of reservation; oldest first. */
   readonly #offered = new Map<string, number>();
 
   constructor(network: string, clock: Pick<Clock, 'monotonicMs'>) {
@@ -26,8 +26,8 @@ export class PodCidrAllocation {
   }
 
   /**
-   * The lowest free block: node 1, 2, 3 of a small cluster are easy to tell apart. Nodes that come at the same moment, as those of a whole site
-   * do, are offered different ones: of writes that want the same, all but one would have to begin again.
+   * Allocates the lowest free block, which gives small clusters recognizable addresses. Nodes that register at the same
+   * time get different blocks; otherwise all but one of their writes would have to be retried.
    */
   async takeAny(companions: Companions): Promise<string> {
     const taken = await blocks.taken(companions.reader);
@@ -41,7 +41,7 @@ export class PodCidrAllocation {
     return `${address}/${prefixLength}`;
   }
 
-  /** Blocks outside the pod network are somebody else's to hand out and are taken as they are. */
+  /** A block outside the pod network is managed externally and accepted unchecked. */
   async takeThis(companions: Companions, cidr: string, faults: FaultList): Promise<void> {
     const address = this.#address(cidr);
     if (address === undefined) return;
@@ -72,7 +72,7 @@ export class PodCidrAllocation {
     }
   }
 
-  /** First address of a block of ours; undefined for any other text. */
+  /** The first address of a block of this pool; undefined for any other string. */
   #address(cidr: string): string | undefined {
     let block: Ipv4Range;
     try {

@@ -11,8 +11,8 @@ export interface ServicePools {
 }
 
 /**
- * Gives a service its addresses and ports, takes back those it no longer needs, and answers the spec with everything
- * filled in. `before` is the stored spec when the service is being changed.
+ * Allocates the cluster IP and node ports of a Service, releases those it no longer needs, and returns the completed
+ * spec. `before` is the stored spec in an update.
  */
 export async function allocateForService(
   pools: ServicePools,
@@ -25,7 +25,7 @@ export async function allocateForService(
   return allocatePorts(pools.nodePorts, companions, before, addressed, faults);
 }
 
-/** What a deleted service gives back. */
+/** Releases the cluster IP and node ports of a deleted Service. */
 export function freeOfService(pools: ServicePools, companions: Companions, spec: Spec): void {
   const address = addressOf(spec);
   if (address !== undefined) pools.clusterIps.free(companions, address);
@@ -92,7 +92,7 @@ function sharedNodePort({ port, protocol }: ServicePort, ports: readonly Service
   return ports.some((other) => other.nodePort === nodePort && other.protocol === protocol) ? undefined : nodePort;
 }
 
-/** `clusterIP` and the first of `clusterIPs` are one thing; clients may send either. */
+/** `clusterIP` and `clusterIPs[0]` are the same address; clients may send either. */
 function normalized(spec: Spec): Spec {
   if (!needsAddress(spec)) return spec;
   const [first] = spec.clusterIPs ?? [];

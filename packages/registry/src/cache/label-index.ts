@@ -4,8 +4,8 @@ import { OrderedObjects } from './ordered-objects.ts';
 const nothing: readonly StoredObject[] = Object.freeze([]);
 
 /**
- * Objects of one kind by namespace and label, so that services and ReplicaSets find their pods without a walk over all of
- * them. Lists are in the order of keys.
+ * Indexes the objects of one kind by namespace and label, so that Services and ReplicaSets find their pods without a
+ * full scan. Lists are sorted by key.
  */
 export class LabelIndex {
   readonly #groups = new Map<string, OrderedObjects>();
@@ -18,7 +18,7 @@ export class LabelIndex {
     }
   }
 
-  /** `before` is what was under the key, `after` what is there now. */
+  /** `before` is the previous object under the key, `after` the current one. */
   update(key: string, before: StoredObject | undefined, after: StoredObject | undefined): void {
     const kept = new Set(after === undefined ? [] : groupNames(after));
     for (const name of before === undefined ? [] : groupNames(before)) {
@@ -30,7 +30,7 @@ export class LabelIndex {
     if (after !== undefined) this.add(key, after);
   }
 
-  /** With all of these labels; at least one must be given. */
+  /** The objects that have all of these labels. At least one label is required. */
   find(namespace: string, labels: Readonly<Record<string, string>>): readonly StoredObject[] {
     const wanted = Object.entries(labels);
     const groups = wanted.map(([name, value]) => this.#groups.get(groupName(namespace, name, value)));

@@ -14,7 +14,7 @@ import { objectKey, parseStorageKey } from '../stored/resource-key.ts';
 import { decodeStored } from '../stored/stored-object.ts';
 import { type KindCache, ObjectIndex } from './object-index.ts';
 
-/** A change of one object; `before` is absent when it is new, `after` when it is gone. */
+/** A change of one object. `before` is absent for a creation, `after` for a deletion. */
 export interface ObjectChange {
   /** `pods`, `deployments.apps`. */
   readonly resource: string;
@@ -26,42 +26,44 @@ export interface ObjectChange {
 }
 
 /**
- * All objects of the cluster as this server knows them, parsed, frozen and indexed; lists are in the order of keys.
- * It is what loops, the gateway and the scheduler read; it may be a little behind the store, never inconsistent.
+ * This server's cache of all objects: parsed, frozen and indexed, with lists sorted by key. Controllers, the gateway
+ * and the scheduler read it. It may lag behind the store, but is always a consistent snapshot.
  */
 export interface ObjectCache extends AsyncDisposable {
-  /** Everything up to here is contained. */
+  /** The cache contains all changes up to this revision. */
   readonly revision: Revision;
-  /** Whether the first listing is complete; loops start when it is. */
+  /** Whether the initial list is complete. Controllers wait for it. */
   readonly synced: boolean;
-  /** All objects of a kind; it stays the same for each kind, and current. By its resource where the type does not matter. */
+  /**
+   * A live view of all objects of a kind; always the same instance. Pass the resource name if the type does not matter.
+   */
   of<T extends ApiObject>(kind: Kind<T>): KindCache<T>;
   of(resource: string): KindCache<ApiObject>;
   /** Objects of any kind with any owner reference to this uid. */
   dependentsOf(uid: string): readonly { readonly resource: string; readonly object: StoredObject }[];
-  /** How many objects there are, by resource, of those that were ever asked for or seen. */
+  /** Object counts by resource, for every resource that has been requested or seen. */
   counts(): ReadonlyMap<string, number>;
-  /** Called for every change from now on, in revision order, after the cache itself has taken it in. */
+  /** Calls the listener for every future change, in revision order, after the cache has applied it. */
   onChange(listener: (change: ObjectChange) => void): Disposable;
-  /** Resolves once everything up to `revision` is contained; rejects with the signal's reason. */
+  /** Resolves once the cache has reached `revision`; rejects with the signal's reason. */
   waitFor(revision: Revision, signal?: AbortSignal): Promise<void>;
 }
 
 export interface ObjectCacheOptions {
   readonly store: Store;
   readonly world: World;
-  /** Told why the cache lists again, e.g. because the history it had to catch up on was compacted. */
+  /** Called with the reason for a relist, e.g. that the revisions it needed were compacted. */
   onRestart?(reason: string): void;
 }
 
-/** Pause before listing again when the store refused. */
+/** The delay before a relist after a store error. */
 const restartDelayMs = 200;
-/** The revision moves on at least this often while nobody writes. */
+/** The interval of watch bookmarks, which advance the revision while there are no writes. */
 const bookmarkIntervalMs = 1_000;
-/** Every key: objects change, and the revision moves with the bookkeeping below `/berth/` too. */
+/** All keys, because writes to internal keys under `/berth/` also advance the revision. */
 const everything = prefixRange('/');
 
-/** Starts to fill at once; await `waitFor` of a revision, or poll `synced`, before relying on it. */
+/** Starts loading immediately. Await `waitFor` or poll `synced` before reading from the cache. */
 export function openObjectCache(options: ObjectCacheOptions): ObjectCache {
   return new StoreObjectCache(options);
 }
@@ -97,7 +99,7 @@ class StoreObjectCache implements ObjectCache {
 
   of<T extends ApiObject>(kind: Kind<T> | string): KindCache<T> {
     const resource = typeof kind === 'string' ? kind : kind.resource;
-    // What is stored for a kind is of its type: the registry let nothing else in.
+    // The cast is safe: the registry stores only valid objects of the kind.
     return this.#indexOf(resource) as KindCache<ApiObject> as KindCache<T>;
   }
 
@@ -138,7 +140,7 @@ class StoreObjectCache implements ObjectCache {
     this.#listeners.clear();
   }
 
-  /** Lists, follows, and lists again whenever following ends, until closed. */
+  /** Lists and watches, and relists whenever the watch stops, until the cache is closed. */
   async #run(): Promise<void> {
     const closed = this.#closing.signal;
     while (!closed.aborted) {
@@ -151,7 +153,7 @@ class StoreObjectCache implements ObjectCache {
 
   async #listAndFollow(): Promise<string> {
     const { store } = this.#options;
-    // Of etcd any member may answer: what one has not heard of yet would be told as gone.
+    // With etcd, any member may respond. Objects that a lagging member lacks would be reported as deleted.
     const consistency: Consistency = this.#synced ? { kind: 'atLeast', revision: this.#revision } : { kind: 'local' };
     const { kvs, revision } = await store.range({ ...everything, consistency });
     this.#replaceAll(kvs, revision);
@@ -172,7 +174,10 @@ class StoreObjectCache implements ObjectCache {
     return end.kind === 'failed' ? end.error.message : `the watch ended: ${end.kind}`;
   }
 
-  /** Brings the cache to a fresh listing; then listeners are told the difference, departures first, then by revision. */
+  /**
+   * Replaces the content with a new list, then notifies listeners of the differences: deletions first, then by
+   * revision.
+   */
   #replaceAll(kvs: readonly KeyValue[], revision: Revision): void {
     const present = new Set(kvs.map((kv) => kv.key));
     const changes: ObjectChange[] = [];
@@ -196,7 +201,7 @@ class StoreObjectCache implements ObjectCache {
     this.#advance(revision);
   }
 
-  /** What changed together is all there before anybody is told of any of it. */
+  /** Applies all events of a transaction before it notifies any listener. */
   #takeIn(events: readonly StoreEvent[], revision: Revision): boolean {
     const changes = events.map((event) => {
       const ref = parseStorageKey(event.kind === 'put' ? event.kv.key : event.key);
@@ -239,7 +244,7 @@ class StoreObjectCache implements ObjectCache {
   }
 }
 
-/** A listener that throws is a fault of the program: the others still hear of the change, then the process falls. */
+/** A listener that throws is a bug: the other listeners are still notified, then the process crashes. */
 function tell(listener: (change: ObjectChange) => void, change: ObjectChange): void {
   try {
     listener(change);

@@ -15,13 +15,13 @@ import { LabelIndex } from './label-index.ts';
 import { OrderedObjects } from './ordered-objects.ts';
 
 /**
- * What objects of some kinds can be looked up by, besides namespace, owner and label. `node`: pods by the node they are bound to. `claim`: pods by the
- * volume claims that they use, as `NAMESPACE/NAME`. `pod`: requests for certificates by the uid of the pod that they are for. `dependent`: pods
- * that depend on workloads, by their `dependentKeys`. `subject`: bindings of roles by whom they name, within a namespace as `NAMESPACE/SUBJECT`.
+ * Indexes besides namespace, owner and label. `node`: pods by node name. `claim`: pods by the claims that they use, as
+ * `NAMESPACE/NAME`. `pod`: PodCertificateRequests by pod UID. `dependent`: pods that depend on workloads, by their
+ * `dependentKeys`. `subject`: role bindings by subject, as `NAMESPACE/SUBJECT` for namespaced ones.
  */
 export type IndexName = 'claim' | 'dependent' | 'node' | 'pod' | 'subject';
 
-/** By resource, the values under which an object is found. */
+/** For each resource, the function that returns an object's index values. */
 type FieldIndex = Readonly<Record<string, (object: ApiObject) => readonly string[]>>;
 
 const fieldIndexes: Readonly<Record<IndexName, FieldIndex>> = {
@@ -47,31 +47,34 @@ const fieldIndexes: Readonly<Record<IndexName, FieldIndex>> = {
   },
 };
 
-/** All objects of one kind, frozen. Keys are `namespace/name`, or `name` for cluster-scoped kinds; lists are in their order. */
+/**
+ * All objects of one kind, frozen. Keys are `namespace/name`, or `name` for cluster-scoped kinds. Lists are sorted by
+ * key.
+ */
 export interface KindCache<T extends ApiObject> {
   get(key: string): Stored<T> | undefined;
   list(namespace?: string): readonly Stored<T>[];
-  /** Whose controlling owner reference has this uid. */
+  /** The objects whose controller owner reference has this UID. */
   ownedBy(uid: string): readonly Stored<T>[];
-  /** With all of these labels; all of the namespace when there are none. */
+  /** The objects that have all of these labels; the whole namespace if `labels` is empty. */
   labelled(namespace: string, labels: Readonly<Record<string, string>>): readonly Stored<T>[];
   by(index: IndexName, value: string): readonly Stored<T>[];
 }
 
 const nothing: readonly StoredObject[] = Object.freeze([]);
 
-/** Objects that have something in common, by the name of it. */
+/** An index and the value that selects one group of objects in it. */
 type Group = readonly [groups: Map<string, OrderedObjects>, name: string];
 
 export class ObjectIndex implements KindCache<ApiObject> {
   readonly #all = new OrderedObjects();
   readonly #byNamespace = new Map<string, OrderedObjects>();
   readonly #byController = new Map<string, OrderedObjects>();
-  /** By owners that do not control them. */
+  /** By the UID of non-controller owners. */
   readonly #byOwner = new Map<string, OrderedObjects>();
   readonly #byField = new Map<IndexName, Map<string, OrderedObjects>>();
   readonly #resource: string;
-  /** Made when first asked for: most kinds are never looked up by label. */
+  /** Built on first use: most kinds are never looked up by label. */
   #labels: LabelIndex | undefined;
 
   constructor(resource: string) {
@@ -100,7 +103,7 @@ export class ObjectIndex implements KindCache<ApiObject> {
     return this.#byController.get(uid)?.list() ?? nothing;
   }
 
-  /** With any owner reference to this uid, whether controlling or not. */
+  /** The objects with any owner reference to this UID, controller or not. */
   withOwner(uid: string): readonly StoredObject[] {
     const controlled = this.ownedBy(uid);
     const others = this.#byOwner.get(uid)?.list() ?? nothing;
@@ -124,7 +127,7 @@ export class ObjectIndex implements KindCache<ApiObject> {
   put(key: string, object: StoredObject): void {
     const before = this.#all.get(key);
     const next = this.#groupsOf(object);
-    // Where it stays it keeps its place: finding one again takes longer the more objects there are.
+    // Leave the object in the groups that it stays in: reinserting costs more the larger a group is.
     if (before !== undefined)
       for (const old of this.#groupsOf(before)) if (!next.some((each) => isSame(each, old))) dropFrom(old, key);
     this.#all.set(key, object);

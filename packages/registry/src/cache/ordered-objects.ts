@@ -1,6 +1,6 @@
 import type { StoredObject } from '../registry.ts';
 
-/** Objects by key, listed in the order of their keys. The list is made when it is asked for and kept until a change. */
+/** A map of objects that lists them sorted by key. The list is built on demand and cached until the next change. */
 export class OrderedObjects {
   readonly #objects = new Map<string, StoredObject>();
   readonly #keys: string[] = [];

@@ -7,27 +7,27 @@ import { type Cause, parseCause } from './cause.ts';
 import { faultOf } from './fault.ts';
 import type { PastChange } from './past-changes.ts';
 
-/** What a chain of causes ends at. */
+/** The root cause at the end of a cause chain. */
 export type Origin =
   | { readonly kind: 'person' | 'timer' | 'server' }
-  /** Something broke: told in a sentence. */
+  /** A failure, described in one sentence. */
   | { readonly kind: 'fault'; readonly message: string }
-  /** What came before is no longer kept. */
+  /** Earlier changes have been compacted. */
   | { readonly kind: 'forgotten' };
 
 export interface CauseChain {
-  /** The change that was asked about, then what each followed from. */
+  /** The requested change, followed by the cause of each step. */
   readonly steps: readonly PastChange[];
   readonly origin: Origin;
 }
 
-/** Far more than any rollout has between a person and its last pod. */
+/** Far more steps than any rollout takes from the user's change to its last pod. */
 const stepsMax = 200;
 
-/** Follows a change back to where it came from. Each step is older than the one before, so that it ends. */
+/** Traces a change back to its root cause. Each step is older than the previous one, so the loop terminates. */
 export async function causeChain(store: Store, kinds: KindDirectory, change: PastChange): Promise<CauseChain> {
   const steps = [change];
-  // Where a loop had waited for a time: that is the origin, unless it had waited because something broke.
+  // The step at which a controller acted on a timer. That is the origin, unless a failure started the timer.
   let waited: number | undefined;
   for (let last = change; steps.length < stepsMax; ) {
     const cause = parseCause(last.cause);
@@ -49,7 +49,7 @@ function originOf({ event }: PastChange, { kind, trigger }: Cause): Origin | und
   const fault = faultOf(event);
   if (fault !== undefined) return { kind: 'fault', message: fault };
   if (kind === 'user') return { kind: 'person' };
-  if (trigger?.kind === 'node') return { kind: 'fault', message: 'the agent of a node came or went' };
+  if (trigger?.kind === 'node') return { kind: 'fault', message: 'a node agent connected or disconnected' };
   return trigger?.kind === 'timer' && trigger.since === undefined ? { kind: 'timer' } : undefined;
 }
 
@@ -72,7 +72,7 @@ async function earlierCause(
   return owner === undefined ? undefined : await lastChange(store, owner, revision(change.revision - 1));
 }
 
-/** The change of one object at a revision; without a key that of the first object there. */
+/** The change of the key `wanted` at a revision; without a key, the first change of an object at that revision. */
 async function changeAt(store: Store, at: Revision, wanted?: string): Promise<PastChange | undefined> {
   const transaction = await transactionAt(store, at);
   const event = transaction?.events.find((each) =>
@@ -104,7 +104,7 @@ function ownerKey(kinds: KindDirectory, { metadata }: StoredObject): string | un
   return storageKey(kind, { name: owner.name, ...place });
 }
 
-/** The last change of a key up to a revision, if it was there. */
+/** The last change of a key up to a revision, if the key existed then. */
 async function lastChange(store: Store, key: string, at: Revision): Promise<PastChange | undefined> {
   try {
     const { kvs } = await store.range({ from: key, revision: at, consistency: { kind: 'atLeast', revision: at } });

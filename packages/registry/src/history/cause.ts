@@ -1,10 +1,10 @@
 /**
- * Who or what made a change, as the store keeps it with each revision: `user:alice`, `node:node-1`, `scheduler`. A control loop also says what made it look:
- * `controller:replica-set@1042`, the change of revision 1042; `@timer`, a time that had come, `@timer-1042` one that it had waited for since that change; `@node`, an agent
- * that came or went.
+ * Who or what made a change, as stored with each revision: `user:alice`, `node:node-1`, `scheduler`. A controller also
+ * records its trigger: `controller:replica-set@1042` is the change at revision 1042, `@timer` an expired timer,
+ * `@timer-1042` a timer set at that revision, and `@node` an agent that connected or disconnected.
  */
 export interface Cause {
-  /** `user`, `controller`, `node`, `scheduler`, `server`…; empty: it was not noted. */
+  /** `user`, `controller`, `node`, `scheduler`, `server`…; empty if it was not recorded. */
   readonly kind: string;
   readonly name?: string;
   readonly trigger?: Trigger;

@@ -3,7 +3,7 @@ import type { StoreEvent } from '@berth/store';
 import { parseStorageKey } from '../stored/resource-key.ts';
 import { decodeStored } from '../stored/stored-object.ts';
 
-/** Says what broke when a change reports that something did: a container that ended, a pod that failed, a node that is lost. */
+/** Describes the failure that a change reports, if any: a terminated container, a failed pod or a lost node. */
 export function faultOf(event: StoreEvent): string | undefined {
   if (event.kind !== 'put' || event.previous === undefined) return undefined;
   const resource = parseStorageKey(event.kv.key)?.resource;
@@ -15,12 +15,12 @@ export function faultOf(event: StoreEvent): string | undefined {
 function podFault(before: Pod, { metadata, spec, status }: Pod): string | undefined {
   const place = spec.nodeName === undefined ? '' : ` on ${spec.nodeName}`;
   if (status?.reason === 'NodeLost' && before.status?.reason !== 'NodeLost')
-    return `node ${spec.nodeName ?? ''} is lost, and pod ${metadata.name} with it`;
+    return `node ${spec.nodeName ?? ''} was lost while it ran pod ${metadata.name}`;
   const earlier = new Map(before.status?.containerStatuses?.map((container) => [container.name, container]));
   for (const container of status?.containerStatuses ?? []) {
     const ended = newlyEnded(earlier.get(container.name), container);
     if (ended === undefined || (ended.exitCode === 0 && ended.reason === 'Completed')) continue;
-    return `container ${container.name} of pod ${metadata.name} ended${place}: ${ended.reason ?? 'Error'}, exit code ${ended.exitCode}`;
+    return `container ${container.name} of pod ${metadata.name} terminated${place}: ${ended.reason ?? 'Error'}, exit code ${ended.exitCode}`;
   }
   if (status?.phase !== 'Failed' || before.status?.phase === 'Failed') return undefined;
   const why = [status.reason, status.message].filter((text) => text !== undefined && text !== '').join(', ');

@@ -1,28 +1,28 @@
 import { ApiError, badRequest, parseTime } from '@berth/api';
 import { type Consistency, type Revision, revision, type Store, StoreError } from '@berth/store';
 
-/** A state of the past: everything up to `revision`, seen at `wallMs`. */
+/** A point in history: the state at `revision`, as of the time `wallMs`. */
 export interface Moment {
   readonly revision: Revision;
   readonly wallMs: number;
 }
 
 /**
- * The moment that somebody names: a revision, or a time as RFC 3339 writes it. 410 says the oldest one that is kept when it lies before
- * that, 400 that it is still to come.
+ * Resolves a revision or an RFC 3339 time. Rejects with 410, naming the oldest retained revision, if it is before the
+ * retained history, and with 400 if it is in the future.
  */
 export async function findMoment(store: Store, text: string, fresh: Consistency, nowMs: number): Promise<Moment> {
   if (/^[0-9]{1,15}$/.test(text)) return await momentOfRevision(store, revision(Number(text)), fresh);
   const wallMs = parseTime(text);
   if (wallMs === undefined)
-    throw badRequest(`at: wanted a revision or a time such as 2026-03-29T02:13:00Z, got ${JSON.stringify(text)}`);
-  if (wallMs > nowMs) throw badRequest(`at: ${text} is still to come, it is ${new Date(nowMs).toISOString()}`);
+    throw badRequest(`at: expected a revision or a time such as 2026-03-29T02:13:00Z, got ${JSON.stringify(text)}`);
+  if (wallMs > nowMs) throw badRequest(`at: ${text} is in the future; the current time is ${new Date(nowMs).toISOString()}`);
   return { revision: await revisionAt(store, wallMs, fresh), wallMs };
 }
 
 async function revisionAt(store: Store, wallMs: number, fresh: Consistency): Promise<Revision> {
   const known = await store.revisionAt(wallMs);
-  // Time never falls along the history: when something later is known here, nothing earlier can follow.
+  // Timestamps never decrease, so if this server has a later revision, the local result is final.
   if (known !== undefined && known < store.status().revision) return known;
   await present(store, fresh);
   const found = await store.revisionAt(wallMs);
@@ -33,7 +33,7 @@ async function revisionAt(store: Store, wallMs: number, fresh: Consistency): Pro
 async function momentOfRevision(store: Store, at: Revision, fresh: Consistency): Promise<Moment> {
   if (at > store.status().revision) {
     const newest = await present(store, fresh);
-    if (at > newest) throw badRequest(`at: revision ${at} is still to come, the present one is ${newest}`);
+    if (at > newest) throw badRequest(`at: revision ${at} is in the future; the current revision is ${newest}`);
   }
   try {
     const { transactions } = await store.history({ from: at, limit: 1 });
@@ -44,12 +44,12 @@ async function momentOfRevision(store: Store, at: Revision, fresh: Consistency):
   }
 }
 
-/** The newest revision, as fresh as asked for. */
+/** The current revision, read with the given consistency. */
 export async function present(store: Store, consistency: Consistency): Promise<Revision> {
   return (await store.range({ from: '/registry/', countOnly: true, consistency })).revision;
 }
 
-/** Where the kept history begins; undefined while nothing has happened. */
+/** The start of the retained history; undefined if there are no changes yet. */
 export async function oldestMoment(store: Store, notBefore = 0): Promise<Moment | undefined> {
   const from = revision(Math.max(1, notBefore, store.status().compactRevision));
   const [first] = (await store.history({ from, limit: 1 })).transactions;
@@ -60,7 +60,7 @@ async function beforeHistory(store: Store, wanted: string): Promise<ApiError> {
   const oldest = await oldestMoment(store);
   const kept =
     oldest === undefined
-      ? 'nothing has happened yet'
-      : `the oldest moment that can be seen is ${new Date(oldest.wallMs).toISOString()}, revision ${oldest.revision}`;
-  return new ApiError('Expired', `${wanted} is before the kept history: ${kept}`);
+      ? 'no changes have been recorded yet'
+      : `the oldest available time is ${new Date(oldest.wallMs).toISOString()}, revision ${oldest.revision}`;
+  return new ApiError('Expired', `${wanted} is before the retained history: ${kept}`);
 }

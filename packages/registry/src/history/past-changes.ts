@@ -24,44 +24,44 @@ export interface PastChange {
 }
 
 export interface PastChangesRequest extends KeyRange {
-  /** Of the changes in the range only these. Others do not count towards the limit. */
+  /** Filters the changes in the range. Excluded changes do not count towards the limit. */
   readonly wants?: (change: PastChange) => boolean | Promise<boolean>;
-  /** Only what was caused so: `user`, `controller`… */
+  /** Only changes with this kind of cause: `user`, `controller`… */
   readonly by?: string;
-  /** Only what happened before this revision; absent: up to the present. */
+  /** Only changes before this revision. Default: up to the current revision. */
   readonly before?: Revision;
-  /** Only what happened after this one; absent: all that is kept. */
+  /** Only changes after this revision. Default: the whole retained history. */
   readonly after?: Revision;
   readonly fresh: Consistency;
-  /** Changes wanted; the last transaction is told whole, so that there may be some more. */
+  /** The number of changes to return. The last transaction is returned in full, so there may be a few more. */
   readonly limit: number;
 }
 
 export interface PastChanges {
   /** Newest first. */
   readonly changes: readonly PastChange[];
-  /** There may be more before this revision; absent: this is all that is kept. */
+  /** There may be more changes before this revision. Absent if the retained history has no more. */
   readonly before?: Revision;
 }
 
-/** Transactions read at once while something is looked for, and their size unless there is only one. */
+/** The maximum number and size of transactions read at once. A single transaction may be larger. */
 const blockTransactions = 256;
 const blockBytes = 8 * 1024 * 1024;
-/** One request looks through so many revisions and bytes: a client that wants more asks again from there. */
+/** The maximum number of revisions and bytes that one request scans. The client continues with another request. */
 const searchedMax = 20_000;
 const searchedBytesMax = 64 * 1024 * 1024;
-/** A request ends once the old and new values of the changes that it has found are this large. */
+/** A request stops once the old and new values of the changes that it has found reach this size. */
 export const foundBytesMax: number = 16 * 1024 * 1024;
 
-/** What is still to be looked at: everything up to `upTo`, or that transaction alone when it is known to be the next one. */
+/** What remains to be scanned: all revisions up to `upTo`, or only that one if it is known to hold the next change. */
 interface Search {
   readonly upTo: number;
   readonly isNext: boolean;
 }
 
 /**
- * What happened to some keys. The versions of one key lead from each to the one before, however much else happened in between; only a key that is
- * gone, and what was there before it was made, has to be looked for.
+ * Returns the change history of a key range. Each version of a key points to the previous one, so a single key needs no
+ * scan, unless it has been deleted or changes from before its creation are wanted.
  */
 export async function pastChanges(store: Store, request: PastChangesRequest): Promise<PastChanges> {
   const range = boundedRange(request);

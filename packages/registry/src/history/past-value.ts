@@ -1,11 +1,11 @@
 import { type KeyValue, type Revision, type Store, StoreError } from '@berth/store';
 
-/** Longer ways back through the versions of one key cost more than looking through all that happened since. */
+/** Beyond this many versions of one key, a range read at the old revision is cheaper. */
 const stepsMax = 200;
 
 /**
- * One key as it was at a revision. From its present version each leads to the one before, so that an object which rarely changes is found at once,
- * however long ago that was and whatever else happened since.
+ * Reads one key at a past revision by following its versions backwards. An object that rarely changes is found quickly,
+ * regardless of the revision's age and of other writes since.
  */
 export async function valueAt(store: Store, key: string, at: Revision): Promise<KeyValue | undefined> {
   const consistency = { kind: 'atLeast', revision: at } as const;
@@ -14,7 +14,7 @@ export async function valueAt(store: Store, key: string, at: Revision): Promise<
     if (version.modRevision <= at) return version;
     version = await versionBefore(store, version);
   }
-  // Gone by now, made again since, or changed very often.
+  // The key was deleted, recreated or changed very often.
   return (await store.range({ from: key, revision: at, consistency })).kvs[0];
 }
 

@@ -11,16 +11,18 @@ import { findMoment, type Moment, oldestMoment } from './moment.ts';
 import { type PastChanges, type PastChangesRequest, pastChanges } from './past-changes.ts';
 import { valueAt } from './past-value.ts';
 
-/** What was, as far back as the store keeps it. Rejects with an `ApiError`, like the registry. */
+/** Reads the retained history of the store. Methods reject with an `ApiError`, like those of the registry. */
 export interface Past {
-  /** See `findMoment`. */
+  /**
+   * Resolves a revision or an RFC 3339 time. Rejects with 410 if it was compacted, and with 400 if it is in the future.
+   */
   moment(text: string, fresh: Consistency): Promise<Moment>;
-  /** Where the kept history begins, at `notBefore` at the earliest; undefined while nothing has happened. */
+  /** The start of the retained history, but not before `notBefore`; undefined if there are no changes yet. */
   oldest(notBefore?: Revision): Promise<Moment | undefined>;
   read<T extends ApiObject>(kind: Kind<T>, name: ObjectName, at: Revision): Promise<Written<T>>;
-  /** What happened to the keys of a range, newest first. */
+  /** The changes of the keys in a range, newest first. */
   changes(request: PastChangesRequest): Promise<PastChanges>;
-  /** What the last change of an object between two revisions followed from; 404 when nothing is known of it. */
+  /** The cause chain of an object's last change between two revisions; 404 if there is no such change. */
   causes(
     kind: Kind,
     name: ObjectName,

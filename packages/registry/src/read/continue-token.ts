@@ -1,12 +1,15 @@
 import { type Revision, revision } from '@berth/store';
 
-/** Where a listing in pages goes on. */
+/** Where a paginated list continues. */
 export interface ContinuePoint {
-  /** Of the first page; absent in tokens handed out with a 410: then the rest is read as it is now. */
+  /**
+   * The revision of the first page. Absent in tokens returned with a 410: the rest is then read at the current
+   * revision.
+   */
   readonly revision?: Revision;
   /** When the first page was read, by the wall clock; only with a revision. */
   readonly sinceMs?: number;
-  /** The next key, without the prefix of the listing: a token of one listing never reads outside it. */
+  /** The next key, without the list's prefix, so that a token can never read outside its list. */
   readonly start: string;
 }
 
@@ -16,7 +19,7 @@ export function encodeContinue(point: ContinuePoint): string {
   return Buffer.from(JSON.stringify({ v: 1, rv, start, since: sinceMs })).toString('base64url');
 }
 
-/** Undefined when the token is not one of ours. */
+/** Undefined if the token is malformed. */
 export function decodeContinue(token: string): ContinuePoint | undefined {
   let content: unknown;
   try {

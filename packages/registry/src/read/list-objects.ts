@@ -15,9 +15,9 @@ import { type ContinuePoint, decodeContinue, encodeContinue } from './continue-t
 import type { ListOptions } from './list-options.ts';
 import type { Selection } from './object-selection.ts';
 
-/** Some of the objects that were asked for, as they are stored. */
+/** One page of a list, as stored bytes. */
 export interface ObjectPage {
-  /** Of the whole list, all its pages. */
+  /** The revision that all pages of the list share. */
   readonly revision: Revision;
   readonly items: readonly KeyValue[];
   /** Token of the next page. */
@@ -26,18 +26,18 @@ export interface ObjectPage {
   readonly remaining?: number;
 }
 
-/** Keys read at once while a selector looks for enough matches. */
+/** The number of keys read at once while scanning for selector matches. */
 const scanKeys = 1_000;
 
 /**
- * How long the pages of one list show one moment. Kubernetes keeps 5 to 10 minutes; here history is longer, but clients are
- * written, and tested, for a list that ends: a backup that takes hours would otherwise be told a state of long ago as the present.
+ * How long a continue token is valid. Kubernetes keeps 5 to 10 minutes of history. Berth keeps more, but clients expect
+ * tokens to expire: a backup that takes hours would otherwise get a very old state as the current one.
  */
 const pagesLifetimeMs = 480_000;
 
 /**
- * `fresh` is how new the state must be when the options do not say. `nowMs`, on the wall clock, is for lists in pages: without it
- * their tokens have no age.
+ * `fresh` is the consistency to use if the options specify none. `nowMs` is the wall-clock time for paginated lists;
+ * without it, continue tokens do not expire.
  */
 export async function listObjects(
   store: Store,
@@ -66,13 +66,13 @@ export async function listObjects(
   }
 }
 
-/** Which state is read: the present one, fresh enough, or exactly that of a revision. */
+/** Which state to read: the current one with the given consistency, or that of an exact revision. */
 interface ReadPlan {
   readonly consistency: Consistency;
   readonly exact?: Revision;
 }
 
-/** Makes the token of the page behind `last`. */
+/** Returns the continue token for the page after `last`. */
 type TokenAfter = (range: KeyRange, last: KeyValue, revision: Revision) => string;
 
 function readPlan(options: ListOptions, point: ContinuePoint | undefined, fresh: Consistency): ReadPlan {
@@ -111,11 +111,11 @@ async function readPage(
 
 interface Search {
   readonly selects: NonNullable<Selection['selects']>;
-  /** The objects as the selector sees them, in their order. */
+  /** Converts the objects to the version that the selector applies to, keeping their order. */
   convert(kvs: readonly KeyValue[]): Promise<readonly KeyValue[]>;
 }
 
-/** Reads on until enough objects match; all steps see the state of the first. */
+/** Scans until enough objects match. All reads use the revision of the first. */
 async function searchPage(
   store: Store,
   range: KeyRange,
@@ -158,7 +158,7 @@ function continuePoint(options: ListOptions): ContinuePoint | undefined {
   if (options.resourceVersion !== undefined && options.resourceVersion !== 0)
     throw badRequest('specifying resource version is not allowed when using continue');
   const point = decodeContinue(options.continue);
-  if (point === undefined) throw badRequest('continue key is not valid: it is not a token of this server');
+  if (point === undefined) throw badRequest('continue key is not valid: the token was not issued by this server');
   return point;
 }
 
@@ -170,7 +170,7 @@ function refusal(error: unknown, point: ContinuePoint | undefined, plan: ReadPla
       : continueExpired(encodeContinue({ start: point.start }));
   if (error.code === 'not-yet' || error.code === 'future-revision') {
     const { consistency } = plan;
-    const asked = consistency.kind === 'atLeast' ? String(consistency.revision) : 'of the present';
+    const asked = consistency.kind === 'atLeast' ? String(consistency.revision) : 'current';
     return resourceVersionTooLarge(asked, String(store.status().revision));
   }
   return error;

@@ -3,7 +3,7 @@ import { type Revision, revision } from '@berth/store';
 
 type VersionMatch = 'Exact' | 'NotOlderThan';
 
-/** What a list or watch is asked for, checked; from the query of the request. */
+/** The validated query parameters of a list or watch request. */
 export interface ListOptions {
   readonly labelSelector?: string;
   readonly fieldSelector?: string;
@@ -23,7 +23,7 @@ export interface WatchOptions extends ListOptions {
 
 export type Query = Readonly<Record<string, string | readonly string[] | undefined>>;
 
-/** The first value of a repeated parameter; the empty text counts as absent, as with Kubernetes. */
+/** The first value of a repeated parameter. As in Kubernetes, an empty string counts as absent. */
 export function queryText(query: Query, name: string): string | undefined {
   const value = query[name];
   const first = typeof value === 'string' ? value : value?.[0];
@@ -42,7 +42,7 @@ export function queryInt64(query: Query, name: string): Int64 | undefined {
   const text = queryText(query, name);
   if (text === undefined) return undefined;
   if (!/^[-+]?[0-9]{1,19}$/.test(text) || BigInt.asIntN(64, BigInt(text)) !== BigInt(text))
-    throw badRequest(`${name}: must be a whole number, got ${JSON.stringify(text)}`);
+    throw badRequest(`${name}: must be an integer, got ${JSON.stringify(text)}`);
   return int64Of(BigInt(text));
 }
 
@@ -90,7 +90,7 @@ export function parseResourceVersion(text: string | undefined): Revision | undef
   if (text === undefined || text === '') return undefined;
   if (!/^[0-9]{1,15}$/.test(text))
     throw badRequest(
-      `resourceVersion: Invalid value: ${JSON.stringify(text)}: must be a whole number as the server gave it`,
+      `resourceVersion: Invalid value: ${JSON.stringify(text)}: must be an integer that the server returned`,
     );
   return revision(Number(text));
 }

@@ -16,13 +16,16 @@ import type { KeyRange, Revision } from '@berth/store';
 import type { StoredObject } from '../registry.ts';
 import { storageKey, storageRange } from '../stored/resource-key.ts';
 
-/** Which objects of a kind a list, watch or deletecollection is about. */
+/** The objects that a list, watch or deletecollection request selects. */
 export interface Selection {
-  /** The keys to look at: all of the kind, of a namespace, or one. */
+  /** The keys to read: the whole kind, one namespace or one object. */
   readonly range: KeyRange;
-  /** Absent when the range says it all: then nothing needs to be parsed. */
+  /** Absent if all objects in the range match, in which case none needs to be parsed. */
   readonly selects?: (object: StoredObject) => boolean;
-  /** Whether the reader may see the state at a past revision. If not, it is answered like a compacted one. Default: yes. */
+  /**
+   * Whether the client may read the state at a past revision. If not, the revision is treated as compacted. Default:
+   * true.
+   */
   isReadableAt?(at: Revision): Promise<boolean>;
   /** Present when objects must be converted to this kind by a webhook before `selects` sees them. */
   readonly convertedTo?: Kind;
@@ -53,7 +56,7 @@ export function selectionOf(kind: Kind, request: SelectionRequest): Selection {
     : { range, selects };
 }
 
-/** A name in the query makes one key of the whole kind: watches of single objects are what informers and kubectl do most. */
+/** Narrows the range to one key if the query has a name. Informers and kubectl often watch single objects. */
 function narrowed(kind: Kind, namespace: string | undefined, name: string | undefined): KeyRange {
   const oneName = name !== undefined && (!kind.namespaced || namespace !== undefined);
   if (!oneName) return storageRange(kind, namespace);
@@ -67,7 +70,7 @@ function predicate(
   fields: FieldRequirements,
 ): ((object: StoredObject) => boolean) | undefined {
   if (fields.length === 0 && labels.length === 0) return undefined;
-  // Fields are those of the version that is asked.
+  // Field selectors apply to the requested version.
   const seen = (object: StoredObject): ApiObject => (fields.length === 0 ? object : showFields(kind, object));
   return (object) =>
     matchesLabels(labels, object.metadata.labels) && matchesFields(fields, fieldReader(kind, seen(object)));
@@ -82,7 +85,7 @@ function checkFields(kind: Kind, fields: FieldRequirements): void {
   if (unknown !== undefined) throw badRequest(`field label not supported: ${unknown}`);
 }
 
-/** The value a field must have, when the query demands exactly one. */
+/** The value that a field must have, if the query requires exactly one. */
 function wanted(fields: FieldRequirements, field: string): string | undefined {
   const found = fields.find((requirement) => requirement.field === field && requirement.operator === '=');
   return found === undefined || !/^[\x21-\x2e\x30-\x7e]+$/.test(found.value) ? undefined : found.value;

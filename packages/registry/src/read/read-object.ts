@@ -4,7 +4,7 @@ import type { ObjectName } from '../registry.ts';
 import { storageKey } from '../stored/resource-key.ts';
 import type { StoredBytes } from '../stored/stored-bytes.ts';
 
-/** One object as it is stored. */
+/** Reads the stored bytes of one object. */
 export async function readBytes(
   store: Store,
   kind: Kind,

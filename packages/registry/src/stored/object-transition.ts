@@ -5,27 +5,30 @@ import { atRevision, decodeStored } from './stored-object.ts';
 
 type ChangeType = 'ADDED' | 'MODIFIED' | 'DELETED';
 
-/** What one change of the store means to a watcher with a selector. */
+/** The watch event that one store change produces for a watcher with a selector. */
 export interface Transition {
   readonly type: ChangeType;
-  /** The object to show; of one that went or no longer matches its last state, at the revision of the change. */
+  /**
+   * The object to send. If it was deleted or no longer matches, this is its last state with the revision of the change.
+   */
   readonly bytes: StoredBytes;
   object(): StoredObject;
 }
 
 export type Selects = (object: StoredObject) => boolean;
 
-/** The watcher must list again: what it should be told can no longer be told. */
+/** The watcher must relist, because the state that its next event needs has been compacted. */
 export class HistoryGoneError extends Error {
   constructor(key: string) {
-    super(`the state of ${key} before its change is no longer kept`);
+    super(`the previous state of ${key} is no longer retained`);
     this.name = 'HistoryGoneError';
   }
 }
 
 /**
- * An object that starts to match is ADDED, one that stops matching is DELETED, whatever was done to it. Undefined when the
- * watcher need not know. Throws a `HistoryGoneError` when the state before would have to be known and is not kept.
+ * An object that starts to match is ADDED, and one that stops matching is DELETED, whatever the operation was.
+ * Undefined if the change does not affect the watcher. Throws a `HistoryGoneError` if the previous state is needed but
+ * was compacted.
  */
 export function transitionOf(event: StoreEvent, selects: Selects | undefined): Transition | undefined {
   const before = event.previous;

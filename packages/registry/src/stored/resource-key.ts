@@ -1,10 +1,10 @@
 import { type KeyRange, prefixRange } from '@berth/store';
 import type { ObjectName } from '../registry.ts';
 
-/** Everything that the API stores lives below this; Berth's own bookkeeping lives below `/berth/`. */
+/** The key prefix of all API objects. Berth's internal keys are under `/berth/`. */
 const registryPrefix = '/registry/';
 
-/** What a key needs of a kind. All versions of a kind share the keys of the one that is stored. */
+/** The part of a kind that determines its keys. All versions share the keys of the storage version. */
 interface Resource {
   readonly resource: string;
   readonly conversion?: { readonly stored: { readonly resource: string } };
@@ -30,7 +30,7 @@ function storedResource({ resource, conversion }: Resource): string {
   return conversion?.stored.resource ?? resource;
 }
 
-/** The smallest key after `key`: where a listing goes on. */
+/** The smallest key after `key`, where a list continues. */
 export function nextKey(key: string): string {
   return `${key}\u0001`;
 }
@@ -43,12 +43,12 @@ export function parseStorageKey(key: string): (ObjectName & Pick<Resource, 'reso
   return second === undefined ? { resource, name: first } : { resource, namespace: first, name: second };
 }
 
-/** `namespace/name`, or `name` for cluster-scoped kinds: how loops and indexes call an object. */
+/** `namespace/name`, or `name` for cluster-scoped kinds: the key that controllers and indexes use. */
 export function objectKey({ namespace, name }: ObjectName): string {
   return namespace === undefined ? name : `${namespace}/${name}`;
 }
 
-/** Whether any object could have this name at all: what is no key need not be looked up. */
+/** Whether the name can be part of a storage key. Other names need no lookup. */
 export function isStorableName(name: string): boolean {
   return /^[\x21-\x2e\x30-\x7e]{1,253}$/.test(name);
 }

@@ -8,38 +8,38 @@ import {
 } from '@berth/api';
 import { requestLimits, StoreError, type StoreErrorCode } from '@berth/store';
 
-/** Clients wait this long before they try again, when trying again is what helps. */
+/** The `Retry-After` value for errors that a retry can resolve. */
 const retryAfterSeconds = 1;
 
 /**
- * What a client is told of each refusal of the store. Without a quorum there is no `Retry-After`: kubectl would try again
- * silently ten times, and nobody would learn why nothing happens.
+ * The API error for each store error. Quorum loss has no `Retry-After`: kubectl would silently retry ten times, and the
+ * user would not see the cause.
  */
 const answers: Readonly<Record<StoreErrorCode, (error: StoreError, doing: Doing) => ApiError>> = {
   unavailable: ({ message }, doing) =>
     serviceUnavailable(
       doing === 'write'
         ? `no quorum: ${message}; nothing was applied`
-        : `no quorum: ${message}; what this server last knew can be read with ?consistency=stale`,
+        : `no quorum: ${message}; use ?consistency=stale to read this server's last known state`,
     ),
   timeout: ({ message }) => timedOut(message, 'unknown'),
   busy: ({ message }) => tooManyRequests(`${message}; nothing was applied`, retryAfterSeconds),
   'too-large': () => requestEntityTooLarge(requestLimits.txnBytes),
   'disk-full': ({ message }) => serviceUnavailable(`${message}; nothing was applied`),
-  // The cause tells the loops of a leader that has been replaced to end, instead of trying again.
+  // The cause makes the controllers of a former leader stop instead of retrying.
   fenced: (error) => new ApiError('Conflict', `${error.message}; nothing was applied`, undefined, { cause: error }),
   compacted: ({ message }) => new ApiError('Expired', message),
   'future-revision': ({ message }) => timedOut(message, 'not-applied'),
   'not-yet': ({ message }) => timedOut(message, 'not-applied'),
-  invalid: (error) => internalError('the store refused the request', error),
+  invalid: (error) => internalError('the store rejected the request', error),
   closed: () => serviceUnavailable('the server is shutting down', retryAfterSeconds),
 };
 
 export type Doing = 'read' | 'write';
 
-/** Whatever went wrong, as a Status: an `ApiError` as it is, refusals of the store by the table, the rest as our fault. */
+/** Converts any error to an `ApiError`: store errors by the table above, and unknown errors as internal errors. */
 export function toApiError(error: unknown, doing: Doing): ApiError {
   if (error instanceof ApiError) return error;
   if (error instanceof StoreError) return answers[error.code](error, doing);
-  return internalError('an unexpected fault; the log of the server says more', error);
+  return internalError('an unexpected error; see the server log for details', error);
 }

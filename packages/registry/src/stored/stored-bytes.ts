@@ -1,6 +1,6 @@
 import type { KeyValue, Revision } from '@berth/store';
 
-/** An object as it lies in the store: what GET, LIST and WATCH send without parsing it. */
+/** An encoded object in the store. GET, LIST and WATCH send these bytes without parsing them. */
 export type StoredBytes = Pick<KeyValue, 'value' | 'modRevision'>;
 
 const text = new TextEncoder();
@@ -9,21 +9,24 @@ const memberOpening = text.encode('{"metadata":{');
 const closing = text.encode(']}\n');
 
 /**
- * Where the members of `metadata` begin. All values of a kind begin with the same bytes
- * (`{"kind":"Pod","apiVersion":"v1","metadata":{`), so this is asked once per list, not per object.
+ * The offset of the first member of `metadata`. All values of a kind start with the same bytes
+ * (`{"kind":"Pod","apiVersion":"v1","metadata":{`), so this is computed once per list.
  */
 function headerLength(value: Uint8Array): number {
   const at = Buffer.from(value.buffer, value.byteOffset, Math.min(value.byteLength, 512)).indexOf(metadataOpening);
-  if (at < 0) throw new Error('a stored object begins with kind, apiVersion and metadata, this one does not');
+  if (at < 0) throw new Error('a stored object does not start with kind, apiVersion and metadata');
   return at + metadataOpening.length;
 }
 
-/** The object with its `resourceVersion` spliced in: bytes in, bytes out. A line feed ends it, like every JSON answer. */
+/** Splices the `resourceVersion` into the encoded object and appends a line feed, as in every JSON response. */
 export function withResourceVersion({ value, modRevision }: StoredBytes): Buffer {
   return splice(value, headerLength(value), modRevision, noBytes, lineFeed);
 }
 
-/** The same between a prefix and a suffix, in one copy: watch events, members of lists. */
+/**
+ * Like `withResourceVersion`, but between a prefix and a suffix, in a single copy. Used for watch events and list
+ * items.
+ */
 export function framed(before: Uint8Array, { value, modRevision }: StoredBytes, after: Uint8Array): Buffer {
   return splice(value, headerLength(value), modRevision, before, after);
 }
@@ -56,13 +59,11 @@ export interface ListHead {
 }
 
 export interface ListForm {
-  /** Each member says of what kind it is; otherwise the list says it for all. */
+  /** Whether each item includes its `kind` and `apiVersion`. Otherwise only the list does. */
   readonly namesKinds: boolean;
 }
 
-/**
- * A list as one buffer: its head, and the stored bytes of its members with their versions spliced in.
- */
+/** Encodes a list in one buffer: its header, then the stored items with their `resourceVersion` spliced in. */
 export function listBytes(
   head: ListHead,
   items: readonly StoredBytes[],
@@ -91,7 +92,7 @@ export function listBytes(
   return out;
 }
 
-/** Metadata is never empty (it has a name), so a comma always follows. 0 is a dry run's: nothing was stored. */
+/** Metadata always has a name, so a comma always follows. Revision 0 means a dry run, which stored nothing. */
 function resourceVersionMember(at: Revision): string {
   return at === 0 ? '' : `"resourceVersion":"${at}",`;
 }

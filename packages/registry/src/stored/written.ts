@@ -3,7 +3,7 @@ import type { Revision } from '@berth/store';
 import type { StoredBytes } from './stored-bytes.ts';
 import { decodeStored } from './stored-object.ts';
 
-/** An object as it lies in the store: its bytes are what clients are sent, and they are parsed only for those who ask. */
+/** A stored object. Clients receive its bytes, which are parsed only on demand. */
 export class Written<T extends ApiObject = ApiObject> implements StoredBytes {
   readonly value: Uint8Array;
   readonly modRevision: Revision;
@@ -13,7 +13,7 @@ export class Written<T extends ApiObject = ApiObject> implements StoredBytes {
     this.modRevision = modRevision;
   }
 
-  /** Frozen, and the same for everybody who asks. */
+  /** The parsed object, frozen and shared between callers. */
   object(): Stored<T> {
     return decodeStored<T>(this);
   }

@@ -11,19 +11,19 @@ import {
 import type { WriteContext } from '../registry.ts';
 import { checkFieldProblems } from './sent-object.ts';
 
-/** A kind that travels in bodies without being stored: Scale, Binding, Eviction, DeleteOptions. */
+/** A kind that is sent in request bodies but never stored: Scale, Binding, Eviction, DeleteOptions. */
 export interface BodyKind<T extends object> {
   readonly group: string;
   readonly version: string;
   readonly kind: string;
   readonly message: Message<T>;
-  /** What is left out gets the defaults of its field. */
+  /** Whether omitted fields get their defaults. */
   readonly defaulted?: true;
 }
 
 export type Strictness = Pick<WriteContext, 'fieldValidation' | 'repeatedKeys' | 'warn'>;
 
-/** Plain values as such a kind, checked. */
+/** Decodes and validates a parsed body as this kind. */
 export function readValue<T extends object>(kind: BodyKind<T>, body: unknown, context: Strictness): T {
   const sentKind = (body as { readonly kind?: unknown } | null)?.kind ?? '';
   if (sentKind !== '' && sentKind !== kind.kind) throw unreadable(kind, `the object sent is a ${String(sentKind)}`);

@@ -15,9 +15,9 @@ import type { WriteContext } from '../registry.ts';
 import { type ObjectDraft, refuse } from '../write/object-draft.ts';
 
 /**
- * Turns what was sent, parsed but of no known type yet, into a draft of the kind that is stored: unknown fields dropped, told or refused as the
- * context asks, every default filled in. Rejects what is not of the kind at all with 400. What was sent in another version has to keep that
- * version's rules too; `before` is the object that it is to replace, in that version.
+ * Decodes a parsed body into a draft in the storage version, with defaults applied. Unknown fields are dropped,
+ * reported or rejected according to the context. A body of another kind is rejected with 400. A body in another version
+ * is also validated against that version; `before` is the object it replaces, in that version.
  */
 export async function draftOf(
   kind: Kind,
@@ -35,8 +35,8 @@ export async function draftOf(
 }
 
 /**
- * Of a status that a part of this server has made: the rest of the object stays as it is stored, so it is not gone through. Undefined for what clients have
- * sent, who are told of every unknown field.
+ * Fast path for status updates by the server's own components: the spec stays as stored, so it is not decoded.
+ * Undefined for client requests, which must report every unknown field.
  */
 export function ownStatus(kind: Kind, value: unknown, { fieldValidation }: WriteContext): ObjectDraft | undefined {
   if (fieldValidation !== undefined || kind.isCustom === true || !isStored(kind)) return undefined;
@@ -54,7 +54,8 @@ function ownDraft(kind: Kind, value: unknown, context: WriteContext): ObjectDraf
 }
 
 /**
- * Tells of fields that a body has too many or twice, or refuses it for them, as the context asks; `refusal` is made of all sentences.
+ * Warns about unknown and duplicate fields, or rejects the body, according to `fieldValidation`. `refusal` builds the
+ * error from all messages.
  */
 export function checkFieldProblems(
   unknown: readonly string[],
@@ -67,15 +68,15 @@ export function checkFieldProblems(
   if (fieldValidation === 'Warn') for (const problem of [...(repeatedKeys?.each ?? []), ...unknown]) warn?.(problem);
 }
 
-/** 422 for a patch that makes fields which the kind does not have. */
+/** The 422 error for a patch that adds unknown fields. */
 function unfitPatch({ kind }: Kind, problems: readonly string[]): ApiError {
   const faults = new FaultList();
   faults.unfit('patch', `strict decoding error: ${problems.join(', ')}`);
   return invalid({ group: '', kind }, '', faults.faults);
 }
 
-/** Errors name the kind by the group and plural that the client used; keys and rules are those of the stored one. */
+/** The storage version of a kind, which determines keys and rules. Errors still use the client's group and plural. */
 export function storage<T extends ApiObject>(kind: Kind<T>): Kind<T> {
-  // All versions of a kind show the same objects; what they look like in this one is the caller's to say.
+  // All versions hold the same objects; the caller chooses the type.
   return storedKind(kind) as Kind<ApiObject> as Kind<T>;
 }

@@ -2,15 +2,15 @@ import type { Kind } from '@berth/api';
 import type { KeyValue, Revision, StoreEvent, WatchEnd, WatchSink } from '@berth/store';
 import { showAll, showNow } from './shown-objects.ts';
 
-/** Events that may wait for somebody who converts them; then the client is too slow. */
+/** The maximum number of events that wait for conversion. Beyond it, the watcher counts as too slow. */
 const waitingMax = 10_000;
 
-/** The same for all who follow this version: what is made of an event is kept with it. */
+/** Caches converted events, so that all watchers of one version share them. */
 const shownByEvent = new WeakMap<StoreEvent, WeakMap<Kind, StoreEvent>>();
 
 /**
- * Stands between the store and a watcher of a kind that is shown otherwise than it is stored. The order stays; where a webhook has to be asked,
- * what comes later waits for its answer.
+ * Converts store events for a watcher of a version other than the storage version. Order is preserved: while a
+ * conversion webhook is called, later events wait.
  */
 export class ShownEvents implements WatchSink {
   readonly #kind: Kind;
@@ -77,7 +77,7 @@ function valuesOf(event: StoreEvent): readonly KeyValue[] {
   return [...(event.kind === 'put' ? [event.kv] : []), ...(event.previous === undefined ? [] : [event.previous])];
 }
 
-/** Undefined when somebody has to be asked first. */
+/** Undefined if a conversion webhook must be called first. */
 function shownNow(kind: Kind, event: StoreEvent): StoreEvent | undefined {
   const known = shownByEvent.get(event)?.get(kind);
   if (known !== undefined) return known;

@@ -2,10 +2,16 @@ import { type ApiObject, encodeObject, type Kind, type KindConversion } from '@b
 import type { StoredBytes } from '../stored/stored-bytes.ts';
 import { decodeStored } from '../stored/stored-object.ts';
 
-/** Stored bytes are never written to, so what a version makes of them is made once for everybody. An entry goes with its bytes. */
+/**
+ * Stored bytes are immutable, so each value is converted once per version. An entry is garbage-collected with its
+ * bytes.
+ */
 const shownByValue = new WeakMap<Uint8Array, WeakMap<Kind, Uint8Array>>();
 
-/** Stored objects as a version shows them, in their order: the same bytes where it shows them as they are. */
+/**
+ * Converts stored objects to the version of `kind`, keeping their order. Objects that need no conversion keep their
+ * bytes.
+ */
 export async function showAll<B extends StoredBytes>(kind: Kind, items: readonly B[]): Promise<readonly B[]> {
   const { conversion } = kind;
   if (conversion === undefined || items.length === 0) return items;
@@ -18,7 +24,7 @@ export async function showOne<B extends StoredBytes>(kind: Kind, item: B): Promi
   return one ?? item;
 }
 
-/** The same without waiting; undefined when somebody has to be asked how the object looks in this version. */
+/** Converts synchronously; undefined if a conversion webhook must be called. */
 export function showNow<B extends StoredBytes>(kind: Kind, item: B): B | undefined {
   const { conversion } = kind;
   if (conversion === undefined) return item;
@@ -42,7 +48,7 @@ async function askFor(kind: Kind, conversion: KindConversion, items: readonly St
   }
 }
 
-/** Stored bytes in one request to a conversion webhook. Its answer may be ten times as long. */
+/** The maximum size of one request to a conversion webhook. The response may be ten times as large. */
 const conversionBatchBytes = 1024 * 1024;
 
 function batchesOf(items: readonly StoredBytes[]): readonly (readonly StoredBytes[])[] {

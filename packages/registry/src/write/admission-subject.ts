@@ -17,7 +17,7 @@ import type { ObjectDraft } from './object-draft.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** What is to be done, in the words of the API. */
+/** The operation that a client requested, in API terms. */
 export interface AskedChange {
   readonly operation: AdmissionOperation;
   /** In the version that the client used. */
@@ -25,7 +25,7 @@ export interface AskedChange {
   readonly subresource: string;
   readonly name: ObjectName;
   readonly context: WriteContext;
-  /** Of a sub-resource with a form of its own, such as `scale`. */
+  /** Set for a subresource that has its own kind, such as `scale`. */
   readonly form?: SubresourceForm;
 }
 
@@ -34,17 +34,17 @@ export interface SubresourceForm {
   readonly mergeType: MergeType;
   /** `object` is in `version`. */
   of(version: Kind, object: StoredObject): object;
-  /** The object with what somebody has made of its form. */
+  /** Applies a mutated subresource object to its parent object. */
   into(version: Kind, object: StoredObject, changed: object): object;
 }
 
-/** What others are told of a request, without the objects. */
+/** Builds the attributes of a request that webhooks and policies receive. */
 export function attributesOf(
   { context, form, name, operation, subresource }: AskedChange,
   { group, kind, plural, version }: Kind,
   objects: Pick<AdmissionAttributes, 'object' | 'oldObject'>,
 ): AdmissionAttributes {
-  // A namespace lies in itself.
+  // The namespace of a Namespace is its own name.
   const namespace = group === '' && plural === 'namespaces' ? name.name : name.namespace;
   return {
     operation,
@@ -59,7 +59,7 @@ export function attributesOf(
   };
 }
 
-/** The write of an object, or its deletion, as others see it. */
+/** The write or deletion of an object, as webhooks and policies see it. */
 export class ObjectSubject implements AdmissionSubject {
   readonly operation: AdmissionOperation;
   readonly kind: Kind;
@@ -68,7 +68,7 @@ export class ObjectSubject implements AdmissionSubject {
   readonly context: WriteContext;
   readonly mergeType: MergeType | undefined;
   readonly replace?: (version: Kind, object: object) => Promise<void>;
-  /** In the version that is stored; undefined when the object is to go. */
+  /** In the storage version; undefined for a deletion. */
   draft: ObjectDraft | undefined;
   readonly #asked: AskedChange;
   readonly #before: StoredBytes | undefined;
@@ -112,7 +112,7 @@ export class ObjectSubject implements AdmissionSubject {
     return (this.#asked.form?.of(version, object) as Fields | undefined) ?? object;
   }
 
-  /** What others made of the object. What the path and the server say of it stays. */
+  /** Decodes a mutated object, keeping the metadata that the URL and the server determine. */
   async #decoded(version: Kind, object: object, { metadata }: ObjectDraft): Promise<ObjectDraft> {
     const { repeatedKeys: _, ...context } = this.context;
     const next = await draftOf(version, object, { ...context, fieldValidation: 'Ignore' });

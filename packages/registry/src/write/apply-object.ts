@@ -19,12 +19,12 @@ import { changeObject } from './change-object.ts';
 import { createObject } from './create-object.ts';
 import { groupResource, type WriteParts } from './write-parts.ts';
 
-/** What one manager wants of an object: all of it, each time. */
+/** A server-side apply request: the complete intent of one field manager. */
 export interface ApplyPatch {
-  /** Parsed, not yet checked. */
+  /** Parsed, but not validated yet. */
   readonly value: unknown;
   readonly manager: string;
-  /** Takes fields from other managers. */
+  /** Takes ownership of conflicting fields from other managers. */
   readonly force: boolean;
   /** Called when the object does not exist; rejects if the sender may not create it. */
   permitCreation?(): Promise<void>;
@@ -37,7 +37,7 @@ export interface AppliedObject<T extends ApiObject> {
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** Server-side apply: changes the object, or makes it when there is none. */
+/** Server-side apply: updates the object, or creates it if it does not exist. */
 export async function applyToObject<T extends ApiObject>(
   parts: WriteParts,
   kind: Kind<T>,
@@ -65,13 +65,13 @@ export async function applyToObject<T extends ApiObject>(
     try {
       return { written: await createObject(parts, { kind, namespace: name.namespace, value, context }), isNew: true };
     } catch (error) {
-      // Somebody else made it meanwhile.
+      // Another client created it concurrently: retry as an update.
       if (!isReason(error, 'AlreadyExists')) throw error;
     }
   }
 }
 
-/** Unknown fields are refused, whatever the request says of them: nobody could own them. */
+/** Unknown fields are always rejected, regardless of `fieldValidation`, because no manager could own them. */
 function checkedBody(kind: Kind, { name }: ObjectName, value: unknown): Fields {
   const body = value as Fields;
   if (kind.isCustom === true && (body?.['kind'] ?? kind.kind) !== kind.kind)
@@ -81,14 +81,14 @@ function checkedBody(kind: Kind, { name }: ObjectName, value: unknown): Fields {
   else if (problems.length > 0) throw strictDecodingError(kind, problems);
   const metadata = (body['metadata'] ?? {}) as Fields;
   for (const field of ['apiVersion', 'kind'])
-    if ((body[field] ?? '') === '') throw badRequest(`an applied object must say its ${field}`);
+    if ((body[field] ?? '') === '') throw badRequest(`an applied object must specify its ${field}`);
   if ((metadata['name'] ?? name) !== name) throw otherName(name, metadata['name']);
   if ((metadata['managedFields'] ?? undefined) !== undefined)
-    throw badRequest('metadata.managedFields must be nil: the server keeps them');
+    throw badRequest('metadata.managedFields must be nil: the server manages this field');
   return body;
 }
 
-/** In the words that clients of Kubernetes look for. */
+/** Uses the wording that Kubernetes clients match on. */
 function checkCustomFields(kind: Kind, name: string, body: Fields): void {
   const undeclared = kind.form.decode(body).unknownFields.map((path) => `.${path}: field not declared in schema`);
   const { nulls, unmergeable } = kind.form.checkApplied?.(body) ?? { nulls: [], unmergeable: [] };
@@ -98,7 +98,7 @@ function checkCustomFields(kind: Kind, name: string, body: Fields): void {
   if (nulls.length > 0) throw invalid(kind, name, nulls);
 }
 
-/** What an apply makes of the present object, with its managedFields. Throws 409 for conflicts. */
+/** Merges an apply request into the current object and updates its managedFields. Throws 409 on conflicts. */
 export function mergeApplied(
   { world }: WriteParts,
   kind: Kind,

@@ -23,12 +23,12 @@ export const bindingKind: BodyKind<Binding> = { group: '', version: 'v1', kind: 
 
 const bindings = { group: '', resource: 'pods/binding' };
 
-/** Puts an unassigned pod on a node, for good: a pod never moves. Whether it fits there is for a step of admission to say. */
+/** Binds an unassigned pod to a node, permanently. An admission step checks whether the pod fits. */
 export async function bindPod(parts: WriteParts, wanted: PodBinding, context: WriteContext): Promise<void> {
   const { admission, world } = parts;
   const kind = resources.pods;
   const { namespace, pod, nodeName } = wanted;
-  if (nodeName === '') throw badRequest('target.name: a node must be named');
+  if (nodeName === '') throw badRequest('target.name: a node name is required');
   const name = { namespace, name: pod };
   const asked = { operation: 'CREATE', kind, subresource: 'binding', name, context } as const;
   const binding = podBindingOf(await admittedBody(parts, asked, bindingKind, posted(wanted)), wanted);
@@ -58,7 +58,7 @@ export async function bindPod(parts: WriteParts, wanted: PodBinding, context: Wr
   });
 }
 
-/** What a Binding asks for the pod at which it was posted. */
+/** Converts a Binding that was posted to a pod's `binding` subresource. */
 export function podBindingOf(
   { metadata, target }: Binding,
   { namespace, pod }: Pick<PodBinding, 'namespace' | 'pod'>,

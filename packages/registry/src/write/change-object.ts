@@ -36,13 +36,18 @@ export interface ObjectChange<T extends ApiObject> {
   readonly name: ObjectName;
   readonly part: ChangedPart;
   readonly context: WriteContext;
-  /** The sub-resource through which the whole object is changed, such as `scale`. */
+  /** The subresource through which the whole object is changed, such as `scale`. */
   readonly through?: SubresourceForm & { readonly subresource: string };
-  /** Makes the next object of the present one, both in the version of `kind`; undefined when nothing is to be done. May be called several times. */
+  /**
+   * Returns the updated object, or undefined for no change. Both are in the version of `kind`. May be called several
+   * times.
+   */
   make(current: Stored<T>): unknown;
 }
 
-/** Replaces an object, or its status, by what `make` makes of it; deletes it when its last finalizer goes. */
+/**
+ * Replaces an object or its status with the result of `make`. Deletes the object when its last finalizer is removed.
+ */
 export function changeObject<T extends ApiObject>(parts: WriteParts, change: ObjectChange<T>): Promise<Outcome<T>> {
   const { name, part, context } = change;
   const kind = storage(change.kind);
@@ -54,7 +59,7 @@ export function changeObject<T extends ApiObject>(parts: WriteParts, change: Obj
     context,
     async decide(kv, companions) {
       if (kv === undefined) throw notFound(groupResource(change.kind), name.name);
-      // A custom resource may have been stored in an earlier version; the draft is in the present one.
+      // A custom resource may have been stored in an earlier version; the draft is in the current storage version.
       const before = decodeStored<T>(await showOne(kind, kv));
       const shown = decodeStored<T>(await showOne(change.kind, kv));
       const value = change.make(shown);
@@ -79,7 +84,7 @@ export function changeObject<T extends ApiObject>(parts: WriteParts, change: Obj
   });
 }
 
-/** What the parts of one attempt share. */
+/** The state that the phases of one attempt share. */
 interface OpenChange extends WriteParts {
   readonly hearing: Hearing;
   readonly stored: StoredBytes;
@@ -131,7 +136,7 @@ async function changeWhole(
   if (isUnchanged(draft, decodeStored(stored))) return { kind: 'keep' };
   await admission.admit(draft, request);
   await parts.steps.next(context.sentBytes);
-  // Who changes a label or an annotation has not written the rest.
+  // A client that changes only labels or annotations gets no warnings about the spec.
   if (kind.specChanged === undefined || draft.metadata.generation !== before.metadata.generation)
     tellWarnings(kind, draft, context);
   return await storingInSteps(parts, kind, draft, context);
@@ -195,7 +200,7 @@ function keepLabels({ metadata }: ObjectDraft, { metadata: { labels } }: StoredO
   else metadata.labels = labels;
 }
 
-/** What the sent object says of name, uid and version must be so. */
+/** The name, namespace, UID and resourceVersion in the request must match the stored object. */
 export function checkPreconditions(
   kind: Kind,
   { name, namespace }: ObjectName,
@@ -222,14 +227,14 @@ export function checkPreconditions(
     throw objectModified(resource, name);
 }
 
-/** A patch says what is to change, not which object is meant. */
+/** In a patch, a different UID is an attempted change and not a precondition. */
 function fixedUid(uid: string): readonly Fault[] {
   const faults = new FaultList(['metadata']);
   faults.invalid('uid', uid, 'field is immutable');
   return faults.faults;
 }
 
-/** What a client may leave out because the path says it, and what the store alone knows. */
+/** Restores the metadata that a client may omit because the URL or the store provides it. */
 function keepIdentity({ metadata }: ObjectDraft, { metadata: before }: StoredObject): void {
   metadata.name = before.name;
   if (before.namespace === undefined) delete metadata.namespace;
@@ -239,7 +244,7 @@ function keepIdentity({ metadata }: ObjectDraft, { metadata: before }: StoredObj
   delete metadata.selfLink;
 }
 
-/** Marked for deletion, past its grace, and nobody left who wants it kept. */
+/** Whether the object is marked for deletion and has neither a grace period nor finalizers left. */
 function isFinished({ metadata }: ObjectDraft): boolean {
   return (
     metadata.deletionTimestamp !== undefined &&

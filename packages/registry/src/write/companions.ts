@@ -2,10 +2,12 @@ import type { Compare, Operation, Revision } from '@berth/store';
 import type { AllocationPool } from '../allocation/allocation-pool.ts';
 import type { StateReader } from './state-reader.ts';
 
-/** What one write does and supposes besides its object, in the same transaction: allocations, the namespace it lands in. */
+/**
+ * The operations and conditions that a write adds to its transaction, e.g. allocations and a check of the namespace.
+ */
 export class Companions {
   readonly reader: StateReader;
-  /** A whole number in [0, below), by chance. */
+  /** Returns a random integer in [0, below). */
   readonly integer: (below: number) => number;
   readonly #owner: string;
   readonly #compare: Compare[] = [];
@@ -13,7 +15,7 @@ export class Companions {
   readonly #sent: (() => void)[] = [];
   readonly #settled: ((at: Revision | undefined) => void)[] = [];
 
-  /** `owner` names the object in what it takes, for people who look at the store. */
+  /** `owner` is stored in each allocation, as an aid for debugging. */
   constructor(reader: StateReader, integer: (below: number) => number, owner: string) {
     this.reader = reader;
     this.integer = integer;
@@ -38,32 +40,34 @@ export class Companions {
     this.#success.push(pool.free(item));
   }
 
-  /** The write happens only while this holds. */
+  /** Adds conditions that must hold for the transaction to succeed. */
   suppose(...compare: readonly Compare[]): void {
     this.#compare.push(...compare);
   }
 
-  /** Does something besides. */
+  /** Adds operations to the transaction. */
   also(...operations: readonly Operation[]): void {
     this.#success.push(...operations);
   }
 
-  /** Called when the write is on its way: whatever is sent from now on comes behind it. Not called for one that is not made. */
+  /**
+   * Called once the transaction has been sent; later transactions are ordered after it. Not called if it is never sent.
+   */
   whenSent(listener: () => void): void {
     this.#sent.push(listener);
   }
 
-  /** Called once, with the revision of the write; with undefined when it was not made, or nobody knows. */
+  /** Called once with the revision of the write, or with undefined if it failed or its outcome is unknown. */
   whenSettled(listener: (at: Revision | undefined) => void): void {
     this.#settled.push(listener);
   }
 
-  /** For who makes the write. */
+  /** Called by the writer after it has sent the transaction. */
   send(): void {
     for (const listener of this.#sent.splice(0)) listener();
   }
 
-  /** For who makes the write. */
+  /** Called by the writer when the attempt has finished. */
   settle(at: Revision | undefined): void {
     for (const listener of this.#settled.splice(0)) listener(at);
   }

@@ -26,12 +26,12 @@ import { type ObjectDraft, refuse, storingInSteps, tellWarnings, writerOf } from
 import { refuseOvergrown } from './object-size.ts';
 import { groupResource, type WriteParts } from './write-parts.ts';
 
-/** Names drawn for `generateName` before giving up. */
+/** The number of names that are tried for `generateName`. */
 const generatedNamesMax = 8;
 
 export interface Creation<T extends ApiObject = ApiObject> {
   readonly kind: Kind<T>;
-  /** Of the path; undefined for cluster-scoped kinds. */
+  /** From the URL; undefined for cluster-scoped kinds. */
   readonly namespace: string | undefined;
   readonly value: unknown;
   readonly context: WriteContext;
@@ -44,7 +44,7 @@ export async function createObject<T extends ApiObject>(parts: WriteParts, creat
   const base = draft.metadata.generateName;
   if (draft.metadata.name !== undefined || base === undefined) return insert(parts, creation, draft);
   for (let attempt = 0; attempt < generatedNamesMax; attempt += 1) {
-    // The attempt before has written its name and uid into the draft. The client has been told of unknown fields.
+    // The previous attempt wrote its name and UID into the draft, and has already reported unknown fields.
     if (attempt > 0) draft = await newDraft(parts, creation, { ...context, fieldValidation: 'Ignore' });
     draft.metadata.name = generatedName(
       base,
@@ -68,7 +68,9 @@ async function newDraft(parts: WriteParts, creation: Creation, context: WriteCon
   return draft;
 }
 
-/** Rejects an invalid object. What a controller makes may keep the faults of the template that its owner was stored with. */
+/**
+ * Rejects an invalid object. An object that a controller creates may keep the errors of its owner's stored template.
+ */
 async function validate(parts: WriteParts, kind: Kind, draft: ObjectDraft, context: WriteContext): Promise<void> {
   let faults = await parts.steps.through(creationChecks(kind, draft), context.sentBytes);
   const { namespace, ownerReferences } = draft.metadata;
@@ -86,7 +88,7 @@ async function validate(parts: WriteParts, kind: Kind, draft: ObjectDraft, conte
   refuse(kind, draft, faults);
 }
 
-/** The namespace is that of the path; a body may repeat it. What belongs to the whole cluster has none, whatever a template wrote there. */
+/** The namespace comes from the URL, and the body may repeat it. It is removed from cluster-scoped objects. */
 function place({ kind, namespace }: Creation, metadata: ObjectDraft['metadata']): void {
   const sent = metadata.namespace ?? '';
   if (kind.namespaced && sent !== '' && sent !== namespace)
@@ -110,7 +112,7 @@ async function insert<T extends ApiObject>(
   const warnings = context.warn === undefined ? [] : creationWarnings(kind, draft);
   prepareForCreate(kind, draft);
   const name = { ...(namespace === undefined ? {} : { namespace }), name: draft.metadata.name ?? '' };
-  // A faulty name makes no key; and what needs no look at the cluster is refused without one.
+  // Validate early if the name cannot be a key, or if admission cannot change the object.
   const asked = { operation: 'CREATE', kind: creation.kind as Kind, subresource: '', name, context } as const;
   const hearing = new Hearing(parts.dynamicAdmission, asked);
   const isCompleted = hearing.mutates || admission.completes(kind, 'create');
@@ -126,7 +128,7 @@ async function insert<T extends ApiObject>(
       if (current !== undefined) throw alreadyExists(groupResource(kind), name.name);
       const request = { operation: 'create', kind, name, context, reader: companions.reader, companions } as const;
       await admission.permit(request);
-      // A copy, since all is done anew when the state turns out to be older than thought.
+      // Copy the draft: this function runs again if the state turns out to be stale.
       const sent = { ...draft };
       noteOwners(parts, kind, sent, undefined, context);
       await admission.complete(sent, request);
@@ -139,7 +141,7 @@ async function insert<T extends ApiObject>(
       if (isCompleted) await validate(parts, kind, object, context);
       await hearing.confirm(object, undefined);
       await admission.admit(object, request);
-      // Last, as with Kubernetes: what is wrong with the object comes first, and a dry run stores nothing.
+      // Checked last, as in Kubernetes: validation errors take precedence, and a dry run stores nothing.
       if (draft.metadata.resourceVersion !== undefined && context.dryRun !== true)
         throw badRequest('resourceVersion should not be set on objects to be created');
       return await storingInSteps(parts, kind, object, context);

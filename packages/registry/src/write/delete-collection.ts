@@ -7,13 +7,10 @@ import { parseStorageKey } from '../stored/resource-key.ts';
 import { deleteObject } from './delete-object.ts';
 import type { WriteParts } from './write-parts.ts';
 
-/** Deletions under way at once. */
+/** The number of concurrent deletions. */
 const concurrency = 16;
 
-/**
- * Deletes what is selected at one moment, each object by itself; what is gone meanwhile is no failure. Answers what was selected,
- * as it was.
- */
+/** Lists the selected objects and deletes them one by one, ignoring those that are already gone. Returns the list. */
 export async function deleteCollection(
   parts: WriteParts,
   kind: Kind,

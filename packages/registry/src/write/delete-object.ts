@@ -19,12 +19,12 @@ import { groupResource, type WriteParts } from './write-parts.ts';
 
 /** Keeps the owner until the garbage collector has removed its dependents. */
 const foregroundFinalizer = 'foregroundDeletion';
-/** Keeps the owner until the garbage collector has taken the owner's name off its dependents. */
+/** Keeps the owner until the garbage collector has removed the owner references from its dependents. */
 const orphanFinalizer = 'orphan';
 
 /**
- * Removes an object at once, or marks it: when its end takes time (pods), when finalizers or the kind itself keep it, or when the
- * propagation policy wants its dependents dealt with first.
+ * Deletes an object immediately, or marks it for deletion if it has a grace period (pods), if finalizers or its kind
+ * hold it, or if the propagation policy requires handling its dependents first.
  */
 export function deleteObject<T extends ApiObject>(
   parts: WriteParts,
@@ -72,13 +72,13 @@ export function deleteObject<T extends ApiObject>(
         kind.ending?.mark?.(draft, { disruption: request.disruption, now: formatTime(nowMs) });
       if (deepEqual(draft, before)) return { kind: 'keep' };
       if (before.apiVersion === kind.apiVersion) return storing(kind, draft);
-      // It was stored in an earlier version, and is written in the present one.
+      // The object was stored in an earlier version: write it in the current storage version.
       return storing(kind, decodeStored(await showOne(kind, { ...kv, value: Buffer.from(JSON.stringify(draft)) })));
     },
   });
 }
 
-/** The deadline can be brought forward later, never put off. */
+/** A later request can shorten the grace period, but not extend it. */
 function mark(
   { ending }: Kind,
   { metadata }: ObjectDraft,
@@ -100,7 +100,9 @@ function mark(
   metadata.deletionGracePeriodSeconds = graceSeconds;
 }
 
-/** The policy chooses between the two finalizers of the garbage collector; without one, what is there stays. */
+/**
+ * The propagation policy selects one of the garbage collector's two finalizers. Without a policy, they are unchanged.
+ */
 function finalizersFor(present: readonly string[], request: DeleteRequest): readonly string[] {
   const others = present.filter((finalizer) => finalizer !== foregroundFinalizer && finalizer !== orphanFinalizer);
   const propagation =

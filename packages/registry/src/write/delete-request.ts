@@ -11,7 +11,7 @@ export function deleteRequestOf(options: DeleteOptions): DeleteRequest {
   };
 }
 
-/** `orphanDependents` is the older word for two of the three policies. */
+/** `orphanDependents` is the deprecated way to select two of the three policies. */
 function propagationOf({ orphanDependents, propagationPolicy }: DeleteOptions): DeleteRequest['propagation'] {
   if (propagationPolicy === undefined) {
     if (orphanDependents === undefined) return undefined;

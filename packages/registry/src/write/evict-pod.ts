@@ -34,7 +34,7 @@ export const evictionKind: BodyKind<Eviction> = {
   message: evictionMessage,
 };
 
-/** Deletes a pod unless a disruption budget forbids it. Pods that do not run yet or have ended are in nobody's budget. */
+/** Deletes a pod unless a disruption budget forbids it. Pending and finished pods do not count against budgets. */
 export async function evictPod(
   parts: WriteParts,
   name: ObjectName,
@@ -63,7 +63,7 @@ export async function evictPod(
   const { uid } = pod.metadata;
   const disruption = { reason: 'EvictionByEvictionAPI', message: 'Eviction API: evicting' };
   const preconditions = { uid, ...request.preconditions };
-  // Who was asked about the eviction is not asked about the deletion that it is.
+  // The eviction has passed dynamic admission, so the resulting deletion skips it.
   await deleteObject(
     { ...parts, dynamicAdmission: undefined },
     pods,
@@ -101,7 +101,7 @@ async function budgetOf(
   return budget;
 }
 
-/** Each eviction takes one from the number that the budget's status allows, so that several at once cannot take more. */
+/** Each eviction decrements `disruptionsAllowed`, so that concurrent evictions cannot exceed the budget. */
 async function takeFrom(
   parts: WriteParts,
   { metadata }: Stored<PodDisruptionBudget>,
@@ -118,7 +118,7 @@ async function takeFrom(
     make(budget) {
       const { spec, status } = budget;
       const { currentHealthy = 0, desiredHealthy = 0, disruptionsAllowed = 0 } = status ?? {};
-      // What does not serve is missed by nobody, as long as the others are enough.
+      // An unready pod may be evicted as long as enough other pods are healthy.
       const isEnough = currentHealthy >= desiredHealthy && desiredHealthy > 0;
       if (!isReady && (isEnough || spec?.unhealthyPodEvictionPolicy === 'AlwaysAllow')) return undefined;
       if ((status?.observedGeneration ?? 0) < (budget.metadata.generation ?? 0))

@@ -4,8 +4,9 @@ import type { ObjectDraft } from './object-draft.ts';
 import type { WriteParts } from './write-parts.ts';
 
 /**
- * Notes in a draft who set which of its fields. The client that the context names takes what it changes; writers without a name, such as
- * control loops, neither own nor take anything. Called before admission: what the server or a webhook adds belongs to nobody.
+ * Updates the managedFields of a draft. The context's field manager takes ownership of the fields it changes; writers
+ * without one, such as controllers, take none. Called before admission, so fields that the server or a webhook adds
+ * have no owner.
  */
 export function noteOwners(
   { world }: WriteParts,
@@ -35,7 +36,7 @@ export function noteOwners(
   draft.metadata = metadata;
 }
 
-/** Times of managedFields are no change by themselves. */
+/** Compares two objects, ignoring the timestamps in managedFields. */
 export function isUnchanged(draft: ObjectDraft, before: StoredObject): boolean {
   return deepEqual(timeless(draft), timeless(before));
 }

@@ -9,8 +9,8 @@ import { draftFrom, type ObjectDraft, storing } from './object-draft.ts';
 import { groupResource, type WriteParts } from './write-parts.ts';
 
 /**
- * Replaces the finalizers of a namespace's spec, which `/finalize` alone may do. A marked namespace that loses the last one
- * is gone.
+ * Replaces `spec.finalizers` of a namespace, which only `/finalize` may do. A terminating namespace is deleted when the
+ * last one is removed.
  */
 export function finalizeNamespace(
   parts: WriteParts,

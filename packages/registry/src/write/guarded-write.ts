@@ -10,33 +10,33 @@ import { groupResource, ownerText, type WriteParts } from './write-parts.ts';
 
 export type Decision =
   | { readonly kind: 'put'; readonly value: Uint8Array }
-  /** `last` is what the object became by the change that ended it; it is answered as if it had been stored. */
+  /** `last` is the result of the update that caused the deletion. It is returned as if it had been stored. */
   | { readonly kind: 'delete'; readonly last?: Uint8Array }
   | { readonly kind: 'keep' };
 
 export interface GuardedWrite<T extends ApiObject> {
   readonly kind: Kind<T>;
   readonly name: ObjectName;
-  /** Of a new object. */
+  /** The UID of a new object. */
   readonly uid?: string;
-  /** A creation supposes that nothing is there and reads nothing first. */
+  /** A creation assumes that the key is absent and skips the initial read. */
   readonly startFrom: 'stored' | 'absent';
   readonly context: WriteContext;
   /**
-   * Says what to do with the object as it is now (undefined: there is none). May be called several times, and on a state that is
-   * a little old at first: a refusal counts only once it was decided on the newest state.
+   * Decides what to do with the current object (undefined if there is none). May be called several times, at first on a
+   * state that may be stale. A rejection is final only if it was decided on the latest state.
    */
   decide(current: KeyValue | undefined, companions: Companions): Decision | Promise<Decision>;
 }
 
-/** A write that has lost every race for so long is refused. */
+/** A write that keeps conflicting for this long is rejected. */
 const racesMs = 10_000;
-/** However long each of them took. */
+/** The minimum number of attempts, however long they take. */
 const attemptsMin = 12;
 
 /**
- * Reads what this server has, decides, and writes on condition that nothing came between: one round through the log when
- * nobody interferes. When the condition fails, the transaction itself brings back the newest state to decide anew.
+ * An optimistic write: reads the local state, decides, and writes on condition that the state is unchanged. Without
+ * conflicts it takes one round through the log. On a conflict, the transaction returns the latest state for the retry.
  */
 export async function guardedWrite<T extends ApiObject>(
   parts: WriteParts,
@@ -86,19 +86,19 @@ function companionsFor({ world }: WriteParts, { name, uid }: AnyWrite, reader: S
   return new Companions(reader, (below) => world.random.integer(below), ownerText(name, uid));
 }
 
-/** Where it does not matter of what type the object is. */
+/** A write of an object of any type. */
 type AnyWrite = Omit<GuardedWrite<ApiObject>, 'kind'>;
 
 interface State {
   readonly current: KeyValue | undefined;
-  /** Whether it is known to be what a quorum has, or only what this server has. */
+  /** Whether the state comes from a linearizable read rather than a local one. */
   readonly newest: boolean;
 }
 
 type Verdict = Decision | { readonly kind: 'refuse'; readonly error: ApiError };
 
 type Attempt<T extends ApiObject> =
-  | (Outcome<T> & { /** Of the write. */ readonly at: Revision })
+  | (Outcome<T> & { /** The revision of the write. */ readonly at: Revision })
   | { readonly kind: 'raced'; readonly current: KeyValue | undefined };
 
 async function firstState(store: Store, write: AnyWrite, key: string): Promise<State> {
@@ -124,7 +124,7 @@ async function carryOut<T extends ApiObject>(
   companions: Companions,
 ): Promise<Attempt<T>> {
   if (decision.kind === 'keep') {
-    if (current === undefined) throw new Error(`nothing is stored under ${key} that could be kept`);
+    if (current === undefined) throw new Error(`cannot keep ${key}: the key does not exist`);
     return { kind: 'unchanged', written: new Written(current), at: current.modRevision };
   }
   const txn = transaction(write, key, current, decision, companions);
@@ -162,8 +162,8 @@ function transaction(
 }
 
 /**
- * Whether a write brings an object closer to its removal. Other changes to a terminating object do not count, except those of its node: a user could
- * repeat them without end.
+ * Whether a write brings an object closer to its removal. Other updates of a terminating object do not count, except
+ * those by its node, because a user could repeat them indefinitely.
  */
 function isDeletionStep({ requester }: WriteContext, current: KeyValue | undefined, decision: Decision): boolean {
   if (decision.kind !== 'put') return true;
@@ -203,7 +203,7 @@ function outcome<T extends ApiObject>(
 ): Attempt<T> {
   if (decision.kind === 'put')
     return { kind: 'stored', written: new Written({ value: decision.value, modRevision: revision }), at: revision };
-  if (current === undefined) throw new Error('only what is stored can be deleted');
+  if (current === undefined) throw new Error('cannot delete an object that does not exist');
   const { last } = decision;
   const shown =
     last === undefined

@@ -3,10 +3,10 @@ import type { StoredBytes } from '../stored/stored-bytes.ts';
 import { type AskedChange, ObjectSubject } from './admission-subject.ts';
 import type { ObjectDraft } from './object-draft.ts';
 
-/** Does to an object what the server does to every one; answers the same draft or another. */
+/** Runs the built-in preparation and mutating steps; returns the same draft or a new one. */
 type GoOver = (draft: ObjectDraft) => Promise<ObjectDraft>;
 
-/** What the webhooks and policies of a cluster have to say about one write. */
+/** Runs the admission webhooks and policies for one write. */
 export class Hearing {
   readonly #inquiry: Inquiry | undefined;
   readonly #asked: AskedChange;
@@ -21,7 +21,7 @@ export class Hearing {
     return this.#inquiry?.mutates === true;
   }
 
-  /** A draft as they want it. After each change of theirs the server's own steps come again, so that nothing gets past them. */
+  /** Runs the mutating phase. The built-in steps run again after each mutation, so that no change bypasses them. */
   async changed(draft: ObjectDraft, before: StoredBytes | undefined, goOver: GoOver): Promise<ObjectDraft> {
     if (this.#inquiry === undefined || !this.mutates) return draft;
     const subject = new ObjectSubject(this.#asked, before, draft);
@@ -33,12 +33,12 @@ export class Hearing {
     return subject.draft === once ? once : await goOver(subject.draft);
   }
 
-  /** Resolves when nobody is against it. */
+  /** Runs the validating phase, and rejects if the write is denied. */
   async confirm(draft: ObjectDraft, before: StoredBytes | undefined): Promise<void> {
     await this.#inquiry?.validate(new ObjectSubject(this.#asked, before, draft));
   }
 
-  /** The same for an object that is to go. */
+  /** Runs both phases for a deletion. */
   async confirmDeletion(before: StoredBytes): Promise<void> {
     if (this.#inquiry === undefined) return;
     const subject = new ObjectSubject(this.#asked, before, undefined);

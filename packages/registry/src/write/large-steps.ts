@@ -1,9 +1,9 @@
 import type { World } from '@berth/world';
 
-/** Each step over a smaller object takes less than a few milliseconds. */
+/** Below this size, a step takes at most a few milliseconds. */
 export const largeBytes: number = 64 * 1024;
 
-/** Large objects are written in steps, one each time that the event loop comes round: between any two of them, whoever else waits for this thread has a turn. */
+/** Processes large objects at one step per event loop iteration, so that other work can run between the steps. */
 export class LargeSteps {
   readonly #timers: World['timers'];
   #last: Promise<void> = Promise.resolve();
@@ -12,14 +12,14 @@ export class LargeSteps {
     this.#timers = timers;
   }
 
-  /** Resolves when the next step over an object of this size may be made: at once if it is small. */
+  /** Resolves when the next step for an object of this size may run; immediately for a small object. */
   async next(bytes: number | undefined): Promise<void> {
     if (bytes === undefined || bytes <= largeBytes) return;
     this.#last = this.#last.then(() => this.#comeRound());
     await this.#last;
   }
 
-  /** The result of work that can be interrupted, with a turn for each part of it if the object is large. */
+  /** Runs interruptible work to completion, yielding between its parts if the object is large. */
   async through<Result>(work: Generator<void, Result>, bytes: number | undefined): Promise<Result> {
     for (;;) {
       const { done, value } = work.next();
@@ -28,7 +28,7 @@ export class LargeSteps {
     }
   }
 
-  /** Twice: a timer that was set before a long step is over with it, and runs before anything else is looked at. */
+  /** Sleeps twice: a timer set before a long step has expired by its end, and would fire before any I/O is polled. */
   async #comeRound(): Promise<void> {
     await this.#timers.sleep(0);
     await this.#timers.sleep(0);

@@ -14,12 +14,12 @@ import type { Decision } from './guarded-write.ts';
 import { refuseOversized } from './object-size.ts';
 import type { WriteParts } from './write-parts.ts';
 
-/** An object on its way into the store: decoded and ours to change. */
+/** A decoded, mutable object that has not been stored yet. */
 export interface ObjectDraft extends Draft<ApiObject> {
   [field: string]: unknown;
 }
 
-/** The stored object to be changed: its fields and those of its metadata may be replaced, what lies below them is shared. */
+/** A shallow copy of a stored object. Its top-level and metadata fields may be replaced; nested values are shared. */
 export function draftFrom(stored: StoredObject): ObjectDraft {
   return { ...stored, metadata: { ...(stored.metadata as ObjectDraft['metadata']) } };
 }
@@ -29,7 +29,7 @@ export function storing(kind: Kind, draft: ApiObject): Decision {
   return { kind: 'put', value: encodeObject(kind, draft) };
 }
 
-/** The same for what a client sent, which may be large: a turn for each half of the work. */
+/** Like `storing`, for a client's object that may be large: yields before each half of the work. */
 export async function storingInSteps(
   { steps }: Pick<WriteParts, 'steps'>,
   kind: Kind,
@@ -43,12 +43,12 @@ export async function storingInSteps(
   return { kind: 'put', value: encodeOrdered(ordered) };
 }
 
-/** Tells the client, if it is one that can be told, what it should know about an object that was accepted. */
+/** Reports the warnings about an accepted object, if the client accepts warnings. */
 export function tellWarnings(kind: Kind, object: ApiObject, { warn }: WriteContext): void {
   if (warn !== undefined) for (const text of objectWarnings(kind, object)) warn(text);
 }
 
-/** Refuses an object that breaks rules, naming all of them. */
+/** Throws an Invalid error that lists all field errors, if there are any. */
 export function refuse(kind: Kind, draft: ApiObject, faults: readonly Fault[]): void {
   if (faults.length > 0) throw invalid(kind, draft.metadata.name ?? '', faults);
 }

@@ -3,16 +3,16 @@ import { requestLimits } from '@berth/store';
 import { largeBytes } from './large-steps.ts';
 
 /**
- * Refuses an object that no transaction could store, before it is written as text: that alone takes long. It may still be too large by a little; the
- * store counts exactly.
+ * Rejects an object that cannot fit into a transaction, before the expensive encoding. The estimate is a lower bound;
+ * the store checks the exact size.
  */
 export function refuseOversized(object: object, sentBytes: number | undefined): void {
   refuseAbove(requestLimits.txnBytes, object, sentBytes);
 }
 
 /**
- * The same before its rules are checked, which takes long as well, for what defaults have made larger than any body: of others, clients expect to hear
- * which rule they break.
+ * Rejects, before the expensive validation, an object that defaulting has made larger than any request body. For
+ * smaller objects, clients expect validation errors first.
  */
 export function refuseOvergrown(object: object, sentBytes: number | undefined): void {
   refuseAbove(2 * requestLimits.txnBytes, object, sentBytes);
@@ -23,7 +23,7 @@ function refuseAbove(bytesMax: number, object: object, sentBytes: number | undef
   if (textLeft(object, bytesMax) < 0) throw requestEntityTooLarge(requestLimits.txnBytes);
 }
 
-/** What is left of so many bytes once a value is written as JSON, at best; negative as soon as nothing is. */
+/** Subtracts the minimum JSON size of a value from `bytes`. Stops as soon as the result is negative. */
 function textLeft(value: unknown, bytes: number): number {
   if (typeof value === 'string') return bytes - value.length - 2;
   if (typeof value !== 'object' || value === null) return bytes - 1;

@@ -9,16 +9,16 @@ import {
   type PatchFault,
 } from '@berth/api';
 
-/** The three ways to say a change: RFC 6902, RFC 7396, and Kubernetes' own that knows the lists of each kind. */
+/** JSON Patch (RFC 6902), JSON Merge Patch (RFC 7396) or Kubernetes' strategic merge patch. */
 export type PatchType = 'json' | 'merge' | 'strategic';
 
 export interface ObjectPatch {
   readonly type: PatchType;
-  /** Parsed, not yet checked. */
+  /** Parsed, but not validated yet. */
   readonly value: unknown;
 }
 
-/** What a patch makes of a document, which it leaves as it is. */
+/** Returns the patched document without modifying the original. */
 export function applyPatch(message: Message<object>, { type, value }: ObjectPatch, document: object): unknown {
   try {
     switch (type) {
@@ -46,6 +46,6 @@ export function applyPatch(message: Message<object>, { type, value }: ObjectPatc
 
 const refusals: Readonly<Record<PatchFault, (error: PatchError) => ApiError>> = {
   malformed: ({ message }) => badRequest(`error decoding patch: ${message}`),
-  inapplicable: ({ message }) => new ApiError('Invalid', `the patch does not fit the object: ${message}`),
+  inapplicable: ({ message }) => new ApiError('Invalid', `the patch cannot be applied to the object: ${message}`),
   'too-large': ({ message }) => new ApiError('RequestEntityTooLarge', message),
 };

@@ -11,12 +11,12 @@ interface Body {
   readonly kind: string;
 }
 
-/** A request that brings a form of its own, such as the options of `exec`, and stores nothing by that name. */
+/** A request with a body that is not stored, such as the options of `exec`. */
 export interface PostedRequest extends Asked {
   readonly posted: Readonly<Record<string, unknown>> & Body;
 }
 
-/** Resolves when no webhook or policy is against the request, which none of them can change. */
+/** Runs dynamic admission for a request that cannot be mutated, and rejects if it is denied. */
 export async function confirmRequest({ dynamicAdmission }: WriteParts, request: PostedRequest): Promise<void> {
   const { posted, ...asked } = request;
   const inquiry = dynamicAdmission?.inquiry(asked.kind, asked.operation, asked.subresource);
@@ -26,7 +26,10 @@ export async function confirmRequest({ dynamicAdmission }: WriteParts, request: 
   await inquiry.validate(subject);
 }
 
-/** A body that is not stored, such as a Binding, as webhooks and policies want it. Rejects when one is against it. */
+/**
+ * Runs dynamic admission for a body that is not stored, such as a Binding. Returns the mutated body, or rejects if it
+ * is denied.
+ */
 export async function admittedBody<T extends Body>(
   { dynamicAdmission }: WriteParts,
   asked: Asked,
@@ -49,7 +52,7 @@ export async function admittedBody<T extends Body>(
   return body;
 }
 
-/** Neither a client nor a webhook may turn a body to another pod than the one that the request was allowed for. */
+/** Neither a client nor a webhook may redirect the body to a pod other than the one that was authorized. */
 export function checkPodName(body: 'binding' | 'eviction', named: string | undefined, pod: string): void {
   if ((named ?? pod) !== pod)
     throw badRequest(`the name of the ${body} (${named}) does not match the name of the pod on the URL (${pod})`);

@@ -28,7 +28,7 @@ const scaleName = { group: 'autoscaling', version: 'v1', kind: 'Scale' };
 
 export const scaleKind: BodyKind<Scale> = { ...scaleName, message: scaleMessage };
 
-/** The one number of a workload as `autoscaling/v1 Scale`, the same for every kind that has replicas. */
+/** The `autoscaling/v1` Scale of any kind that has replicas. */
 export function scaleOf<T extends ApiObject>(kind: Kind<T>, object: Stored<T>): Scale {
   const { name, namespace, uid, resourceVersion, creationTimestamp } = object.metadata;
   const { labelSelector, specReplicas, statusReplicas } = kind.scale ?? usualPlaces;
@@ -71,7 +71,7 @@ function textAt(object: object, path: readonly string[]): string {
   return typeof value === 'string' ? value : '';
 }
 
-/** A copy with another value at a place. */
+/** Returns a copy with the value at a path replaced. */
 function withValue(object: object, [name, ...rest]: readonly string[], value: unknown): object {
   if (name === undefined) return object;
   const inner = (object as Fields)[name];
@@ -80,7 +80,7 @@ function withValue(object: object, [name, ...rest]: readonly string[], value: un
   return { ...object, [name]: next };
 }
 
-/** Sets the number of replicas to what `change` makes of the present scale. */
+/** Sets the replica count to that of the Scale that `change` returns. */
 export function changeScale<T extends ApiObject>(
   parts: WriteParts,
   kind: Kind<T>,
@@ -97,7 +97,7 @@ export function changeScale<T extends ApiObject>(
   );
 }
 
-/** Applies the number of replicas alone to the workload, so that its owners are those of the workload's own field. */
+/** Applies only the replica count to the workload, so that ownership is tracked on the workload's own field. */
 export function applyScale(
   parts: WriteParts,
   kind: Kind,

@@ -1,6 +1,6 @@
 import type { Consistency, KeyRange, KeyValue, RangeResponse, Store } from '@berth/store';
 
-/** Reads what a decision depends on, all at one freshness. */
+/** Reads the state that a decision depends on, with one consistency level. */
 export class StateReader {
   readonly #store: Store;
   readonly #consistency: Consistency;
@@ -11,12 +11,12 @@ export class StateReader {
     this.#consistency = consistency;
   }
 
-  /** Whether anything was read: a decision that read nothing need not be taken again on a newer state. */
+  /** Whether anything was read. A decision that read nothing need not be repeated on a newer state. */
   get used(): boolean {
     return this.#used;
   }
 
-  /** Whether it reads what a quorum has, and not only what this server has. */
+  /** Whether reads are linearizable rather than local. */
   get isNewest(): boolean {
     return this.#consistency.kind === 'linearizable';
   }

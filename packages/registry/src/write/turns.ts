@@ -1,6 +1,6 @@
 import type { Timers } from '@berth/world';
 
-/** Lets one after the other do something under the same name, in the order in which they came. */
+/** A FIFO mutex per name. */
 export class Turns {
   readonly #last = new Map<string, Promise<void>>();
 
@@ -8,7 +8,7 @@ export class Turns {
     return this.#last.has(name);
   }
 
-  /** Resolves when it is the caller's turn, with what ends it. `wait` may have enough of those who were first before they are done. */
+  /** Resolves with the release function once the lock is acquired. `wait` may stop waiting for earlier holders. */
   async next(name: string, wait = (before: Promise<void>): Promise<void> => before): Promise<() => void> {
     const before = this.#last.get(name);
     const { promise, resolve } = Promise.withResolvers<void>();
@@ -21,9 +21,9 @@ export class Turns {
   }
 }
 
-/** Somebody who takes longer, as when a webhook is slow, no longer keeps the others from trying. */
+/** A writer that holds the lock for longer, e.g. because of a slow webhook, no longer blocks the others. */
 const turnMs = 1_000;
-/** In between, a writer on another server has its chance: the leader's own would always be first. */
+/** A pause between writers, so that other servers get a chance. Otherwise the leader's writers would always win. */
 const pauseMs = 5;
 
 /** How writers of one object wait for each other. */

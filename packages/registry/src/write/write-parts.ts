@@ -7,25 +7,25 @@ import type { ObjectName } from '../registry.ts';
 import type { LargeSteps } from './large-steps.ts';
 import type { Turns } from './turns.ts';
 
-/** What every write works with. */
+/** The dependencies of every write. */
 export interface WriteParts {
   readonly store: Store;
   readonly world: World;
   readonly admission: Admission;
-  /** Absent where nobody else is to be asked. */
+  /** Absent if webhooks and policies are skipped. */
   readonly dynamicAdmission?: DynamicAdmission | undefined;
-  /** Taken by what a client sent, which may be large. */
+  /** Yields between the steps of large client objects. */
   readonly steps: LargeSteps;
-  /** Of those who met on the key of one object: they go on one after the other, instead of taking the state from under each other again and again. */
+  /** Serializes writers that conflicted on one key, so that they do not keep invalidating each other's reads. */
   readonly turns: Turns;
 }
 
-/** As errors name a resource. */
+/** The group and resource, as errors name them. */
 export function groupResource(kind: Kind): { readonly group: string; readonly resource: string } {
   return { group: kind.group, resource: kind.plural };
 }
 
-/** How an allocation names its owner. */
+/** The owner string that is stored in an allocation. */
 export function ownerText({ namespace, name }: ObjectName, uid: string | undefined): string {
   return JSON.stringify({ namespace, name, uid });
 }

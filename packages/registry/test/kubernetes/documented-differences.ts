@@ -3,7 +3,7 @@ import type { Difference } from './replay.ts';
 interface Documented {
   readonly what: RegExp;
   readonly request?: RegExp;
-  /** Matches what Berth answered. */
+  /** Matches Berth's response. */
   readonly berth?: RegExp;
 }
 
@@ -11,7 +11,7 @@ const any = /./;
 
 /** Each entry belongs to a row of `docs/kubernetes-differences.md`. */
 const documented: readonly Documented[] = [
-  // Fields that are refused.
+  // Fields that are rejected.
   { what: /refuses|fields/, berth: /not served by Berth|only kernel parameters that a pod has/ },
   {
     what: /fields/,
@@ -73,7 +73,7 @@ const documented: readonly Documented[] = [
   { what: /code/, request: /\/spec\/overhead/, berth: /^403/ },
 ];
 
-/** The paths in an answer such as `422 <spec.a spec.b> …`. */
+/** The paths in a response such as `422 <spec.a spec.b> …`. */
 function pathsOf(answer: string): readonly string[] {
   return /<(.*?)> /.exec(answer)?.[1]?.split(' ') ?? [];
 }
@@ -88,7 +88,7 @@ export function isDocumented(difference: Difference): boolean {
   );
 }
 
-/** Requests with one mistake to which one side adds a fault that follows from it, or that the sides place differently. */
+/** Requests with one mistake, for which one server reports a follow-up error or a different path. */
 const followUps = [
   /Pod\/\S+ add \/spec\/tolerations \[\{\}\]|matchLabelKeys\/- |ports\/0\/containerPort(?: 0)?$/,
   /Service\/\S+ \w+ \/spec\/(?:ports\/(?:-|\d\/protocol)|clusterIP |clusterIPs\/0 )/,

@@ -82,9 +82,9 @@ export function sampleOf({ cases, ...series }: Series, seen: Set<string>): Serie
   const kept = cases.filter(([change, { code, fields, values = {}, warnings }]) => {
     if (change[0] === 'merge') return true;
     const paths = Object.keys(values);
-    // A removed list or object is many absent values, which say little for their size.
+    // Skip removed lists and objects: their many absent values add size but little information.
     if (paths.length > 4) return false;
-    // An update mostly repeats the faults of a creation, and adds that the specification is immutable.
+    // An update mostly repeats the errors of a creation, and adds that the specification is immutable.
     const rejected = fields?.filter((field) => !/^spec(?:\.template|\.persistentvolumesource)?$/.test(field));
     const outcome = JSON.stringify([
       series.seed.split('/')[0],

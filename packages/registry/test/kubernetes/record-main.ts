@@ -1,5 +1,5 @@
 /**
- * Records what a Kubernetes API server answers to the seeds and their mutations:
+ * Records the responses of a Kubernetes API server to the seeds and their mutations:
  *
  *   kubectl proxy --port 8001 &
  *   npm run record:kubernetes -- http://127.0.0.1:8001 [--all FILE] [--seeds FILE] [--sample FILE]

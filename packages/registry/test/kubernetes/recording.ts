@@ -18,7 +18,7 @@ export interface Seed extends Partial<Readonly<Record<Verb, readonly Json[]>>> {
 export type Change = readonly ['add' | 'replace' | 'merge', string, unknown] | readonly ['remove', string];
 export const noChange: Change = ['merge', '', {}];
 
-/** What a server answered, without the values that differ between any two servers. */
+/** A server's response, without the values that differ between any two servers. */
 export interface Answer {
   readonly code: number;
   /** The field paths of a rejection, sorted. */
@@ -26,7 +26,7 @@ export interface Answer {
   /** The scalars of the object by path. In a recording: only those that differ from the unchanged seed, `null` for absent. */
   readonly values?: Json;
   readonly warnings?: number;
-  /** Error message or warnings, for people. Never compared. */
+  /** The error message or warnings, for display only. Never compared. */
   readonly text?: string;
 }
 

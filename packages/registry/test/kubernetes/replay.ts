@@ -17,7 +17,9 @@ import {
   valueChanges,
 } from './recording.ts';
 
-/** `refuses` and `takes` say what Berth does; the others name what differs although both accept or both reject. */
+/**
+ * `rejects` and `accepts` say what only Berth does; the others name what differs although both accept or both reject.
+ */
 export interface Difference {
   readonly what: 'refuses' | 'takes' | 'code' | 'fields' | 'values' | 'warnings';
   /** Verb, seed and change, e.g. `create Job/plain remove /spec/template`. */

@@ -9,20 +9,20 @@ type SimpleKind =
   | 'null_type'
   | 'timestamp'
   | 'duration'
-  /** Of what has been refused already: it fits everywhere, so that one fault is told once. */
+  /** The type of an invalid expression. It is assignable everywhere, so that each error is reported once. */
   | 'error';
 
-/** What is known of a value before there is one. */
+/** The static type of a value. */
 export type CelType =
   | { readonly kind: SimpleKind }
   | { readonly kind: 'list'; readonly element: CelType }
   | { readonly kind: 'map'; readonly key: CelType; readonly value: CelType }
   | { readonly kind: 'optional'; readonly value: CelType }
-  /** Of `int` and `type(1)`. */
+  /** The type of `int` and `type(1)`. */
   | { readonly kind: 'type'; readonly of: CelType }
   | ObjectType
   | { readonly kind: 'opaque'; readonly name: string }
-  /** In the signature of a function: any type, but the same at each place. */
+  /** A type parameter of a function signature: any type, but the same in each position. */
   | { readonly kind: 'parameter'; readonly name: string }
   /** Any type until something binds it. */
   | { readonly kind: 'variable'; readonly id: number };
@@ -55,7 +55,7 @@ export function optionalType(value: CelType): CelType {
   return { kind: 'optional', value };
 }
 
-/** As people read it: `map(string, list(int))`. */
+/** Formats a type, e.g. `map(string, list(int))`. */
 export function typeText(type: CelType): string {
   switch (type.kind) {
     case 'list':

@@ -20,24 +20,24 @@ import {
 } from './cel-type.ts';
 import { TypeBindings } from './type-bindings.ts';
 
-/** What an expression may name. */
+/** The declarations that an expression may reference. */
 export interface Vocabulary {
   readonly variables: Readonly<Record<string, CelType>>;
   readonly functions: FunctionDirectory;
-  /** Objects that it can make, by name: `JSONPatch{op: "add"}`. */
+  /** The object types that it can construct, by name: `JSONPatch{op: "add"}`. */
   readonly objects?: (name: string) => MadeObject | undefined;
 }
 
 export interface MadeObject {
   readonly type: CelType;
-  /** What is wrong with a field of such a type, if something is. */
+  /** The error if the field cannot have the given type. */
   fieldFault(field: string, given: CelType): string | undefined;
 }
 
 export interface CallMeaning {
-  /** Those that fit the types of the parts. Several when a type is known only as it runs. */
+  /** The overloads that match the argument types. There are several if a type is only known at run time. */
   readonly overloads: readonly Overload[];
-  /** With the target of a method first. */
+  /** The arguments, with the receiver of a method first. */
   readonly parts: readonly Expression[];
 }
 
@@ -46,16 +46,16 @@ export interface CheckedExpression {
   readonly expression: Expression;
   readonly type: CelType;
   readonly calls: ReadonlyMap<Expression, CallMeaning>;
-  /** Names that mean a type. */
+  /** Identifiers that refer to a type. */
   readonly typeNames: ReadonlyMap<Expression, CelType>;
-  /** Variables whose names have dots in them, where they stand. */
+  /** References to variables whose names contain dots. */
   readonly dotted: ReadonlyMap<Expression, string>;
   /** Variables that it reads. */
   readonly uses: ReadonlySet<string>;
   typeOf(part: Expression): CelType;
 }
 
-/** Throws an `ExpressionFault` for what is unknown or does not fit. */
+/** Throws an `ExpressionFault` for an undeclared reference or a type error. */
 export function checkExpression(text: string, expression: Expression, vocabulary: Vocabulary): CheckedExpression {
   return new ExpressionCheck(text, vocabulary).whole(expression);
 }
@@ -69,9 +69,11 @@ class ExpressionCheck {
   readonly #typeNames = new Map<Expression, CelType>();
   readonly #dotted = new Map<Expression, string>();
   readonly #uses = new Set<string>();
-  /** Variables of the macros around, the innermost last. */
+  /** The variables of the enclosing macros, innermost last. */
   readonly #locals: (readonly [name: string, type: CelType])[] = [];
-  /** What stands in one list, or as keys or values of one map: all of one type, but within the arguments of `format`. */
+  /**
+   * The items of a list, or the keys or values of a map. They must have one type, except in the arguments of `format`.
+   */
   readonly #alike: (readonly Expression[])[] = [];
   #mixes = false;
 
@@ -252,19 +254,19 @@ class ExpressionCheck {
     return result;
   }
 
-  /** Undefined when the parts do not fit. */
+  /** Undefined if the arguments do not match. */
   #resultOf(wanted: readonly CelType[], result: CelType, given: readonly CelType[]): CelType | undefined {
     const [type = dynType, ...types] = this.#bindings.instantiate([result, ...wanted]);
     return this.#bindings.fitAll(given, types) ? this.#bindings.resolve(type) : undefined;
   }
 
-  /** Of a call that can mean several things. */
+  /** The result type of a call with several matching overloads. */
   #joined([first, ...others]: readonly CelType[]): CelType | undefined {
     if (first === undefined || others.length === 0) return first;
     return others.every((type) => typeText(type) === typeText(first)) && first.kind !== 'variable' ? first : dynType;
   }
 
-  /** A constant pattern is held against the items that stand beside it. */
+  /** Checks a constant format string against a list literal. */
   #checkFormat(call: Call, [pattern, list]: readonly Expression[]): void {
     if (pattern?.kind !== 'literal' || typeof pattern.value !== 'string' || list?.kind !== 'list') return;
     const parsed = formatClauses(pattern.value);
@@ -348,7 +350,7 @@ class ExpressionCheck {
     return boolType;
   }
 
-  /** Of `?value`, what the optional holds. */
+  /** For `?value`, the type inside the optional. */
   #entry(value: Expression, optional: boolean): CelType {
     const type = this.#check(value);
     if (!optional) return type;
@@ -394,7 +396,7 @@ function literalType(value: Literal): CelType {
   return namedTypes[typeNameOf(value)] ?? dynType;
 }
 
-/** An entry, never something that all objects of JavaScript have. */
+/** Looks up an own property, never an inherited one. */
 function owned<T>(entries: Readonly<Record<string, T>>, name: string): T | undefined {
   return Object.hasOwn(entries, name) ? entries[name] : undefined;
 }

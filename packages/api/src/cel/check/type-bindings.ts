@@ -1,9 +1,9 @@
 import { type CelType, dynType } from './cel-type.ts';
 
-/** What the variables among the types of one expression stand for, as far as is known. */
+/** The known substitutions for the type variables of one expression. */
 export class TypeBindings {
   readonly #bound = new Map<number, CelType>();
-  /** What was bound to what before, for trials that fail. */
+  /** The previous bindings, for backtracking after a failed unification. */
   readonly #steps: (readonly [id: number, before: CelType | undefined])[] = [];
   #count = 0;
 
@@ -12,7 +12,7 @@ export class TypeBindings {
     return { kind: 'variable', id: this.#count };
   }
 
-  /** The types of a signature, with variables of their own for its parameters. */
+  /** Replaces the type parameters of a signature with fresh type variables. */
   instantiate(types: readonly CelType[]): readonly CelType[] {
     const variables = new Map<string, CelType>();
     const replace = (type: CelType): CelType => {
@@ -24,7 +24,7 @@ export class TypeBindings {
     return types.map(replace);
   }
 
-  /** With what is known put in; `settled`: what is not known can be anything. */
+  /** Applies the known substitutions. With `settled`, unbound variables become `dyn`. */
   resolve(type: CelType, settled?: 'settled'): CelType {
     if (type.kind !== 'variable') return inner(type, (part) => this.resolve(part, settled));
     const bound = this.#bound.get(type.id);
@@ -32,7 +32,7 @@ export class TypeBindings {
     return settled === undefined ? type : dynType;
   }
 
-  /** Whether all values can stand where such types are wanted. Binds variables only if so. */
+  /** Whether all given types are assignable to the wanted ones. Binds variables only on success. */
   fitAll(given: readonly CelType[], wanted: readonly CelType[]): boolean {
     if (given.length !== wanted.length) return false;
     const start = this.#steps.length;
@@ -92,7 +92,7 @@ export class TypeBindings {
     return found;
   }
 
-  /** Of two types that fit, the one with more room. */
+  /** The more general of two compatible types. */
   moreGeneral(left: CelType, right: CelType): CelType {
     return this.#isAsGeneral(left, right) ? left : right;
   }
@@ -118,7 +118,7 @@ function mayBeNull({ kind }: CelType): boolean {
   return ['null_type', 'object', 'opaque', 'optional', 'timestamp', 'duration'].includes(kind);
 }
 
-/** The type with its parts changed. */
+/** Maps the type arguments of a type. */
 function inner(type: CelType, change: (part: CelType) => CelType): CelType {
   switch (type.kind) {
     case 'list':

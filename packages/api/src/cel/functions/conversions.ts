@@ -40,7 +40,7 @@ function parseDouble(value: string): number | undefined {
   return word !== undefined && value.startsWith('-') ? -word : word;
 }
 
-/** As short as it can be, with an exponent beyond six digits: `1`, `0.5`, `1e+06`. */
+/** The shortest representation, with an exponent beyond six digits: `1`, `0.5`, `1e+06`. */
 export function doubleText(value: number): string {
   if (!Number.isFinite(value)) return Number.isNaN(value) ? 'NaN' : value > 0 ? '+Inf' : '-Inf';
   const [mantissa = '', exponent = ''] = value.toExponential().split('e');
@@ -104,5 +104,5 @@ export const conversions: readonly Overload[] = [
   ),
 ];
 
-/** Of constants they are made once, before anything runs: what cannot be converted is refused with the expression. */
+/** Conversions of constants are evaluated at compile time, so an invalid one is a compile error. */
 export const conversionNames: ReadonlySet<string> = new Set(conversions.map(({ name }) => name));

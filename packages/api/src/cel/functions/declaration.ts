@@ -24,22 +24,22 @@ import {
   Uint,
 } from '../value/cel-value.ts';
 
-/** What a function takes at one place: its type, and how such a value is recognized. */
+/** A function parameter: its static type and its run-time type guard. */
 export interface Parameter<T extends CelValue = CelValue> {
   readonly type: CelType;
   readonly holds: (value: CelValue) => value is T;
 }
 
-/** One signature of a function with what it does. */
+/** One signature of a function, with its implementation. */
 export interface Overload {
   readonly name: string;
   /** Called as `first.name(others)`. */
   readonly isMethod: boolean;
   readonly parameters: readonly Parameter[];
   readonly result: CelType;
-  /** Called with values that the parameters hold. */
+  /** Called with values that passed the parameters' type guards. */
   readonly run: (...values: readonly CelValue[]) => CelValue;
-  /** It takes any values, whatever its types promise, and says itself when they do not fit. */
+  /** The implementation accepts any values and reports type mismatches itself. */
   readonly isTotal?: true;
 }
 
@@ -70,7 +70,7 @@ function parameter<T extends CelValue>(type: CelType, holds: (value: CelValue) =
 }
 
 export const any: Parameter = parameter(dynType, (value): value is CelValue => value !== undefined);
-/** Any type, the same wherever the letter stands. */
+/** A type parameter: any type, but the same throughout a signature. */
 export const a: Parameter = parameter({ kind: 'parameter', name: 'A' }, any.holds);
 export const b: Parameter = parameter({ kind: 'parameter', name: 'B' }, any.holds);
 export const bool: Parameter<boolean> = parameter(boolType, (value) => typeof value === 'boolean');
@@ -96,7 +96,7 @@ export function optionalOf(value: Parameter): Parameter<Optional> {
   return parameter(optionalType(value.type), (found) => found instanceof Optional);
 }
 
-/** Values of a class that only functions look into. */
+/** A parameter for values that only functions can inspect. */
 export function opaque<T extends OpaqueValue>(
   name: string,
   valueClass: abstract new (...parts: never[]) => T,

@@ -17,7 +17,7 @@ import { doubleText } from './conversions.ts';
 export type Verb = 's' | 'd' | 'f' | 'e' | 'b' | 'x' | 'X' | 'o';
 
 export interface FormatClause {
-  /** What stands before it. */
+  /** The literal text before the clause. */
   readonly before: string;
   readonly verb: Verb;
   readonly precision: number;
@@ -26,7 +26,7 @@ export interface FormatClause {
 const clauseShape = /%(?:%|(?:\.([0-9]{1,9}))?(.))/gsu;
 const precisionMax = 1000;
 
-/** The pattern of `format` cut up, or what is wrong with it. */
+/** Parses the format string of `format`, or returns its error. */
 export function formatClauses(
   pattern: string,
 ): { readonly clauses: readonly FormatClause[]; readonly after: string } | { readonly fault: string } {
@@ -57,7 +57,7 @@ function isVerb(letter: string): letter is Verb {
   return letter.length === 1 && 'sdfebxXo'.includes(letter);
 }
 
-/** Types that each clause can write, and how it says so. */
+/** The types that each clause accepts, and the error message for others. */
 export const clauseTypes: Readonly<Record<Verb, { readonly types: readonly string[]; readonly rule: string }>> = {
   s: {
     types: 'string bool bytes int uint double map list type timestamp duration null_type'.split(' '),
@@ -130,7 +130,7 @@ function hexText(bytes: Uint8Array): string {
   return [...bytes].map((byte) => byte.toString(16).padStart(2, '0')).join('');
 }
 
-/** With commas between thousands, as people in the United States write. */
+/** Formats with commas as thousands separators (en-US). */
 function fixedText(value: number, precision: number): string {
   const [whole = '', fraction] = value.toFixed(Math.min(precision, 100)).split('.');
   const grouped = whole.replace(/\B(?=([0-9]{3})+$)/g, ',');
@@ -152,7 +152,7 @@ function plainText(value: CelValue): string | undefined {
   return value instanceof Duration ? durationText(value) : nestedText(value, (text) => text);
 }
 
-/** Within lists and maps texts are quoted, and doubles have six places. */
+/** Inside lists and maps, strings are quoted and doubles have six decimal places. */
 function nestedText(value: CelValue, quoted: (text: string) => string = JSON.stringify): string | undefined {
   if (value === null) return 'null';
   if (typeof value === 'string') return quoted(value);

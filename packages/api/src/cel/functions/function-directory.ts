@@ -14,7 +14,7 @@ import { urlFunctions } from './url-functions.ts';
 
 export type FunctionDirectory = ReadonlyMap<string, readonly Overload[]>;
 
-/** By name; of several overloads that fit, the first is taken. */
+/** Groups overloads by name. If several match, the first one is used. */
 export function functionDirectory(...lists: readonly (readonly Overload[])[]): FunctionDirectory {
   const directory = new Map<string, Overload[]>();
   for (const overload of lists.flat()) {
@@ -25,7 +25,7 @@ export function functionDirectory(...lists: readonly (readonly Overload[])[]): F
   return directory;
 }
 
-/** What every expression can call: the language itself and the libraries that Kubernetes adds. */
+/** The CEL standard library and the libraries that Kubernetes adds. */
 export const standardFunctions: readonly Overload[] = [
   ...operators,
   ...conversions,

@@ -48,7 +48,7 @@ function total(items: Iterable<CelValue>, numberOf: (item: CelValue) => bigint):
   return sum;
 }
 
-/** The items in the order of their keys, which are those of another list, place by place. */
+/** Sorts the items by the keys at the same indexes of another list. */
 export function sortedByKeys(items: ListValue, keys: ListValue): CelValue {
   const pairs = [...items].map((item, index) => ({ item, key: keys.at(index) }));
   const first = pairs[0]?.key;

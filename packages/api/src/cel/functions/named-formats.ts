@@ -12,13 +12,13 @@ import { Failure, OpaqueValue, Optional, PlainList } from '../value/cel-value.ts
 import { fn, method, type Overload, opaque, text } from './declaration.ts';
 import { parseUrl } from './url-functions.ts';
 
-/** A syntax with a name: `format.dns1123Label()`. */
+/** A named string format, e.g. `format.dns1123Label()`. */
 export class FormatValue extends OpaqueValue {
   readonly type = 'kubernetes.NamedFormat';
   readonly identity: string;
-  /** Length of a pattern that does the same: what a check costs. */
+  /** The length of an equivalent regular expression, which determines the cost of a check. */
   readonly patternLength: number;
-  /** What is wrong with a text, if something is. */
+  /** Returns the error if the string is invalid. */
   readonly check: (text: string) => string | undefined;
 
   constructor(name: string, patternLength: number, check: (text: string) => string | undefined) {
@@ -29,7 +29,7 @@ export class FormatValue extends OpaqueValue {
   }
 }
 
-/** What a generated name begins with may end in a dash. */
+/** The prefix of a generated name may end in a dash. */
 function prefix(check: (text: string) => string | undefined): (text: string) => string | undefined {
   return (value) => check(value.length > 1 ? value.replace(/-$/, 'a') : value);
 }

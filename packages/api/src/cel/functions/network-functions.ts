@@ -77,7 +77,7 @@ function readCidr(written: string): CidrValue | Failure {
   const [, ip = '', bits = ''] = /^([^/]*)\/(0|[1-9][0-9]{0,2})$/.exec(written) ?? [];
   const address = parseIpNumber(ip);
   if (address === undefined || bits === '' || Number(bits) > address.bits)
-    return new Failure(`network address parse error during conversion from string: "${written}" is no network`);
+    return new Failure(`network address parse error during conversion from string: "${written}" is not a valid CIDR`);
   if (isMapped(address)) return new Failure(`IPv4-mapped IPv6 address "${written}" is not allowed`);
   return new CidrValue(address, Number(bits));
 }
@@ -89,7 +89,7 @@ function isMapped({ bits, value }: IpNumber): boolean {
 const ip = opaque('net.IP', IpValue);
 const cidr = opaque('net.CIDR', CidrValue);
 
-/** Of both families, the networks that have a property. */
+/** A method that tests whether an address is in one of the networks. */
 function within(name: string, ...networks: readonly string[]): Overload {
   return method(name, [ip], boolType, (address) => networks.some((network) => address.isWithin(network)));
 }

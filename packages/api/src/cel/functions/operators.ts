@@ -98,7 +98,10 @@ function comparison(name: string, holds: (order: number) => boolean): readonly O
   return ordered.map(([left, right]) => ({ ...fn(name, [left ?? a, right ?? a], boolType, run), isTotal: true }));
 }
 
-/** What signs mean. `&&`, `||`, `?:`, fields and indexes are no functions: they need not look at all their parts. */
+/**
+ * The operators. `&&`, `||`, `?:`, field selection and indexing are not functions, because they need not evaluate all
+ * operands.
+ */
 export const operators: readonly Overload[] = [
   ...arithmetic,
   ...comparison('_<_', (order) => order < 0),
@@ -114,7 +117,7 @@ export const operators: readonly Overload[] = [
   fn('@in', [a, mapOf(a, b)], boolType, (key, map) => map.get(key) !== undefined),
 ];
 
-/** Signatures of what the checker needs to know of operators that are no functions. */
+/** The signatures of the operators that are not functions, for the type checker. */
 export const specialSignatures: Readonly<
   Record<string, readonly (readonly [parts: readonly CelType[], result: CelType])[]>
 > = {

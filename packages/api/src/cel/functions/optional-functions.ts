@@ -22,7 +22,7 @@ function isEmpty(value: CelValue): boolean {
   return value === null || value === false || value === '' || value === 0n || value === 0;
 }
 
-/** `or` and `orValue` look at their second part only when the first has no value: the planner knows them. */
+/** The planner special-cases `or` and `orValue`, which evaluate their argument only if the receiver is empty. */
 export const optionalFunctions: readonly Overload[] = [
   fn('optional.of', [a], optional, (value) => new Optional(value)),
   fn('optional.ofNonZeroValue', [a], optional, (value) => (isEmpty(value) ? Optional.none : new Optional(value))),

@@ -3,7 +3,7 @@ import { boolType } from '../check/cel-type.ts';
 import { type CelValue, Failure, PlainList } from '../value/cel-value.ts';
 import { fn, int, listOf, method, type Overload, text } from './declaration.ts';
 
-/** Patterns are mostly constants, and used again with each object: that many are kept compiled. */
+/** The number of compiled patterns that are cached. Most are constants that are reused for every object. */
 const keptMax = 256;
 const kept = new Map<string, LinearPattern>();
 
@@ -25,7 +25,7 @@ function using(pattern: string, run: (compiled: LinearPattern) => CelValue): Cel
 
 const matches = (whole: string, pattern: string): CelValue => using(pattern, (compiled) => compiled.test(whole));
 
-/** Functions whose last text is a pattern: a constant one is checked with the expression. */
+/** Functions that take a regular expression. A constant one is checked at compile time. */
 export const patternNames: ReadonlySet<string> = new Set(['matches', 'find', 'findAll']);
 
 export const patternFunctions: readonly Overload[] = [

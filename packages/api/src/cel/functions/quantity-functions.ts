@@ -15,7 +15,7 @@ const nano = 1_000_000_000n;
 class QuantityValue extends OpaqueValue {
   readonly type = 'kubernetes.Quantity';
   readonly quantity: Quantity;
-  /** Written so that it is certainly whole: `1k` and `1.5k`, but not `1000m` or `1.0`. */
+  /** Whether the notation guarantees an integer: `1k` and `1.5k` do, `1000m` and `1.0` do not. */
   readonly isInteger: boolean;
 
   constructor(quantity: Quantity, isInteger: boolean) {

@@ -13,7 +13,7 @@ class SemverValue extends OpaqueValue {
     this.preRelease = preRelease;
   }
 
-  /** What stands behind `+` makes no difference. */
+  /** Build metadata after `+` is ignored. */
   get identity(): string {
     return `${this.numbers.join('.')}-${this.preRelease.join('.')}`;
   }
@@ -28,7 +28,7 @@ const shape = new RegExp(
 /** `normalize` allows `v1.2` and `01.2.3`. */
 function read(written: string, normalize: boolean): SemverValue | Failure {
   const parts = written.length > 256 ? null : shape.exec(normalize ? normalized(written) : written);
-  if (parts === null) return new Failure(`"${written.slice(0, 256)}" is no semantic version`);
+  if (parts === null) return new Failure(`"${written.slice(0, 256)}" is not a semantic version`);
   const [, major = '0', minor = '0', patch = '0', preRelease] = parts;
   return new SemverValue([BigInt(major), BigInt(minor), BigInt(patch)], preRelease?.split('.') ?? []);
 }
@@ -38,12 +38,12 @@ function normalized(written: string): string {
   const [major = '', minor, ...patch] = parts.map((part, index) =>
     index < 3 ? part.replace(/^0+(?=[0-9])/, '') : part,
   );
-  // A short version says nothing about releases before it.
+  // A short version cannot have a pre-release or build suffix.
   if (parts.length < 3 && /[-+]/.test(parts.at(-1) ?? '')) return written;
   return [major, minor ?? '0', patch.length === 0 ? '0' : patch.join('.')].join('.');
 }
 
-/** A release comes after all that lead to it; numbers count, and come before words. */
+/** A release sorts after its pre-releases. Numeric identifiers compare as numbers and sort before alphanumeric ones. */
 function compare(left: SemverValue, right: SemverValue): bigint {
   const index = left.numbers.findIndex((value, place) => value !== right.numbers[place]);
   if (index !== -1) return (left.numbers[index] ?? 0n) < (right.numbers[index] ?? 0n) ? -1n : 1n;

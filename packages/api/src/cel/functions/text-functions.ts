@@ -2,7 +2,7 @@ import { type CelValue, Failure, PlainList } from '../value/cel-value.ts';
 import { fn, int, listOf, method, type Overload, text } from './declaration.ts';
 import { formatText } from './format-text.ts';
 
-/** Longer texts are not made: a short expression could ask for more than there is memory. */
+/** The maximum length of a result. Without it, a short expression could exhaust memory. */
 const madeTextMax: number = 16 * 1024 * 1024;
 
 const textList = listOf(text).type;
@@ -12,7 +12,7 @@ function outOfRange(index: bigint): Failure {
   return new Failure(`index out of range: ${index}`);
 }
 
-/** Places are counted in characters, not in JavaScript's units. */
+/** Indexes count code points, not UTF-16 code units. */
 function indexOf(whole: string, part: string, from: bigint): CelValue {
   if (from < 0n) return outOfRange(from);
   const characters = [...whole];
@@ -53,7 +53,7 @@ function replace(whole: string, old: string, next: string, count: number): CelVa
   const parts = old === '' ? ['', ...whole, ''] : whole.split(old);
   const replaced = Math.min(parts.length - 1, count);
   if (whole.length + replaced * next.length > madeTextMax)
-    return new Failure(`replace: the text would be longer than ${madeTextMax} characters`);
+    return new Failure(`replace: the result would be longer than ${madeTextMax} characters`);
   const head = parts.slice(0, replaced + 1).join(next);
   return [head, ...parts.slice(replaced + 1)].join(old);
 }
@@ -81,7 +81,7 @@ function lower(whole: string): string {
 function join(list: Iterable<CelValue>, separator: string): CelValue {
   const parts: string[] = [];
   for (const item of list) {
-    if (typeof item !== 'string') return new Failure('join: invalid input: an item is no string');
+    if (typeof item !== 'string') return new Failure('join: invalid input: an item is not a string');
     parts.push(item);
   }
   return parts.join(separator);

@@ -5,7 +5,7 @@ import { duration, method, type Overload, text, timestamp } from './declaration.
 
 const dayMs = 86_400_000;
 
-/** Milliseconds that a clock in that zone is ahead of UTC at a moment; undefined when nobody knows the zone. */
+/** The zone's offset from UTC in milliseconds at the given time; undefined for an unknown zone. */
 function zoneOffsetMs(zone: string, ms: number): number | undefined {
   const fixed = /^([+-]?)([0-9]{2}):([0-9]{2})$/.exec(zone);
   if (fixed !== null) return (Number(fixed[2]) * 60 + Number(fixed[3])) * 60_000 * (fixed[1] === '-' ? -1 : 1);

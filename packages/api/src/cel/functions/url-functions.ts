@@ -29,16 +29,16 @@ class UrlValue extends OpaqueValue {
   }
 }
 
-/** A path or a whole address, as it stands in a request. */
+/** An absolute path or an absolute URL, as in an HTTP request. */
 const shape = /^(?:([a-zA-Z][a-zA-Z0-9+.-]*):)?(?:\/\/((?:[^/?@]*@)?)([^/?]*))?([^?]*)(?:\?(.*))?$/s;
-/** Only what is not ASCII may be escaped in it. */
+/** Only non-ASCII characters may be percent-encoded in a host. */
 const hostShape = /^(?:\[[0-9a-f:.]+(?:%25[^\]]+)?\]|(?:[^\s:[\]^`{}|\\#%]|%25|%[89a-f][0-9a-f])*)(?::[0-9]*)?$/i;
 
 export function parseUrl(written: string): UrlValue | Failure {
   const refuse = (why: string): Failure =>
     new Failure(`URL parse error during conversion from string: parse ${JSON.stringify(written)}: ${why}`);
   if (written === '') return refuse('empty url');
-  // biome-ignore lint/suspicious/noControlCharactersInRegex: these are what is refused
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: these characters are rejected
   if (/[\x00-\x1f\x7f]/.test(written)) return refuse('net/url: invalid control character in URL');
   const [, scheme = '', user = '', host, rest = '', asked = ''] = shape.exec(written) ?? [];
   const hasPath = rest.startsWith('/') || written === '*';
@@ -59,7 +59,7 @@ function decodedHost(host: string): string {
   return decoded(host.replaceAll('+', '%2B')) ?? host;
 }
 
-/** Escapes what may not stand in a path, and leaves what is escaped. */
+/** Percent-encodes characters that are not allowed in a path, keeping existing escapes. */
 function escapedPath(path: string): string {
   return path.replace(/[^A-Za-z0-9\-_.~$&+,/:;=@%!'()*]/gu, encodeURIComponent);
 }

@@ -1,7 +1,7 @@
 import { FormatValue } from '../functions/named-formats.ts';
 import { type CelValue, ListValue, MapValue, OpaqueValue, Optional } from '../value/cel-value.ts';
 
-/** One unit is about one simple operation; reading ten characters is another. */
+/** One cost unit is about one simple operation, or reading ten characters. */
 const perCharacter = 0.1;
 /** A pattern has about one expression for four of its characters. */
 const perPatternCharacter = 0.25;
@@ -11,7 +11,7 @@ export const objectCost = 40;
 
 type CallCost = (first: CelValue, second: CelValue, result: CelValue) => number;
 
-/** Characters of texts, items of lists and maps, bytes. */
+/** The number of characters, items, entries or bytes. */
 function sizeOf(value: CelValue | undefined): number {
   if (typeof value === 'string') return characterCount(value);
   if (value instanceof Uint8Array) return value.length;
@@ -21,7 +21,7 @@ function sizeOf(value: CelValue | undefined): number {
 
 function characterCount(text: string): number {
   let count = text.length;
-  // The second half of a pair is no character of its own.
+  // The second half of a surrogate pair is not a separate character.
   for (let at = 0; at < text.length; at += 1) if ((text.charCodeAt(at) & 0xfc00) === 0xdc00) count -= 1;
   return count;
 }
@@ -30,7 +30,7 @@ function reading(size: number): number {
   return Math.ceil(size * perCharacter);
 }
 
-/** A single pass over all that a value holds. */
+/** The cost of one pass over a value and its children. */
 function traversal(value: CelValue | undefined): number {
   if (typeof value === 'string') return Math.floor(sizeOf(value) * perCharacter);
   if (value instanceof Uint8Array) return Math.floor(value.length * perCharacter);
@@ -42,7 +42,7 @@ function traversal(value: CelValue | undefined): number {
   return cost;
 }
 
-/** Of comparing all items of a list with each other. */
+/** The cost of comparing all items of a list with each other. */
 export function sortingCost(keys: CelValue | undefined): number {
   const size = sizeOf(keys);
   const first = keys instanceof ListValue && size > 0 ? keys.at(0) : null;
@@ -69,7 +69,7 @@ const comparesSets =
   (left, right) =>
     1 + Math.floor(sizeOf(left) * sizeOf(right) * factor);
 
-/** What differs from 1, as Kubernetes counts it: rules must not fail here that pass there, nor the other way round. */
+/** The costs that differ from 1. They must match Kubernetes, so that the same rules exceed the limit in both. */
 const costs: Readonly<Record<string, CallCost>> = {
   ...named('isSorted sum max min indexOf lastIndexOf', traversesFirst),
   ...named('url lowerAscii upperAscii substring trim strings.quote format', readsFirst),
@@ -94,7 +94,7 @@ const costs: Readonly<Record<string, CallCost>> = {
   'sets.equivalent': comparesSets(2),
 };
 
-/** These cost 1 when the types of their parts are only known as they run. */
+/** These cost 1 if the argument types are only known at run time. */
 const costsByType: Readonly<Record<string, CallCost>> = {
   ...named('_<_ _<=_ _>_ _>=_', (left, right) => (isText(left) ? comparing(left, right) : 1)),
   '_+_': (left, right) => (isText(left) ? reading(sizeOf(left) + sizeOf(right)) : 1),
@@ -105,7 +105,7 @@ const costsByType: Readonly<Record<string, CallCost>> = {
   flatten: (list, depth) => sizeOf(list) * Number(depth ?? 1n) + 1 + listCost,
 };
 
-/** `isCertain`: a single overload fits the types of the parts. */
+/** `isCertain` means that exactly one overload matches the argument types. */
 export function callCost(name: string, isCertain: boolean): CallCost | undefined {
   return costs[name] ?? (isCertain ? costsByType[name] : undefined);
 }

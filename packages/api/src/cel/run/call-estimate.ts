@@ -1,7 +1,7 @@
 import type { CelType } from '../check/cel-type.ts';
 import { listCost } from './call-cost.ts';
 
-/** How large a value can be: characters of a text, items of a list. */
+/** The possible size of a value, in characters or items. */
 export interface SizeRange {
   readonly min: number;
   readonly max: number;
@@ -12,9 +12,9 @@ export const unknownSize: SizeRange = { min: 0, max: Infinity };
 export interface EstimatedPart {
   readonly type: CelType;
   readonly size: SizeRange;
-  /** Of the items of a list. */
+  /** The size of the items of a list. */
   readonly itemSize: SizeRange;
-  /** A constant whole number. */
+  /** The value of an integer constant. */
   readonly number?: number;
 }
 
@@ -26,7 +26,7 @@ export interface CallEstimate {
 type Estimate = (parts: readonly EstimatedPart[]) => CallEstimate;
 
 const reading = (size: number): number => Math.ceil(size * 0.1);
-/** Nothing times an endless size is nothing. */
+/** Multiplication in which 0 times Infinity is 0. */
 export const times = (left: number, right: number): number => (left === 0 || right === 0 ? 0 : left * right);
 const sizeAt = (parts: readonly EstimatedPart[], index: number): SizeRange => parts[index]?.size ?? unknownSize;
 
@@ -58,7 +58,7 @@ function joining([list, separator]: readonly EstimatedPart[]): CallEstimate {
   return { cost: reading(max), size: { min: 0, max } };
 }
 
-/** Each item meets each other one; Kubernetes also takes the result to be as long as that. */
+/** Every pair of items is compared. Kubernetes also uses that number as the size of the result. */
 export function sortEstimate({ max }: SizeRange, key: CelType | undefined): Required<CallEstimate> {
   const pairs = times(max, max);
   const factor = key?.kind === 'string' || key?.kind === 'bytes' ? 2.1 : 2;
@@ -98,7 +98,7 @@ function equality(parts: readonly EstimatedPart[]): CallEstimate {
   return { cost: type.name === 'kubernetes.URL' && max < Infinity ? reading(max) : 1 };
 }
 
-/** The most that calls can cost, before there are values. What is not named costs 1. */
+/** The worst-case costs of calls. Functions that are not listed cost 1. */
 const estimates: Readonly<Record<string, Estimate>> = {
   ...named('isSorted sum max min indexOf lastIndexOf', traversal),
   ...named('url lowerAscii upperAscii substring trim', readsFirst),
@@ -153,12 +153,12 @@ function named(names: string, estimate: Estimate): Readonly<Record<string, Estim
   return Object.fromEntries(names.split(' ').map((name) => [name, estimate]));
 }
 
-/** Endless unless it is a constant that can be a count: a negative one would take something off the sum. */
+/** Infinite unless the argument is a non-negative constant; a negative one would reduce the total. */
 function countOf(part: EstimatedPart | undefined): number {
   return part?.number === undefined || part.number < 0 ? Infinity : part.number;
 }
 
-/** Whether all may be texts. */
+/** Whether all arguments may be strings or bytes. */
 function isText(parts: readonly EstimatedPart[]): boolean {
   return parts.every(({ type: { kind } }) => kind === 'string' || kind === 'bytes' || kind === 'dyn');
 }

@@ -3,7 +3,7 @@ import { type CelValue, Failure } from '../value/cel-value.ts';
 import { callCost } from './call-cost.ts';
 import type { Planned, Step } from './step.ts';
 
-/** Runs the first overload that takes such values. */
+/** Runs the first overload that accepts the arguments. */
 export function overloadFor(overloads: readonly Overload[]): (first: CelValue, second: CelValue) => CelValue {
   const [only] = overloads;
   if (only === undefined) throw new Error('a call without an overload');
@@ -18,7 +18,7 @@ export function overloadFor(overloads: readonly Overload[]): (first: CelValue, s
   };
 }
 
-/** Up to two parts are always looked at; of more, those up to the first fault. */
+/** Up to two arguments are always evaluated. With more, evaluation stops at the first failure. */
 export function callStep(name: string, overloads: readonly Overload[], parts: readonly Planned[]): Step {
   const cost = callCost(name, overloads.length === 1);
   const [first, second, ...others] = parts.map(({ step }) => step);
@@ -39,7 +39,7 @@ function longCall(name: string, overloads: readonly Overload[], parts: readonly 
     const values: CelValue[] = [];
     let failure: Failure | undefined;
     for (const { step } of parts) {
-      // Only a call whose last part fails is counted.
+      // A failed call is charged only if its last argument failed.
       if (failure !== undefined) return failure;
       const value = step(run);
       if (value instanceof Failure) failure = value;

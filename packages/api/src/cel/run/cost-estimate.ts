@@ -14,21 +14,21 @@ import {
 } from './call-estimate.ts';
 
 /**
- * Where in the schema a value lies. `made`: by the expression, so nowhere. `lost`: somewhere that the schema does not name.
- *
- * As in Kubernetes, a part of a made value, and the name of a type, are taken to be as large as `self`. That is no bound, but published definitions
- * count on it, and a run has a limit of its own.
- */
+ The schema location of a value. `made`: computed by the expression. `lost`: a location that the schema does not declare.
+
+ As in Kubernetes, a child of a computed value, and a type name, are assumed to be as large as `self`. That is not a
+ true bound, but published definitions rely on it, and evaluation has its own limit.
+/
 type Place = DataType | 'made' | 'lost';
 
-/** What is known of a part of an expression before it runs. */
+/** The static estimate for a subexpression. */
 interface Estimated {
-  /** The most it can cost. */
+  /** The worst-case cost. */
   readonly cost: number;
   readonly size: SizeRange;
-  /** Absent: made. */
+  /** Default: `made`. */
   readonly place?: Place;
-  /** Of the items of a list, or the values of a map, that the expression makes. */
+  /** The size of the items or values of a list or map that the expression builds. */
   readonly itemSize?: SizeRange | undefined;
 }
 
@@ -37,7 +37,7 @@ const small: ReadonlySet<string> = new Set(['bool', 'double', 'duration', 'int',
 /** Kubernetes counts the keys of a map as empty. */
 const keyData: DataType = { type: { kind: 'string' }, sizeMax: 0, bytesMin: 2 };
 
-/** The most that a rule over `self` can cost with values as large as their schema allows. */
+/** The worst-case cost of a rule on `self`, with the largest values that the schema allows. */
 export function costEstimate(checked: CheckedExpression, self: DataType): number {
   return new CostEstimator(checked, self).estimate(checked.expression).cost;
 }
@@ -138,7 +138,7 @@ class CostEstimator {
     return { cost: cost + estimated.cost, size, itemSize: name === '_+_' ? itemSizeOf(parts) : undefined };
   }
 
-  /** As often as the range has items, with the calls that the macro stands for. */
+  /** The cost of the body for each item of the range, plus the calls that the macro expands to. */
   #fold(expression: Fold): Estimated {
     const { body, filter, fold, range, variables } = expression;
     const items = this.estimate(range);
@@ -182,7 +182,7 @@ class CostEstimator {
   }
 }
 
-/** Once before, with each item, once after. */
+/** The cost of each macro before the loop, per item, and after the loop. */
 const folds: Readonly<
   Record<Exclude<Fold['fold'], 'optional-map' | 'optional-flat-map'>, readonly [number, number, number]>
 > = {
@@ -221,7 +221,7 @@ function sizes(parts: readonly Estimated[]): readonly SizeRange[] {
   return parts.map(({ size }) => size);
 }
 
-/** Undefined unless it is known of all. */
+/** Undefined unless the item size of every part is known. */
 function itemSizeOf(parts: readonly Estimated[]): SizeRange | undefined {
   const known = parts.flatMap(({ itemSize }) => itemSize ?? []);
   return known.length === parts.length ? union(known) : undefined;

@@ -1,4 +1,4 @@
-/** Ends a run that has cost more than it may. */
+/** Aborts an evaluation that exceeds its cost limit. */
 export class CostExceeded extends Error {
   constructor() {
     super('operation cancelled: actual cost limit exceeded');
@@ -6,7 +6,7 @@ export class CostExceeded extends Error {
   }
 }
 
-/** What one run has cost so far. */
+/** Tracks the cost of one evaluation. */
 export class CostMeter {
   readonly #max: number;
   #spent = 0;

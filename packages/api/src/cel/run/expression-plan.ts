@@ -24,11 +24,13 @@ import { constant, enter, hasParts, member, noOverload, type Planned, type Run, 
 
 export interface Plan {
   readonly step: Step;
-  /** Places that a run needs for values; the first are those of the variables. */
+  /** The number of value slots that an evaluation needs. The first ones hold the variables. */
   readonly places: number;
 }
 
-/** Decides once what can be decided without values. Throws an `ExpressionFault` for constants that cannot be. */
+/**
+ * Compiles a checked expression to closures and folds constants. Throws an `ExpressionFault` for an invalid constant.
+ */
 export function planExpression(checked: CheckedExpression, variables: readonly string[]): Plan {
   const planner = new Planner(checked, variables);
   const { step } = planner.plan(checked.expression);
@@ -95,7 +97,7 @@ class Planner {
         const places = { first: this.#place(first), second: second === undefined ? undefined : this.#place(second) };
         const filter = expression.filter === undefined ? undefined : this.plan(expression.filter);
         const body = this.plan(expression.body);
-        // The places stay taken, the names end here.
+        // The slots stay allocated, but the names go out of scope.
         this.#names.fill(undefined, before);
         return { step: foldStep(expression, { range, body, ...places, ...(filter === undefined ? {} : { filter }) }) };
       }
@@ -223,7 +225,7 @@ function charged(cost: number, step: Step): Step {
   };
 }
 
-/** A list or map: made once if all in it is constant. */
+/** A list or map literal. It is built once if all its items are constant. */
 function made(parts: readonly Planned[], cost: number, step: Step): Planned {
   if (parts.some((part) => part.constant === undefined)) return { step: charged(cost, step) };
   const value = step({ values: [], meter: new CostMeter(Infinity) });
@@ -260,7 +262,7 @@ function presence(run: Run, value: CelValue, field: string): CelValue {
   return found instanceof Failure ? found : found !== undefined;
 }
 
-/** `&&` and `||`: a fault on one side does not count when the other settles the matter. */
+/** `&&` and `||`: a failure on one side is ignored if the other side determines the result. */
 function logic(left: Step, right: Step, settling: boolean): Step {
   return (run) => {
     const one = left(run);

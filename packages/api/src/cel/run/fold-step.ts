@@ -8,12 +8,15 @@ interface FoldParts {
   readonly range: Planned;
   readonly filter?: Planned;
   readonly body: Planned;
-  /** Places of the variables. */
+  /** The slots of the loop variables. */
   readonly first: number;
   readonly second: number | undefined;
 }
 
-/** Costs are those of the loops that macros stand for: looking at the result so far, calls and lists made on the way. */
+/**
+ * Charges the costs of the comprehension that the macro expands to, including accumulator reads, calls and intermediate
+ * lists.
+ */
 export function foldStep({ fold }: Fold, parts: FoldParts): Step {
   switch (fold) {
     case 'optional-map':
@@ -70,7 +73,7 @@ function sortStep({ body, first, range }: FoldParts): Step {
 
 type LoopKind = Exclude<FoldKind, 'optional-map' | 'optional-flat-map' | 'sort-by'>;
 
-/** What a loop has so far. */
+/** The accumulator of a loop. */
 interface Tally {
   /** Whether more items can change the result. */
   readonly isOpen: boolean;
@@ -141,7 +144,10 @@ function loopStep(fold: LoopKind, parts: FoldParts): Step {
   };
 }
 
-/** `all` and `exists`: a fault counts only when nothing else settles the matter. `settling` is what ends the loop. */
+/**
+ * `all` and `exists`: a failure counts only if no other item determines the result. `settling` is the value that stops
+ * the loop.
+ */
 function quantifier({ step }: Planned, settling: boolean, costOfLook: number): () => Tally {
   return () => {
     let value: boolean | Failure = !settling;
@@ -223,7 +229,7 @@ function mapper(
         run.meter.charge(1);
         if (failure !== undefined) return failure;
         const map = new PlainMap(made);
-        return map.size === made.length ? map : new Failure('insert failed: a key stands twice');
+        return map.size === made.length ? map : new Failure('insert failed: duplicate key');
       },
     };
   };

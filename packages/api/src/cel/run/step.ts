@@ -1,7 +1,7 @@
 import { type CelValue, Failure, ListValue, MapValue, Optional } from '../value/cel-value.ts';
 import type { CostMeter } from './cost-meter.ts';
 
-/** One run: the values of all variables by their place, and what it costs. */
+/** The state of one evaluation: the values of all variables by slot, and the cost meter. */
 export interface Run {
   readonly values: (CelValue | undefined)[];
   readonly meter: CostMeter;
@@ -10,13 +10,13 @@ export interface Run {
 export type Step = (run: Run) => CelValue;
 
 /**
- * An expression ready to run. Reading a variable with its fields costs one unit for the whole and one for each field; where
- * such a path is part of a longer one, or a branch of `?:`, the unit for the whole falls away: that is `path`.
+ * A compiled expression. Reading a variable and its fields costs one unit, plus one per field. `path` omits the first
+ * unit; it is used if the path is part of a longer one, or is a branch of `?:`.
  */
 export interface Planned {
   readonly step: Step;
   readonly path?: Step;
-  /** Set when it is the same in every run: then it costs nothing. */
+  /** Set if the value is constant, in which case it costs nothing. */
   readonly constant?: CelValue;
 }
 
@@ -34,12 +34,12 @@ export function member(container: CelValue, key: CelValue): CelValue | undefined
   return index >= 0 && index < container.size && Number.isInteger(index) ? container.at(index) : undefined;
 }
 
-/** Asked whether it has a part, any other value, such as null, says no. */
+/** Whether a presence test applies. For any other value, such as null, the test is false. */
 export function hasParts(value: CelValue): boolean {
   return value instanceof MapValue || value instanceof ListValue || value instanceof Failure;
 }
 
-/** One step further into a value; from an optional one there may be nothing to step into. */
+/** Selects a field or item of a value. For an optional, the result may be empty. */
 export function enter(run: Run, container: CelValue, key: CelValue, optional: boolean): CelValue {
   const isOptional = optional || container instanceof Optional;
   const inner = container instanceof Optional ? container.value : container;

@@ -2,15 +2,17 @@ import { isJsonObject } from '../../patch/patch-error.ts';
 import { deepEqual } from '../../schema/deep-equal.ts';
 import { type RuleSchema, valueSchema } from './rule-schema.ts';
 
-/** The fields by which the items of a list are told apart; none where only whole items are. */
+/** The key fields of a list of type `map`; empty for other lists. */
 export function listKeys(schema: RuleSchema): readonly string[] {
   return schema['x-kubernetes-list-type'] === 'map' ? (schema['x-kubernetes-list-map-keys'] ?? []) : [];
 }
 
-/** Of a whole object, as in Kubernetes, these count as new in every update: a conversion may have set them. */
+/** As in Kubernetes, these root fields count as new in every update, because a conversion may have set them. */
 export const typeFields: readonly string[] = ['apiVersion', 'kind'];
 
-/** Finds what an item replaces: the first of `before` with the same keys. Without keys, or with keys that are no scalars, it replaces nothing. */
+/**
+ * Finds the old value of an item: the first item of `before` with the same keys. Items without scalar keys have none.
+ */
 export function earlierItems(schema: RuleSchema, before: readonly unknown[]): (item: unknown) => unknown {
   const keys = listKeys(schema);
   if (keys.length === 0 || before.length === 0) return () => undefined;
@@ -24,8 +26,8 @@ export function earlierItems(schema: RuleSchema, before: readonly unknown[]): (i
 }
 
 /**
- * Whether an update leaves a value alone, so that it may keep its faults. As in Kubernetes, the order of a list with keys does not count, and a field
- * without a schema always counts as changed.
+ * Whether an update leaves a value unchanged, so that its existing errors are tolerated. As in Kubernetes, the order of
+ * a keyed list is ignored, and a field without a schema always counts as changed.
  */
 export function isUnchanged(schema: RuleSchema | undefined, value: unknown, before: unknown): boolean {
   if (schema === undefined || before === undefined) return false;

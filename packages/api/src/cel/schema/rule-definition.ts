@@ -7,12 +7,12 @@ import { ruleProgram } from './rule-program.ts';
 import { type RuleSchema, type ValidationRule, valueSchema } from './rule-schema.ts';
 import { expressionName, requestBytesMax, schemaType } from './schema-type.ts';
 
-/** The most that one rule may cost by estimate, with values as large as the schema allows, over all places it applies to. */
+/** The limit for the estimated worst-case cost of one rule, summed over all values that it applies to. */
 const estimatedRuleCostMax = 10_000_000;
 /** The same for all rules of a schema. */
 const estimatedRulesCostMax = 100_000_000;
 
-/** How many rules are named when the sum is too much. */
+/** How many rules are reported when the total is too high. */
 const blamedMax = 4;
 
 const reasons: readonly string[] = [
@@ -23,8 +23,8 @@ const reasons: readonly string[] = [
 ];
 
 /**
- * Says what is wrong with the rules (`x-kubernetes-validations`) of a new schema, at the places where `faults` stands.
- * The schema itself has to be sound already.
+ * Validates the rules (`x-kubernetes-validations`) of a new schema, relative to the current path of `faults`. The
+ * schema itself must already be valid.
  */
 export function checkRuleDefinitions(schema: RuleSchema, faults: FaultList): void {
   new DefinitionCheck(faults).whole(schema);
@@ -32,23 +32,23 @@ export function checkRuleDefinitions(schema: RuleSchema, faults: FaultList): voi
 
 interface Place {
   readonly schema: RuleSchema;
-  /** What expressions see, if a schema above has worked it out. */
+  /** The type that expressions see, if a parent schema has computed it. */
   readonly data: DataType | undefined;
   readonly isRoot: boolean;
   /** A schema here or above has rules. */
   readonly isRuled: boolean;
-  /** How often it can stand in an object; undefined when nothing bounds it. */
+  /** How many times the value can occur in an object; undefined if it is unbounded. */
   readonly count: number | undefined;
-  /** Where a list begins whose items have no value before. */
+  /** Inside a list whose items cannot be correlated with their old values. */
   readonly uncorrelated?: true;
 }
 
 class DefinitionCheck {
   readonly #faults: FaultList;
   #cost = 0;
-  /** What each rule adds to it. */
+  /** The cost of each rule. */
   readonly #costs = new Map<ValidationRule, number>();
-  /** Set when the sum is too much: the rules that made it so. */
+  /** If the total is too high, the most expensive rules. */
   #blamed: ReadonlySet<ValidationRule> | undefined;
 
   constructor(faults: FaultList) {
@@ -115,7 +115,7 @@ class DefinitionCheck {
     }
     if (this.#isMalformed(rule, place.schema)) return;
     if (data === undefined) {
-      this.#faults.invalid('rule', rule.rule, 'the schema does not say enough of the value for a rule to see it');
+      this.#faults.invalid('rule', rule.rule, 'the schema does not specify a type for this value, so a rule cannot access it');
       return;
     }
     const { isTransition, message, program } = ruleProgram(rule, place.schema, data);

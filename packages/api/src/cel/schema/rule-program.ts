@@ -5,14 +5,14 @@ import { ExpressionFault } from '../syntax/syntax-fault.ts';
 import { rulePath } from './rule-path.ts';
 import type { RuleSchema, ValidationRule } from './rule-schema.ts';
 
-/** A rule ready to run, or what is wrong with it. */
+/** A compiled rule, or its compile error. */
 export interface RuleProgram {
   readonly rule: ValidationRule;
   readonly program: Program | { readonly fault: string };
   readonly message?: Program | { readonly fault: string };
-  /** Where faults are told, within the value. */
+  /** The path at which errors are reported, relative to the value. */
   readonly path: readonly string[];
-  /** It compares with the value before: without one it does not apply. */
+  /** A transition rule uses `oldSelf`, and is skipped if there is no old value. */
   readonly isTransition: boolean;
 }
 

@@ -8,12 +8,12 @@ import { type RuleProgram, ruleProgram } from './rule-program.ts';
 import { type RuleSchema, valueSchema } from './rule-schema.ts';
 import { expressionName, schemaType } from './schema-type.ts';
 
-/** What all rules over one object may cost together: the limit of Kubernetes. */
+/** The cost budget for all rules on one object, as in Kubernetes. */
 export const rulesCostMax = 10_000_000;
-/** Longer messages that a rule makes are not told. */
+/** A longer result of `messageExpression` is not used. */
 const madeMessageMax: number = 5 * 1024;
 
-/** The rules of a schema and of all that lies below it. */
+/** The rules of a schema and its descendants. */
 interface RuleNode {
   readonly schema: RuleSchema;
   readonly data: DataType | undefined;
@@ -27,13 +27,13 @@ interface RuleNode {
 
 export interface RuleOutcome {
   readonly cost: number;
-  /** Faults that were there before and that the change left alone: they refuse nothing. */
+  /** Existing errors in values that the update did not change. They do not reject the update. */
   readonly warnings: readonly string[];
 }
 
 /** The rules (`x-kubernetes-validations`) of one schema, compiled once. */
 export interface SchemaRules {
-  /** Holds a value against all rules; `before` is what it replaces. */
+  /** Evaluates all rules on a value; `before` is its old value. */
   check(value: unknown, before: unknown, faults: FaultList): RuleOutcome;
 }
 
@@ -73,15 +73,15 @@ function ruleNode(rules: RuleSchema, schema: RuleSchema, data: DataType | undefi
   return isEmpty && node.items === undefined && node.values === undefined ? undefined : node;
 }
 
-/** Whether a value is what it was, found out when it matters. */
+/** Lazily determines whether a value is unchanged. */
 type Sameness = () => boolean;
 
 class RuleRun {
   readonly #faults: FaultList;
-  /** That of a whole object. */
+  /** The root node, if the schema describes a whole object. */
   readonly #top: RuleNode | undefined;
   readonly #warnings: string[] = [];
-  /** Of the cost; less than nothing ends the run. */
+  /** The remaining cost budget. A negative value stops the evaluation. */
   #left = rulesCostMax;
 
   constructor(faults: FaultList, top: RuleNode | undefined) {
@@ -94,7 +94,7 @@ class RuleRun {
     return { cost: rulesCostMax - this.#left, warnings: this.#warnings };
   }
 
-  /** A value that replaces none is as unchanged as the nearest one around it that does: `outer`. */
+  /** A value without an old value counts as unchanged if its nearest correlated ancestor is, which `outer` reports. */
   #visit(node: RuleNode, value: unknown, before: unknown, outer: Sameness): void {
     if (value === undefined || value === null || this.#left < 0) return;
     const isSame = before === undefined ? outer : (): boolean => isUnchanged(node.schema, value, before);
@@ -115,7 +115,7 @@ class RuleRun {
     }
   }
 
-  /** Items of lists with keys have a value before; those of others do not. */
+  /** Only items of keyed lists have old values. */
   #items({ items, schema }: RuleNode, value: readonly unknown[], before: readonly unknown[], isSame: Sameness): void {
     if (items === undefined) return;
     const earlier = earlierItems(schema, before);
@@ -170,7 +170,7 @@ class RuleRun {
     const made = message === undefined || 'fault' in message ? undefined : this.#made(message.run(variables), type);
     const detail = made ?? (rule.message === undefined ? `failed rule: ${name}` : name);
     if (this.#left < 0) return;
-    // What was wrong before and is as it was may stay so.
+    // Ratcheting: an existing error in an unchanged value is only a warning.
     if (!isTransition && isSame()) this.#warnings.push(detail);
     else this.#tell(rule.reason, path, value, detail);
   }
@@ -181,7 +181,7 @@ class RuleRun {
     return text === '' || text.includes('\n') || text.length > madeMessageMax ? undefined : text;
   }
 
-  /** Whether there is still some left. */
+  /** Charges the cost, and returns whether the budget covered it. */
   #spend(cost: number, type: string): boolean {
     if (cost <= this.#left) {
       this.#left -= cost;

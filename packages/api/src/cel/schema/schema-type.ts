@@ -14,7 +14,7 @@ import {
 import type { DataType } from '../check/data-type.ts';
 import { type RuleSchema, valueSchema } from './rule-schema.ts';
 
-/** Bytes of the largest request, as Kubernetes takes them: they bound what a schema leaves open. */
+/** The maximum request size that Kubernetes assumes. It bounds the sizes that a schema leaves open. */
 export const requestBytesMax: number = 3 * 1024 * 1024;
 
 const keywords: ReadonlySet<string> = new Set(
@@ -29,7 +29,7 @@ const escapes: Readonly<Record<string, string>> = {
   '/': '__slash__',
 };
 
-/** How expressions write the name of a field: `a-b` is `a__dash__b`. Undefined for names that they cannot write. */
+/** Escapes a field name for expressions: `a-b` becomes `a__dash__b`. Undefined if the name cannot be escaped. */
 export function expressionName(field: string): string | undefined {
   if (keywords.has(field)) return `__${field}__`;
   return /^[a-zA-Z_./-][\w./-]*$/.test(field) ? field.replace(/__|[-./]/g, (part) => escapes[part] ?? part) : undefined;
@@ -43,8 +43,9 @@ function simple(type: CelType, bytesMin: number, sizeMax = 0): DataType {
 }
 
 /**
- * The type of what a schema describes, undefined where it does not say enough for expressions to see it. At the root of an
- * object its names are always there, and nothing else of its metadata. `name` tells types of different places apart.
+ * The CEL type of a schema; undefined if the schema is too unspecific. At the root of an object, `apiVersion`, `kind`,
+ * `metadata.name` and `metadata.generateName` are always accessible, but no other metadata. `name` distinguishes the
+ * types of different locations.
  */
 export function schemaType(schema: RuleSchema, isRoot: boolean, name = 'self'): DataType | undefined {
   if (schema['x-kubernetes-int-or-string'] === true)
@@ -74,7 +75,10 @@ function partType(schema: RuleSchema, name: string): DataType | undefined {
   return data !== undefined && schema.nullable === true ? { ...data, isNullable: true } : data;
 }
 
-/** A value without a type, or a list or map of such. Expressions cannot name it, but it counts when the objects around it are compared. */
+/**
+ * An untyped value, or a list or map of such values. Expressions cannot access it, but it counts when its parents are
+ * compared.
+ */
 function unseenData(schema: RuleSchema): DataType {
   const isNullable = schema.nullable === true;
   const part = schema.items ?? valueSchema(schema);
@@ -102,7 +106,7 @@ function listData(schema: RuleSchema, items: RuleSchema, name: string): DataType
 function mapData(schema: RuleSchema, values: RuleSchema, name: string): DataType | undefined {
   const element = partType(values, `${name}.@elem`);
   if (element === undefined) return undefined;
-  // A key, its quotes, a colon and a comma stand with each value.
+  // Each value also needs a key, its quotes, a colon and a comma.
   const sizeMax = Number(schema.maxProperties ?? Math.floor((requestBytesMax - 2) / (element.bytesMin + 6)));
   return { type: mapType(stringType, element.type), element, bytesMin: 2, sizeMax };
 }

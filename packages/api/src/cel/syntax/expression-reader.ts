@@ -4,17 +4,17 @@ import { foldFrom } from './macro.ts';
 import type { ExpressionFault } from './syntax-fault.ts';
 import { type Token, TokenReader } from './token-reader.ts';
 
-/** Longer expressions are refused before they are read. */
+/** Longer expressions are rejected before parsing. */
 const expressionLengthMax = 100_000;
 /** How deep parentheses, lists and chains of operators may be nested. */
 const expressionDepthMax = 250;
 
-/** Words that languages like to have for themselves. They may follow a dot, but be no variable. */
+/** Reserved words. They may follow a dot, but cannot be variable names. */
 const reserved: ReadonlySet<string> = new Set(
   'as break const continue else for function if import let loop package namespace return var void while'.split(' '),
 );
 
-/** From what binds least to what binds most; `&&` and `||` have levels of their own above these. */
+/** The binary operators, from lowest to highest precedence. */
 const levels: readonly ReadonlySet<string>[] = [
   new Set(['||']),
   new Set(['&&']),
@@ -26,7 +26,7 @@ const levels: readonly ReadonlySet<string>[] = [
 const intMin = -(2n ** 63n);
 const intMax = 2n ** 63n - 1n;
 
-/** Throws an `ExpressionFault` that names the place. */
+/** Throws an `ExpressionFault` with the position of the error. */
 export function readExpression(text: string): Expression {
   return new ExpressionReader(text).whole();
 }
@@ -41,7 +41,7 @@ class ExpressionReader {
     if (text.length > expressionLengthMax)
       throw this.#tokens.fault(
         0,
-        `expression is ${text.length} characters long, at most ${expressionLengthMax} are read`,
+        `expression is ${text.length} characters long, the limit is ${expressionLengthMax}`,
       );
     this.#now = this.#tokens.next();
   }
@@ -180,7 +180,7 @@ class ExpressionReader {
     return { optional, at, name, value: this.#expression() };
   }
 
-  /** To the closing sign; a comma may stand before it. */
+  /** Parses items up to the closing token. A trailing comma is allowed. */
   #list<T>(closing: string, item: () => T): readonly T[] {
     const items: T[] = [];
     while (!this.#take(closing)) {
@@ -225,7 +225,7 @@ class ExpressionReader {
   }
 
   #tooDeep(at: number): ExpressionFault {
-    return this.#fault(at, `expression is nested more than ${expressionDepthMax} deep`);
+    return this.#fault(at, `expression is nested more than ${expressionDepthMax} levels deep`);
   }
 
   #unexpected(wanted: string): ExpressionFault {

@@ -1,11 +1,11 @@
 import type { Uint } from '../value/cel-value.ts';
 
-/** A constant as it stands in the text. */
+/** A literal value. */
 export type Literal = null | boolean | bigint | number | string | Uint8Array | Uint;
 
 /**
- * An expression as it was read. `at` is where in the text its meaning hangs: the name of a function, the sign of an operator.
- * Operators are calls of functions with names such as `_+_` and `_[_]`.
+ * A parsed expression. `at` is the offset of its function name or operator in the source. Operators are calls of
+ * functions with names such as `_+_` and `_[_]`.
  */
 export type Expression =
   | { readonly kind: 'literal'; readonly at: number; readonly value: Literal }
@@ -32,7 +32,7 @@ export interface Call {
   readonly kind: 'call';
   readonly at: number;
   readonly name: string;
-  /** Of `target.name(…)`. */
+  /** The receiver in `target.name(…)`. */
   readonly target?: Expression;
   readonly parts: readonly Expression[];
 }
@@ -70,9 +70,9 @@ export interface Fold {
   readonly at: number;
   readonly fold: FoldKind;
   readonly range: Expression;
-  /** One for the item (of maps: the key), or two for index or key, and value. */
+  /** One variable for the item (for maps, the key), or two for the index or key and the value. */
   readonly variables: readonly [string, string?];
-  /** Only items for which it holds. */
+  /** Only items that satisfy it are processed. */
   readonly filter?: Expression;
   readonly body: Expression;
 }

@@ -31,7 +31,7 @@ const macros: Readonly<Record<string, Macro>> = {
   'transformMapEntry/4': { fold: 'to-entries', variables: 2, filters: true },
 };
 
-/** The call of a method, or what it means when its name is that of a macro. */
+/** Returns a method call, or its expansion if it is a macro. */
 export function foldFrom(
   target: Expression,
   name: string,

@@ -1,10 +1,10 @@
 import type { ExpressionFault } from './syntax-fault.ts';
 
 export interface QuotedForm {
-  /** Backslashes stand for themselves. */
+  /** Backslashes are literal. */
   readonly isRaw: boolean;
   readonly isBytes: boolean;
-  /** Where the text begins, with its prefix. */
+  /** The offset of the literal, including its prefix. */
   readonly start: number;
   fault(at: number, detail: string): ExpressionFault;
 }
@@ -31,7 +31,7 @@ const numbered: Readonly<Record<string, readonly [count: number, base: number]>>
   U: [8, 16],
 };
 
-/** Reads from behind the opening quote to behind the closing one. */
+/** Reads from after the opening quote through the closing quote. */
 export function readQuoted(
   text: string,
   from: number,
@@ -51,7 +51,7 @@ export function readQuoted(
     if (character === undefined || (character === '\n' && quote.length === 1))
       throw form.fault(form.start, `token recognition error at: '${text.slice(form.start, at)}'`);
     if (character !== '\\' || form.isRaw) {
-      // A raw text keeps the backslash, and a quote behind it does not end it.
+      // A raw string keeps the backslash, and a quote after it does not terminate the string.
       const taken = character === '\\' ? text.slice(at, at + 2) : String.fromCodePoint(text.codePointAt(at) ?? 0);
       add(taken);
       at += taken.length;
@@ -74,7 +74,7 @@ export function readQuoted(
     const isCharacter = code <= 0x10_ffff && !(code >= 0xd800 && code <= 0xdfff);
     if (!isWhole || !isCharacter || (form.isBytes && count > 3))
       throw form.fault(at, `invalid escape sequence '\\${letter}${digits}'`);
-    // In bytes, \x and octal digits name a byte; in texts, a character.
+    // In bytes, \x and octal digits name a byte; in strings, a character.
     if (form.isBytes) bytes.push(code);
     else value += String.fromCodePoint(code);
     at = start + count;

@@ -1,4 +1,4 @@
-/** What is wrong with the text of an expression, and where. */
+/** A compile error in an expression, with its position. */
 export class ExpressionFault extends Error {
   constructor(text: string, at: number, detail: string) {
     super(`ERROR: <input>:${place(text, at)}: ${detail}`);

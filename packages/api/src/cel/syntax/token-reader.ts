@@ -17,7 +17,7 @@ const sign = /==|!=|<=|>=|&&|\|\||[-+*/%<>!?:.,()[\]{}]/y;
 
 const uintMax = 2n ** 64n - 1n;
 
-/** Cuts the text of an expression into tokens, one at a time. */
+/** The lexer: returns the tokens of an expression one at a time. */
 export class TokenReader {
   readonly text: string;
   #at = 0;

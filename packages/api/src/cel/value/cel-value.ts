@@ -1,4 +1,4 @@
-/** What expressions compute with. Whole numbers (`int`) are bigints, others (`double`) numbers. */
+/** A run-time value. `int` is a bigint, and `double` is a number. */
 export type CelValue =
   | null
   | boolean
@@ -16,7 +16,7 @@ export type CelValue =
   | OpaqueValue
   | Failure;
 
-/** A whole number of the type `uint`. */
+/** A value of type `uint`. */
 export class Uint {
   readonly value: bigint;
 
@@ -25,7 +25,7 @@ export class Uint {
   }
 }
 
-/** A moment, in nanoseconds since the Unix epoch. */
+/** Nanoseconds since the Unix epoch. */
 export class Timestamp {
   readonly nanos: bigint;
 
@@ -52,7 +52,7 @@ export class Optional {
   }
 }
 
-/** What `type(value)` answers. */
+/** The result of `type(value)`. */
 export class TypeName {
   readonly name: string;
 
@@ -61,7 +61,7 @@ export class TypeName {
   }
 }
 
-/** An evaluation that went wrong. It is a value, since `true || failure` is true. */
+/** An evaluation error. It is a value, because `true || failure` is true. */
 export class Failure {
   readonly message: string;
 
@@ -70,25 +70,25 @@ export class Failure {
   }
 }
 
-/** A value of a type that only functions look into, such as a quantity. */
+/** A value that only functions can inspect, such as a quantity. */
 export abstract class OpaqueValue {
   /** e.g. `kubernetes.Quantity`. */
   abstract readonly type: string;
   /** The same for equal values of the type. */
   abstract readonly identity: string;
-  /** What it counts for in the cost of a call. */
+  /** Its size for cost calculations. */
   readonly size: number = 1;
 }
 
 export abstract class ListValue implements Iterable<CelValue> {
   abstract readonly size: number;
 
-  /** Why it can be neither compared nor added to. */
+  /** The error if the list can be neither compared nor concatenated. */
   get setFailure(): Failure | undefined {
     return undefined;
   }
 
-  /** The item at a place between 0 and `size`. */
+  /** The item at an index below `size`. */
   abstract at(index: number): CelValue;
 
   *[Symbol.iterator](): Iterator<CelValue> {
@@ -96,8 +96,8 @@ export abstract class ListValue implements Iterable<CelValue> {
   }
 
   /**
-   * Of sets and of lists whose items have keys: a text that tells items apart. Such lists are equal in any order, and hold an
-   * item once when they are added up. Undefined for all others.
+   * For sets and keyed lists, a string that identifies an item; undefined for other lists. Such lists are equal
+   * regardless of order, and concatenation drops duplicates.
    */
   itemKey(_item: CelValue): string | undefined {
     return undefined;
@@ -122,20 +122,20 @@ export class PlainList extends ListValue {
 }
 
 export abstract class MapValue {
-  /** Of objects, the name of their type. */
+  /** For objects, the name of their type. */
   readonly type: string = 'map';
   abstract readonly size: number;
 
   abstract get(key: CelValue): CelValue | undefined;
   abstract keys(): Iterable<CelValue>;
 
-  /** Whether it equals another, where that depends on more than expressions see. */
+  /** Overrides equality if it depends on fields that expressions cannot access. */
   equality(_other: MapValue): boolean | Failure | undefined {
     return undefined;
   }
 }
 
-/** A map as an expression writes it. Keys are equal across the types of numbers. */
+/** A map literal. Numeric keys are equal across numeric types. */
 export class PlainMap extends MapValue {
   readonly #entries = new Map<unknown, readonly [key: CelValue, value: CelValue]>();
   override readonly type: string;

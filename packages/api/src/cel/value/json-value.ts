@@ -8,7 +8,7 @@ import { allEqual, equality, identityText } from './value-order.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** Shows JSON to expressions without copying it. `data` is what the schema says of it, where there is one. */
+/** Wraps JSON as a CEL value without copying it. `data` is its schema type, if there is one. */
 export function jsonValue(value: unknown, data?: DataType): CelValue {
   if (data?.isOpen === true && value !== null) return jsonValue(value);
   if (data !== undefined && !hasType(value, data))
@@ -33,7 +33,7 @@ export function jsonValue(value: unknown, data?: DataType): CelValue {
   }
 }
 
-/** What was stored under an earlier schema may not. */
+/** A value that was stored under an earlier schema may have another type. */
 function hasType(value: unknown, { isNullable, type: { kind } }: DataType): boolean {
   if (value === null) return isNullable === true;
   if (Array.isArray(value)) return kind === 'list';
@@ -43,7 +43,7 @@ function hasType(value: unknown, { isNullable, type: { kind } }: DataType): bool
   return ['string', 'dyn', 'bytes', 'timestamp', 'duration'].includes(kind);
 }
 
-/** The way back; undefined for what JSON cannot say. */
+/** Converts a CEL value to JSON; undefined if JSON cannot represent it. */
 export function plainJson(value: CelValue): unknown {
   if (typeof value === 'bigint') return int64Of(value);
   if (value instanceof Uint) return int64Of(value.value);
@@ -58,7 +58,7 @@ export function plainJson(value: CelValue): unknown {
   return value === null || typeof value !== 'object' ? value : undefined;
 }
 
-/** Texts of some formats are more than texts. */
+/** Strings of some formats become bytes, timestamps or durations. */
 function textValue(text: string, { isDate, type: { kind } }: DataType): CelValue {
   switch (kind) {
     case 'bytes': {
@@ -74,7 +74,10 @@ function textValue(text: string, { isDate, type: { kind } }: DataType): CelValue
   }
 }
 
-/** Rules read a time otherwise than its format does: the zone or all of it may be missing, and letters must be capitals. */
+/**
+ * Rules parse times differently from format validation: the zone or the whole value may be missing, and letters must be
+ * uppercase.
+ */
 function timeValue(text: string): Timestamp | undefined {
   if (text === '') return new Timestamp(0n);
   return /[tz]/.test(text) ? undefined : (parseTimestamp(text) ?? parseTimestamp(`${text}Z`));
@@ -107,7 +110,7 @@ class JsonMap extends MapValue {
   }
 }
 
-/** An object whose schema names its fields: expressions see those, under names that they can write, unless they are null. */
+/** An object with declared fields. Expressions see its non-null fields under their escaped names. */
 class JsonObject extends MapValue {
   override readonly type = 'object';
   readonly #values: Fields;

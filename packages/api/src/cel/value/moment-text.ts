@@ -18,7 +18,7 @@ const durationMax = 2n ** 63n - 1n;
 const timestampMin = -62_135_596_800n * second;
 const timestampMax = 253_402_300_800n * second;
 
-/** `1h30m`, `1.5s`; undefined when it is none. */
+/** Parses `1h30m` or `1.5s`; undefined if it is invalid. */
 export function parseDuration(text: string): Duration | undefined {
   const parts = text.length > 64 ? null : durationShape.exec(text);
   if (parts === null) return undefined;
@@ -44,7 +44,10 @@ const unitWords: readonly (readonly [RegExp, bigint])[] = [
   [/^(?:w$|wks?$|week)/i, 604_800n * second],
 ];
 
-/** The format `duration` of schemas: also `3 days` and `P1D`, where each whole number before a unit counts and the rest is passed over. */
+/**
+ * The schema format `duration`, which also accepts `3 days` and `P1D`: every integer before a unit counts, and the rest
+ * is ignored.
+ */
 export function parseWordedDuration(text: string): Duration | undefined {
   const exact = parseDuration(text);
   if (exact !== undefined) return exact;
@@ -56,7 +59,7 @@ export function parseWordedDuration(text: string): Duration | undefined {
   return nanos === undefined ? undefined : new Duration(nanos > durationMax ? durationMax : nanos);
 }
 
-/** RFC 3339; undefined when it is none. */
+/** Parses RFC 3339; undefined if it is invalid. */
 export function parseTimestamp(text: string): Timestamp | undefined {
   const parts = /^([^.,]*)(?:[.,]([0-9]{1,9})[0-9]*)?([Zz]|[+-][0-9:]{5})$/.exec(text);
   const ms = parts === null ? undefined : parseTime(`${parts[1]}${parts[3]}`);
@@ -65,7 +68,7 @@ export function parseTimestamp(text: string): Timestamp | undefined {
     : timestampAt(BigInt(ms) * 1_000_000n + BigInt((parts?.[2] ?? '').padEnd(9, '0')));
 }
 
-/** Undefined outside of the years that texts can say. */
+/** Undefined outside the years 1 to 9999. */
 export function timestampAt(nanos: bigint): Timestamp | undefined {
   return nanos >= timestampMin && nanos < timestampMax ? new Timestamp(nanos) : undefined;
 }

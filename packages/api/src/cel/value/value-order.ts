@@ -17,10 +17,10 @@ export function equalValues(left: CelValue, right: CelValue): boolean {
   return equality(left, right) === true;
 }
 
-/** `left == right`. Values of different types are different, but numbers are compared by what they say: `dyn(1) == 1.0`. */
+/** `left == right`. Values of different types are unequal, but numbers are compared by value: `dyn(1) == 1.0`. */
 export function equality(left: CelValue, right: CelValue): boolean | Failure {
   if (left instanceof Failure) return left;
-  // Not even to itself is a list or map equal that holds NaN or what its schema forbids.
+  // A list or map that holds NaN or an invalid value is not even equal to itself.
   if (left instanceof ListValue) return right instanceof ListValue && equalLists(left, right);
   if (left instanceof MapValue) return right instanceof MapValue && (left.equality(right) ?? equalMaps(left, right));
   if (left === right) return true;
@@ -37,7 +37,7 @@ export function equality(left: CelValue, right: CelValue): boolean | Failure {
   return compareValues(left, right) === 0;
 }
 
-/** Less than 0, 0, or more; undefined when the two have no order. */
+/** Negative, zero or positive; undefined if the values are not comparable. */
 export function compareValues(left: CelValue, right: CelValue): number | undefined {
   const [one, other] = [numberIn(left), numberIn(right)];
   if (one !== undefined && other !== undefined) return order(one, other);
@@ -65,7 +65,7 @@ function nanosIn(value: CelValue): bigint | undefined {
   return value instanceof Timestamp || value instanceof Duration ? value.nanos : undefined;
 }
 
-/** By code points: JavaScript would put characters of two units before some of one. */
+/** Compares by code point. JavaScript's order would put surrogate pairs before some other characters. */
 function compareTexts(left: string, right: string): number {
   if (left === right) return 0;
   let at = 0;
@@ -81,7 +81,7 @@ function compareBytes(left: Uint8Array, right: Uint8Array): number {
   return (left[at] ?? -1) - (right[at] ?? -1);
 }
 
-/** The first answer that is not true. */
+/** The first result that is not true, or true. */
 export function allEqual<T>(parts: Iterable<T>, compare: (part: T) => boolean | Failure): boolean | Failure {
   for (const part of parts) {
     const answer = compare(part);
