@@ -1,5 +1,7 @@
-import { type ApiObject, kinds as builtInKinds, type Kind } from '@berth/api';
-import type { Consistency, Store } from '@berth/store';
+import { type Kind, notFound, resourceVersionTooLarge, type ApiObject, kinds as builtInKinds } from '@berth/api';
+import { type Consistency, type Store, StoreError } from '@berth/store';
+import { type ObjectName, type StoredBytes, Written } from './contract/stored-object.ts';
+import { storageKey } from './stored/resource-key.ts';
 import type { World } from '@berth/world';
 import { Admission } from './admission/admission.ts';
 import type { AdmissionStep } from './admission/admission-step.ts';
@@ -20,12 +22,11 @@ import { resourceQuotas } from './admission/resource-quotas.ts';
 import { runtimeClasses } from './admission/runtime-classes.ts';
 import { serviceEndpoints } from './admission/service-endpoints.ts';
 import { openPast } from './history/past.ts';
-import { KindDirectory } from './kind-directory.ts';
-import { listObjects, type ObjectPage } from './read/list-objects.ts';
-import { readBytes } from './read/read-object.ts';
-import type { ObjectName, Outcome, Registry } from './registry.ts';
+import { KindDirectory } from './contract/kind-directory.ts';
+import { listObjects } from './read/list-objects.ts';
+import type { ObjectPage } from './contract/list.ts';
+import type { Outcome, Registry } from './contract/registry.ts';
 import { type Doing, toApiError } from './stored/store-failure.ts';
-import { Written } from './stored/written.ts';
 import { storage } from './versions/sent-object.ts';
 import { showAll, showOne } from './versions/shown-objects.ts';
 import { applyToObject } from './write/apply-object.ts';
@@ -40,7 +41,7 @@ import { LargeSteps } from './write/large-steps.ts';
 import { applyPatch } from './write/patch-object.ts';
 import { confirmRequest } from './write/request-hearing.ts';
 import { applyScale, changeScale } from './write/scale-object.ts';
-import { Turns } from './write/turns.ts';
+import { Turns } from './transaction/turns.ts';
 import type { WriteParts } from './write/write-parts.ts';
 
 export interface RegistryOptions extends NetworkRanges {
@@ -157,4 +158,23 @@ function builtInSteps(options: RegistryOptions): readonly AdmissionStep[] {
     annotationAdmission(options.mayOverrideAnnotation),
     resourceQuotas(),
   ];
+}
+
+/** Reads the stored bytes of one object. */
+export async function readBytes(
+  store: Store,
+  kind: Kind,
+  name: ObjectName,
+  consistency: Consistency,
+): Promise<StoredBytes> {
+  try {
+    const { kvs } = await store.range({ from: storageKey(kind, name), consistency });
+    const [kv] = kvs;
+    if (kv === undefined) throw notFound({ group: kind.group, resource: kind.plural }, name.name);
+    return kv;
+  } catch (error) {
+    const early = error instanceof StoreError && error.code === 'not-yet' && consistency.kind === 'atLeast';
+    if (early) throw resourceVersionTooLarge(String(consistency.revision), String(store.status().revision));
+    throw error;
+  }
 }

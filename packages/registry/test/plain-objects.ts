@@ -1,8 +1,9 @@
 import type { ApiObject, Kind } from '@berth/api';
 import type { Consistency, Revision } from '@berth/store';
 import { selectionOf } from '../src/read/object-selection.ts';
-import type { DeleteRequest, ObjectName, Registry, StoredObject, WriteContext } from '../src/registry.ts';
-import { decodeStored } from '../src/stored/stored-object.ts';
+import type { DeleteRequest, Registry, WriteContext } from '../src/contract/registry.ts';
+import type { ObjectName, StoredObject } from '../src/contract/stored-object.ts';
+import { decodeStored } from '../src/contract/stored-object.ts';
 
 export interface ObjectRef extends ObjectName {
   /** `pods`, `deployments.apps`. */

@@ -1,8 +1,9 @@
 import type { FaultList, Kind } from '@berth/api';
-import type { ObjectName, StoredObject, WriteContext } from '../registry.ts';
-import type { Companions } from '../write/companions.ts';
-import type { ObjectDraft } from '../write/object-draft.ts';
-import type { StateReader } from '../write/state-reader.ts';
+import type { WriteContext } from '../contract/registry.ts';
+import type { ObjectName, StoredObject } from '../contract/stored-object.ts';
+import type { Companions } from '../transaction/companions.ts';
+import type { ObjectDraft } from '../transaction/object-draft.ts';
+import type { StateReader } from '../transaction/state-reader.ts';
 
 /**
  * What a request does to an object. `bind` assigns a pod to a node; `resize` changes the resources of a running pod.

@@ -1,7 +1,7 @@
 import { FaultList, type Kind } from '@berth/api';
-import type { StoredObject } from '../registry.ts';
-import type { Companions } from '../write/companions.ts';
-import { type ObjectDraft, refuse } from '../write/object-draft.ts';
+import type { StoredObject } from '../contract/stored-object.ts';
+import type { Companions } from '../transaction/companions.ts';
+import { type ObjectDraft, refuse } from '../transaction/object-draft.ts';
 import type { AdmissionRequest, AdmissionStep, WriteOperation } from './admission-step.ts';
 
 /** Runs the built-in admission steps in order. */

@@ -10,7 +10,7 @@ import {
   type PodSpec,
   resources,
 } from '@berth/api';
-import type { Requester } from '../registry.ts';
+import type { Requester } from '../contract/registry.ts';
 import type { AdmissionRequest, AdmissionStep } from './admission-step.ts';
 import { podTemplateOf, podTemplatePath } from './pod-templates.ts';
 

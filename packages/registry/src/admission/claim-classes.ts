@@ -9,10 +9,10 @@ import {
   resources,
   type StorageClass,
 } from '@berth/api';
-import type { StoredObject } from '../registry.ts';
+import type { StoredObject } from '../contract/stored-object.ts';
 import { storageKey, storageRange } from '../stored/resource-key.ts';
-import { decodeStored } from '../stored/stored-object.ts';
-import type { ObjectDraft } from '../write/object-draft.ts';
+import { decodeStored } from '../contract/stored-object.ts';
+import type { ObjectDraft } from '../transaction/object-draft.ts';
 import type { AdmissionStep } from './admission-step.ts';
 
 const { persistentVolumeClaims, storageClasses } = resources;

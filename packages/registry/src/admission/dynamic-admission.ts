@@ -1,5 +1,6 @@
 import type { AdmissionAttributes, AdmissionOperation, Kind, MergeType } from '@berth/api';
-import type { ObjectName, WriteContext } from '../registry.ts';
+import type { WriteContext } from '../contract/registry.ts';
+import type { ObjectName } from '../contract/stored-object.ts';
 
 /** A request as admission webhooks and policies see it. */
 export interface AdmissionSubject {

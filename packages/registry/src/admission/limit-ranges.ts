@@ -14,10 +14,10 @@ import {
   qosClass,
   resources,
 } from '@berth/api';
-import type { StoredObject } from '../registry.ts';
+import type { StoredObject } from '../contract/stored-object.ts';
 import { storageRange } from '../stored/resource-key.ts';
-import { decodeStored } from '../stored/stored-object.ts';
-import type { ObjectDraft } from '../write/object-draft.ts';
+import { decodeStored } from '../contract/stored-object.ts';
+import type { ObjectDraft } from '../transaction/object-draft.ts';
 import type { AdmissionRequest, AdmissionStep } from './admission-step.ts';
 
 const { limitRanges: limitRangeKind, persistentVolumeClaims, pods } = resources;

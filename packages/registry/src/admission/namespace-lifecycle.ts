@@ -1,6 +1,6 @@
 import { ApiError, forbidden, type Kind, type Namespace, notFound, resources } from '@berth/api';
 import { storageKey } from '../stored/resource-key.ts';
-import { decodeStored } from '../stored/stored-object.ts';
+import { decodeStored } from '../contract/stored-object.ts';
 import type { AdmissionStep } from './admission-step.ts';
 
 /** System namespaces, which cannot be deleted. */

@@ -4,8 +4,8 @@ import { ClusterIpAllocation } from '../allocation/cluster-ip-allocation.ts';
 import { defaultNodePorts, NodePortAllocation, type PortRange } from '../allocation/node-port-allocation.ts';
 import { PodCidrAllocation } from '../allocation/pod-cidr-allocation.ts';
 import { allocateForService, freeOfService } from '../allocation/service-allocation.ts';
-import type { StoredObject } from '../registry.ts';
-import type { ObjectDraft } from '../write/object-draft.ts';
+import type { StoredObject } from '../contract/stored-object.ts';
+import type { ObjectDraft } from '../transaction/object-draft.ts';
 import type { AdmissionStep } from './admission-step.ts';
 
 /** The ranges from which addresses and ports are allocated. They must be the same on all servers. */

@@ -1,5 +1,5 @@
 import { type Node, resources } from '@berth/api';
-import { writerOf } from '../write/object-draft.ts';
+import { writerOf } from '../transaction/object-draft.ts';
 import type { AdmissionStep } from './admission-step.ts';
 
 const notReady = { key: 'node.kubernetes.io/not-ready', effect: 'NoSchedule' };

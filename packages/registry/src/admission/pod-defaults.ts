@@ -8,9 +8,9 @@ import {
   systemPriorities,
 } from '@berth/api';
 import { storageKey, storageRange } from '../stored/resource-key.ts';
-import { decodeStored } from '../stored/stored-object.ts';
-import type { ObjectDraft } from '../write/object-draft.ts';
-import type { StateReader } from '../write/state-reader.ts';
+import { decodeStored } from '../contract/stored-object.ts';
+import type { ObjectDraft } from '../transaction/object-draft.ts';
+import type { StateReader } from '../transaction/state-reader.ts';
 import type { AdmissionStep } from './admission-step.ts';
 import { withTokenVolume } from './token-volume.ts';
 

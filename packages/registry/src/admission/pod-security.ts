@@ -12,10 +12,10 @@ import {
   podViolationText,
   resources,
 } from '@berth/api';
-import type { StoredObject } from '../registry.ts';
+import type { StoredObject } from '../contract/stored-object.ts';
 import { storageKey, storageRange } from '../stored/resource-key.ts';
-import { decodeStored } from '../stored/stored-object.ts';
-import type { ObjectDraft } from '../write/object-draft.ts';
+import { decodeStored } from '../contract/stored-object.ts';
+import type { ObjectDraft } from '../transaction/object-draft.ts';
 import type { AdmissionRequest, AdmissionStep } from './admission-step.ts';
 import { podTemplateOf, podTemplatePath } from './pod-templates.ts';
 

@@ -1,7 +1,7 @@
 import type { ResourceQuota, Stored } from '@berth/api';
 import { type Operation, prefixRange } from '@berth/store';
 import { nextKey } from '../stored/resource-key.ts';
-import type { Companions } from '../write/companions.ts';
+import type { Companions } from '../transaction/companions.ts';
 
 /** The expected state of a quota once all pending writes have been committed. */
 export interface Foreseen {

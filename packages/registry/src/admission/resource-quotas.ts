@@ -20,9 +20,9 @@ import {
   sumOfAmounts,
 } from '@berth/api';
 import { storageKey, storageRange } from '../stored/resource-key.ts';
-import { decodeStored } from '../stored/stored-object.ts';
-import type { StateReader } from '../write/state-reader.ts';
-import { Turns } from '../write/turns.ts';
+import { decodeStored } from '../contract/stored-object.ts';
+import type { StateReader } from '../transaction/state-reader.ts';
+import { Turns } from '../transaction/turns.ts';
 import type { AdmissionRequest, AdmissionStep } from './admission-step.ts';
 import { type Foreseen, forgetChains, QuotasUnderWay } from './quotas-under-way.ts';
 

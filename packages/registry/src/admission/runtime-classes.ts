@@ -9,7 +9,7 @@ import {
   type Stored,
 } from '@berth/api';
 import { storageKey } from '../stored/resource-key.ts';
-import { decodeStored } from '../stored/stored-object.ts';
+import { decodeStored } from '../contract/stored-object.ts';
 import type { AdmissionStep } from './admission-step.ts';
 
 type Amounts = Readonly<Record<string, string>>;

@@ -1,6 +1,6 @@
 import { type FaultList, internalError } from '@berth/api';
-import type { Companions } from '../write/companions.ts';
-import { AllocationPool, type Candidates } from './allocation-pool.ts';
+import type { Companions } from '../transaction/companions.ts';
+import { AllocationPool, type Candidates } from '../transaction/allocation-pool.ts';
 import { containsAddress, formatIpv4, type Ipv4Range, parseIpv4, parseIpv4Range } from './ipv4-range.ts';
 
 const addresses = new AllocationPool('cluster-ips');

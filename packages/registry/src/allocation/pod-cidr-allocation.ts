@@ -1,7 +1,7 @@
 import { type FaultList, internalError } from '@berth/api';
 import type { Clock } from '@berth/world';
-import type { Companions } from '../write/companions.ts';
-import { AllocationPool } from './allocation-pool.ts';
+import type { Companions } from '../transaction/companions.ts';
+import { AllocationPool } from '../transaction/allocation-pool.ts';
 import { formatIpv4, type Ipv4Range, parseIpv4Range } from './ipv4-range.ts';
 
 /** Every node gets a /24 for its pods. */

@@ -1,5 +1,5 @@
 import { type FaultList, getsNodePorts, needsHealthCheckPort, type ServicePort, type ServiceSpec } from '@berth/api';
-import type { Companions } from '../write/companions.ts';
+import type { Companions } from '../transaction/companions.ts';
 import type { ClusterIpAllocation } from './cluster-ip-allocation.ts';
 import type { NodePortAllocation } from './node-port-allocation.ts';
 

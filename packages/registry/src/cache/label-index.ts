@@ -1,4 +1,4 @@
-import type { StoredObject } from '../registry.ts';
+import type { StoredObject } from '../contract/stored-object.ts';
 import { OrderedObjects } from './ordered-objects.ts';
 
 const nothing: readonly StoredObject[] = Object.freeze([]);

@@ -9,9 +9,9 @@ import {
   type WatchEnd,
 } from '@berth/store';
 import type { World } from '@berth/world';
-import type { StoredObject } from '../registry.ts';
+import type { StoredObject } from '../contract/stored-object.ts';
 import { objectKey, parseStorageKey } from '../stored/resource-key.ts';
-import { decodeStored } from '../stored/stored-object.ts';
+import { decodeStored } from '../contract/stored-object.ts';
 import { type KindCache, ObjectIndex } from './object-index.ts';
 
 /** A change of one object. `before` is absent for a creation, `after` for a deletion. */

@@ -10,7 +10,7 @@ import {
   resources,
   type Stored,
 } from '@berth/api';
-import type { StoredObject } from '../registry.ts';
+import type { StoredObject } from '../contract/stored-object.ts';
 import { LabelIndex } from './label-index.ts';
 import { OrderedObjects } from './ordered-objects.ts';
 

@@ -1,4 +1,4 @@
-import type { StoredObject } from '../registry.ts';
+import type { StoredObject } from '../contract/stored-object.ts';
 
 /** A map of objects that lists them sorted by key. The list is built on demand and cached until the next change. */
 export class OrderedObjects {

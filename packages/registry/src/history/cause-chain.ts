@@ -1,25 +1,10 @@
-import { type Revision, revision, type Store, StoreError, type StoreEvent, type Transaction } from '@berth/store';
-import type { KindDirectory } from '../kind-directory.ts';
-import type { StoredObject } from '../registry.ts';
+import type { ContainerStatus, Node, Pod } from '@berth/api';
+import { type StoreEvent, type Revision, revision, type Store, StoreError, type Transaction } from '@berth/store';
 import { parseStorageKey, storageKey } from '../stored/resource-key.ts';
-import { decodeStored } from '../stored/stored-object.ts';
+import { decodeStored, type StoredObject } from '../contract/stored-object.ts';
+import type { Origin, CauseChain, PastChange } from '../contract/history.ts';
+import type { KindDirectory } from '../contract/kind-directory.ts';
 import { type Cause, parseCause } from './cause.ts';
-import { faultOf } from './fault.ts';
-import type { PastChange } from './past-changes.ts';
-
-/** The root cause at the end of a cause chain. */
-export type Origin =
-  | { readonly kind: 'person' | 'timer' | 'server' }
-  /** A failure, described in one sentence. */
-  | { readonly kind: 'fault'; readonly message: string }
-  /** Earlier changes have been compacted. */
-  | { readonly kind: 'forgotten' };
-
-export interface CauseChain {
-  /** The requested change, followed by the cause of each step. */
-  readonly steps: readonly PastChange[];
-  readonly origin: Origin;
-}
 
 /** Far more steps than any rollout takes from the user's change to its last pod. */
 const stepsMax = 200;
@@ -46,8 +31,8 @@ export async function causeChain(store: Store, kinds: KindDirectory, change: Pas
 }
 
 function originOf({ event }: PastChange, { kind, trigger }: Cause): Origin | undefined {
-  const fault = faultOf(event);
-  if (fault !== undefined) return { kind: 'fault', message: fault };
+  const failure = faultOf(event);
+  if (failure !== undefined) return { kind: 'fault', message: failure };
   if (kind === 'user') return { kind: 'person' };
   if (trigger?.kind === 'node') return { kind: 'fault', message: 'a node agent connected or disconnected' };
   return trigger?.kind === 'timer' && trigger.since === undefined ? { kind: 'timer' } : undefined;
@@ -113,4 +98,41 @@ async function lastChange(store: Store, key: string, at: Revision): Promise<Past
     if (error instanceof StoreError && error.code === 'compacted') return undefined;
     throw error;
   }
+}
+
+/** Describes the failure that a change reports, if any: a terminated container, a failed pod or a lost node. */
+export function faultOf(event: StoreEvent): string | undefined {
+  if (event.kind !== 'put' || event.previous === undefined) return undefined;
+  const resource = parseStorageKey(event.kv.key)?.resource;
+  if (resource === 'pods') return podFault(decodeStored<Pod>(event.previous), decodeStored<Pod>(event.kv));
+  if (resource === 'nodes') return nodeFault(decodeStored<Node>(event.previous), decodeStored<Node>(event.kv));
+  return undefined;
+}
+
+function podFault(before: Pod, { metadata, spec, status }: Pod): string | undefined {
+  const place = spec.nodeName === undefined ? '' : ` on ${spec.nodeName}`;
+  if (status?.reason === 'NodeLost' && before.status?.reason !== 'NodeLost')
+    return `node ${spec.nodeName ?? ''} was lost while it ran pod ${metadata.name}`;
+  const earlier = new Map(before.status?.containerStatuses?.map((container) => [container.name, container]));
+  for (const container of status?.containerStatuses ?? []) {
+    const ended = newlyEnded(earlier.get(container.name), container);
+    if (ended === undefined || (ended.exitCode === 0 && ended.reason === 'Completed')) continue;
+    return `container ${container.name} of pod ${metadata.name} terminated${place}: ${ended.reason ?? 'Error'}, exit code ${ended.exitCode}`;
+  }
+  if (status?.phase !== 'Failed' || before.status?.phase === 'Failed') return undefined;
+  const why = [status.reason, status.message].filter((text) => text !== undefined && text !== '').join(', ');
+  return `pod ${metadata.name} failed${place}${why === '' ? '' : `: ${why}`}`;
+}
+
+function newlyEnded(before: ContainerStatus | undefined, { lastState, restartCount, state }: ContainerStatus) {
+  if (state?.terminated !== undefined) return before?.state?.terminated === undefined ? state.terminated : undefined;
+  return restartCount > (before?.restartCount ?? 0) && before?.state?.terminated === undefined
+    ? lastState?.terminated
+    : undefined;
+}
+
+function nodeFault(before: Node, after: Node): string | undefined {
+  const [was, is] = [before, after].map(({ status }) => status?.conditions?.find(({ type }) => type === 'Ready'));
+  if (was?.status !== 'True' || is === undefined || is.status === 'True') return undefined;
+  return `node ${after.metadata.name} is no longer ready: ${is.message ?? is.reason ?? is.status}`;
 }

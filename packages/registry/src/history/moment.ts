@@ -1,11 +1,6 @@
+import type { Moment } from '../contract/history.ts';
 import { ApiError, badRequest, parseTime } from '@berth/api';
 import { type Consistency, type Revision, revision, type Store, StoreError } from '@berth/store';
-
-/** A point in history: the state at `revision`, as of the time `wallMs`. */
-export interface Moment {
-  readonly revision: Revision;
-  readonly wallMs: number;
-}
 
 /**
  * Resolves a revision or an RFC 3339 time. Rejects with 410, naming the oldest retained revision, if it is before the

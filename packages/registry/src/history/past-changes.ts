@@ -1,48 +1,8 @@
-import {
-  boundedRange,
-  type Consistency,
-  gapAt,
-  inRange,
-  type KeyRange,
-  type Revision,
-  revision,
-  type Store,
-  StoreError,
-  type StoreEvent,
-  type Transaction,
-} from '@berth/store';
+import type { PastChange, PastChangesRequest, PastChanges } from '../contract/history.ts';
+import { boundedRange, gapAt, inRange, revision, type Store, StoreError, type StoreEvent, type Transaction } from '@berth/store';
 import { parseCause } from './cause.ts';
 import { keyOf } from './cause-chain.ts';
 import { present } from './moment.ts';
-
-/** One change of one key. */
-export interface PastChange {
-  readonly revision: Revision;
-  readonly wallMs: number;
-  readonly cause: string;
-  readonly event: StoreEvent;
-}
-
-export interface PastChangesRequest extends KeyRange {
-  /** Filters the changes in the range. Excluded changes do not count towards the limit. */
-  readonly wants?: (change: PastChange) => boolean | Promise<boolean>;
-  /** Only changes with this kind of cause: `user`, `controller`… */
-  readonly by?: string;
-  /** Only changes before this revision. Default: up to the current revision. */
-  readonly before?: Revision;
-  /** Only changes after this revision. Default: the whole retained history. */
-  readonly after?: Revision;
-  readonly fresh: Consistency;
-  /** The number of changes to return. The last transaction is returned in full, so there may be a few more. */
-  readonly limit: number;
-}
-
-export interface PastChanges {
-  /** Newest first. */
-  readonly changes: readonly PastChange[];
-  /** There may be more changes before this revision. Absent if the retained history has no more. */
-  readonly before?: Revision;
-}
 
 /** The maximum number and size of transactions read at once. A single transaction may be larger. */
 const blockTransactions = 256;

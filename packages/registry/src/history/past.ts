@@ -1,34 +1,14 @@
+import { type KeyValue, type Revision, type Store, StoreError } from '@berth/store';
+import type { Past } from '../contract/history.ts';
 import { type ApiObject, type Kind, notFound } from '@berth/api';
-import type { Consistency, Revision, Store } from '@berth/store';
 import type { World } from '@berth/world';
-import type { KindDirectory } from '../kind-directory.ts';
-import type { ObjectName } from '../registry.ts';
+import type { KindDirectory } from '../contract/kind-directory.ts';
+import { type ObjectName, Written } from '../contract/stored-object.ts';
 import { storageKey } from '../stored/resource-key.ts';
 import { toApiError } from '../stored/store-failure.ts';
-import { Written } from '../stored/written.ts';
-import { type CauseChain, causeChain } from './cause-chain.ts';
-import { findMoment, type Moment, oldestMoment } from './moment.ts';
-import { type PastChanges, type PastChangesRequest, pastChanges } from './past-changes.ts';
-import { valueAt } from './past-value.ts';
-
-/** Reads the retained history of the store. Methods reject with an `ApiError`, like those of the registry. */
-export interface Past {
-  /**
-   * Resolves a revision or an RFC 3339 time. Rejects with 410 if it was compacted, and with 400 if it is in the future.
-   */
-  moment(text: string, fresh: Consistency): Promise<Moment>;
-  /** The start of the retained history, but not before `notBefore`; undefined if there are no changes yet. */
-  oldest(notBefore?: Revision): Promise<Moment | undefined>;
-  read<T extends ApiObject>(kind: Kind<T>, name: ObjectName, at: Revision): Promise<Written<T>>;
-  /** The changes of the keys in a range, newest first. */
-  changes(request: PastChangesRequest): Promise<PastChanges>;
-  /** The cause chain of an object's last change between two revisions; 404 if there is no such change. */
-  causes(
-    kind: Kind,
-    name: ObjectName,
-    bounds: Pick<PastChangesRequest, 'after' | 'before' | 'fresh'>,
-  ): Promise<CauseChain>;
-}
+import { causeChain } from './cause-chain.ts';
+import { findMoment, oldestMoment } from './moment.ts';
+import { pastChanges } from './past-changes.ts';
 
 export function openPast(store: Store, world: World, kinds: KindDirectory): Past {
   return {
@@ -63,5 +43,34 @@ async function refusing<R>(run: () => Promise<R>): Promise<R> {
     return await run();
   } catch (error) {
     throw toApiError(error, 'read');
+  }
+}
+
+/** Beyond this many versions of one key, a range read at the old revision is cheaper. */
+const stepsMax = 200;
+
+/**
+ * Reads one key at a past revision by following its versions backwards. An object that rarely changes is found quickly,
+ * regardless of the revision's age and of other writes since.
+ */
+export async function valueAt(store: Store, key: string, at: Revision): Promise<KeyValue | undefined> {
+  const consistency = { kind: 'atLeast', revision: at } as const;
+  let [version] = (await store.range({ from: key, consistency })).kvs;
+  for (let steps = 0; version !== undefined && steps < stepsMax; steps++) {
+    if (version.modRevision <= at) return version;
+    version = await versionBefore(store, version);
+  }
+  // The key was deleted, recreated or changed very often.
+  return (await store.range({ from: key, revision: at, consistency })).kvs[0];
+}
+
+async function versionBefore(store: Store, { key, modRevision }: KeyValue): Promise<KeyValue | undefined> {
+  try {
+    const [transaction] = (await store.history({ from: modRevision, limit: 1 })).transactions;
+    if (transaction?.revision !== modRevision) return undefined;
+    return transaction.events.find((event) => event.kind === 'put' && event.kv.key === key)?.previous;
+  } catch (error) {
+    if (error instanceof StoreError && error.code === 'compacted') return undefined;
+    throw error;
   }
 }

@@ -1,30 +1,10 @@
+import type { ObjectPage, ListOptions, Selection } from '../contract/list.ts';
 import { ApiError, badRequest, continueExpired, resourceVersionTooLarge } from '@berth/api';
-import {
-  type Consistency,
-  type KeyRange,
-  type KeyValue,
-  type RangeResponse,
-  type Revision,
-  type Store,
-  StoreError,
-} from '@berth/store';
+import { type Consistency, type KeyRange, type KeyValue, type RangeResponse, type Revision, type Store, StoreError } from '@berth/store';
 import { nextKey } from '../stored/resource-key.ts';
-import { decodeStored } from '../stored/stored-object.ts';
+import { decodeStored } from '../contract/stored-object.ts';
 import { showAll } from '../versions/shown-objects.ts';
 import { type ContinuePoint, decodeContinue, encodeContinue } from './continue-token.ts';
-import type { ListOptions } from './list-options.ts';
-import type { Selection } from './object-selection.ts';
-
-/** One page of a list, as stored bytes. */
-export interface ObjectPage {
-  /** The revision that all pages of the list share. */
-  readonly revision: Revision;
-  readonly items: readonly KeyValue[];
-  /** Token of the next page. */
-  readonly continue?: string;
-  /** Items beyond this page; unknown when a selector was given. */
-  readonly remaining?: number;
-}
 
 /** The number of keys read at once while scanning for selector matches. */
 const scanKeys = 1_000;

@@ -1,25 +1,6 @@
+import type { VersionMatch, ListOptions, WatchOptions } from '../contract/list.ts';
 import { badRequest, FaultList, type Int64, int64Of, invalid } from '@berth/api';
 import { type Revision, revision } from '@berth/store';
-
-type VersionMatch = 'Exact' | 'NotOlderThan';
-
-/** The validated query parameters of a list or watch request. */
-export interface ListOptions {
-  readonly labelSelector?: string;
-  readonly fieldSelector?: string;
-  /** Items per page; absent: all. */
-  readonly limit?: number;
-  readonly continue?: string;
-  /** 0 means any state, however old. */
-  readonly resourceVersion?: Revision;
-  readonly resourceVersionMatch?: VersionMatch;
-}
-
-export interface WatchOptions extends ListOptions {
-  readonly allowWatchBookmarks: boolean;
-  readonly sendInitialEvents?: boolean;
-  readonly timeoutSeconds?: number;
-}
 
 export type Query = Readonly<Record<string, string | readonly string[] | undefined>>;
 

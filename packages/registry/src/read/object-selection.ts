@@ -1,35 +1,8 @@
-import {
-  type ApiObject,
-  badRequest,
-  type FieldRequirements,
-  fieldReader,
-  type Kind,
-  type LabelRequirements,
-  matchesFields,
-  matchesLabels,
-  parseFieldQuery,
-  parseLabelQuery,
-  SelectorError,
-  unselectableFields,
-} from '@berth/api';
-import type { KeyRange, Revision } from '@berth/store';
-import type { StoredObject } from '../registry.ts';
+import type { Selection } from '../contract/list.ts';
+import { type ApiObject, badRequest, type FieldRequirements, fieldReader, type Kind, type LabelRequirements, matchesFields, matchesLabels, parseFieldQuery, parseLabelQuery, SelectorError, unselectableFields } from '@berth/api';
+import type { KeyRange } from '@berth/store';
+import type { StoredObject } from '../contract/stored-object.ts';
 import { storageKey, storageRange } from '../stored/resource-key.ts';
-
-/** The objects that a list, watch or deletecollection request selects. */
-export interface Selection {
-  /** The keys to read: the whole kind, one namespace or one object. */
-  readonly range: KeyRange;
-  /** Absent if all objects in the range match, in which case none needs to be parsed. */
-  readonly selects?: (object: StoredObject) => boolean;
-  /**
-   * Whether the client may read the state at a past revision. If not, the revision is treated as compacted. Default:
-   * true.
-   */
-  isReadableAt?(at: Revision): Promise<boolean>;
-  /** Present when objects must be converted to this kind by a webhook before `selects` sees them. */
-  readonly convertedTo?: Kind;
-}
 
 export interface SelectionRequest {
   readonly namespace?: string;

@@ -1,7 +1,7 @@
 import type { Revision, StoreEvent } from '@berth/store';
-import type { StoredObject } from '../registry.ts';
-import type { StoredBytes } from './stored-bytes.ts';
-import { atRevision, decodeStored } from './stored-object.ts';
+import type { StoredObject } from '../contract/stored-object.ts';
+import type { StoredBytes } from '../contract/stored-object.ts';
+import { atRevision, decodeStored } from '../contract/stored-object.ts';
 
 type ChangeType = 'ADDED' | 'MODIFIED' | 'DELETED';
 

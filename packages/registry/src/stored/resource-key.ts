@@ -1,5 +1,5 @@
 import { type KeyRange, prefixRange } from '@berth/store';
-import type { ObjectName } from '../registry.ts';
+import type { ObjectName } from '../contract/stored-object.ts';
 
 /** The key prefix of all API objects. Berth's internal keys are under `/berth/`. */
 const registryPrefix = '/registry/';

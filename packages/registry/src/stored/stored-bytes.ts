@@ -1,7 +1,5 @@
-import type { KeyValue, Revision } from '@berth/store';
-
-/** An encoded object in the store. GET, LIST and WATCH send these bytes without parsing them. */
-export type StoredBytes = Pick<KeyValue, 'value' | 'modRevision'>;
+import type { StoredBytes } from '../contract/stored-object.ts';
+import type { Revision } from '@berth/store';
 
 const text = new TextEncoder();
 const metadataOpening = text.encode('"metadata":{');

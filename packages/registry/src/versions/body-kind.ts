@@ -8,7 +8,7 @@ import {
   structuralDecode,
   validateFields,
 } from '@berth/api';
-import type { WriteContext } from '../registry.ts';
+import type { WriteContext } from '../contract/registry.ts';
 import { checkFieldProblems } from './sent-object.ts';
 
 /** A kind that is sent in request bodies but never stored: Scale, Binding, Eviction, DeleteOptions. */

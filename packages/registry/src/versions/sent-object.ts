@@ -11,8 +11,8 @@ import {
   strictDecodingError,
   validateVersion,
 } from '@berth/api';
-import type { WriteContext } from '../registry.ts';
-import { type ObjectDraft, refuse } from '../write/object-draft.ts';
+import type { WriteContext } from '../contract/registry.ts';
+import { type ObjectDraft, refuse } from '../transaction/object-draft.ts';
 
 /**
  * Decodes a parsed body into a draft in the storage version, with defaults applied. Unknown fields are dropped,

@@ -1,6 +1,6 @@
 import { type ApiObject, encodeObject, type Kind, type KindConversion } from '@berth/api';
-import type { StoredBytes } from '../stored/stored-bytes.ts';
-import { decodeStored } from '../stored/stored-object.ts';
+import type { StoredBytes } from '../contract/stored-object.ts';
+import { decodeStored } from '../contract/stored-object.ts';
 
 /**
  * Stored bytes are immutable, so each value is converted once per version. An entry is garbage-collected with its

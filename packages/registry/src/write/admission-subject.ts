@@ -8,12 +8,13 @@ import {
 } from '@berth/api';
 import type { Revision } from '@berth/store';
 import type { AdmissionSubject } from '../admission/dynamic-admission.ts';
-import type { ObjectName, StoredObject, WriteContext } from '../registry.ts';
-import type { StoredBytes } from '../stored/stored-bytes.ts';
-import { decodeStored } from '../stored/stored-object.ts';
+import type { WriteContext } from '../contract/registry.ts';
+import type { ObjectName, StoredObject } from '../contract/stored-object.ts';
+import type { StoredBytes } from '../contract/stored-object.ts';
+import { decodeStored } from '../contract/stored-object.ts';
 import { draftOf, storage } from '../versions/sent-object.ts';
 import { showOne } from '../versions/shown-objects.ts';
-import type { ObjectDraft } from './object-draft.ts';
+import type { ObjectDraft } from '../transaction/object-draft.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 

@@ -1,39 +1,9 @@
-import {
-  ApiError,
-  type ApiObject,
-  applyConflict,
-  applyObject,
-  badRequest,
-  decodeObject,
-  fieldsBeside,
-  formatTime,
-  invalid,
-  type Kind,
-  preconditionFailed,
-  strictDecodingError,
-  UnmergeableError,
-} from '@berth/api';
-import type { ChangedPart, ObjectName, StoredObject, WriteContext } from '../registry.ts';
-import type { Written } from '../stored/written.ts';
+import type { ApplyPatch, AppliedObject, ChangedPart, WriteContext } from '../contract/registry.ts';
+import { ApiError, type ApiObject, applyConflict, applyObject, badRequest, decodeObject, fieldsBeside, formatTime, invalid, type Kind, preconditionFailed, strictDecodingError, UnmergeableError } from '@berth/api';
+import type { ObjectName, StoredObject } from '../contract/stored-object.ts';
 import { changeObject } from './change-object.ts';
 import { createObject } from './create-object.ts';
 import { groupResource, type WriteParts } from './write-parts.ts';
-
-/** A server-side apply request: the complete intent of one field manager. */
-export interface ApplyPatch {
-  /** Parsed, but not validated yet. */
-  readonly value: unknown;
-  readonly manager: string;
-  /** Takes ownership of conflicting fields from other managers. */
-  readonly force: boolean;
-  /** Called when the object does not exist; rejects if the sender may not create it. */
-  permitCreation?(): Promise<void>;
-}
-
-export interface AppliedObject<T extends ApiObject> {
-  readonly written: Written<T>;
-  readonly isNew: boolean;
-}
 
 type Fields = Readonly<Record<string, unknown>>;
 

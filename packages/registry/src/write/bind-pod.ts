@@ -11,11 +11,13 @@ import {
   resources,
   type Stored,
 } from '@berth/api';
-import type { PodBinding, StoredObject, WriteContext } from '../registry.ts';
-import { decodeStored } from '../stored/stored-object.ts';
+import type { PodBinding, WriteContext } from '../contract/registry.ts';
+import type { StoredObject } from '../contract/stored-object.ts';
+import { decodeStored } from '../contract/stored-object.ts';
 import type { BodyKind } from '../versions/body-kind.ts';
 import { guardedWrite } from './guarded-write.ts';
-import { draftFrom, type ObjectDraft, storing } from './object-draft.ts';
+import { draftFrom, type ObjectDraft } from '../transaction/object-draft.ts';
+import { storing } from './guarded-write.ts';
 import { admittedBody, checkPodName } from './request-hearing.ts';
 import { groupResource, type WriteParts } from './write-parts.ts';
 

@@ -18,16 +18,18 @@ import {
   withStatus,
 } from '@berth/api';
 import type { AdmissionRequest } from '../admission/admission-step.ts';
-import type { ChangedPart, ObjectName, Outcome, StoredObject, WriteContext } from '../registry.ts';
-import type { StoredBytes } from '../stored/stored-bytes.ts';
-import { decodeStored } from '../stored/stored-object.ts';
+import type { ChangedPart, Outcome, WriteContext } from '../contract/registry.ts';
+import type { ObjectName, StoredObject } from '../contract/stored-object.ts';
+import type { StoredBytes } from '../contract/stored-object.ts';
+import { decodeStored } from '../contract/stored-object.ts';
 import { draftOf, ownStatus, storage } from '../versions/sent-object.ts';
 import { showOne } from '../versions/shown-objects.ts';
 import type { SubresourceForm } from './admission-subject.ts';
 import { isUnchanged, noteOwners } from './field-owners.ts';
 import { type Decision, guardedWrite } from './guarded-write.ts';
 import { Hearing } from './hearing.ts';
-import { type ObjectDraft, refuse, storing, storingInSteps, tellWarnings, writerOf } from './object-draft.ts';
+import { type ObjectDraft, refuse, tellWarnings, writerOf } from '../transaction/object-draft.ts';
+import { storing, storingInSteps } from './guarded-write.ts';
 import { refuseOvergrown } from './object-size.ts';
 import { groupResource, type WriteParts } from './write-parts.ts';
 
@@ -122,13 +124,13 @@ async function changeWhole(
   };
   prepare(sent);
   noteOwners(parts, kind, sent, before, context);
-  const draft = await hearing.changed(await complete(sent), stored, async (changed) => {
+  const draft = await hearing.mutate(await complete(sent), stored, async (changed) => {
     prepare(changed);
     return await complete(changed);
   });
   await parts.steps.next(context.sentBytes);
   refuse(kind, draft, await parts.steps.through(updateChecks(kind, draft, before), context.sentBytes));
-  await hearing.confirm(draft, stored);
+  await hearing.validate(draft, stored);
   if (isFinished(draft) && kind.ending?.isHeld?.(draft) !== true) {
     admission.release(kind, before, companions);
     return { kind: 'delete', last: encodeObject(kind, draft) };
@@ -158,11 +160,11 @@ async function changeSpecPart(
     await admission.complete(draft, request);
     return draft;
   };
-  const draft = await hearing.changed(await goOver(sent), stored, goOver);
+  const draft = await hearing.mutate(await goOver(sent), stored, goOver);
   if (isUnchanged(draft, decodeStored(stored))) return { kind: 'keep' };
   noteOwners(parts, kind, draft, before, context);
   refuse(kind, draft, validateSpecPart(kind, part, draft, before));
-  await hearing.confirm(draft, stored);
+  await hearing.validate(draft, stored);
   await admission.admit(draft, request);
   return storing(kind, draft);
 }
@@ -185,12 +187,12 @@ async function changeStatus(
     await admission.complete(draft, request);
     return draft;
   };
-  const draft = await hearing.changed(await goOver(sent), stored, goOver);
+  const draft = await hearing.mutate(await goOver(sent), stored, goOver);
   if (part !== 'status') draft.metadata.managedFields = sent.metadata.managedFields ?? [];
   noteOwners(parts, kind, draft, before, context);
   if (isUnchanged(draft, decodeStored(stored))) return { kind: 'keep' };
   refuse(kind, draft, validateStatusUpdate(kind, draft, before, writerOf(context)));
-  await hearing.confirm(draft, stored);
+  await hearing.validate(draft, stored);
   await admission.admit(draft, request);
   return storing(kind, draft);
 }

@@ -14,15 +14,16 @@ import {
   prepareForCreate,
   withoutFaultsOfOwner,
 } from '@berth/api';
-import type { WriteContext } from '../registry.ts';
+import type { WriteContext } from '../contract/registry.ts';
 import { storageKey } from '../stored/resource-key.ts';
-import { decodeStored } from '../stored/stored-object.ts';
-import type { Written } from '../stored/written.ts';
+import { decodeStored } from '../contract/stored-object.ts';
+import type { Written } from '../contract/stored-object.ts';
 import { draftOf, storage } from '../versions/sent-object.ts';
 import { noteOwners } from './field-owners.ts';
 import { guardedWrite } from './guarded-write.ts';
 import { Hearing } from './hearing.ts';
-import { type ObjectDraft, refuse, storingInSteps, tellWarnings, writerOf } from './object-draft.ts';
+import { type ObjectDraft, refuse, tellWarnings, writerOf } from '../transaction/object-draft.ts';
+import { storingInSteps } from './guarded-write.ts';
 import { refuseOvergrown } from './object-size.ts';
 import { groupResource, type WriteParts } from './write-parts.ts';
 
@@ -132,14 +133,14 @@ async function insert<T extends ApiObject>(
       const sent = { ...draft };
       noteOwners(parts, kind, sent, undefined, context);
       await admission.complete(sent, request);
-      const object = await hearing.changed(sent, undefined, async (changed) => {
+      const object = await hearing.mutate(sent, undefined, async (changed) => {
         prepareForCreate(kind, changed);
         await admission.complete(changed, request);
         return changed;
       });
       await parts.steps.next(context.sentBytes);
       if (isCompleted) await validate(parts, kind, object, context);
-      await hearing.confirm(object, undefined);
+      await hearing.validate(object, undefined);
       await admission.admit(object, request);
       // Checked last, as in Kubernetes: validation errors take precedence, and a dry run stores nothing.
       if (draft.metadata.resourceVersion !== undefined && context.dryRun !== true)

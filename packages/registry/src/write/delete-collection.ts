@@ -1,8 +1,10 @@
 import { ApiError, type Kind } from '@berth/api';
-import { listObjects, type ObjectPage } from '../read/list-objects.ts';
-import type { ListOptions } from '../read/list-options.ts';
-import type { Selection } from '../read/object-selection.ts';
-import type { DeleteRequest, ObjectName, WriteContext } from '../registry.ts';
+import { listObjects } from '../read/list-objects.ts';
+import type { ObjectPage } from '../contract/list.ts';
+import type { ListOptions } from '../contract/list.ts';
+import type { Selection } from '../contract/list.ts';
+import type { DeleteRequest, WriteContext } from '../contract/registry.ts';
+import type { ObjectName } from '../contract/stored-object.ts';
 import { parseStorageKey } from '../stored/resource-key.ts';
 import { deleteObject } from './delete-object.ts';
 import type { WriteParts } from './write-parts.ts';

@@ -9,12 +9,14 @@ import {
   preconditionFailed,
   secondsToMs,
 } from '@berth/api';
-import type { DeleteRequest, ObjectName, Outcome, StoredObject, WriteContext } from '../registry.ts';
-import { decodeStored } from '../stored/stored-object.ts';
+import type { DeleteRequest, Outcome, WriteContext } from '../contract/registry.ts';
+import type { ObjectName, StoredObject } from '../contract/stored-object.ts';
+import { decodeStored } from '../contract/stored-object.ts';
 import { showOne } from '../versions/shown-objects.ts';
 import { guardedWrite } from './guarded-write.ts';
 import { Hearing } from './hearing.ts';
-import { draftFrom, type ObjectDraft, storing } from './object-draft.ts';
+import { draftFrom, type ObjectDraft } from '../transaction/object-draft.ts';
+import { storing } from './guarded-write.ts';
 import { groupResource, type WriteParts } from './write-parts.ts';
 
 /** Keeps the owner until the garbage collector has removed its dependents. */

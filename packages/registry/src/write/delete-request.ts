@@ -1,5 +1,5 @@
 import { type ApiError, type DeleteOptions, FaultList, invalid } from '@berth/api';
-import type { DeleteRequest } from '../registry.ts';
+import type { DeleteRequest } from '../contract/registry.ts';
 
 export function deleteRequestOf(options: DeleteOptions): DeleteRequest {
   const { gracePeriodSeconds, preconditions } = options;

@@ -14,15 +14,16 @@ import {
   resources,
   type Stored,
 } from '@berth/api';
-import type { ObjectName, WriteContext } from '../registry.ts';
+import type { WriteContext } from '../contract/registry.ts';
+import type { ObjectName } from '../contract/stored-object.ts';
 import { storageKey, storageRange } from '../stored/resource-key.ts';
-import { decodeStored } from '../stored/stored-object.ts';
+import { decodeStored } from '../contract/stored-object.ts';
 import type { BodyKind } from '../versions/body-kind.ts';
 import { changeObject } from './change-object.ts';
 import { deleteObject } from './delete-object.ts';
 import { deleteRequestOf } from './delete-request.ts';
 import { admittedBody, checkPodName } from './request-hearing.ts';
-import { StateReader } from './state-reader.ts';
+import { StateReader } from '../transaction/state-reader.ts';
 import { groupResource, type WriteParts } from './write-parts.ts';
 
 const { podDisruptionBudgets, pods } = resources;

@@ -1,6 +1,7 @@
 import { deepEqual, fieldsBeside, formatTime, type Kind, managedFieldsAfterUpdate } from '@berth/api';
-import type { StoredObject, WriteContext } from '../registry.ts';
-import type { ObjectDraft } from './object-draft.ts';
+import type { WriteContext } from '../contract/registry.ts';
+import type { StoredObject } from '../contract/stored-object.ts';
+import type { ObjectDraft } from '../transaction/object-draft.ts';
 import type { WriteParts } from './write-parts.ts';
 
 /**

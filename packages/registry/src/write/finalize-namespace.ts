@@ -1,11 +1,12 @@
 import { deepEqual, type Namespace, notFound, resources } from '@berth/api';
-import type { Outcome, WriteContext } from '../registry.ts';
-import { decodeStored } from '../stored/stored-object.ts';
+import type { Outcome, WriteContext } from '../contract/registry.ts';
+import { decodeStored } from '../contract/stored-object.ts';
 import { draftOf } from '../versions/sent-object.ts';
 import { checkPreconditions } from './change-object.ts';
 import { guardedWrite } from './guarded-write.ts';
 import { Hearing } from './hearing.ts';
-import { draftFrom, type ObjectDraft, storing } from './object-draft.ts';
+import { draftFrom, type ObjectDraft } from '../transaction/object-draft.ts';
+import { storing } from './guarded-write.ts';
 import { groupResource, type WriteParts } from './write-parts.ts';
 
 /**
@@ -35,8 +36,8 @@ export function finalizeNamespace(
         ...draftFrom(before),
         spec: { ...before.spec, finalizers: finalizersOf(sent) },
       });
-      const draft = await hearing.changed(await goOver(wanted), kv, goOver);
-      await hearing.confirm(draft, kv);
+      const draft = await hearing.mutate(await goOver(wanted), kv, goOver);
+      await hearing.validate(draft, kv);
       const { metadata } = draft;
       if (
         metadata.deletionTimestamp !== undefined &&

@@ -1,12 +1,14 @@
-import { ApiError, type ApiObject, type Kind, objectModified } from '@berth/api';
+import { type ApiObject, encodeObject, encodeOrdered, type Kind, orderedObject, ApiError, objectModified } from '@berth/api';
+import type { WriteContext, Outcome } from '../contract/registry.ts';
+import { refuseOversized } from './object-size.ts';
+import { type WriteParts, groupResource, ownerText } from './write-parts.ts';
+import { refuse } from '../transaction/object-draft.ts';
 import type { Compare, KeyValue, Operation, Revision, Store, TxnRequest } from '@berth/store';
-import type { ObjectName, Outcome, WriteContext } from '../registry.ts';
+import { type ObjectName, Written } from '../contract/stored-object.ts';
 import { storageKey } from '../stored/resource-key.ts';
-import { Written } from '../stored/written.ts';
-import { Companions } from './companions.ts';
-import { StateReader } from './state-reader.ts';
-import { waitAsWriter } from './turns.ts';
-import { groupResource, ownerText, type WriteParts } from './write-parts.ts';
+import { Companions } from '../transaction/companions.ts';
+import { StateReader } from '../transaction/state-reader.ts';
+import { waitAsWriter } from '../transaction/turns.ts';
 
 export type Decision =
   | { readonly kind: 'put'; readonly value: Uint8Array }
@@ -57,15 +59,15 @@ export async function guardedWrite<T extends ApiObject>(
     let at: Revision | undefined;
     try {
       const verdict = await settle(write, state.current, companions);
-      const final = verdict.kind !== 'refuse' && verdict.kind !== 'keep';
+      const final = verdict.kind !== 'reject' && verdict.kind !== 'keep';
       if (!final && !state.newest) {
         const known = state.current?.modRevision;
         state = { current: await new StateReader(store, { kind: 'linearizable' }).get(key), newest: true };
         if (state.current?.modRevision !== known || reader.used) continue;
       }
-      if (verdict.kind === 'refuse') throw verdict.error;
+      if (verdict.kind === 'reject') throw verdict.error;
       const done = await carryOut<T>(store, write, key, state.current, verdict, companions);
-      if (done.kind !== 'raced') {
+      if (done.kind !== 'conflict') {
         if (write.context.dryRun !== true) at = done.at;
         return done;
       }
@@ -95,11 +97,11 @@ interface State {
   readonly newest: boolean;
 }
 
-type Verdict = Decision | { readonly kind: 'refuse'; readonly error: ApiError };
+type Verdict = Decision | { readonly kind: 'reject'; readonly error: ApiError };
 
 type Attempt<T extends ApiObject> =
   | (Outcome<T> & { /** The revision of the write. */ readonly at: Revision })
-  | { readonly kind: 'raced'; readonly current: KeyValue | undefined };
+  | { readonly kind: 'conflict'; readonly current: KeyValue | undefined };
 
 async function firstState(store: Store, write: AnyWrite, key: string): Promise<State> {
   if (write.startFrom === 'absent') return { current: undefined, newest: false };
@@ -110,7 +112,7 @@ async function settle(write: AnyWrite, current: KeyValue | undefined, companions
   try {
     return await write.decide(current, companions);
   } catch (error) {
-    if (error instanceof ApiError) return { kind: 'refuse', error };
+    if (error instanceof ApiError) return { kind: 'reject', error };
     throw error;
   }
 }
@@ -135,7 +137,7 @@ async function carryOut<T extends ApiObject>(
   const response = await sent;
   if (response.succeeded) return outcome(decision, current, response.revision);
   const [found] = response.responses;
-  return { kind: 'raced', current: found?.kind === 'range' ? found.kvs[0] : undefined };
+  return { kind: 'conflict', current: found?.kind === 'range' ? found.kvs[0] : undefined };
 }
 
 function transaction(
@@ -191,7 +193,7 @@ async function rehearse<T extends ApiObject>(
       compare.target === 'version'
         ? (kv?.version ?? 0) === compare.version
         : compare.target === 'mod' && (kv?.modRevision ?? 0) === compare.revision;
-    if (!holds) return { kind: 'raced', current: await reader.get(key) };
+    if (!holds) return { kind: 'conflict', current: await reader.get(key) };
   }
   return outcome(decision, current, current?.modRevision ?? (0 as Revision));
 }
@@ -210,4 +212,23 @@ function outcome<T extends ApiObject>(
       ? { value: current.value, modRevision: revision }
       : { value: last, modRevision: current.modRevision };
   return { kind: 'deleted', written: new Written(shown), at: revision };
+}
+
+/** The decision to store a draft. */
+export function storing(kind: Kind, draft: ApiObject): Decision {
+  return { kind: 'put', value: encodeObject(kind, draft) };
+}
+
+/** Like `storing`, for a client's object that may be large: yields before each half of the work. */
+export async function storingInSteps(
+  { steps }: Pick<WriteParts, 'steps'>,
+  kind: Kind,
+  draft: ApiObject,
+  { sentBytes }: WriteContext,
+): Promise<Decision> {
+  await steps.next(sentBytes);
+  refuseOversized(draft, sentBytes);
+  const ordered = orderedObject(kind, draft);
+  await steps.next(sentBytes);
+  return { kind: 'put', value: encodeOrdered(ordered) };
 }

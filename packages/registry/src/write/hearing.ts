@@ -1,7 +1,7 @@
 import type { DynamicAdmission, Inquiry } from '../admission/dynamic-admission.ts';
-import type { StoredBytes } from '../stored/stored-bytes.ts';
+import type { StoredBytes } from '../contract/stored-object.ts';
 import { type AskedChange, ObjectSubject } from './admission-subject.ts';
-import type { ObjectDraft } from './object-draft.ts';
+import type { ObjectDraft } from '../transaction/object-draft.ts';
 
 /** Runs the built-in preparation and mutating steps; returns the same draft or a new one. */
 type GoOver = (draft: ObjectDraft) => Promise<ObjectDraft>;
@@ -22,7 +22,7 @@ export class Hearing {
   }
 
   /** Runs the mutating phase. The built-in steps run again after each mutation, so that no change bypasses them. */
-  async changed(draft: ObjectDraft, before: StoredBytes | undefined, goOver: GoOver): Promise<ObjectDraft> {
+  async mutate(draft: ObjectDraft, before: StoredBytes | undefined, goOver: GoOver): Promise<ObjectDraft> {
     if (this.#inquiry === undefined || !this.mutates) return draft;
     const subject = new ObjectSubject(this.#asked, before, draft);
     const again = await this.#inquiry.mutate(subject);
@@ -34,7 +34,7 @@ export class Hearing {
   }
 
   /** Runs the validating phase, and rejects if the write is denied. */
-  async confirm(draft: ObjectDraft, before: StoredBytes | undefined): Promise<void> {
+  async validate(draft: ObjectDraft, before: StoredBytes | undefined): Promise<void> {
     await this.#inquiry?.validate(new ObjectSubject(this.#asked, before, draft));
   }
 

@@ -1,22 +1,5 @@
-import {
-  ApiError,
-  applyJsonPatch,
-  applyMergePatch,
-  applyStrategicMergePatch,
-  badRequest,
-  type Message,
-  PatchError,
-  type PatchFault,
-} from '@berth/api';
-
-/** JSON Patch (RFC 6902), JSON Merge Patch (RFC 7396) or Kubernetes' strategic merge patch. */
-export type PatchType = 'json' | 'merge' | 'strategic';
-
-export interface ObjectPatch {
-  readonly type: PatchType;
-  /** Parsed, but not validated yet. */
-  readonly value: unknown;
-}
+import type { ObjectPatch } from '../contract/registry.ts';
+import { ApiError, applyJsonPatch, applyMergePatch, applyStrategicMergePatch, badRequest, type Message, PatchError, type PatchFault } from '@berth/api';
 
 /** Returns the patched document without modifying the original. */
 export function applyPatch(message: Message<object>, { type, value }: ObjectPatch, document: object): unknown {

@@ -1,5 +1,6 @@
 import { badRequest, mergeTypeOf } from '@berth/api';
 import type { AdmissionSubject } from '../admission/dynamic-admission.ts';
+import type { ConnectRequest } from '../contract/registry.ts';
 import { type BodyKind, readValue } from '../versions/body-kind.ts';
 import { type AskedChange, attributesOf } from './admission-subject.ts';
 import type { WriteParts } from './write-parts.ts';
@@ -11,13 +12,8 @@ interface Body {
   readonly kind: string;
 }
 
-/** A request with a body that is not stored, such as the options of `exec`. */
-export interface PostedRequest extends Asked {
-  readonly posted: Readonly<Record<string, unknown>> & Body;
-}
-
 /** Runs dynamic admission for a request that cannot be mutated, and rejects if it is denied. */
-export async function confirmRequest({ dynamicAdmission }: WriteParts, request: PostedRequest): Promise<void> {
+export async function confirmRequest({ dynamicAdmission }: WriteParts, request: ConnectRequest & Asked): Promise<void> {
   const { posted, ...asked } = request;
   const inquiry = dynamicAdmission?.inquiry(asked.kind, asked.operation, asked.subresource);
   if (inquiry === undefined) return;

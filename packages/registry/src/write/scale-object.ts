@@ -12,11 +12,13 @@ import {
   type Stored,
   scaleMessage,
 } from '@berth/api';
-import type { ObjectName, StoredObject, WriteContext } from '../registry.ts';
-import { decodeStored } from '../stored/stored-object.ts';
+import type { WriteContext } from '../contract/registry.ts';
+import type { ObjectName, StoredObject } from '../contract/stored-object.ts';
+import { decodeStored } from '../contract/stored-object.ts';
 import { type BodyKind, readValue, type Strictness } from '../versions/body-kind.ts';
 import { showOne } from '../versions/shown-objects.ts';
-import { type ApplyPatch, mergeApplied } from './apply-object.ts';
+import { mergeApplied } from './apply-object.ts';
+import type { ApplyPatch } from '../contract/registry.ts';
 import { changeObject, checkPreconditions } from './change-object.ts';
 import { groupResource, type WriteParts } from './write-parts.ts';
 

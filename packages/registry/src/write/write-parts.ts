@@ -3,9 +3,9 @@ import type { Store } from '@berth/store';
 import type { World } from '@berth/world';
 import type { Admission } from '../admission/admission.ts';
 import type { DynamicAdmission } from '../admission/dynamic-admission.ts';
-import type { ObjectName } from '../registry.ts';
+import type { ObjectName } from '../contract/stored-object.ts';
 import type { LargeSteps } from './large-steps.ts';
-import type { Turns } from './turns.ts';
+import type { Turns } from '../transaction/turns.ts';
 
 /** The dependencies of every write. */
 export interface WriteParts {

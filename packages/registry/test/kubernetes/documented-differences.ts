@@ -12,14 +12,14 @@ const any = /./;
 /** Each entry belongs to a row of `docs/kubernetes-differences.md`. */
 const documented: readonly Documented[] = [
   // Fields that are rejected.
-  { what: /refuses|fields/, berth: /not served by Berth|only kernel parameters that a pod has/ },
+  { what: /rejects|fields/, berth: /not served by Berth|only kernel parameters that a pod has/ },
   {
     what: /fields/,
     request:
       /Pod\/\S+ add \/spec\/volumes\/\d\/(?:aws|azure|cephfs|cinder|fc|fl|gce|git|gluster|iscsi|photon|portworx|quobyte|rbd|scaleIO|storageos|vsphere)/,
   },
   { what: /values/, request: /Service\/headless/, berth: /^spec\.ipFamil/ },
-  { what: /takes/, request: /Service\/headless add \/spec\/selector/ },
+  { what: /accepts/, request: /Service\/headless add \/spec\/selector/ },
   { what: /warnings/, berth: /objects are stored, but|is not followed yet/ },
   // Fields and warnings of later versions.
   {
@@ -29,30 +29,30 @@ const documented: readonly Documented[] = [
   },
   { what: /values/, request: /Pod\//, berth: /^status\.\S*observedGeneration/ },
   { what: /warnings/, berth: /ignored for headless/ },
-  { what: /takes/, request: /Autoscaler\/h replace \/spec\/minReplicas 0/ },
+  { what: /accepts/, request: /Autoscaler\/h replace \/spec\/minReplicas 0/ },
   // Rejected at once, although Kubernetes stores it.
   {
-    what: /refuses|fields/,
+    what: /rejects|fields/,
     request: /StatefulSet/,
     berth: /spec\.(?:template\.spec\.|volumeClaimTemplates\[0\]\.spec)/,
   },
   {
-    what: /refuses|fields/,
+    what: /rejects|fields/,
     berth: /ports\[0\]\.(?:hostIP|port): Invalid|variables\[1\]\.name: Duplicate/,
     request: /hostIP|EndpointSlice|variables/,
   },
   {
-    what: /refuses/,
+    what: /rejects/,
     request: /^create Service.*[nN]odePort -?\d+$|^update Service.*[nN]odePort -?\d+$/,
     berth: /valid range|between 0 and/,
   },
   // Accepted, although Kubernetes rejects it.
   {
-    what: /takes/,
+    what: /accepts/,
     request:
       /preemptionPolicy(?: |":)"Never"|config\.mirror|alpha\.kubernetes\.io\/tolerations|pod-deletion-cost":"01|CronJob.*onPodConditions|\/reclaimPolicy ""/,
   },
-  { what: /takes|fields/, request: /^update CSINode/ },
+  { what: /accepts|fields/, request: /^update CSINode/ },
   // Stored in another form.
   {
     what: any,

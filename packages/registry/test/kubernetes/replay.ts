@@ -21,7 +21,7 @@ import {
  * `rejects` and `accepts` say what only Berth does; the others name what differs although both accept or both reject.
  */
 export interface Difference {
-  readonly what: 'refuses' | 'takes' | 'code' | 'fields' | 'values' | 'warnings';
+  readonly what: 'rejects' | 'accepts' | 'code' | 'fields' | 'values' | 'warnings';
   /** Verb, seed and change, e.g. `create Job/plain remove /spec/template`. */
   readonly request: string;
   readonly kubernetes: string;
@@ -80,7 +80,7 @@ function* compare(theirs: Answer, ours: Answer): Generator<Omit<Difference, 'req
     `${code} <${code === 200 ? `${warnings} warnings` : fields.join(' ')}> ${text}`;
   const both = { kubernetes: said(theirs), berth: said(ours) };
   if (theirs.code !== ours.code) {
-    const verdict = theirs.code === 200 ? 'refuses' : 'takes';
+    const verdict = theirs.code === 200 ? 'rejects' : 'accepts';
     yield { what: theirs.code === 200 || ours.code === 200 ? verdict : 'code', ...both };
   } else if (String(theirs.fields) !== String(ours.fields)) yield { what: 'fields', ...both };
   else if (theirs.code === 200) {

@@ -1,18 +1,6 @@
-import {
-  type ApiObject,
-  type Draft,
-  encodeObject,
-  encodeOrdered,
-  type Fault,
-  invalid,
-  type Kind,
-  objectWarnings,
-  orderedObject,
-} from '@berth/api';
-import type { StoredObject, WriteContext } from '../registry.ts';
-import type { Decision } from './guarded-write.ts';
-import { refuseOversized } from './object-size.ts';
-import type { WriteParts } from './write-parts.ts';
+import { type ApiObject, type Draft, type Fault, invalid, type Kind, objectWarnings } from '@berth/api';
+import type { WriteContext } from '../contract/registry.ts';
+import type { StoredObject } from '../contract/stored-object.ts';
 
 /** A decoded, mutable object that has not been stored yet. */
 export interface ObjectDraft extends Draft<ApiObject> {
@@ -24,24 +12,7 @@ export function draftFrom(stored: StoredObject): ObjectDraft {
   return { ...stored, metadata: { ...(stored.metadata as ObjectDraft['metadata']) } };
 }
 
-/** The decision to store a draft. */
-export function storing(kind: Kind, draft: ApiObject): Decision {
-  return { kind: 'put', value: encodeObject(kind, draft) };
-}
 
-/** Like `storing`, for a client's object that may be large: yields before each half of the work. */
-export async function storingInSteps(
-  { steps }: Pick<WriteParts, 'steps'>,
-  kind: Kind,
-  draft: ApiObject,
-  { sentBytes }: WriteContext,
-): Promise<Decision> {
-  await steps.next(sentBytes);
-  refuseOversized(draft, sentBytes);
-  const ordered = orderedObject(kind, draft);
-  await steps.next(sentBytes);
-  return { kind: 'put', value: encodeOrdered(ordered) };
-}
 
 /** Reports the warnings about an accepted object, if the client accepts warnings. */
 export function tellWarnings(kind: Kind, object: ApiObject, { warn }: WriteContext): void {

@@ -1,6 +1,20 @@
-import { type ApiObject, parseExactJson, type Stored } from '@berth/api';
-import type { StoredObject } from '../registry.ts';
-import type { StoredBytes } from './stored-bytes.ts';
+import { type ApiObject, type Stored, parseExactJson } from '@berth/api';
+import type { Revision, KeyValue } from '@berth/store';
+
+/** An encoded object in the store. GET, LIST and WATCH send these bytes without parsing them. */
+export type StoredBytes = Pick<KeyValue, 'value' | 'modRevision'>;
+
+/** A stored object of any kind. */
+export interface StoredObject extends Stored<ApiObject> {
+  readonly [field: string]: unknown;
+}
+
+/** Names an object of a kind. */
+export interface ObjectName {
+  /** Absent for cluster-scoped kinds. */
+  readonly namespace?: string;
+  readonly name: string;
+}
 
 const text = new TextDecoder();
 
@@ -34,4 +48,20 @@ function freezeDeeply(value: unknown): void {
   if (Array.isArray(value)) for (const item of value) freezeDeeply(item);
   else for (const key in value) freezeDeeply((value as Record<string, unknown>)[key]);
   Object.freeze(value);
+}
+
+/** A stored object. Clients receive its bytes, which are parsed only on demand. */
+export class Written<T extends ApiObject = ApiObject> implements StoredBytes {
+  readonly value: Uint8Array;
+  readonly modRevision: Revision;
+
+  constructor({ value, modRevision }: StoredBytes) {
+    this.value = value;
+    this.modRevision = modRevision;
+  }
+
+  /** The parsed object, frozen and shared between callers. */
+  object(): Stored<T> {
+    return decodeStored<T>(this);
+  }
 }

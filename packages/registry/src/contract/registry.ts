@@ -1,20 +1,9 @@
-import type { ApiObject, Disruption, Eviction, Int64, Kind, Scale, Stored } from '@berth/api';
+import type { ApiObject, Kind, Disruption, Eviction, Int64, Scale, Stored } from '@berth/api';
+import type { ObjectName, Written } from './stored-object.ts';
 import type { Consistency, Fence } from '@berth/store';
-import type { Past } from './history/past.ts';
+import type { Past } from './history.ts';
 import type { KindDirectory } from './kind-directory.ts';
-import type { ObjectPage } from './read/list-objects.ts';
-import type { ListOptions } from './read/list-options.ts';
-import type { Selection } from './read/object-selection.ts';
-import type { Written } from './stored/written.ts';
-import type { AppliedObject, ApplyPatch } from './write/apply-object.ts';
-import type { LargeSteps } from './write/large-steps.ts';
-import type { ObjectPatch } from './write/patch-object.ts';
-import type { PostedRequest } from './write/request-hearing.ts';
-
-/** A stored object of any kind. */
-export interface StoredObject extends Stored<ApiObject> {
-  readonly [field: string]: unknown;
-}
+import type { ObjectPage, ListOptions, Selection } from './list.ts';
 
 /** The authenticated user of a request. */
 export interface Requester {
@@ -64,12 +53,6 @@ export interface WriteContext {
   onWebhookWait?(fromMs: number, toMs: number): void;
 }
 
-/** Names an object of a kind. */
-export interface ObjectName {
-  /** Absent for cluster-scoped kinds. */
-  readonly namespace?: string;
-  readonly name: string;
-}
 
 export interface DeleteRequest {
   readonly gracePeriodSeconds?: Int64;
@@ -97,6 +80,16 @@ export interface PodBinding {
  */
 export type ChangedPart = 'object' | 'status' | 'status-and-labels' | 'ephemeralcontainers' | 'resize';
 
+/** A CONNECT request such as `exec`. It passes dynamic admission, but stores nothing. */
+export interface ConnectRequest {
+  /** In the version that the client used. */
+  readonly kind: Kind;
+  readonly subresource: string;
+  readonly name: ObjectName;
+  /** The options of the request, e.g. a PodExecOptions. */
+  readonly posted: Readonly<Record<string, unknown>> & { readonly apiVersion: string; readonly kind: string };
+}
+
 /** The result of an update or deletion. */
 export interface Outcome<T extends ApiObject = ApiObject> {
   /** `deleted`: the object was removed, because its last finalizer was removed or it had nothing to wait for. */
@@ -116,7 +109,7 @@ export interface Registry {
   /** The retained history of all objects. */
   readonly past: Past;
   /** Await `next` before each expensive step over a request body, including parsing. It yields if the body is large. */
-  readonly steps: Pick<LargeSteps, 'next'>;
+  readonly steps: { next(bytes: number | undefined): Promise<void> };
   read<T extends ApiObject>(kind: Kind<T>, name: ObjectName, freshness: Consistency): Promise<Written<T>>;
   /** `fresh` is the consistency to use if the options specify none. */
   list<T extends ApiObject>(
@@ -194,7 +187,32 @@ export interface Registry {
   /** Deletes a pod unless a disruption budget forbids it. */
   evict(pod: ObjectName, eviction: Partial<Eviction>, context: WriteContext): Promise<void>;
   /** Runs dynamic admission for a CONNECT request such as `exec`, and rejects if it is denied. Nothing is written. */
-  confirmConnection(request: Omit<PostedRequest, 'context' | 'operation'>, context: WriteContext): Promise<void>;
+  confirmConnection(request: ConnectRequest, context: WriteContext): Promise<void>;
   /** Replaces `spec.finalizers` of a namespace. A terminating namespace is deleted when the last one is removed. */
   finalizeNamespace(name: string, value: unknown, context: WriteContext): Promise<Outcome>;
+}
+
+/** JSON Patch (RFC 6902), JSON Merge Patch (RFC 7396) or Kubernetes' strategic merge patch. */
+export type PatchType = 'json' | 'merge' | 'strategic';
+
+export interface ObjectPatch {
+  readonly type: PatchType;
+  /** Parsed, but not validated yet. */
+  readonly value: unknown;
+}
+
+/** A server-side apply request: the complete intent of one field manager. */
+export interface ApplyPatch {
+  /** Parsed, but not validated yet. */
+  readonly value: unknown;
+  readonly manager: string;
+  /** Takes ownership of conflicting fields from other managers. */
+  readonly force: boolean;
+  /** Called when the object does not exist; rejects if the sender may not create it. */
+  permitCreation?(): Promise<void>;
+}
+
+export interface AppliedObject<T extends ApiObject> {
+  readonly written: Written<T>;
+  readonly isNew: boolean;
 }

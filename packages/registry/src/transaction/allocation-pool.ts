@@ -1,5 +1,5 @@
 import { type Compare, type Operation, prefixRange } from '@berth/store';
-import type { StateReader } from '../write/state-reader.ts';
+import type { StateReader } from './state-reader.ts';
 
 const allocationsPrefix = '/berth/allocations/';
 const text = new TextEncoder();

@@ -1,5 +1,5 @@
 import type { Compare, Operation, Revision } from '@berth/store';
-import type { AllocationPool } from '../allocation/allocation-pool.ts';
+import type { AllocationPool } from './allocation-pool.ts';
 import type { StateReader } from './state-reader.ts';
 
 /**
