@@ -1,6 +1,6 @@
 import { faultText, resources, validateStatusUpdate } from '@berth/api';
 import { describe, expect, test } from 'vitest';
-import { createFaults, madeObject, updated } from './made-object.ts';
+import { createdObject, createErrors, updated } from './created-object.ts';
 import { sampleBody } from './sample-objects.ts';
 
 const { clusterTrustBundles, podCertificateRequests } = resources;
@@ -9,7 +9,7 @@ const pem = (body: string, label = 'CERTIFICATE'): string =>
 
 describe('a ClusterTrustBundle', () => {
   const faults = (name: string, spec: object): string =>
-    createFaults(clusterTrustBundles, { metadata: { name }, spec: { trustBundle: pem('eA=='), ...spec } }).join('\n');
+    createErrors(clusterTrustBundles, { metadata: { name }, spec: { trustBundle: pem('eA=='), ...spec } }).join('\n');
 
   test.each([
     ['mesh', {}, /^$/],
@@ -28,7 +28,7 @@ describe('a ClusterTrustBundle', () => {
   test('cannot change its signer', () => {
     const body = { metadata: { name: 'a.b:c:d' }, spec: { signerName: 'a.b/c', trustBundle: pem('eA==') } };
     const next = { ...body, spec: { signerName: 'a.b/d', trustBundle: pem('eQ==') } };
-    expect(updated(clusterTrustBundles, madeObject(clusterTrustBundles, body), next).faults).toEqual([
+    expect(updated(clusterTrustBundles, createdObject(clusterTrustBundles, body), next).faults).toEqual([
       expect.stringMatching(/^spec\.signerName: .*immutable/),
     ]);
   });
@@ -37,7 +37,7 @@ describe('a ClusterTrustBundle', () => {
 describe('a PodCertificateRequest', () => {
   const { spec } = sampleBody(podCertificateRequests) as { readonly spec: object };
   const metadata = { name: 'web', namespace: 'default' };
-  const request = madeObject(podCertificateRequests, { metadata, spec });
+  const request = createdObject(podCertificateRequests, { metadata, spec });
   const condition = { type: 'Issued', status: 'True', reason: 'Test', message: '' };
 
   test('expires after one day by default', () => {
@@ -50,7 +50,7 @@ describe('a PodCertificateRequest', () => {
     [{ unverifiedUserAnnotations: { path: '/' } }, /^spec\.unverifiedUserAnnotations: .*must be a domain-prefixed key/],
     [{ podUID: '' }, /^spec\.podUID: Required value/],
   ])('with %j is rejected', (more, fault) => {
-    expect(createFaults(podCertificateRequests, { metadata, spec: { ...spec, ...more } }).join('\n')).toMatch(fault);
+    expect(createErrors(podCertificateRequests, { metadata, spec: { ...spec, ...more } }).join('\n')).toMatch(fault);
   });
 
   test.each([

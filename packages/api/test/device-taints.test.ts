@@ -1,6 +1,6 @@
 import { resources } from '@berth/api';
 import { expect, test } from 'vitest';
-import { createFaults } from './made-object.ts';
+import { createErrors } from './created-object.ts';
 
 const taint = { key: 'example.com/broken', effect: 'NoExecute' };
 
@@ -12,5 +12,5 @@ test.each([
   [{ taint: { effect: 'None' } }, /^spec\.taint\.key: Required value/],
   [{}, /^spec\.taint\.key: Required value/],
 ])('a rule that taints devices: %j', (spec, fault) => {
-  expect(createFaults(resources.deviceTaintRules, { metadata: { name: 'broken' }, spec }).join('\n')).toMatch(fault);
+  expect(createErrors(resources.deviceTaintRules, { metadata: { name: 'broken' }, spec }).join('\n')).toMatch(fault);
 });

@@ -1,17 +1,17 @@
 import { faultText, resources, validateCreate } from '@berth/api';
 import { describe, expect, test } from 'vitest';
-import { createFaults, madeObject, updated } from './made-object.ts';
+import { createdObject, createErrors, updated } from './created-object.ts';
 
 const { deviceClasses, resourceClaims, resourceSlices } = resources;
 const exactly = { deviceClassName: 'gpu.example.com' };
 
 function claimFaults(devices: object): readonly string[] {
-  return createFaults(resourceClaims, { metadata: { name: 'gpu', namespace: 'default' }, spec: { devices } });
+  return createErrors(resourceClaims, { metadata: { name: 'gpu', namespace: 'default' }, spec: { devices } });
 }
 
 describe('a ResourceClaim', () => {
   test('requests one device by default', () => {
-    const claim = madeObject(resourceClaims, { spec: { devices: { requests: [{ name: 'gpu', exactly }] } } });
+    const claim = createdObject(resourceClaims, { spec: { devices: { requests: [{ name: 'gpu', exactly }] } } });
     expect(claim.spec.devices?.requests?.[0]?.exactly).toEqual({ ...exactly, allocationMode: 'ExactCount', count: 1 });
   });
 
@@ -33,7 +33,7 @@ describe('a ResourceClaim', () => {
     const constraints = [{ requests: ['gpu/large'], matchAttribute: 'gpu.example.com/numa' }];
     expect(claimFaults({ requests, constraints })).toEqual([]);
     const metadata = { name: 'gpu', namespace: 'default' };
-    const claim = madeObject(resourceClaims, { metadata, spec: { devices: { requests } } });
+    const claim = createdObject(resourceClaims, { metadata, spec: { devices: { requests } } });
     const other = { metadata, spec: { devices: { requests: [{ name: 'gpu', exactly }] } } };
     expect(updated(resourceClaims, claim, other).faults).toEqual([
       expect.stringMatching(/^spec: Invalid value: .*field is immutable/),
@@ -46,14 +46,14 @@ test('a ResourceSlice selects its nodes in exactly one way', () => {
   const devices = [{ name: 'gpu-0', attributes: { model: { string: 'a' } }, capacity: { memory: { value: '80Gi' } } }];
   const spec = { driver: 'gpu.example.com', pool, devices };
   const faults = (place: object): string =>
-    createFaults(resourceSlices, { metadata: { name: 'a' }, spec: { ...spec, ...place } }).join('\n');
+    createErrors(resourceSlices, { metadata: { name: 'a' }, spec: { ...spec, ...place } }).join('\n');
   expect(faults({ nodeName: 'node-1' })).toBe('');
   expect(faults({})).toMatch(/spec: Required value: exactly one of `nodeName`/);
   expect(faults({ nodeName: 'node-1', allNodes: true })).toMatch(/multiple fields are set/);
 });
 
 test('a DeviceClass selects devices by an expression', () => {
-  const made = madeObject(deviceClasses, {
+  const made = createdObject(deviceClasses, {
     metadata: { name: 'gpu.example.com' },
     spec: { selectors: [{ cel: { expression: 'device.driver == "a"' } }] },
   });

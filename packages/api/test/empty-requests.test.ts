@@ -1,15 +1,15 @@
 import { FaultList, faultText, kinds, type Message, objectWarnings, pod, service, validateFields } from '@berth/api';
 import { describe, expect, test } from 'vitest';
-import { createFaults, madeObject } from './made-object.ts';
+import { createdObject, createErrors } from './created-object.ts';
 import { container } from './sample-specs.ts';
 
 type Fields = Message<object>['fieldList'];
 type FieldType = Fields[number]['type'];
 
 /** Every unsupported field of a stored kind, with its message. */
-function refusedFields(): readonly { name: string; message: Message<object>; field: Fields[number] }[] {
+function unsupportedFields(): readonly { name: string; message: Message<object>; field: Fields[number] }[] {
   const seen = new Set<Message<object>>();
-  const visit = (message: Message<object>): ReturnType<typeof refusedFields> => {
+  const visit = (message: Message<object>): ReturnType<typeof unsupportedFields> => {
     if (seen.has(message)) return [];
     seen.add(message);
     return message.fieldList.flatMap((field) =>
@@ -40,7 +40,7 @@ const emptyByType: Readonly<Record<FieldType['kind'], unknown>> = {
   message: {},
 };
 
-const refused = refusedFields();
+const refused = unsupportedFields();
 
 function faultsWith({ message, field }: (typeof refused)[number]): readonly string[] {
   const faults = new FaultList();
@@ -62,7 +62,7 @@ describe('an unsupported field', () => {
 
   test('is rejected as soon as any nested value is set', () => {
     const context = (windowsOptions: object) =>
-      createFaults(pod, {
+      createErrors(pod, {
         metadata: { name: 'a', namespace: 'b' },
         spec: { containers: [container], securityContext: { windowsOptions } },
       });
@@ -74,8 +74,8 @@ describe('an unsupported field', () => {
 function podWarnings(spec: object, annotations: object = {}): readonly string[] {
   const metadata = { name: 'a', namespace: 'b', annotations };
   const body = { metadata, spec: { containers: [container], ...spec } };
-  expect(createFaults(pod, body)).toEqual([]);
-  return objectWarnings(pod, madeObject(pod, body));
+  expect(createErrors(pod, body)).toEqual([]);
+  return objectWarnings(pod, createdObject(pod, body));
 }
 
 describe('a pod is accepted with a warning', () => {
@@ -142,6 +142,6 @@ describe('a pod is accepted with a warning', () => {
 test('a Service may prefer nearby pods', () => {
   const spec = { type: 'LoadBalancer', ports: [{ port: 80 }], trafficDistribution: 'PreferClose' };
   const body = { metadata: { name: 'a', namespace: 'b' }, spec };
-  expect(createFaults(service, body)).toEqual([]);
-  expect(objectWarnings(service, madeObject(service, body))).toEqual([]);
+  expect(createErrors(service, body)).toEqual([]);
+  expect(objectWarnings(service, createdObject(service, body))).toEqual([]);
 });

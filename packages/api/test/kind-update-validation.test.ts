@@ -12,11 +12,11 @@ import {
   validateStatusUpdate,
 } from '@berth/api';
 import { expect, test } from 'vitest';
-import { madeObject, updated } from './made-object.ts';
+import { createdObject, updated } from './created-object.ts';
 import { metadata, ports, template, workload } from './sample-specs.ts';
 
 function stored<T extends ApiObject>(kind: Kind<T>, body: object): T {
-  const object = madeObject(kind, body);
+  const object = createdObject(kind, body);
   return { ...object, metadata: { ...object.metadata, uid: 'u', creationTimestamp: '2024-01-01T00:00:00Z' } };
 }
 

@@ -15,7 +15,7 @@ import {
   serviceAccount,
 } from '@berth/api';
 import { expect, test } from 'vitest';
-import { createFaults } from './made-object.ts';
+import { createErrors } from './created-object.ts';
 import { labels, metadata, ports, template, workload } from './sample-specs.ts';
 
 test.each<[string, Kind, object]>([
@@ -44,7 +44,7 @@ test.each<[string, Kind, object]>([
     { metadata, roleRef: { kind: 'Role', name: 'reader' }, subjects: [{ kind: 'ServiceAccount', name: 'app' }] },
   ],
 ])('a plain %s is valid', (_title, kind, body) => {
-  expect(createFaults(kind, body)).toEqual([]);
+  expect(createErrors(kind, body)).toEqual([]);
 });
 
 const faulty: readonly (readonly [Kind, object, string])[] = [
@@ -288,7 +288,7 @@ const faulty: readonly (readonly [Kind, object, string])[] = [
 test.each(faulty.map(([kind, body, fault]) => ({ kind, body, fault, what: kind.singular })))(
   '$what: $fault',
   ({ kind, body, fault }) => {
-    const faults = createFaults(kind, body);
+    const faults = createErrors(kind, body);
     expect(faults.join('\n')).toContain(fault);
     expect(faults.length).toBeLessThanOrEqual(2);
   },
@@ -296,16 +296,16 @@ test.each(faulty.map(([kind, body, fault]) => ({ kind, body, fault, what: kind.s
 
 test('annotations and data have a limit in bytes, counted together', () => {
   const annotations = { a: 'x'.repeat(262_144) };
-  expect(createFaults(configMap, { metadata: { ...metadata, annotations } })).toEqual([
+  expect(createErrors(configMap, { metadata: { ...metadata, annotations } })).toEqual([
     'metadata.annotations: Too long: may not be more than 262144 bytes',
   ]);
   const half = 'ü'.repeat(300_000);
-  expect(createFaults(configMap, { metadata, data: { a: half } })).toEqual([]);
-  expect(createFaults(configMap, { metadata, data: { a: half, b: half } })).toEqual([
+  expect(createErrors(configMap, { metadata, data: { a: half } })).toEqual([]);
+  expect(createErrors(configMap, { metadata, data: { a: half, b: half } })).toEqual([
     '<root>: Too long: may not be more than 1048576 bytes',
   ]);
   const secretData = { a: 'AAAA'.repeat(349_526) };
-  expect(createFaults(secret, { metadata, data: secretData })).toEqual([
+  expect(createErrors(secret, { metadata, data: secretData })).toEqual([
     'data: Too long: may not be more than 1048576 bytes',
   ]);
 });

@@ -144,14 +144,14 @@ test.each<[string, Kind, unknown, string, string]>([
   ['bad base64', secret, { data: { a: 'not base64!' } }, 'data[a]', 'data[a]: illegal base64 data at input byte 3'],
   ['unpadded base64', secret, { data: { a: 'YQ' } }, 'data[a]', 'data[a]: illegal base64 data at input byte 2'],
 ])('%s is rejected with its path', (_title, kind, body, path, message) => {
-  const error = refusal(() => decodeObject(kind, body));
+  const error = rejection(() => decodeObject(kind, body));
   expect(error.code).toBe(400);
   expect(error.message).toBe(`${kind.kind} in version "v1" cannot be handled as a ${kind.kind}: ${message}`);
   expect(error.status.details?.causes).toEqual([{ reason: 'FieldValueTypeInvalid', message, field: path }]);
 });
 
 test('all type errors are reported at once', () => {
-  const error = refusal(() => decodeObject(deployment, { spec: { replicas: 'x', paused: 'y' } }));
+  const error = rejection(() => decodeObject(deployment, { spec: { replicas: 'x', paused: 'y' } }));
   expect(error.status.details?.causes?.map(({ field }) => field)).toEqual(['spec.replicas', 'spec.paused']);
 });
 
@@ -166,7 +166,7 @@ test.each<[string, unknown, string]>([
     'the API version in the data (v2) does not match the expected API version (v1)',
   ],
 ])('%s is not a Pod', (_title, body, message) => {
-  expect(refusal(() => decodeObject(pod, body)).message).toContain(message);
+  expect(rejection(() => decodeObject(pod, body)).message).toContain(message);
 });
 
 test('null means absence; inside lists and maps it is the empty value', () => {
@@ -224,7 +224,7 @@ test('a port may be a number or a name', () => {
 
 test('a data key that would change the prototype is rejected', () => {
   const body: unknown = JSON.parse('{"data":{"__proto__":"x"}}');
-  expect(refusal(() => decodeObject(configMap, body)).message).toContain('the key "__proto__" is not accepted');
+  expect(rejection(() => decodeObject(configMap, body)).message).toContain('the key "__proto__" is not accepted');
 });
 
 test('decoding does not change its input and gives a fresh object', () => {
@@ -284,7 +284,7 @@ test('the output of JSON.stringify has no duplicate keys', () => {
   );
 });
 
-function refusal(attempt: () => unknown): ApiError {
+function rejection(attempt: () => unknown): ApiError {
   try {
     attempt();
   } catch (error) {

@@ -10,7 +10,7 @@ import {
   validateCreate,
 } from '../src/index.ts';
 import { applyObjectDefaults } from '../src/kind/object-lifecycle.ts';
-import { madeObject } from './made-object.ts';
+import { createdObject } from './created-object.ts';
 
 type Amounts = Readonly<Record<string, string>>;
 
@@ -20,7 +20,7 @@ function aPod(cpu: string, status: PodStatus): Pod {
   return { apiVersion: 'v1', kind: 'Pod', metadata: { name: 'web', generation: 2 }, spec: { containers }, status };
 }
 
-function told(cpu: string, more: PodStatus): PodStatus {
+function reported(cpu: string, more: PodStatus): PodStatus {
   const requests = { cpu };
   const web = { name: 'web', ready: true, restartCount: 0, image: '', imageID: '', resources: { requests } };
   return { containerStatuses: [{ ...web, allocatedResources: requests }], ...more };
@@ -50,7 +50,7 @@ test.each([
   { what: 'waits for room', wants: '2', has: '1', more: pending('Deferred'), counts: '2' },
   { what: 'wants what the node will never have', wants: '99', has: '1', more: pending('Infeasible'), counts: '1' },
 ])('a pod that $what counts as $counts', ({ counts, has, more, wants }) => {
-  const spec = countedSpec(aPod(wants, told(has, more)));
+  const spec = countedSpec(aPod(wants, reported(has, more)));
   expect(spec.containers[0]?.resources?.requests?.['cpu']).toBe(counts);
 });
 
@@ -115,5 +115,5 @@ test.each([
 ])('a pod with a limit of 1Gi that asks for %s is %s: amounts count, not how they are written', (memory, qos) => {
   const given = { limits: { cpu: '1', memory: '1Gi' }, requests: { cpu: '1000m', memory } };
   const spec = { containers: [{ name: 'web', image: 'web', resources: given }] };
-  expect(madeObject(resources.pods, { metadata: { name: 'web' }, spec }).status?.qosClass).toBe(qos);
+  expect(createdObject(resources.pods, { metadata: { name: 'web' }, spec }).status?.qosClass).toBe(qos);
 });

@@ -1,6 +1,6 @@
 import { faultText, type Pod, pod, validateStatusUpdate, withStatus } from '@berth/api';
 import { expect, test } from 'vitest';
-import { madeObject, updated } from './made-object.ts';
+import { createdObject, updated } from './created-object.ts';
 
 const container = { name: 'web', image: 'nginx:1' };
 const body = {
@@ -13,7 +13,7 @@ const body = {
   },
 };
 const stored: Pod = {
-  ...madeObject(pod, body),
+  ...createdObject(pod, body),
   metadata: {
     ...body.metadata,
     uid: 'u',
@@ -148,7 +148,7 @@ test.each<[string, unknown]>([
     [without, withIt],
     [withIt, without],
   ] as const) {
-    const { faults } = updated(pod, { ...stored, spec: madeObject(pod, before).spec }, after);
+    const { faults } = updated(pod, { ...stored, spec: createdObject(pod, before).spec }, after);
     expect(faults).toEqual([expect.stringMatching(`(?:^|changed: )spec.${field}`)]);
   }
 });

@@ -1,5 +1,5 @@
 import { pod } from '@berth/api';
-import { createFaults } from './made-object.ts';
+import { createErrors } from './created-object.ts';
 
 export const metadata = { name: 'web', namespace: 'default' } as const;
 export const labels = { app: 'web' } as const;
@@ -14,5 +14,5 @@ export const ports: readonly object[] = [{ port: 80 }];
 
 /** The validation errors of a pod that is valid except for these fields of its spec. */
 export function faultsOf(spec: object): readonly string[] {
-  return createFaults(pod, { metadata, spec: { containers: [container], ...spec } });
+  return createErrors(pod, { metadata, spec: { containers: [container], ...spec } });
 }

@@ -1,6 +1,6 @@
 import { encodeObject, faultText, type Kind, kindOfName, kinds, objectWarnings, validateCreate } from '@berth/api';
 import { expect, test } from 'vitest';
-import { createFaults, madeObject, updated } from './made-object.ts';
+import { createdObject, createErrors, updated } from './created-object.ts';
 import { sampleBody, sampleName } from './sample-objects.ts';
 import { template, workload } from './sample-specs.ts';
 
@@ -18,10 +18,10 @@ function bodyOf(nameOrKind: string | Kind, more: object = {}): object {
 }
 
 test.each(kinds)('a small $kind is taken, and comes back as it was stored', (kind) => {
-  const object = madeObject(kind, bodyOf(kind));
+  const object = createdObject(kind, bodyOf(kind));
   expect(validateCreate(kind, object).map(faultText)).toEqual([]);
   const stored = JSON.parse(new TextDecoder().decode(encodeObject(kind, object))) as object;
-  expect(madeObject(kind, stored)).toEqual(object);
+  expect(createdObject(kind, stored)).toEqual(object);
 });
 
 test.each([
@@ -67,7 +67,7 @@ test.each([
     /greater than max value/,
   ],
 ] as const)('a %s with %j is refused', (name, more, fault) => {
-  expect(createFaults(kindNamed(name), bodyOf(name, more)).join('\n')).toMatch(fault);
+  expect(createErrors(kindNamed(name), bodyOf(name, more)).join('\n')).toMatch(fault);
 });
 
 test.each([
@@ -80,7 +80,7 @@ test.each([
   ['job', { spec: { template: { spec: { containers: [{ name: 'b', image: 'b:1' }], restartPolicy: 'Never' } } } }],
 ] as const)('a %s does not change to %j', (name, change) => {
   const kind = kindNamed(name);
-  const old = madeObject(kind, bodyOf(name));
+  const old = createdObject(kind, bodyOf(name));
   expect(updated(kind, old, bodyOf(name, change)).faults).not.toEqual([]);
 });
 
@@ -90,10 +90,10 @@ test("a claim's class and volume can be set once, and a bound claim can be expan
     spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage } }, ...more },
   });
   const chosen = { storageClassName: 'fast', volumeName: 'disk-1' };
-  const pending = madeObject(kind, bodyOf('pvc', spec('1Gi')));
+  const pending = createdObject(kind, bodyOf('pvc', spec('1Gi')));
   expect(updated(kind, pending, bodyOf('pvc', spec('1Gi', chosen))).faults).toEqual([]);
   expect(updated(kind, pending, bodyOf('pvc', spec('2Gi'))).faults).toHaveLength(1);
-  const bound = { ...madeObject(kind, bodyOf('pvc', spec('1Gi', chosen))), status: { phase: 'Bound' } };
+  const bound = { ...createdObject(kind, bodyOf('pvc', spec('1Gi', chosen))), status: { phase: 'Bound' } };
   expect(updated(kind, bound, bodyOf('pvc', spec('2Gi', chosen))).faults).toEqual([]);
   expect(updated(kind, bound, bodyOf('pvc', spec('1Gi', { ...chosen, volumeName: 'disk-2' }))).faults).toHaveLength(1);
 });
@@ -101,7 +101,7 @@ test("a claim's class and volume can be set once, and a bound claim can be expan
 test('the source of a PersistentVolume is immutable', () => {
   const kind = kindNamed('pv');
   const spec = { accessModes: ['ReadWriteOnce'], capacity: { storage: '1Gi' } };
-  const old = madeObject(kind, bodyOf('pv', { spec: { ...spec, hostPath: { path: '/a' } } }));
+  const old = createdObject(kind, bodyOf('pv', { spec: { ...spec, hostPath: { path: '/a' } } }));
   expect(updated(kind, old, bodyOf('pv', { spec: { ...spec, hostPath: { path: '/b' } } })).faults).toEqual([
     'spec.persistentvolumesource: Forbidden: spec.persistentvolumesource is immutable after creation',
   ]);
@@ -112,7 +112,7 @@ test('containers of a StatefulSet mount the claims of its templates by name', ()
   const claim = { metadata: { name: 'data' }, spec: { accessModes: ['ReadWriteOnce'] } };
   const mounting = { ...template, spec: { containers: [{ name: 'db', image: 'db:1', volumeMounts }] } };
   const body = bodyOf('sts', { spec: { ...workload, template: mounting, volumeClaimTemplates: [claim] } });
-  expect(createFaults(kindNamed('sts'), body)).toEqual([
+  expect(createErrors(kindNamed('sts'), body)).toEqual([
     'spec.template.spec.containers[0].volumeMounts[1].name: Not found: "other"',
   ]);
 });
@@ -120,14 +120,14 @@ test('containers of a StatefulSet mount the claims of its templates by name', ()
 test('a Job without a selector finds its pods by its own uid', () => {
   const body = { ...bodyOf('job'), metadata: { name: 'web', namespace: 'default', uid: 'u-1' } };
   const own = { 'batch.kubernetes.io/controller-uid': 'u-1' };
-  expect(madeObject(kindNamed('job'), body)).toMatchObject({
+  expect(createdObject(kindNamed('job'), body)).toMatchObject({
     spec: { selector: { matchLabels: own }, template: { metadata: { labels: { ...own, 'job-name': 'web' } } } },
   });
 });
 
 test('creating an object that nothing acts on yet causes a warning', () => {
   const kind = kindNamed('netpol');
-  expect(objectWarnings(kind, madeObject(kind, bodyOf('netpol')))).toEqual([
+  expect(objectWarnings(kind, createdObject(kind, bodyOf('netpol')))).toEqual([
     'NetworkPolicy objects are stored, but connections are not limited yet',
   ]);
 });

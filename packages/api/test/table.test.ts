@@ -19,7 +19,7 @@ import {
   tableRow,
 } from '@berth/api';
 import { expect, test } from 'vitest';
-import { madeObject } from './made-object.ts';
+import { createdObject } from './created-object.ts';
 import { sampleBody } from './sample-objects.ts';
 
 const nowMs = 1_700_000_000_000;
@@ -27,7 +27,7 @@ const ago = (seconds: number) => new Date(nowMs - seconds * 1000).toISOString().
 const metadata = { name: 'web', namespace: 'default', creationTimestamp: ago(300) };
 
 function printed(kind: Kind, body: object, status?: object): Readonly<Record<string, unknown>> {
-  const object = { ...madeObject(kind, body), ...(status === undefined ? {} : { status }) };
+  const object = { ...createdObject(kind, body), ...(status === undefined ? {} : { status }) };
   const { cells } = tableRow(kind, object, nowMs, 'None');
   return Object.fromEntries(columnDefinitions(kind).map(({ name }, index) => [name, cells[index]]));
 }
@@ -60,7 +60,7 @@ test.each([
 
 test('every kind is printed with as many cells as columns', () => {
   for (const kind of kinds) {
-    const object = madeObject(kind, { metadata, ...sampleBody(kind) });
+    const object = createdObject(kind, { metadata, ...sampleBody(kind) });
     const row = tableRow(kind, object, nowMs, 'Metadata');
     expect(row.cells).toHaveLength(kind.columns.length);
     expect(row.object).toMatchObject({ kind: 'PartialObjectMetadata', metadata: { name: 'web' } });

@@ -101,14 +101,11 @@ test('names that a Service cannot have, and names that services share, are DNS a
   expect(find<Service>('Service', 'pool').spec.selector).toEqual(find<Service>('Service', 's-3proxy').spec.selector);
 });
 
-test.each(['"127.0.0.1::80"', '{target: 80, mode: host}'])(
-  'the port %s gets a stable high host port',
-  (port) => {
-    const hostPort = (more: string) => webOf(`ports: [${port}], ${more}`).container?.ports?.[0]?.hostPort;
-    expect(hostPort('')).toBeGreaterThanOrEqual(61_000);
-    expect(hostPort('tty: true')).toBe(hostPort(''));
-  },
-);
+test.each(['"127.0.0.1::80"', '{target: 80, mode: host}'])('the port %s gets a stable high host port', (port) => {
+  const hostPort = (more: string) => webOf(`ports: [${port}], ${more}`).container?.ports?.[0]?.hostPort;
+  expect(hostPort('')).toBeGreaterThanOrEqual(61_000);
+  expect(hostPort('tty: true')).toBe(hostPort(''));
+});
 
 test.each([
   ['volumes: ["/a:/b:rwz"]', '"rwz" is not a mount mode'],
@@ -135,8 +132,8 @@ test.each([
     'web: {image: a, ports: ["80:80"]}, web-published: {image: a}',
     'Service web-published: two parts of the file need this name',
   ],
-])('%s is rejected, because one part would replace the other', (services, refusal) => {
-  expect(convert(`services: {${services}}`).refusals).toEqual([expect.stringContaining(refusal)]);
+])('%s is rejected, because one part would replace the other', (services, rejection) => {
+  expect(convert(`services: {${services}}`).refusals).toEqual([expect.stringContaining(rejection)]);
 });
 
 test('a secret that only another profile uses may lack its file', () => {

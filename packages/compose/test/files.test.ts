@@ -5,12 +5,11 @@ import type { ProjectFiles } from '../src/index.ts';
 import { convertFiles } from './converted.ts';
 import { outline } from './outline.ts';
 
-const folder = fileURLToPath(new URL('files/', import.meta.url));
-const names = readdirSync(folder).filter((name) => /\.(?:yaml|json)$/.test(name));
+const dir = fileURLToPath(new URL('files/', import.meta.url));
+const names = readdirSync(dir).filter((name) => /\.(?:yaml|json)$/.test(name));
 
 const files: ProjectFiles = {
-  read: (path) =>
-    statSync(folder + path, { throwIfNoEntry: false })?.isFile() ? readFileSync(folder + path) : undefined,
+  read: (path) => (statSync(dir + path, { throwIfNoEntry: false })?.isFile() ? readFileSync(dir + path) : undefined),
   kindOf: () => undefined,
   list: () => undefined,
 };
@@ -19,7 +18,7 @@ const variables = { DB_PASSWORD: 'x', GREETING: 'hello', CERTIFICATE: 'pem', FRO
 
 /** An outline of the converted services, by file name. */
 const outlines = new Map(
-  readFileSync(`${folder}outlines.txt`, 'utf8')
+  readFileSync(`${dir}outlines.txt`, 'utf8')
     .split(/^# /m)
     .slice(1)
     .map((part): [string, string] => {

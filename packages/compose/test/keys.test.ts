@@ -206,18 +206,21 @@ test.each([
   ['configs', 'ConfigMap', 'x'],
   ['secrets', 'Secret', 'x'],
   ['volumes', 'PersistentVolumeClaim', 'x:/m'],
-])('external %s are not created, and must exist under their external names if a service uses them', (section, kind, use) => {
-  for (const [external, name] of [
-    ['external: true', 'x'],
-    ['external: true, name: outside', 'outside'],
-    ['external: {name: outside}', 'outside'],
-  ]) {
-    const members = `${section}: {x: {${external}}, unused: {external: true}}`;
-    const { stack } = convert(`services: {web: {image: a, ${section}: ["${use}"]}}\n${members}`);
-    expect(stack.expected).toMatchObject([{ kind, name, path: `${section}.x` }]);
-    expect(stack.shared.filter((object) => object.kind === kind)).toEqual([]);
-  }
-});
+])(
+  'external %s are not created, and must exist under their external names if a service uses them',
+  (section, kind, use) => {
+    for (const [external, name] of [
+      ['external: true', 'x'],
+      ['external: true, name: outside', 'outside'],
+      ['external: {name: outside}', 'outside'],
+    ]) {
+      const members = `${section}: {x: {${external}}, unused: {external: true}}`;
+      const { stack } = convert(`services: {web: {image: a, ${section}: ["${use}"]}}\n${members}`);
+      expect(stack.expected).toMatchObject([{ kind, name, path: `${section}.x` }]);
+      expect(stack.shared.filter((object) => object.kind === kind)).toEqual([]);
+    }
+  },
+);
 
 test.each(['restart: "on-failure:0"', 'deploy: {restart_policy: {condition: on-failure, max_attempts: 0}}'])(
   '%s allows unlimited retries, as in Docker',

@@ -3,39 +3,51 @@ export type { AdmissionSubject, DynamicAdmission, Inquiry } from './admission/dy
 export { containsAddress, formatIpv4, type Ipv4Range, parseIpv4, parseIpv4Range } from './allocation/ipv4-range.ts';
 export { type ObjectCache, type ObjectCacheOptions, type ObjectChange, openObjectCache } from './cache/object-cache.ts';
 export { type IndexName, type KindCache, ObjectIndex } from './cache/object-index.ts';
+export type { CauseChain, HistoryChanges, Moment, Origin, Past, PastChange } from './contract/history.ts';
+export { KindDirectory } from './contract/kind-directory.ts';
+export type { ListOptions, ObjectPage, Selection, WatchOptions } from './contract/list.ts';
+export type {
+  ApplyPatch,
+  ChangedPart,
+  DeleteRequest,
+  ObjectPatch,
+  Outcome,
+  PatchType,
+  PodBinding,
+  Registry,
+  RepeatedKeys,
+  Requester,
+  WriteContext,
+} from './contract/registry.ts';
+export type { ObjectName, StoredBytes, StoredObject } from './contract/stored-object.ts';
+export { decodeStored, Written } from './contract/stored-object.ts';
 export { type Cause, controllerCause, parseCause, type Trigger } from './history/cause.ts';
 export { keyOf } from './history/cause-chain.ts';
-export type { CauseChain, Origin } from './contract/history.ts';
-export type { Moment } from './contract/history.ts';
-export type { Past } from './contract/history.ts';
-export { foundBytesMax } from './history/past-changes.ts';
-export type { PastChange, PastChanges } from './contract/history.ts';
-export { KindDirectory } from './contract/kind-directory.ts';
+export { foundBytesMax } from './history/change-history.ts';
 export { createRegistry, type RegistryOptions } from './open-registry.ts';
 export { listObjects } from './read/list-objects.ts';
-export type { ObjectPage } from './contract/list.ts';
-export { parseListOptions, parseResourceVersion, parseWatchOptions, type Query, queryFlag, queryInt64, queryInteger, queryText } from './read/list-options.ts';
-export type { ListOptions, WatchOptions } from './contract/list.ts';
+export {
+  parseListOptions,
+  parseResourceVersion,
+  parseWatchOptions,
+  type Query,
+  queryFlag,
+  queryInt64,
+  queryInteger,
+  queryText,
+} from './read/list-options.ts';
 export { type SelectionRequest, selectionOf } from './read/object-selection.ts';
-export type { Selection } from './contract/list.ts';
-export type { ChangedPart, DeleteRequest, Outcome, PodBinding, Registry, RepeatedKeys, Requester, WriteContext } from './contract/registry.ts';
-export type { ObjectName, StoredObject } from './contract/stored-object.ts';
 export { HistoryGoneError, type Selects, type Transition, transitionOf } from './stored/object-transition.ts';
 export { isStorableName, objectKey, parseStorageKey, storageKey, storageRange } from './stored/resource-key.ts';
-export { type Doing, toApiError } from './stored/store-failure.ts';
+export { type StoreOperation, toApiError } from './stored/store-errors.ts';
 export { framed, type ListHead, listBytes, withResourceVersion } from './stored/stored-bytes.ts';
-export type { StoredBytes } from './contract/stored-object.ts';
-export { decodeStored } from './contract/stored-object.ts';
-export { Written } from './contract/stored-object.ts';
+export type { AdditionalOperations } from './transaction/additional-operations.ts';
+export type { ObjectDraft } from './transaction/object-draft.ts';
 export { type BodyKind, readValue, type Strictness } from './versions/body-kind.ts';
-export { ShownEvents } from './versions/shown-events.ts';
-export { showAll } from './versions/shown-objects.ts';
-export type { ApplyPatch } from './contract/registry.ts';
+export { showAll } from './versions/convert-objects.ts';
+export { ShownEvents } from './versions/converting-watch-sink.ts';
 export { bindingKind, podBindingOf } from './write/bind-pod.ts';
-export type { Companions } from './transaction/companions.ts';
 export { deleteRequestOf } from './write/delete-request.ts';
 export { evictionKind } from './write/evict-pod.ts';
-export type { ObjectDraft } from './transaction/object-draft.ts';
 export { applyPatch } from './write/patch-object.ts';
-export type { ObjectPatch, PatchType } from './contract/registry.ts';
 export { scaleKind, scaleOf } from './write/scale-object.ts';

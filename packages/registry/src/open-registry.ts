@@ -1,18 +1,16 @@
-import { type Kind, notFound, resourceVersionTooLarge, type ApiObject, kinds as builtInKinds } from '@berth/api';
+import { type ApiObject, kinds as builtInKinds, type Kind, notFound, resourceVersionTooLarge } from '@berth/api';
 import { type Consistency, type Store, StoreError } from '@berth/store';
-import { type ObjectName, type StoredBytes, Written } from './contract/stored-object.ts';
-import { storageKey } from './stored/resource-key.ts';
 import type { World } from '@berth/world';
 import { Admission } from './admission/admission.ts';
 import type { AdmissionStep } from './admission/admission-step.ts';
 import { annotationAdmission, appArmorAnnotations, type MayOverride } from './admission/annotations.ts';
-import { claimGrowth, defaultStorageClass } from './admission/claim-classes.ts';
+import { claimExpansion, defaultStorageClass } from './admission/claim-classes.ts';
 import { customResourceLifecycle } from './admission/custom-resource-lifecycle.ts';
 import type { DynamicAdmission } from './admission/dynamic-admission.ts';
 import { defaultIngressClass } from './admission/ingress-classes.ts';
 import { limitRanges } from './admission/limit-ranges.ts';
 import { namespaceLifecycle } from './admission/namespace-lifecycle.ts';
-import { type NetworkRanges, nodeAddressBlocks, serviceAddresses } from './admission/network-allocation.ts';
+import { type NetworkRanges, nodePodCidrs, serviceAddresses } from './admission/network-allocation.ts';
 import { newNodeTaint } from './admission/new-nodes.ts';
 import { pinnedImages } from './admission/pinned-images.ts';
 import { podPriority, podServiceAccount, priorityClasses } from './admission/pod-defaults.ts';
@@ -21,28 +19,30 @@ import { podSecurity, podSecurityLabels } from './admission/pod-security.ts';
 import { resourceQuotas } from './admission/resource-quotas.ts';
 import { runtimeClasses } from './admission/runtime-classes.ts';
 import { serviceEndpoints } from './admission/service-endpoints.ts';
-import { openPast } from './history/past.ts';
 import { KindDirectory } from './contract/kind-directory.ts';
-import { listObjects } from './read/list-objects.ts';
 import type { ObjectPage } from './contract/list.ts';
 import type { Outcome, Registry } from './contract/registry.ts';
-import { type Doing, toApiError } from './stored/store-failure.ts';
-import { storage } from './versions/sent-object.ts';
-import { showAll, showOne } from './versions/shown-objects.ts';
+import { type ObjectName, type StoredBytes, Written } from './contract/stored-object.ts';
+import { openHistory } from './history/object-history.ts';
+import { listObjects } from './read/list-objects.ts';
+import { storageKey } from './stored/resource-key.ts';
+import { type StoreOperation, toApiError } from './stored/store-errors.ts';
+import { KeyedMutex } from './transaction/keyed-mutex.ts';
+import { convertOne, showAll } from './versions/convert-objects.ts';
+import { storage } from './versions/request-object.ts';
 import { applyToObject } from './write/apply-object.ts';
 import { bindPod } from './write/bind-pod.ts';
+import { admitRequest } from './write/body-admission.ts';
 import { changeObject } from './write/change-object.ts';
 import { createObject } from './write/create-object.ts';
 import { deleteCollection } from './write/delete-collection.ts';
 import { deleteObject } from './write/delete-object.ts';
 import { evictPod } from './write/evict-pod.ts';
 import { finalizeNamespace } from './write/finalize-namespace.ts';
-import { LargeSteps } from './write/large-steps.ts';
+import { LargeObjectScheduler } from './write/large-object-scheduler.ts';
 import { applyPatch } from './write/patch-object.ts';
-import { confirmRequest } from './write/request-hearing.ts';
 import { applyScale, changeScale } from './write/scale-object.ts';
-import { Turns } from './transaction/turns.ts';
-import type { WriteParts } from './write/write-parts.ts';
+import type { WriteDependencies } from './write/write-dependencies.ts';
 
 export interface RegistryOptions extends NetworkRanges {
   readonly store: Store;
@@ -61,75 +61,86 @@ export interface RegistryOptions extends NetworkRanges {
 export function createRegistry(options: RegistryOptions): Registry {
   const { store, world } = options;
   const admission = new Admission([...builtInSteps(options), ...(options.admission ?? [])]);
-  const steps = new LargeSteps(world);
+  const steps = new LargeObjectScheduler(world);
   const { dynamicAdmission } = options;
-  const parts: WriteParts = { store, world, admission, dynamicAdmission, steps, turns: new Turns() };
+  const dependencies: WriteDependencies = { store, world, admission, dynamicAdmission, steps, locks: new KeyedMutex() };
   const kinds = new KindDirectory(options.kinds ?? builtInKinds);
   return {
     kinds,
     steps,
-    past: openPast(store, world, kinds),
+    past: openHistory(store, world, kinds),
     read: <T extends ApiObject>(kind: Kind<T>, name: ObjectName, freshness: Consistency) =>
-      refusing('read', async () => new Written<T>(await showOne(kind, await readBytes(store, kind, name, freshness)))),
+      withApiErrors(
+        'read',
+        async () => new Written<T>(await convertOne(kind, await readBytes(store, kind, name, freshness))),
+      ),
     list: (kind, selection, list, fresh) =>
-      refusing('read', async () =>
-        shownPage(kind, await listObjects(store, selection, list, fresh, world.clock.wallMs())),
+      withApiErrors('read', async () =>
+        convertPage(kind, await listObjects(store, selection, list, fresh, world.clock.wallMs())),
       ),
     create: (kind, namespace, value, context) =>
-      refusing('write', async () => shown(kind, await createObject(parts, { kind, namespace, value, context }))),
+      withApiErrors('write', async () =>
+        converted(kind, await createObject(dependencies, { kind, namespace, value, context })),
+      ),
     replace: (kind, name, part, value, context) =>
-      refusing('write', () =>
-        shownOutcome(kind, changeObject(parts, { kind, name, part, context, make: () => value })),
+      withApiErrors('write', () =>
+        convertOutcome(kind, changeObject(dependencies, { kind, name, part, context, make: () => value })),
       ),
     modify: (kind, name, part, make, context) =>
-      refusing('write', () => shownOutcome(kind, changeObject(parts, { kind, name, part, context, make }))),
+      withApiErrors('write', () =>
+        convertOutcome(kind, changeObject(dependencies, { kind, name, part, context, make })),
+      ),
     apply: (kind, name, part, patch, context) =>
-      refusing('write', async () => {
-        const { written, isNew } = await applyToObject(parts, kind, name, part, patch, context);
-        return { written: await shown(kind, written), isNew };
+      withApiErrors('write', async () => {
+        const { written, isNew } = await applyToObject(dependencies, kind, name, part, patch, context);
+        return { written: await converted(kind, written), isNew };
       }),
     patch: (kind, name, part, patch, context) => {
       const make = (current: object): unknown => applyPatch(kind.message, patch, current);
       const change = { kind, name, part, context: { ...context, isPatched: true }, make } as const;
-      return refusing('write', () => shownOutcome(kind, changeObject(parts, change)));
+      return withApiErrors('write', () => convertOutcome(kind, changeObject(dependencies, change)));
     },
     delete: (kind, name, request, context) =>
-      refusing('write', () => shownOutcome(kind, deleteObject(parts, storage(kind), name, request, context))),
-    deleteAll: (kind, selection, list, request, context) =>
-      refusing('write', async () =>
-        shownPage(kind, await deleteCollection(parts, storage(kind), selection, list, request, context)),
+      withApiErrors('write', () =>
+        convertOutcome(kind, deleteObject(dependencies, storage(kind), name, request, context)),
       ),
-    scale: (kind, name, make, context) => refusing('write', () => changeScale(parts, kind, name, make, context)),
-    applyScale: (kind, name, patch, context) => refusing('write', () => applyScale(parts, kind, name, patch, context)),
-    bind: (binding, context) => refusing('write', () => bindPod(parts, binding, context)),
-    evict: (name, eviction, context) => refusing('write', () => evictPod(parts, name, eviction, context)),
+    deleteAll: (kind, selection, list, request, context) =>
+      withApiErrors('write', async () =>
+        convertPage(kind, await deleteCollection(dependencies, storage(kind), selection, list, request, context)),
+      ),
+    scale: (kind, name, make, context) =>
+      withApiErrors('write', () => changeScale(dependencies, kind, name, make, context)),
+    applyScale: (kind, name, patch, context) =>
+      withApiErrors('write', () => applyScale(dependencies, kind, name, patch, context)),
+    bind: (binding, context) => withApiErrors('write', () => bindPod(dependencies, binding, context)),
+    evict: (name, eviction, context) => withApiErrors('write', () => evictPod(dependencies, name, eviction, context)),
     confirmConnection: (request, context) =>
-      refusing('write', () => confirmRequest(parts, { ...request, operation: 'CONNECT', context })),
+      withApiErrors('write', () => admitRequest(dependencies, { ...request, operation: 'CONNECT', context })),
     finalizeNamespace: (name, value, context) =>
-      refusing('write', () => finalizeNamespace(parts, name, value, context)),
+      withApiErrors('write', () => finalizeNamespace(dependencies, name, value, context)),
   };
 }
 
 /** Converts a written object to the requested version. */
-async function shown<T extends ApiObject>(kind: Kind<T>, written: Written<T>): Promise<Written<T>> {
-  return kind.conversion === undefined ? written : new Written(await showOne(kind, written));
+async function converted<T extends ApiObject>(kind: Kind<T>, written: Written<T>): Promise<Written<T>> {
+  return kind.conversion === undefined ? written : new Written(await convertOne(kind, written));
 }
 
-async function shownOutcome<T extends ApiObject>(kind: Kind<T>, outcome: Promise<Outcome<T>>): Promise<Outcome<T>> {
+async function convertOutcome<T extends ApiObject>(kind: Kind<T>, outcome: Promise<Outcome<T>>): Promise<Outcome<T>> {
   const { kind: end, written } = await outcome;
-  return { kind: end, written: await shown(kind, written) };
+  return { kind: end, written: await converted(kind, written) };
 }
 
-async function shownPage(kind: Kind, page: ObjectPage): Promise<ObjectPage> {
+async function convertPage(kind: Kind, page: ObjectPage): Promise<ObjectPage> {
   return kind.conversion === undefined ? page : { ...page, items: await showAll(kind, page.items) };
 }
 
 /** Turns every error, including those of the store, into an `ApiError`. */
-async function refusing<R>(doing: Doing, run: () => Promise<R>): Promise<R> {
+async function withApiErrors<R>(operation: StoreOperation, run: () => Promise<R>): Promise<R> {
   try {
     return await run();
   } catch (error) {
-    throw toApiError(error, doing);
+    throw toApiError(error, operation);
   }
 }
 
@@ -147,10 +158,10 @@ function builtInSteps(options: RegistryOptions): readonly AdmissionStep[] {
     runtimeClasses,
     defaultStorageClass,
     defaultIngressClass,
-    claimGrowth,
+    claimExpansion,
     limitRanges,
     newNodeTaint,
-    nodeAddressBlocks(options, options.world),
+    nodePodCidrs(options, options.world),
     serviceAddresses(options),
     serviceEndpoints,
     podSecurityLabels,

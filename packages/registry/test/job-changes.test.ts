@@ -21,23 +21,20 @@ test.each<[string, object, object, typeof moved | (() => object), string | undef
     () => ({ completions: 5, parallelism: 5 }),
     undefined,
   ],
-])(
-  'a Job update is rejected if it would not reach its pods: %s',
-  async (_what, given, status, change, fixed) => {
-    await using engine = await openEngine();
-    const { registry } = engine;
-    const template = { spec: { containers: [{ name: 'c', image: 'web:1' }], restartPolicy: 'Never' } };
-    const job = { metadata: { name: ref.name }, spec: { completions: 2, parallelism: 2, template, ...given } };
-    await registry.create(ref.resource, ref.namespace, job, admin);
-    await registry.modify(ref, 'status', (now) => ({ ...now, status }), admin);
-    const changed = (now: Readonly<Record<string, unknown>>) => {
-      const spec = now['spec'] as typeof job.spec;
-      return { ...now, spec: { ...spec, ...change(spec) } };
-    };
-    const refused = await registry.modify(ref, 'object', changed, admin).then(
-      () => undefined,
-      ({ message }: Error) => /is invalid: (\S+): .*field is immutable$/.exec(message)?.[1] ?? message,
-    );
-    expect(refused).toBe(fixed);
-  },
-);
+])('a Job update is rejected if it would not reach its pods: %s', async (_what, given, status, change, fixed) => {
+  await using engine = await openEngine();
+  const { registry } = engine;
+  const template = { spec: { containers: [{ name: 'c', image: 'web:1' }], restartPolicy: 'Never' } };
+  const job = { metadata: { name: ref.name }, spec: { completions: 2, parallelism: 2, template, ...given } };
+  await registry.create(ref.resource, ref.namespace, job, admin);
+  await registry.modify(ref, 'status', (now) => ({ ...now, status }), admin);
+  const changed = (now: Readonly<Record<string, unknown>>) => {
+    const spec = now['spec'] as typeof job.spec;
+    return { ...now, spec: { ...spec, ...change(spec) } };
+  };
+  const refused = await registry.modify(ref, 'object', changed, admin).then(
+    () => undefined,
+    ({ message }: Error) => /is invalid: (\S+): .*field is immutable$/.exec(message)?.[1] ?? message,
+  );
+  expect(refused).toBe(fixed);
+});

@@ -1,9 +1,9 @@
 import type { ApiObject, Kind } from '@berth/api';
 import type { Consistency, Revision } from '@berth/store';
-import { selectionOf } from '../src/read/object-selection.ts';
 import type { DeleteRequest, Registry, WriteContext } from '../src/contract/registry.ts';
 import type { ObjectName, StoredObject } from '../src/contract/stored-object.ts';
 import { decodeStored } from '../src/contract/stored-object.ts';
+import { selectionOf } from '../src/read/object-selection.ts';
 
 export interface ObjectRef extends ObjectName {
   /** `pods`, `deployments.apps`. */

@@ -21,19 +21,16 @@ test('the resourceVersion is inserted at the start of metadata, and nothing else
   );
 });
 
-test.each([0, 1, 3])(
-  'a list of %i objects is valid JSON and contains its items without their kind',
-  (count) => {
-    const items = Array.from({ length: count }, (_, index) => stored(`web-${index}`, index + 10));
-    const list = JSON.parse(listBytes({ ...head, continue: 'next', remainingItemCount: 5 }, items).toString());
-    expect(list.metadata).toEqual({ resourceVersion: '9', continue: 'next', remainingItemCount: 5 });
-    const members = items.map(decodeStored).map(({ kind: _kind, apiVersion: _version, ...member }) => member);
-    expect(list.items).toEqual(members);
-    expect(list.items.map((item: { metadata: { resourceVersion: string } }) => item.metadata.resourceVersion)).toEqual(
-      items.map((item) => String(item.modRevision)),
-    );
-  },
-);
+test.each([0, 1, 3])('a list of %i objects is valid JSON and contains its items without their kind', (count) => {
+  const items = Array.from({ length: count }, (_, index) => stored(`web-${index}`, index + 10));
+  const list = JSON.parse(listBytes({ ...head, continue: 'next', remainingItemCount: 5 }, items).toString());
+  expect(list.metadata).toEqual({ resourceVersion: '9', continue: 'next', remainingItemCount: 5 });
+  const members = items.map(decodeStored).map(({ kind: _kind, apiVersion: _version, ...member }) => member);
+  expect(list.items).toEqual(members);
+  expect(list.items.map((item: { metadata: { resourceVersion: string } }) => item.metadata.resourceVersion)).toEqual(
+    items.map((item) => String(item.modRevision)),
+  );
+});
 
 test('what was never stored has no resourceVersion', () => {
   const answer = JSON.parse(withResourceVersion(stored('web', 0)).toString());

@@ -11,21 +11,21 @@ import {
   managerKey,
   type Owners,
   type Ownership,
-  withoutIdle,
+  withoutEmptyOwners,
 } from './managers.ts';
 import type { MergeType } from './merge-type.ts';
 import { mergedValue } from './merged-value.ts';
 import { fieldsOf } from './owned-fields.ts';
-import { type Conflict, changesOf, conflictsOf, dispossessed, ownable } from './ownership.ts';
+import { type Conflict, changesOf, conflictsOf, ownable, withoutChangedFields } from './ownership.ts';
 import { remainingValue, withNamedFields } from './remaining-value.ts';
-import { entriesOf, ownersAfterUpdate, type Writing } from './tracked-update.ts';
+import { entriesOf, ownersAfterUpdate, type WriteInfo } from './tracked-update.ts';
 
 export type Applied =
   /** The resulting object with its managedFields, before defaulting. */
   | { readonly kind: 'applied'; readonly object: JsonObject }
   | { readonly kind: 'conflicts'; readonly conflicts: readonly Conflict[] };
 
-export interface Application extends Writing {
+export interface Application extends WriteInfo {
   /** Takes ownership of conflicting fields. */
   readonly force: boolean;
 }
@@ -80,10 +80,10 @@ function merge(application: Application, owners: Owners, before: JsonObject, app
     const conflicts = conflictsOf(others, changes);
     if (conflicts.length > 0) return { kind: 'conflicts', conflicts };
   }
-  const left = new Map(dispossessed(next, key, changes));
+  const left = new Map(withoutChangedFields(next, key, changes));
   const isSame = deepEqual(before, after);
   left.set(key, { ...manager, fields: ownable(fields), time: isSame ? last?.time : time });
-  return { kind: 'applied', object: withOwners(after, withoutIdle(left)) };
+  return { kind: 'applied', object: withOwners(after, withoutEmptyOwners(left)) };
 }
 
 /** Removes the fields that the manager applied before, now omits, and no other manager owns. */

@@ -4,7 +4,7 @@ import type { Conflict } from './ownership.ts';
 
 /** The 409 error that lists every conflicting field and its manager. */
 export function applyConflict(conflicts: readonly Conflict[]): ApiError {
-  const all = conflicts.map(({ owner, path }) => ({ holder: holderText(owner), field: printPath(path) }));
+  const all = conflicts.map(({ owner, path }) => ({ holder: managerText(owner), field: printPath(path) }));
   const [only] = all;
   const byHolder = Map.groupBy(all, ({ holder }) => holder);
   const lines = [...byHolder]
@@ -22,7 +22,7 @@ export function applyConflict(conflicts: readonly Conflict[]): ApiError {
   return new ApiError('Conflict', message, { causes });
 }
 
-function holderText({ name, subresource, operation, apiVersion, time }: Conflict['owner']): string {
+function managerText({ name, subresource, operation, apiVersion, time }: Conflict['owner']): string {
   const through = subresource === '' ? '' : ` with subresource ${JSON.stringify(subresource)}`;
   if (operation === 'Apply') return `${JSON.stringify(name)}${through}`;
   return `${JSON.stringify(name)}${through} using ${apiVersion}${time === undefined ? '' : ` at ${time}`}`;

@@ -3,7 +3,7 @@ import { FieldCollector, type FieldSet } from './field-set.ts';
 import { fieldElement } from './fields-v1.ts';
 import { elementOf } from './item-identity.ts';
 import type { ItemsType, MergeType, RecordType } from './merge-type.ts';
-import { fieldsIn, isHollow, itemsIn, type Shape, shapeOf, typeOfField } from './shape.ts';
+import { fieldsIn, hasNoChildren, itemsIn, type Shape, shapeOf, typeOfField } from './shape.ts';
 
 /** The differences between two objects. The three sets are disjoint. */
 export interface FieldChanges {
@@ -56,7 +56,7 @@ class ChangeWalk {
 
   /** False when the values were compared as units. */
   #shaped(shape: Shape, before: unknown, after: unknown): boolean {
-    if (shape.kind === 'unit' || isHollow(shape, before, after)) {
+    if (shape.kind === 'unit' || hasNoChildren(shape, before, after)) {
       this.#unit(before, after);
       return false;
     }

@@ -116,6 +116,6 @@ export function limitUpdaters(owners: Owners): Owners {
   return limited;
 }
 
-export function withoutIdle(owners: Owners): Owners {
+export function withoutEmptyOwners(owners: Owners): Owners {
   return new Map([...owners].filter(([, { fields }]) => !isEmpty(fields)));
 }

@@ -2,12 +2,12 @@ import type { Message, NamedField } from '../schema/message.ts';
 import type { ListType, ValueType } from '../schema/value-type.ts';
 
 /**
- How server-side apply treats a value.
- - `unit`: owned as a whole. These are scalars, and atomic lists and maps.
- - `record`: each field is owned separately.
- - `list`: each item is owned separately, regardless of its position.
- - `free`: no schema. Objects are treated as records, everything else as a unit.
-/
+ * How server-side apply treats a value.
+ * - `unit`: owned as a whole. These are scalars, and atomic lists and maps.
+ * - `record`: each field is owned separately.
+ * - `list`: each item is owned separately, regardless of its position.
+ * - `free`: no schema. Objects are treated as records, everything else as a unit.
+ */
 export type MergeType = { readonly kind: 'unit' } | RecordType | ItemsType | { readonly kind: 'free' };
 
 export interface RecordType {
@@ -87,7 +87,7 @@ function keyDefault(field: NamedField | undefined): unknown {
 }
 
 /** Parts that Kubernetes writes into every object of their kind, even where the schema lets a client leave them out. */
-const standingParts: ReadonlySet<string> = new Set([
+const alwaysPresentFields: ReadonlySet<string> = new Set([
   'metadata',
   'spec',
   'status',
@@ -105,5 +105,5 @@ const standingParts: ReadonlySet<string> = new Set([
 
 function isConstant({ name, presence, type }: NamedField): boolean {
   if (type.kind !== 'list' && (type.kind !== 'message' || type.message.atomic === true)) return false;
-  return presence !== 'optional' || standingParts.has(name);
+  return presence !== 'optional' || alwaysPresentFields.has(name);
 }

@@ -1,7 +1,7 @@
 import { fieldElement } from './fields-v1.ts';
 import { elementOf, UnmergeableError } from './item-identity.ts';
 import type { ItemsType, MergeType, RecordType } from './merge-type.ts';
-import { fieldsIn, isHollow, itemsIn, shapeOf, typeOfField } from './shape.ts';
+import { fieldsIn, hasNoChildren, itemsIn, shapeOf, typeOfField } from './shape.ts';
 
 /**
  * Merges the applied value into the current one. `undefined` means an absent value; at most one of the two is absent.
@@ -9,7 +9,7 @@ import { fieldsIn, isHollow, itemsIn, shapeOf, typeOfField } from './shape.ts';
  */
 export function mergedValue(type: MergeType, present: unknown, applied: unknown): unknown {
   const shape = shapeOf(type, applied ?? present);
-  if (isHollow(shape, present, applied)) return applied === undefined ? present : applied;
+  if (hasNoChildren(shape, present, applied)) return applied === undefined ? present : applied;
   if (shape.kind === 'record') return mergedRecord(shape, present, applied);
   return shape.kind === 'list' ? mergedList(shape, itemsIn(present), itemsIn(applied)) : applied;
 }
@@ -33,7 +33,7 @@ function mergedList(list: ItemsType, present: readonly unknown[], applied: reado
   const old = present.map((item) => elementOf(list, item));
   const wanted = applied.map((item, at) => within(`i:${at}`, () => elementOf(list, item)));
   const isWanted = new Set(wanted);
-  if (isWanted.size < wanted.length) throw new UnmergeableError(`there are two items ${firstTwice(wanted)}`);
+  if (isWanted.size < wanted.length) throw new UnmergeableError(`there are two items ${firstDuplicate(wanted)}`);
   const isOld = new Set(old);
   const shared = wanted.filter((element) => isOld.has(element));
   const done = new Set<string>();
@@ -73,7 +73,7 @@ function mergedList(list: ItemsType, present: readonly unknown[], applied: reado
   return merged;
 }
 
-function firstTwice(elements: readonly string[]): string {
+function firstDuplicate(elements: readonly string[]): string {
   return (elements.find((element, at) => elements.indexOf(element) !== at) ?? '').slice(2);
 }
 

@@ -24,8 +24,8 @@ function collectFields(record: RecordType, value: unknown, path: string[], found
   for (const [name, field] of Object.entries(fieldsIn(value))) {
     path.push(fieldElement(name));
     collect(typeOfField(record, name), field, path, found);
-    const isHollow = field === null || (isJsonObject(field) && Object.keys(field).length === 0);
-    if (isHollow || record.named(name) === undefined) found.add(path);
+    const hasNoChildren = field === null || (isJsonObject(field) && Object.keys(field).length === 0);
+    if (hasNoChildren || record.named(name) === undefined) found.add(path);
     path.pop();
   }
 }

@@ -66,7 +66,7 @@ export function conflictsOf(others: Iterable<Ownership>, changes: FieldChanges):
 }
 
 /** Removes the changed fields from every manager except `self`. */
-export function dispossessed(owners: Owners, self: string, { added, modified, removed }: FieldChanges): Owners {
+export function withoutChangedFields(owners: Owners, self: string, { added, modified, removed }: FieldChanges): Owners {
   const lost = union(union(added, modified), removed);
   return new Map(
     [...owners].map(([key, owner]) => [

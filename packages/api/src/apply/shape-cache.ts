@@ -2,7 +2,7 @@ import type { JsonObject } from '../patch/patch-error.ts';
 import type { FieldSet } from './field-set.ts';
 import { elementOf } from './item-identity.ts';
 import type { MergeType } from './merge-type.ts';
-import { fieldsIn, isHollow, itemsIn, shapeOf, typeOfField } from './shape.ts';
+import { fieldsIn, hasNoChildren, itemsIn, shapeOf, typeOfField } from './shape.ts';
 
 /** Objects of one kind have few distinct shapes, because most are created from templates. */
 const shapesMax = 500;
@@ -37,7 +37,7 @@ export function encodedOnce(
 /** Names are prefixed with their length, so that different shapes never give the same string. */
 function shapeText(type: MergeType, value: unknown): string {
   const shape = shapeOf(type, value);
-  if (shape.kind === 'unit' || isHollow(shape, undefined, value)) return '.';
+  if (shape.kind === 'unit' || hasNoChildren(shape, undefined, value)) return '.';
   let text = '(';
   if (shape.kind === 'record') {
     const fields = fieldsIn(value);

@@ -27,7 +27,7 @@ export function itemsIn(value: unknown): readonly unknown[] {
 }
 
 /** Whether neither value has children that could be owned separately. If so, they are treated as units. */
-export function isHollow(shape: Shape, one: unknown, other: unknown): boolean {
+export function hasNoChildren(shape: Shape, one: unknown, other: unknown): boolean {
   if (shape.kind === 'unit') return true;
   const size = (value: unknown): number =>
     shape.kind === 'list' ? itemsIn(value).length : Object.keys(fieldsIn(value)).length;

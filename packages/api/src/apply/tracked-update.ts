@@ -13,14 +13,14 @@ import {
   type Manager,
   managerKey,
   type Owners,
-  withoutIdle,
+  withoutEmptyOwners,
 } from './managers.ts';
 import type { MergeType } from './merge-type.ts';
-import { changesOf, dispossessed, ownable } from './ownership.ts';
+import { changesOf, ownable, withoutChangedFields } from './ownership.ts';
 import { encodedOnce } from './shape-cache.ts';
 
 /** The manager and scope of a write. */
-export interface Writing {
+export interface WriteInfo {
   readonly type: MergeType;
   readonly apiVersion: string;
   /** Name of the field manager. */
@@ -37,7 +37,7 @@ export interface Writing {
  * The maximum number of fields that one update may change and still be tracked. Beyond it, managedFields would outgrow
  * the object.
  */
-const followedFieldsMax = 10_000;
+const trackedFieldsMax = 10_000;
 
 /**
  * The managedFields after a creation or update: the writer takes the changed fields from all other managers. `before`
@@ -45,7 +45,7 @@ const followedFieldsMax = 10_000;
  * until it is applied again.
  */
 export function managedFieldsAfterUpdate(
-  writing: Writing,
+  writing: WriteInfo,
   before: JsonObject | undefined,
   after: JsonObject,
 ): readonly ManagedFieldsEntry[] {
@@ -59,7 +59,7 @@ export function managedFieldsAfterUpdate(
   const present = ownersAfter(before, after, writing.subresource);
   if (present.size === 0 && before !== undefined) return [];
   try {
-    return encodeOwners(ownersAfterUpdate(writing, present, before ?? {}, after, followedFieldsMax));
+    return encodeOwners(ownersAfterUpdate(writing, present, before ?? {}, after, trackedFieldsMax));
   } catch (error) {
     if (error instanceof TooManyChangesError) return [];
     // A list item lost its key: keep the ownership unchanged.
@@ -69,11 +69,11 @@ export function managedFieldsAfterUpdate(
 }
 
 /** The single entry of a new object that was sent without managedFields. Throws a `TooManyChangesError`. */
-function entriesOfNew(writing: Writing, object: JsonObject): readonly ManagedFieldsEntry[] | undefined {
+function entriesOfNew(writing: WriteInfo, object: JsonObject): readonly ManagedFieldsEntry[] | undefined {
   if (entriesOf(object) !== undefined) return undefined;
   const { ignored, type } = writing;
   const fieldsV1 = encodedOnce(type, ignored, object, () => {
-    const { added } = changesOf({ type, ignored, before: {}, after: object }, followedFieldsMax);
+    const { added } = changesOf({ type, ignored, before: {}, after: object }, trackedFieldsMax);
     return encodeFields(ownable(without(added, ignored)));
   });
   return Object.keys(fieldsV1).length === 0 ? [] : [entryOf(writing, fieldsV1)];
@@ -81,21 +81,21 @@ function entriesOfNew(writing: Writing, object: JsonObject): readonly ManagedFie
 
 /** Undefined if the client changed managedFields or the object has none. Throws a `TooManyChangesError`. */
 function entriesOfChanged(
-  writing: Writing,
+  writing: WriteInfo,
   before: JsonObject,
   after: JsonObject,
 ): readonly ManagedFieldsEntry[] | undefined {
   const [present, sent] = [entriesOf(before), entriesOf(after)];
   if (present === undefined || present.length === 0) return undefined;
   if (writing.subresource === '' && sent !== undefined && !deepEqual(sent, present)) return undefined;
-  const { added, modified, removed } = changesOf({ ...writing, before, after }, followedFieldsMax);
+  const { added, modified, removed } = changesOf({ ...writing, before, after }, trackedFieldsMax);
   const written = union(added, modified);
   return changedEntries(present, writing, union(written, removed), ownable(without(written, writing.ignored)));
 }
 
 /** Throws a `TooManyChangesError`. */
 export function ownersAfterUpdate(
-  writing: Writing,
+  writing: WriteInfo,
   owners: Owners,
   before: JsonObject,
   after: JsonObject,
@@ -103,7 +103,7 @@ export function ownersAfterUpdate(
 ): Owners {
   const { type, ignored, apiVersion, subresource, time } = writing;
   const changes = changesOf({ type, ignored, before, after }, fieldsMax);
-  const left = new Map(withoutIdle(dispossessed(owners, '', changes)));
+  const left = new Map(withoutEmptyOwners(withoutChangedFields(owners, '', changes)));
   const taken = ownable(without(union(changes.added, changes.modified), ignored));
   if (!isEmpty(taken)) {
     const manager: Manager = { name: writing.manager, operation: 'Update', apiVersion, subresource };

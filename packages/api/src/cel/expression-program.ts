@@ -1,7 +1,7 @@
 import { type CelType, dynType } from './check/cel-type.ts';
 import type { DataType } from './check/data-type.ts';
 import { checkExpression, type Vocabulary } from './check/expression-check.ts';
-import { standardDirectory } from './functions/function-directory.ts';
+import { standardFunctionTable } from './functions/function-directory.ts';
 import { costEstimate } from './run/cost-estimate.ts';
 import { CostExceeded, CostMeter } from './run/cost-meter.ts';
 import { planExpression } from './run/expression-plan.ts';
@@ -34,7 +34,7 @@ export function compileExpression(
   vocabulary: Partial<Vocabulary> = {},
 ): Program {
   const checked = checkExpression(text, readExpression(text), {
-    functions: standardDirectory,
+    functions: standardFunctionTable,
     ...vocabulary,
     variables,
   });

@@ -2,17 +2,17 @@ import { typeFields } from '../cel/schema/ratcheting.ts';
 import { schemaRules } from '../cel/schema/schema-rules.ts';
 import type { FaultKind } from '../errors/fault.ts';
 import type { FaultList } from '../errors/fault-list.ts';
-import type { ObjectForm } from '../kind/object-form.ts';
+import type { ObjectSchema } from '../kind/object-schema.ts';
 import { customMeta, type ObjectMeta, objectMeta } from '../meta/v1/object-meta.ts';
 import { isJsonObject, type JsonObject } from '../patch/patch-error.ts';
 import { canonicalOrder } from '../schema/canonical-order.ts';
 import { deepEqual } from '../schema/deep-equal.ts';
 import { validateFields } from '../schema/field-validation.ts';
 import { reference } from '../schema/openapi-schema.ts';
-import { appliedFaults } from './applied-fault.ts';
-import { completedValue } from './completed-value.ts';
+import { applyTypeErrors } from './apply-type-errors.ts';
 import { customMergeType } from './custom-merge-type.ts';
 import type { CustomSchema } from './custom-schema.ts';
+import { defaultedValue } from './defaulted-value.ts';
 import { checkDistinctItems } from './distinct-items.ts';
 import { checkEmbeddedObjects } from './embedded-object.ts';
 import { prunedObject } from './pruned-value.ts';
@@ -23,13 +23,13 @@ import { checkValue } from './value-validation.ts';
 const ownFinalizers: ReadonlySet<string> = new Set(['foregroundDeletion', 'orphan']);
 
 /** These errors skip the CEL rules, which assume the types, fields and sizes of the schema. */
-const keepFromRules: ReadonlySet<FaultKind> = new Set(['mistyped', 'required', 'too-long', 'too-many', 'unsupported']);
+const skipsRules: ReadonlySet<FaultKind> = new Set(['mistyped', 'required', 'too-long', 'too-many', 'unsupported']);
 
 /**
  * The decoding, defaulting and validation of a custom resource. `definitionName` is the schema's name in OpenAPI
  * documents.
  */
-export function customForm(schema: CustomSchema, definitionName: string): ObjectForm {
+export function customForm(schema: CustomSchema, definitionName: string): ObjectSchema {
   const rules = schemaRules(schema, true);
   const status = schema.properties?.['status'] ?? {};
   const checkParts = (
@@ -49,7 +49,7 @@ export function customForm(schema: CustomSchema, definitionName: string): Object
     } else if (object['status'] !== undefined)
       faults.within('status', () => checkValue(status, object['status'], old?.['status'], faults));
     checkDistinctItems(schema, object, old, faults);
-    if (!faults.faults.some(({ kind }) => keepFromRules.has(kind))) rules?.check(object, old, faults);
+    if (!faults.faults.some(({ kind }) => skipsRules.has(kind))) rules?.check(object, old, faults);
   };
   return {
     decode(body) {
@@ -60,14 +60,14 @@ export function customForm(schema: CustomSchema, definitionName: string): Object
     applyDefaults(object) {
       const draft = object as Record<string, unknown>;
       draft['metadata'] ??= {};
-      const completed = completedValue(schema, object) as JsonObject;
+      const completed = defaultedValue(schema, object) as JsonObject;
       if (completed === object) return;
       for (const name of Object.keys(draft)) if (!Object.hasOwn(completed, name)) delete draft[name];
       Object.assign(draft, completed);
     },
     check: (object, old, faults) => checkParts('whole', object as JsonObject, old as JsonObject | undefined, faults),
     checkStatus: (object, old, faults) => checkParts('status', object as JsonObject, old as JsonObject, faults),
-    checkApplied: (object) => appliedFaults(schema, object as JsonObject),
+    checkApplied: (object) => applyTypeErrors(schema, object as JsonObject),
     warn(object, warnings) {
       const { finalizers = [] } = metadataOf(object as JsonObject) as ObjectMeta;
       for (const finalizer of finalizers)
@@ -94,7 +94,7 @@ export function customForm(schema: CustomSchema, definitionName: string): Object
  * change.
  */
 function asRead(schema: CustomSchema, { metadata, ...content }: JsonObject): JsonObject {
-  return { ...(completedValue(schema, prunedObject(schema, content).value) as JsonObject), metadata };
+  return { ...(defaultedValue(schema, prunedObject(schema, content).value) as JsonObject), metadata };
 }
 
 function withoutType(object: JsonObject): JsonObject {
@@ -107,11 +107,11 @@ function isMetadataChange({ metadata, ...content }: JsonObject, { metadata: was,
 }
 
 /** Converts a stored object to a version with this schema. Returns the same object if nothing differs. */
-export function shownIn(schema: CustomSchema, apiVersion: string, object: JsonObject): JsonObject {
+export function convertToVersion(schema: CustomSchema, apiVersion: string, object: JsonObject): JsonObject {
   const own = object['apiVersion'] === apiVersion ? object : { ...object, apiVersion };
-  if (own === object) return completedValue(schema, own) as JsonObject;
+  if (own === object) return defaultedValue(schema, own) as JsonObject;
   // What another version has stored may hold fields that this one does not know.
-  return completedValue(schema, prunedObject(schema, own).value) as JsonObject;
+  return defaultedValue(schema, prunedObject(schema, own).value) as JsonObject;
 }
 
 /** Sorts the keys of managedFields entries by name, as Kubernetes does for custom resources. */

@@ -26,24 +26,24 @@ import { isNumeric } from '../schema/int64.ts';
 import { type Message, message } from '../schema/message.ts';
 import { formatAge } from '../text/age.ts';
 import { checkDnsSubdomain } from '../text/name-format.ts';
-import { customForm, shownIn } from './custom-form.ts';
+import { convertToVersion, customForm } from './custom-form.ts';
 import type { CustomSchema } from './custom-schema.ts';
 
 /** As Kubernetes lists them. */
 const customVerbs: Kind['verbs'] = ['delete', 'deletecollection', 'get', 'list', 'patch', 'create', 'update', 'watch'];
 
 /** Calls the conversion webhook. */
-export type AskForVersion = NonNullable<KindConversion['ask']>;
+export type AskForVersion = NonNullable<KindConversion['callWebhook']>;
 
 /**
  * The kinds of a definition, one for each served version. They share the keys of the storage version, which need not be
  * served itself. `ask` is set if a webhook converts.
  */
-export function customKinds(definition: CustomResourceDefinition, ask?: AskForVersion): readonly Kind[] {
+export function customKinds(definition: CustomResourceDefinition, callWebhook?: AskForVersion): readonly Kind[] {
   const { versions } = definition.spec;
   const stored = versions.find(({ storage }) => storage);
   if (stored === undefined) return [];
-  const made = versions.map((version) => ({ version, kind: customKind(definition, version, stored, ask) }));
+  const made = versions.map((version) => ({ version, kind: customKind(definition, version, stored, callWebhook) }));
   return made.filter(({ version }) => version.served).map(({ kind }) => kind);
 }
 
@@ -51,12 +51,13 @@ function customKind(
   definition: CustomResourceDefinition,
   version: CustomResourceDefinitionVersion,
   stored: CustomResourceDefinitionVersion,
-  ask: AskForVersion | undefined,
+  callWebhook: AskForVersion | undefined,
   adapt: (kind: Kind) => Kind = (same) => same,
 ): Kind {
   const { group } = definition.spec;
   const schema = schemaOf(version);
-  const storage = version === stored ? undefined : customKind(definition, stored, stored, ask, writtenUnchecked);
+  const storage =
+    version === stored ? undefined : customKind(definition, stored, stored, callWebhook, writtenUnchecked);
   const made: Kind = adapt(
     kind({
       ...rulesOf(definition, version),
@@ -64,9 +65,10 @@ function customKind(
         get stored() {
           return storage ?? made;
         },
-        show: (object) => shownIn(schema, `${group}/${version.name}`, asJson(object)) as unknown as ApiObject,
+        toServed: (object) =>
+          convertToVersion(schema, `${group}/${version.name}`, asJson(object)) as unknown as ApiObject,
         store: (object) => ({ ...object, apiVersion: `${group}/${stored.name}` }),
-        ...(ask === undefined ? {} : { ask }),
+        ...(callWebhook === undefined ? {} : { callWebhook }),
       },
     }),
   );
@@ -119,7 +121,7 @@ function rulesOf({ spec }: CustomResourceDefinition, version: CustomResourceDefi
     // A client cannot set the status on creation.
     ...(hasStatus ? { prepareForCreate: withoutStatus } : {}),
     ...(deprecated === true ? { deprecated: deprecationWarning ?? defaultWarning } : {}),
-    ...scalePlaces(version),
+    ...scalePaths(version),
     columns: [
       nameColumn,
       ...(additionalPrinterColumns.length === 0
@@ -157,7 +159,7 @@ function contentDiffers(object: ApiObject, old: ApiObject): boolean {
   return !deepEqual({ ...object, metadata: undefined }, { ...old, metadata: undefined });
 }
 
-function scalePlaces({ subresources }: CustomResourceDefinitionVersion): { readonly scale?: ScalePlaces } {
+function scalePaths({ subresources }: CustomResourceDefinitionVersion): { readonly scale?: ScalePlaces } {
   const { scale } = subresources ?? {};
   if (scale === undefined) return {};
   const names = (path: string | undefined): readonly string[] => fieldNames(parseJsonPath(path ?? '.')) ?? [];

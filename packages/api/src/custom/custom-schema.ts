@@ -1,7 +1,7 @@
 import type { RuleSchema } from '../cel/schema/rule-schema.ts';
 import { isJsonObject, type JsonObject } from '../patch/patch-error.ts';
 import { type Int64, isInteger, isNumeric } from '../schema/int64.ts';
-import type { JsonFaults } from '../schema/value-type.ts';
+import type { JsonErrors } from '../schema/value-type.ts';
 
 /** The schema of a custom resource, or of a value within it: what Kubernetes calls JSONSchemaProps. */
 export interface CustomSchema extends RuleSchema {
@@ -137,7 +137,7 @@ const ruleFields: ReadonlySet<string> = new Set([
 const depthMax = 100;
 
 /** Copies a submitted schema, keeping only known keywords with the right types. */
-export function readSchema(sent: JsonObject, faults: JsonFaults, place: readonly string[] = []): JsonObject {
+export function readSchema(sent: JsonObject, faults: JsonErrors, place: readonly string[] = []): JsonObject {
   const schema: Record<string, unknown> = {};
   if (place.length > depthMax) {
     faults.mistyped(place, `a schema less than ${depthMax} levels deep`, sent);
@@ -156,7 +156,7 @@ export function readSchema(sent: JsonObject, faults: JsonFaults, place: readonly
   return schema;
 }
 
-function readContent(content: Content, value: unknown, faults: JsonFaults, path: readonly string[]): unknown {
+function readContent(content: Content, value: unknown, faults: JsonErrors, path: readonly string[]): unknown {
   const fail = (wanted: string): undefined => {
     faults.mistyped(path, wanted, value);
     return undefined;

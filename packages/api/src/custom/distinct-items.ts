@@ -21,8 +21,8 @@ export function checkDistinctItems(schema: CustomSchema, object: unknown, before
 /** The order of fields does not count. A key that is null differs from one that is missing. */
 function itemIdentity(keys: readonly string[], item: unknown): string {
   const fields = isJsonObject(item) ? item : {};
-  const telling = keys.length === 0 ? item : Object.fromEntries(keys.map((key) => [key, fields[key]]));
-  return sortedJson(telling);
+  const identifying = keys.length === 0 ? item : Object.fromEntries(keys.map((key) => [key, fields[key]]));
+  return sortedJson(identifying);
 }
 
 function checkList(schema: CustomSchema, items: object, faults: FaultList): void {

@@ -1,5 +1,5 @@
-import { parseWordedDuration } from '../cel/value/moment-text.ts';
-import { base64Fault } from '../schema/base64.ts';
+import { parseWordedDuration } from '../cel/value/time-text.ts';
+import { base64Error } from '../schema/base64.ts';
 import { checkCidr, isIpAddress, isIpv6 } from '../text/ip-address.ts';
 import { checkDnsLabel, checkDnsSubdomain } from '../text/name-format.ts';
 import { parseTime } from '../text/time.ts';
@@ -101,7 +101,7 @@ const formats: Readonly<Record<string, Test>> = {
   ssn: like(/^\d{3}[- ]\d{2}[- ]\d{4}$/),
   hexcolor: like(/^#?(?:[0-9a-f]{3}|[0-9a-f]{6})$/i),
   rgbcolor: like(/^rgb\(\s*(?:(?:0|[1-9]\d?|1\d\d?|2[0-4]\d|25[0-5])\s*(?:,(?!\s*\))\s*|(?=\)))){3}\)$/),
-  byte: (text) => /^\S+$/.test(text) && base64Fault(text) === undefined,
+  byte: (text) => /^\S+$/.test(text) && base64Error(text) === undefined,
   password: () => true,
   date: isDate,
   datetime: isDateTime,

@@ -10,14 +10,18 @@ export function checkNumber(schema: CustomSchema, value: number | bigint, faults
   const end = 2 ** (range === 'int32' ? 31 : 63);
   const fits = (number: number | bigint): boolean =>
     type !== 'integer' || (isInteger(number) && number >= -end && number < end);
-  const check = (name: 'maximum' | 'minimum' | 'multipleOf', wish: string, holds: (limit: number) => boolean): void => {
+  const check = (
+    name: 'maximum' | 'minimum' | 'multipleOf',
+    constraint: string,
+    holds: (limit: number) => boolean,
+  ): void => {
     if (schema[name] === undefined) return;
     // Limits are floating-point numbers, also when the stored text has the form of an integer.
     const written = Number(schema[name]);
     const limit = isInteger(value) ? Math.trunc(written) : written;
     const why = limit === written ? '' : ` (for an integer, ${name} ${written} is truncated)`;
     if (!fits(written)) faults.invalid('', value, `the schema's ${name} must be a valid ${range}: ${written}`);
-    else if (!holds(limit)) faults.invalid('', value, `should be ${wish} ${limit}${why}`);
+    else if (!holds(limit)) faults.invalid('', value, `should be ${constraint} ${limit}${why}`);
   };
   if (exclusiveMaximum === true) check('maximum', 'less than', (limit) => value < limit);
   else check('maximum', 'less than or equal to', (limit) => value <= limit);

@@ -10,7 +10,7 @@ export interface RootUse {
 const describedMetadata: ReadonlySet<string> = new Set(['name', 'generateName']);
 
 /** Keywords that constrain several fields together. */
-const tying = ['allOf', 'anyOf', 'default', 'enum', 'maxProperties', 'minProperties', 'not', 'oneOf'];
+const crossFieldKeywords = ['allOf', 'anyOf', 'default', 'enum', 'maxProperties', 'minProperties', 'not', 'oneOf'];
 
 /** The rules that apply only to the root schema. */
 export function checkRoot(schema: CustomSchema, { hasStatus }: RootUse, faults: FaultList): void {
@@ -19,7 +19,7 @@ export function checkRoot(schema: CustomSchema, { hasStatus }: RootUse, faults: 
     faults.forbidden('additionalProperties', 'must not be used at the root');
   const tie = hasStatus
     ? Object.keys(schema).find(
-        (fact) => tying.includes(fact) || /^x-kubernetes-(embedded-resource|map-type)$/.test(fact),
+        (fact) => crossFieldKeywords.includes(fact) || /^x-kubernetes-(embedded-resource|map-type)$/.test(fact),
       )
     : undefined;
   if (tie !== undefined)

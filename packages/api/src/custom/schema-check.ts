@@ -44,7 +44,7 @@ interface Place {
   /** Set below `apiVersion`, `kind` or `metadata` of the root or an embedded resource, to the name of that field. */
   readonly objectField?: string;
   /** That field belongs to the root object, or this schema is in a map inside it. */
-  readonly refusesDefaults?: true;
+  readonly forbidsDefaults?: true;
 }
 
 class SchemaCheck {
@@ -106,7 +106,7 @@ class SchemaCheck {
         faults.within(`[${name}]`, () => {
           const type = isObject ? objectFieldTypes.get(name) : undefined;
           if (type !== undefined && property.type !== type) faults.invalid('type', property.type, `must be ${type}`);
-          const own = isRoot === true ? ({ refusesDefaults: true } as const) : {};
+          const own = isRoot === true ? ({ forbidsDefaults: true } as const) : {};
           this.#value(property, type === undefined ? below : { ...below, ...own, objectField: name });
         }),
       );
@@ -115,7 +115,7 @@ class SchemaCheck {
     if (isMap && Object.keys(properties ?? {}).length > 0)
       faults.forbidden('additionalProperties', 'additionalProperties and properties are mutual exclusive');
     else if (values !== undefined) {
-      const own = below.objectField === undefined ? {} : ({ refusesDefaults: true } as const);
+      const own = below.objectField === undefined ? {} : ({ forbidsDefaults: true } as const);
       faults.within('additionalProperties', () => this.#value(values, { ...below, ...own, isInMap: true }));
     }
   }
@@ -148,10 +148,10 @@ class SchemaCheck {
     this.#conditions(schema, typedConditions(schema));
   }
 
-  #default(schema: CustomSchema, { isInMap, refusesDefaults, objectField }: Place): void {
+  #default(schema: CustomSchema, { isInMap, forbidsDefaults, objectField }: Place): void {
     if (schema.default === undefined || schema.default === null) return;
     const faults = this.#faults;
-    if (objectField !== undefined && refusesDefaults === true)
+    if (objectField !== undefined && forbidsDefaults === true)
       faults.forbidden('default', `must not be set in ${objectField}`);
     // Kubernetes does not validate defaults inside maps, so definitions with invalid ones exist.
     else if (isInMap !== true) faults.within('default', () => checkDefault(schema, faults));

@@ -69,21 +69,21 @@ interface Attempt {
 function attempt(schema: CustomSchema, value: unknown, faults: FaultList): Attempt {
   const own = faults.sibling();
   checkValue(schema, value, undefined, own);
-  return { faults: own, matches: factCount(schema) - own.faults.length };
+  return { faults: own, matches: constraintCount(schema) - own.faults.length };
 }
 
 /** The number of constraints in a schema, including its direct properties. */
-function factCount({ properties = {}, required = [], ...facts }: CustomSchema): number {
+function constraintCount({ properties = {}, required = [], ...facts }: CustomSchema): number {
   return Object.keys(facts).length + Object.keys(properties).length + required.length;
 }
 
-function isSound({ faults }: Attempt): boolean {
+function isValid({ faults }: Attempt): boolean {
   return faults.faults.length === 0;
 }
 
 function best(attempts: readonly Attempt[]): Attempt | undefined {
   return attempts
-    .filter((each) => !isSound(each))
+    .filter((each) => !isValid(each))
     .reduce<Attempt | undefined>(
       (known, each) => (known !== undefined && known.matches >= each.matches ? known : each),
       undefined,
@@ -98,14 +98,14 @@ function checkCombinations(
   const place = JSON.stringify(faults.place);
   if (anyOf.length > 0) {
     const attempts = anyOf.map((part) => attempt(part, value, faults));
-    if (!attempts.some(isSound)) {
+    if (!attempts.some(isValid)) {
       faults.general(`${place} must validate at least one schema (anyOf)`);
       faults.take(best(attempts)?.faults);
     }
   }
   if (oneOf.length > 0) {
     const attempts = oneOf.map((part) => attempt(part, value, faults));
-    const count = attempts.filter(isSound).length;
+    const count = attempts.filter(isValid).length;
     if (count !== 1) {
       const found = count === 0 ? 'Found none valid' : `Found ${count} valid alternatives`;
       faults.general(`${place} must validate one and only one schema (oneOf). ${found}`);
@@ -115,9 +115,9 @@ function checkCombinations(
   if (allOf.length > 0) {
     const attempts = allOf.map((part) => attempt(part, value, faults));
     for (const each of attempts) faults.take(each.faults);
-    if (!attempts.every(isSound)) faults.general(`${place} must validate all the schemas (allOf)`);
+    if (!attempts.every(isValid)) faults.general(`${place} must validate all the schemas (allOf)`);
   }
-  if (not !== undefined && isSound(attempt(not, value, faults)))
+  if (not !== undefined && isValid(attempt(not, value, faults)))
     faults.general(`${place} must not validate the schema (not)`);
 }
 

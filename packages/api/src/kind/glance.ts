@@ -22,7 +22,7 @@ const containerStatus: Outline = {
   state: { waiting: { reason: true }, running: {}, terminated: { reason: true, signal: true, exitCode: true } },
 };
 const conditions: Outline = { type: true, status: true, reason: true };
-const room: Outline = { cpu: true, memory: true, pods: true };
+const resourceList: Outline = { cpu: true, memory: true, pods: true };
 
 const outlines: Readonly<Record<string, Outline>> = {
   Node: {
@@ -37,7 +37,7 @@ const outlines: Readonly<Record<string, Outline>> = {
       },
     },
     spec: { unschedulable: true },
-    status: { allocatable: room, capacity: room, conditions: { type: true, status: true } },
+    status: { allocatable: resourceList, capacity: resourceList, conditions: { type: true, status: true } },
   },
   Pod: {
     metadata: identity,

@@ -8,27 +8,27 @@ import type { Kind } from './kind.ts';
 export interface KindConversion {
   readonly stored: Kind;
   /** Converts a stored object to this version; returns the same object if nothing differs. Idempotent. */
-  show(object: ApiObject): ApiObject;
+  toServed(object: ApiObject): ApiObject;
   /** Converts a defaulted object of this version to the storage version. */
   store(object: ApiObject): ApiObject;
   /**
    * Calls the conversion webhook, which converts objects of any version to the requested one. It runs before the two
    * local conversions, for objects in another version.
    */
-  ask?(objects: readonly ApiObject[], apiVersion: string): Promise<readonly ApiObject[]>;
+  callWebhook?(objects: readonly ApiObject[], apiVersion: string): Promise<readonly ApiObject[]>;
 }
 
 /** The conversion between two versions of a built-in kind. */
-export function conversionBetween<Stored extends ApiObject, Shown extends ApiObject>(
+export function conversionBetween<Stored extends ApiObject, Served extends ApiObject>(
   stored: Kind<Stored>,
-  show: (object: Stored) => Shown,
-  store: (object: Shown) => Stored,
+  toServed: (object: Stored) => Served,
+  store: (object: Served) => Stored,
 ): KindConversion {
   return {
     stored: stored as Kind<ApiObject>,
     // The casts are safe: stored and decoded objects have the type of their kind.
-    show: (object) => (object.apiVersion === stored.apiVersion ? show(object as Stored) : object),
-    store: (object) => store(object as Shown),
+    toServed: (object) => (object.apiVersion === stored.apiVersion ? toServed(object as Stored) : object),
+    store: (object) => store(object as Served),
   };
 }
 

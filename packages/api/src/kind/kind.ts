@@ -5,7 +5,7 @@ import type { Int64 } from '../schema/int64.ts';
 import type { Draft, Message } from '../schema/message.ts';
 import type { ApiObject } from './api-object.ts';
 import type { KindConversion } from './kind-conversion.ts';
-import { messageForm, type ObjectForm } from './object-form.ts';
+import { builtInSchema, type ObjectSchema } from './object-schema.ts';
 import type { Column } from './table-column.ts';
 
 export type Verb = 'create' | 'delete' | 'deletecollection' | 'get' | 'list' | 'patch' | 'update' | 'watch';
@@ -91,7 +91,7 @@ export interface KindRules<T extends ApiObject> extends GroupVersionKind {
   /** Default: the kind followed by `List`. */
   readonly listKind?: string;
   /** Default: derived from the message. */
-  readonly form?: ObjectForm;
+  readonly form?: ObjectSchema;
   /** Set if objects must be converted between the stored form and this version. */
   readonly conversion?: KindConversion;
   /** The paths for the `scale` subresource. Default: `spec.replicas`, `status.replicas` and `spec.selector`. */
@@ -133,7 +133,7 @@ export interface KindRules<T extends ApiObject> extends GroupVersionKind {
 }
 
 export interface Kind<T extends ApiObject = ApiObject> extends KindRules<T> {
-  readonly form: ObjectForm;
+  readonly form: ObjectSchema;
   /** `v1`, `apps/v1`. */
   readonly apiVersion: string;
   /** `PodList`. */
@@ -148,7 +148,7 @@ export interface Kind<T extends ApiObject = ApiObject> extends KindRules<T> {
 
 export function kind<T extends ApiObject>(rules: KindRules<NoInfer<T>>): Kind<T> {
   return {
-    form: messageForm(rules.message),
+    form: builtInSchema(rules.message),
     ...rules,
     apiVersion: rules.group === '' ? rules.version : `${rules.group}/${rules.version}`,
     listKind: rules.listKind ?? `${rules.kind}List`,

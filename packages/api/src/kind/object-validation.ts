@@ -20,20 +20,20 @@ export function* creationChecks<T extends ApiObject>(kind: Kind<T>, object: T): 
 
 /** Validates an object that replaces `old`. Errors that `old` already has are dropped. */
 export function* updateChecks<T extends ApiObject>(kind: Kind<T>, object: T, old: T): ValidationSteps {
-  const faults = updateFaults(kind, object, old);
+  const faults = updateErrors(kind, object, old);
   yield;
-  return ratcheted(kind, faults, object, old, (next, before) => updateFaults(kind, next, before));
+  return ratcheted(kind, faults, object, old, (next, before) => updateErrors(kind, next, before));
 }
 
-function updateFaults<T extends ApiObject>(kind: Kind<T>, object: T, old: T): readonly Fault[] {
+function updateErrors<T extends ApiObject>(kind: Kind<T>, object: T, old: T): readonly Fault[] {
   const faults = new FaultList();
   checkMetadataUpdate(object.metadata, old.metadata, faults);
   faults.within('metadata', () => checkGenerateName(kind, object.metadata, faults));
-  return [...faults.faults, ...contentFaults(kind, object, old)];
+  return [...faults.faults, ...contentErrors(kind, object, old)];
 }
 
 /** The errors of an object, except those of its name and identity. Without `old`, it is a new object. */
-function contentFaults<T extends ApiObject>(kind: Kind<T>, object: T, old?: T): readonly Fault[] {
+function contentErrors<T extends ApiObject>(kind: Kind<T>, object: T, old?: T): readonly Fault[] {
   const faults = new FaultList();
   kind.form.check(object, old, faults);
   if (faults.absentCount > 0) return faults.faults;
@@ -44,10 +44,10 @@ function contentFaults<T extends ApiObject>(kind: Kind<T>, object: T, old?: T): 
 
 /** Validates an object in a served version. The storage version checks the rest after the conversion. */
 export function validateVersion<T extends ApiObject>(kind: Kind<T>, object: T, old: T | undefined): readonly Fault[] {
-  const faults = contentFaults(kind, object, old);
+  const faults = contentErrors(kind, object, old);
   return old === undefined
     ? faults
-    : ratcheted(kind, faults, object, old, (next, before) => contentFaults(kind, next, before));
+    : ratcheted(kind, faults, object, old, (next, before) => contentErrors(kind, next, before));
 }
 
 /**
@@ -57,7 +57,7 @@ export function validateVersion<T extends ApiObject>(kind: Kind<T>, object: T, o
 export function withoutFaultsOfOwner(faults: readonly Fault[], kind: Kind, owner: ApiObject): readonly Fault[] {
   const current = withCurrentDefaults(kind, owner);
   const keyOf = ({ path, body }: Fault): string => `${path.slice(path.lastIndexOf('.'))}: ${body}`;
-  const inherited = new Set(contentFaults(kind, current, current).map(keyOf));
+  const inherited = new Set(contentErrors(kind, current, current).map(keyOf));
   return faults.filter((fault) => !inherited.has(keyOf(fault)));
 }
 

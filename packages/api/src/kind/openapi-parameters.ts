@@ -18,7 +18,11 @@ export function pathParameters(kind: Kind, target: 'collection' | 'item'): reado
 export const queryParameters: Readonly<Record<'write' | 'patch' | 'list' | 'delete', readonly Parameter[]>> = {
   write: [
     inQuery('dryRun', 'string', 'With All, nothing is stored, and the response shows what would have been stored.'),
-    inQuery('fieldManager', 'string', 'The name of the client, recorded in managedFields as the owner of the fields it sets.'),
+    inQuery(
+      'fieldManager',
+      'string',
+      'The name of the client, recorded in managedFields as the owner of the fields it sets.',
+    ),
     inQuery(
       'fieldValidation',
       'string',
@@ -27,12 +31,20 @@ export const queryParameters: Readonly<Record<'write' | 'patch' | 'list' | 'dele
   ],
   patch: [inQuery('force', 'boolean', 'Whether a server-side apply takes ownership of conflicting fields.')],
   list: [
-    inQuery('allowWatchBookmarks', 'boolean', 'Whether a watch sends BOOKMARK events with the current resourceVersion.'),
+    inQuery(
+      'allowWatchBookmarks',
+      'boolean',
+      'Whether a watch sends BOOKMARK events with the current resourceVersion.',
+    ),
     inQuery('continue', 'string', 'The continue token from the previous page.'),
     inQuery('fieldSelector', 'string', 'Selects objects by fields, e.g. metadata.name=web.'),
     inQuery('labelSelector', 'string', 'Selects objects by labels, e.g. app=web,tier in (a,b).'),
     inQuery('limit', 'integer', 'The maximum number of objects per page.'),
-    inQuery('resourceVersion', 'string', 'The resourceVersion that a list must reflect, or after which a watch starts.'),
+    inQuery(
+      'resourceVersion',
+      'string',
+      'The resourceVersion that a list must reflect, or after which a watch starts.',
+    ),
     inQuery('resourceVersionMatch', 'string', 'How a list matches resourceVersion: Exact or NotOlderThan.'),
     inQuery('sendInitialEvents', 'boolean', 'Whether a watch starts with events for the current state.'),
     inQuery('timeoutSeconds', 'integer', 'The number of seconds after which a watch is closed.'),

@@ -22,8 +22,8 @@ interface Operation {
   readonly parameters?: readonly Parameter[];
   readonly body?: OpenApiSchema;
   readonly bodyTypes?: readonly string[];
-  readonly answer: OpenApiSchema;
-  readonly answerCode?: '200' | '201';
+  readonly response: OpenApiSchema;
+  readonly responseCode?: '200' | '201';
 }
 
 const jsonTypes: readonly string[] = ['application/json', 'application/yaml'];
@@ -76,8 +76,8 @@ function collectionOperations(kind: Kind, schemas: BodySchemas): PathItem {
       description: `Create an object of the kind ${kind.kind}.`,
       parameters: queryParameters.write,
       body: schemas.object,
-      answer: schemas.object,
-      answerCode: '201',
+      response: schemas.object,
+      responseCode: '201',
     });
   }
   if (kind.verbs.includes('deletecollection')) {
@@ -86,7 +86,7 @@ function collectionOperations(kind: Kind, schemas: BodySchemas): PathItem {
       description: `Delete selected objects of the kind ${kind.kind}.`,
       parameters: [...queryParameters.list, ...queryParameters.delete],
       body: schemas.deleteOptions,
-      answer: schemas.status,
+      response: schemas.status,
     });
   }
   return operations;
@@ -97,13 +97,13 @@ function listOperation(kind: Kind, schemas: BodySchemas): Operation {
     action: 'list',
     description: `List or watch objects of the kind ${kind.kind}.`,
     parameters: queryParameters.list,
-    answer: schemas.list,
+    response: schemas.list,
   };
 }
 
 function itemOperations(kind: Kind, schemas: BodySchemas): PathItem {
   const described: readonly (readonly [Verb, string, Operation])[] = [
-    ['get', 'get', { action: 'get', description: `Read one ${kind.kind}.`, answer: schemas.object }],
+    ['get', 'get', { action: 'get', description: `Read one ${kind.kind}.`, response: schemas.object }],
     ['update', 'put', putOperation(`Replace one ${kind.kind}.`, schemas.object)],
     ['patch', 'patch', patchOperation(kind, `Patch one ${kind.kind}.`, schemas.object)],
     [
@@ -114,7 +114,7 @@ function itemOperations(kind: Kind, schemas: BodySchemas): PathItem {
         description: `Delete one ${kind.kind}.`,
         parameters: queryParameters.delete,
         body: schemas.deleteOptions,
-        answer: schemas.status,
+        response: schemas.status,
       },
     ],
   ];
@@ -123,13 +123,13 @@ function itemOperations(kind: Kind, schemas: BodySchemas): PathItem {
 }
 
 function putOperation(description: string, schema: OpenApiSchema): Operation {
-  return { action: 'put', description, parameters: queryParameters.write, body: schema, answer: schema };
+  return { action: 'put', description, parameters: queryParameters.write, body: schema, response: schema };
 }
 
 function patchOperation(kind: Kind, description: string, schema: OpenApiSchema): Operation {
   const body = { description: 'The patch, in the format given by the content type.', type: 'object' };
   const parameters = [...queryParameters.write, ...queryParameters.patch];
-  return { action: 'patch', description, parameters, body, bodyTypes: patchMediaTypes(kind), answer: schema };
+  return { action: 'patch', description, parameters, body, bodyTypes: patchMediaTypes(kind), response: schema };
 }
 
 function subresourceOperations(kind: Kind, subresource: Subresource, schemas: BodySchemas): PathItem {
@@ -137,7 +137,7 @@ function subresourceOperations(kind: Kind, subresource: Subresource, schemas: Bo
   const schema = subresource.body === undefined ? schemas.object : schemas.subresource(subresource.body);
   const what = `${subresource.name} of one ${kind.kind}`;
   const describe: Readonly<Partial<Record<Verb, readonly [string, Operation]>>> = {
-    get: ['get', { action: 'get', description: `Read ${what}.`, answer: schema }],
+    get: ['get', { action: 'get', description: `Read ${what}.`, response: schema }],
     update: ['put', putOperation(`Replace ${what}.`, schema)],
     patch: ['patch', patchOperation(kind, `Patch ${what}.`, schema)],
     create: [
@@ -147,8 +147,8 @@ function subresourceOperations(kind: Kind, subresource: Subresource, schemas: Bo
         description: `Create ${what}.`,
         parameters: queryParameters.write,
         body: schema,
-        answer: schema,
-        answerCode: '201',
+        response: schema,
+        responseCode: '201',
       },
     ],
   };
@@ -170,7 +170,7 @@ function operation({ group, version, kind }: GroupVersionKind, facts: Operation)
       ? {}
       : { requestBody: { content: content(facts.bodyTypes ?? bodyTypes, facts.body) } }),
     responses: {
-      [facts.answerCode ?? '200']: { description: 'OK', content: content(jsonTypes, facts.answer) },
+      [facts.responseCode ?? '200']: { description: 'OK', content: content(jsonTypes, facts.response) },
       '401': { description: 'Unauthorized' },
     },
   };

@@ -1,4 +1,4 @@
-import { PatchError, refusePrototypeKey } from './patch-error.ts';
+import { PatchError, rejectPrototypeKey } from './patch-error.ts';
 
 /** The reference tokens of a JSON Pointer (RFC 6901); the empty pointer is the whole document. */
 export function parsePointer(pointer: string): readonly string[] {
@@ -18,7 +18,7 @@ function unescapeToken(token: string): string {
     );
   }
   const plain = token.replaceAll('~1', '/').replaceAll('~0', '~');
-  refusePrototypeKey(plain);
+  rejectPrototypeKey(plain);
   return plain;
 }
 
@@ -30,7 +30,10 @@ export function listIndex(token: string, limit: number): number {
   const written = /^(?:0|-?[1-9][0-9]{0,9})$/.test(token) ? Number(token) : Number.NaN;
   const index = written < 0 ? limit + 1 + written : written;
   if (!(index >= 0 && index <= limit)) {
-    throw new PatchError('inapplicable', `${JSON.stringify(token)} is not a valid index in a list of ${limit} elements`);
+    throw new PatchError(
+      'inapplicable',
+      `${JSON.stringify(token)} is not a valid index in a list of ${limit} elements`,
+    );
   }
   return index;
 }

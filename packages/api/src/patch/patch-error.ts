@@ -22,7 +22,7 @@ export function isJsonObject(value: unknown): value is JsonObject {
 }
 
 /** Rejects the key that would change an object's prototype. */
-export function refusePrototypeKey(key: string): void {
+export function rejectPrototypeKey(key: string): void {
   if (key === '__proto__') throw new PatchError('malformed', 'the key "__proto__" is not accepted in a patch');
 }
 

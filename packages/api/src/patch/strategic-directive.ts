@@ -1,4 +1,4 @@
-import { isJsonObject, type JsonObject, PatchError, refusePrototypeKey } from './patch-error.ts';
+import { isJsonObject, type JsonObject, PatchError, rejectPrototypeKey } from './patch-error.ts';
 
 /** The directives of a strategic merge patch. */
 export const patchDirective = '$patch';
@@ -58,7 +58,7 @@ export function plainValue(patch: unknown): unknown {
   if (!isJsonObject(patch)) return patch;
   const plain: Record<string, unknown> = {};
   for (const [key, value] of Object.entries(patch)) {
-    refusePrototypeKey(key);
+    rejectPrototypeKey(key);
     if (!isDirective(key) && value !== null && !isDeleteMark(value)) plain[key] = plainValue(value);
   }
   return plain;

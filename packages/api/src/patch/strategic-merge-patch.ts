@@ -1,6 +1,6 @@
 import type { Message, NamedField } from '../schema/message.ts';
 import type { ValueType } from '../schema/value-type.ts';
-import { checkDepth, isJsonObject, type JsonObject, PatchError, refusePrototypeKey } from './patch-error.ts';
+import { checkDepth, isJsonObject, type JsonObject, PatchError, rejectPrototypeKey } from './patch-error.ts';
 import {
   asList,
   isDeleteMark,
@@ -40,17 +40,17 @@ function mergeObject(message: Message<object> | undefined, original: JsonObject,
     if (Array.isArray(list)) merged[name] = list.filter((value) => !values.includes(value));
   }
   for (const [name, value] of Object.entries(patch)) {
-    refusePrototypeKey(name);
+    rejectPrototypeKey(name);
     if (isDirective(name)) continue;
     if (value === null) delete merged[name];
     else if (!isDeleteMark(value) || isJsonObject(merged[name]))
       merged[name] = mergeField(message?.fieldsByName.get(name), name, merged[name], value, orders.get(name));
   }
-  for (const [name, wished] of orders) {
+  for (const [name, desiredOrder] of orders) {
     const list = merged[name];
     if (Array.isArray(list) && !Object.hasOwn(patch, name)) {
       const before = asList(name, original[name] ?? []);
-      merged[name] = orderMerged(list, wished, before, identityOf(message?.fieldsByName.get(name)));
+      merged[name] = orderMerged(list, desiredOrder, before, identityOf(message?.fieldsByName.get(name)));
     }
   }
   return merged;
@@ -76,10 +76,10 @@ function mergeField(
   name: string,
   original: unknown,
   patch: unknown,
-  wished: readonly unknown[] | undefined,
+  desiredOrder: readonly unknown[] | undefined,
 ): unknown {
   if (Array.isArray(patch))
-    return mergeList(field, name, Array.isArray(original) ? original : undefined, patch, wished);
+    return mergeList(field, name, Array.isArray(original) ? original : undefined, patch, desiredOrder);
   if (!isJsonObject(patch) || !isJsonObject(original)) return plainValue(patch);
   if (field?.patchStrategy === 'replace') return plainValue(patch);
   return mergeObject(messageOf(field?.type), original, patch);
@@ -90,18 +90,18 @@ function mergeList(
   name: string,
   original: readonly unknown[] | undefined,
   patch: readonly unknown[],
-  wished: readonly unknown[] | undefined,
+  desiredOrder: readonly unknown[] | undefined,
 ): unknown {
   const identity = identityOf(field);
   const staying = stayingElements(patch);
-  if (wished !== undefined) checkOrder(name, staying, wished, identity);
+  if (desiredOrder !== undefined) checkOrder(name, staying, desiredOrder, identity);
   if (field === undefined || !merges(field)) return plainValue(patch);
   const before = original ?? [];
   const { mergeKey, element } = listFacts(field.type);
-  if (element === undefined) return orderMerged(mergeValues(before, patch), wished ?? patch, before, identity);
+  if (element === undefined) return orderMerged(mergeValues(before, patch), desiredOrder ?? patch, before, identity);
   if (mergeKey === undefined) throw new PatchError('malformed', `cannot merge lists without merge key for ${name}`);
   const merged = mergeElements(name, before, patch, mergeKey, (one, other) => mergeObject(element, one, other));
-  return orderMerged(merged, wished ?? staying, before, identity);
+  return orderMerged(merged, desiredOrder ?? staying, before, identity);
 }
 
 function merges({ patchStrategy }: NamedField): boolean {

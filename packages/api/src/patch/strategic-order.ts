@@ -9,33 +9,33 @@ export type Identity = (element: unknown) => unknown;
  */
 export function orderMerged(
   merged: readonly unknown[],
-  wished: readonly unknown[],
+  desiredOrder: readonly unknown[],
   original: readonly unknown[],
   identity: Identity,
 ): readonly unknown[] {
-  const wishedPlaces = placesOf(wished, identity);
-  const originalPlaces = placesOf(original, identity);
+  const desiredIndexes = placesOf(desiredOrder, identity);
+  const originalIndexes = placesOf(original, identity);
   const place = (places: ReadonlyMap<unknown, number>) => (element: unknown) => places.get(identity(element)) ?? -1;
-  const wishedPlace = place(wishedPlaces);
-  const originalPlace = place(originalPlaces);
-  const named = merged.filter((element) => wishedPlaces.has(identity(element)));
-  const others = merged.filter((element) => !wishedPlaces.has(identity(element)));
-  named.sort((left, right) => wishedPlace(left) - wishedPlace(right));
-  others.sort((left, right) => originalPlace(left) - originalPlace(right));
-  return weave(others, named, originalPlace);
+  const desiredIndex = place(desiredIndexes);
+  const originalIndex = place(originalIndexes);
+  const named = merged.filter((element) => desiredIndexes.has(identity(element)));
+  const others = merged.filter((element) => !desiredIndexes.has(identity(element)));
+  named.sort((left, right) => desiredIndex(left) - desiredIndex(right));
+  others.sort((left, right) => originalIndex(left) - originalIndex(right));
+  return weave(others, named, originalIndex);
 }
 
 function weave(
   others: readonly unknown[],
   named: readonly unknown[],
-  originalPlace: (element: unknown) => number,
+  originalIndex: (element: unknown) => number,
 ): readonly unknown[] {
   const woven: unknown[] = [];
   let next = 0;
   for (const element of named) {
-    const place = originalPlace(element);
+    const place = originalIndex(element);
     while (next < others.length && place >= 0) {
-      const otherPlace = originalPlace(others[next]);
+      const otherPlace = originalIndex(others[next]);
       if (otherPlace < 0 || otherPlace >= place) break;
       woven.push(others[next]);
       next += 1;
@@ -49,18 +49,18 @@ function weave(
 export function checkOrder(
   field: string,
   patch: readonly unknown[],
-  wished: readonly unknown[],
+  desiredOrder: readonly unknown[],
   identity: Identity,
 ): void {
-  const places = placesOf(wished, identity);
+  const places = placesOf(desiredOrder, identity);
   let last = -1;
   for (const element of patch) {
     const place = places.get(identity(element));
     if (place === undefined || place < last) {
-      const shown = JSON.stringify(identity(element));
+      const formatted = JSON.stringify(identity(element));
       throw new PatchError(
         'malformed',
-        `The order in patch list doesn't match $setElementOrder list: ${field} at ${shown}`,
+        `The order in patch list doesn't match $setElementOrder list: ${field} at ${formatted}`,
       );
     }
     last = place;

@@ -1,7 +1,7 @@
 import { deepEqual } from '../schema/deep-equal.ts';
 import type { PatchStrategy } from '../schema/field.ts';
 import type { Message, NamedField } from '../schema/message.ts';
-import { checkDepth, isJsonObject, type JsonObject, PatchError, refusePrototypeKey } from './patch-error.ts';
+import { checkDepth, isJsonObject, type JsonObject, PatchError, rejectPrototypeKey } from './patch-error.ts';
 import { deleteListDirective, orderDirective, patchDirective, retainKeysDirective } from './strategic-directive.ts';
 
 /** The three versions of an object that client-side apply compares. */
@@ -40,7 +40,7 @@ function objectPatch(
 ): JsonObject {
   const patch: Record<string, unknown> = {};
   for (const [name, value] of Object.entries(wanted)) {
-    refusePrototypeKey(name);
+    rejectPrototypeKey(name);
     if (isGiven(wanted, name)) {
       const versions = { applied: own(applied, name), current: own(current, name), wanted: value };
       Object.assign(patch, fieldPatch(message?.fieldsByName.get(name), name, versions));

@@ -3,7 +3,7 @@
 const lineBreaks = /[\r\n]/g;
 
 /** Returns the error, or undefined if the text is valid. */
-export function base64Fault(text: string): string | undefined {
+export function base64Error(text: string): string | undefined {
   const plain = withoutLineBreaks(text);
   const unpadded = plain.endsWith('==') ? plain.slice(0, -2) : plain.endsWith('=') ? plain.slice(0, -1) : plain;
   const foreign = unpadded.search(/[^A-Za-z0-9+/]/);

@@ -8,7 +8,7 @@ type Fields = Record<string, unknown>;
 export function applyDefaults<T extends object>(message: Message<T>, value: T): void {
   message.fill?.(value as Draft<T>);
   const fields = value as Fields;
-  for (const field of message.awaited) {
+  for (const field of message.absenceHandled) {
     if (fields[field.name] === undefined) {
       const initial = initialValue(field);
       if (initial !== undefined) fields[field.name] = initial;

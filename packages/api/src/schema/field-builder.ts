@@ -1,5 +1,5 @@
 import type { IntOrString } from '../quantity/int-or-string.ts';
-import type { Field, FieldFacts } from './field.ts';
+import type { Field, FieldOptions } from './field.ts';
 import type { Int64 } from './int64.ts';
 import type { FieldsOf, Message } from './message.ts';
 import type { IntegerType, JsonType, ListFacts, MapType, TextType, ValueType } from './value-type.ts';
@@ -10,15 +10,15 @@ import type { IntegerType, JsonType, ListFacts, MapType, TextType, ValueType } f
  */
 
 type Optional<Value> = Field<Value, 'optional'>;
-type TextFacts = FieldFacts<string> & Omit<TextType, 'kind'>;
-type IntegerFacts = FieldFacts<number> & Omit<IntegerType, 'kind' | 'bits'>;
+type TextOptions = FieldOptions<string> & Omit<TextType, 'kind'>;
+type IntegerOptions = FieldOptions<number> & Omit<IntegerType, 'kind' | 'bits'>;
 
-export function text(number: number, description: string, facts: TextFacts = {}): Optional<string> {
+export function text(number: number, description: string, facts: TextOptions = {}): Optional<string> {
   const { values, format, bytesMax, ...rest } = facts;
   return optional(number, description, { kind: 'text', ...given({ values, format, bytesMax }) }, rest);
 }
 
-export function int32(number: number, description: string, facts: IntegerFacts = {}): Optional<number> {
+export function int32(number: number, description: string, facts: IntegerOptions = {}): Optional<number> {
   return integer(32, number, description, facts);
 }
 
@@ -26,36 +26,36 @@ export function int32(number: number, description: string, facts: IntegerFacts =
 export function int64<Value extends Int64 = Int64>(
   number: number,
   description: string,
-  facts: IntegerFacts = {},
+  facts: IntegerOptions = {},
 ): Optional<Value> {
   return integer(64, number, description, facts) as unknown as Optional<Value>;
 }
 
-export function flag(number: number, description: string, facts: FieldFacts<boolean> = {}): Optional<boolean> {
+export function flag(number: number, description: string, facts: FieldOptions<boolean> = {}): Optional<boolean> {
   return optional(number, description, { kind: 'boolean' }, facts);
 }
 
 /** Base64 text in JSON. */
-export function bytes(number: number, description: string, facts: FieldFacts<string> = {}): Optional<string> {
+export function bytes(number: number, description: string, facts: FieldOptions<string> = {}): Optional<string> {
   return optional(number, description, { kind: 'bytes' }, facts);
 }
 
-export function quantity(number: number, description: string, facts: FieldFacts<string> = {}): Optional<string> {
+export function quantity(number: number, description: string, facts: FieldOptions<string> = {}): Optional<string> {
   return optional(number, description, { kind: 'quantity' }, facts);
 }
 
-export function time(number: number, description: string, facts: FieldFacts<string> = {}): Optional<string> {
+export function time(number: number, description: string, facts: FieldOptions<string> = {}): Optional<string> {
   return optional(number, description, { kind: 'time', precision: 'seconds' }, facts);
 }
 
-export function microTime(number: number, description: string, facts: FieldFacts<string> = {}): Optional<string> {
+export function microTime(number: number, description: string, facts: FieldOptions<string> = {}): Optional<string> {
   return optional(number, description, { kind: 'time', precision: 'micros' }, facts);
 }
 
 export function intOrString(
   number: number,
   description: string,
-  facts: FieldFacts<IntOrString> = {},
+  facts: FieldOptions<IntOrString> = {},
 ): Optional<IntOrString> {
   return optional(number, description, { kind: 'int-or-string' }, facts);
 }
@@ -63,7 +63,7 @@ export function intOrString(
 export function json(
   number: number,
   description: string,
-  facts: FieldFacts<Readonly<Record<string, unknown>>> = {},
+  facts: FieldOptions<Readonly<Record<string, unknown>>> = {},
 ): Optional<Readonly<Record<string, unknown>>> {
   return optional(number, description, { kind: 'json' }, facts);
 }
@@ -82,7 +82,7 @@ export function nested<Value extends object>(
   number: number,
   description: string,
   message: Message<Value>,
-  facts: FieldFacts<Value> = {},
+  facts: FieldOptions<Value> = {},
 ): Optional<Value> {
   return optional(number, description, { kind: 'message', message }, facts);
 }
@@ -92,7 +92,7 @@ export function list<Element extends object>(
   number: number,
   description: string,
   message: Message<Element>,
-  facts: FieldFacts<readonly Element[]> & ListFacts = {},
+  facts: FieldOptions<readonly Element[]> & ListFacts = {},
 ): Optional<readonly Element[]> {
   return listOf(number, description, { kind: 'message', message }, facts);
 }
@@ -100,7 +100,7 @@ export function list<Element extends object>(
 export function texts(
   number: number,
   description: string,
-  facts: FieldFacts<readonly string[]> & ListFacts & { readonly each?: Omit<TextType, 'kind'> } = {},
+  facts: FieldOptions<readonly string[]> & ListFacts & { readonly each?: Omit<TextType, 'kind'> } = {},
 ): Optional<readonly string[]> {
   const { each, ...rest } = facts;
   return listOf(number, description, { kind: 'text', ...each }, rest);
@@ -109,7 +109,7 @@ export function texts(
 export function integers(
   number: number,
   description: string,
-  facts: FieldFacts<readonly number[]> & ListFacts & { readonly each?: Omit<IntegerType, 'kind' | 'bits'> } = {},
+  facts: FieldOptions<readonly number[]> & ListFacts & { readonly each?: Omit<IntegerType, 'kind' | 'bits'> } = {},
 ): Optional<readonly number[]> {
   const { each, ...rest } = facts;
   return listOf(number, description, { kind: 'integer', bits: 64, ...each }, rest);
@@ -118,15 +118,15 @@ export function integers(
 export function quantities(
   number: number,
   description: string,
-  facts: FieldFacts<readonly string[]> & ListFacts = {},
+  facts: FieldOptions<readonly string[]> & ListFacts = {},
 ): Optional<readonly string[]> {
   return listOf(number, description, { kind: 'quantity' }, facts);
 }
 
 type TextMap = Readonly<Record<string, string>>;
-type MapFacts = FieldFacts<TextMap> & Omit<MapType, 'kind' | 'of'>;
+type MapOptions = FieldOptions<TextMap> & Omit<MapType, 'kind' | 'of'>;
 
-export function textMap(number: number, description: string, facts: MapFacts = {}): Optional<TextMap> {
+export function textMap(number: number, description: string, facts: MapOptions = {}): Optional<TextMap> {
   return mapOf(number, description, { kind: 'text' }, facts);
 }
 
@@ -135,20 +135,20 @@ type TextListMap = Readonly<Record<string, readonly string[]>>;
 export function textListMap(
   number: number,
   description: string,
-  facts: FieldFacts<TextListMap> = {},
+  facts: FieldOptions<TextListMap> = {},
 ): Optional<TextListMap> {
   return optional(number, description, { kind: 'map', of: { kind: 'list', of: { kind: 'text' } } }, facts);
 }
 
-export function quantityMap(number: number, description: string, facts: MapFacts = {}): Optional<TextMap> {
+export function quantityMap(number: number, description: string, facts: MapOptions = {}): Optional<TextMap> {
   return mapOf(number, description, { kind: 'quantity' }, facts);
 }
 
-export function timeMap(number: number, description: string, facts: MapFacts = {}): Optional<TextMap> {
+export function timeMap(number: number, description: string, facts: MapOptions = {}): Optional<TextMap> {
   return mapOf(number, description, { kind: 'time', precision: 'seconds' }, facts);
 }
 
-export function bytesMap(number: number, description: string, facts: MapFacts = {}): Optional<TextMap> {
+export function bytesMap(number: number, description: string, facts: MapOptions = {}): Optional<TextMap> {
   return mapOf(number, description, { kind: 'bytes' }, facts);
 }
 
@@ -157,7 +157,7 @@ export function nestedMap<Value extends object>(
   number: number,
   description: string,
   message: Message<Value>,
-  facts: FieldFacts<Readonly<Record<string, Value>>> = {},
+  facts: FieldOptions<Readonly<Record<string, Value>>> = {},
 ): Optional<Readonly<Record<string, Value>>> {
   return optional(number, description, { kind: 'map', of: { kind: 'message', message } }, facts);
 }
@@ -171,7 +171,7 @@ export function embedded<Value extends object>(number: number, message: Message<
   return Object.fromEntries(fields) as FieldsOf<Value>;
 }
 
-function integer(bits: 32 | 64, number: number, description: string, facts: IntegerFacts): Optional<number> {
+function integer(bits: 32 | 64, number: number, description: string, facts: IntegerOptions): Optional<number> {
   const { min, max, rule, ...rest } = facts;
   return optional(number, description, { kind: 'integer', bits, ...given({ min, max, rule }) }, rest);
 }
@@ -180,14 +180,14 @@ function listOf<Element>(
   number: number,
   description: string,
   of: ValueType,
-  facts: FieldFacts<readonly Element[]> & ListFacts,
+  facts: FieldOptions<readonly Element[]> & ListFacts,
 ): Optional<readonly Element[]> {
   const { listType, mapKeys, mergeKey, unique, mayRepeat, itemsMax, ...rest } = facts;
   const listFacts = given({ listType, mapKeys, mergeKey, unique, mayRepeat, itemsMax });
   return optional(number, description, { kind: 'list', of, ...listFacts }, rest);
 }
 
-function mapOf(number: number, description: string, of: ValueType, facts: MapFacts): Optional<TextMap> {
+function mapOf(number: number, description: string, of: ValueType, facts: MapOptions): Optional<TextMap> {
   const { atomic, ...rest } = facts;
   return optional(number, description, { kind: 'map', of, ...given({ atomic }) }, rest);
 }
@@ -196,7 +196,7 @@ function optional<Value>(
   number: number,
   description: string,
   type: ValueType,
-  facts: FieldFacts<Value>,
+  facts: FieldOptions<Value>,
 ): Optional<Value> {
   return { number, description, presence: 'optional', type, ...facts };
 }

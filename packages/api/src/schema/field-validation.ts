@@ -12,7 +12,7 @@ type Fields = Readonly<Record<string, unknown>>;
 export function validateFields<T extends object>(message: Message<T>, value: T, faults: FaultList): void {
   const fields = value as Fields;
   const absentBefore = faults.absentCount;
-  for (const field of message.awaited) {
+  for (const field of message.absenceHandled) {
     if (field.presence !== 'required' || !isMissing(fields[field.name], field)) continue;
     if (fields[field.name] === undefined && field.staysAbsent !== true) faults.absent(field.name);
     else faults.required(field.name);

@@ -40,7 +40,7 @@ export class WarningList {
 }
 
 /** Warns about fields that have no effect, and runs the warning rules of the messages. */
-export function warnOfFields<T extends object>(message: Message<T>, value: T, warnings: WarningList): void {
+export function collectFieldWarnings<T extends object>(message: Message<T>, value: T, warnings: WarningList): void {
   if (!message.warns) return;
   for (const [name, given] of Object.entries(value)) {
     const field = message.fieldsByName.get(name);
@@ -58,7 +58,7 @@ export function mayWarn(type: ValueType): boolean {
 }
 
 function look(type: ValueType, value: unknown, warnings: WarningList): void {
-  if (type.kind === 'message') warnOfFields(type.message, value as object, warnings);
+  if (type.kind === 'message') collectFieldWarnings(type.message, value as object, warnings);
   else if (type.kind === 'list')
     for (const [index, element] of (value as readonly unknown[]).entries())
       warnings.within(index, () => look(type.of, element, warnings));

@@ -11,7 +11,7 @@ type Presence = 'required' | 'filled' | 'optional';
 declare const value: unique symbol;
 
 /** The description of one field of a message. `Value` is its type in the interface. */
-export interface Field<Value, P extends Presence = Presence> extends FieldFacts<Value> {
+export interface Field<Value, P extends Presence = Presence> extends FieldOptions<Value> {
   /** The protobuf field number; 0 for JSON-only fields. */
   readonly number: number;
   readonly description: string;
@@ -26,7 +26,7 @@ export interface Field<Value, P extends Presence = Presence> extends FieldFacts<
   readonly [value]?: (value: Value) => Value;
 }
 
-export interface FieldFacts<Value> {
+export interface FieldOptions<Value> {
   /** The default for an absent field. */
   readonly default?: Value;
   /**

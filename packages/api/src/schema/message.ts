@@ -41,7 +41,7 @@ export interface Message<T> extends MessageRules<T> {
   readonly fieldList: readonly NamedField[];
   readonly fieldsByName: ReadonlyMap<string, NamedField>;
   /** The fields that need handling when they are absent: required, filled or with a default. */
-  readonly awaited: readonly NamedField[];
+  readonly absenceHandled: readonly NamedField[];
   /** Whether this message or a descendant can cause a warning. */
   readonly warns: boolean;
 }
@@ -54,8 +54,14 @@ export function message<T extends object>(rules: MessageRules<NoInfer<T>>): Mess
   const fieldList: NamedField[] = Object.entries<Field<unknown>>(rules.fields as Record<string, Field<unknown>>).map(
     ([name, field]) => ({ ...field, name }),
   );
-  const awaited = fieldList.filter((field) => field.presence !== 'optional' || field.default !== undefined);
+  const absenceHandled = fieldList.filter((field) => field.presence !== 'optional' || field.default !== undefined);
   const warns =
     rules.warn !== undefined || fieldList.some(({ unheeded, type }) => unheeded !== undefined || mayWarn(type));
-  return { ...rules, fieldList, awaited, warns, fieldsByName: new Map(fieldList.map((field) => [field.name, field])) };
+  return {
+    ...rules,
+    fieldList,
+    absenceHandled,
+    warns,
+    fieldsByName: new Map(fieldList.map((field) => [field.name, field])),
+  };
 }

@@ -81,7 +81,8 @@ export class ProtobufReader {
     const wire = tag % 8;
     const number = Math.floor(tag / 8);
     if (number < 1 || number > 0x1fff_ffff) throw new ProtobufError(`${number} is not a valid field number`);
-    if (wire !== 0 && wire !== 1 && wire !== 2 && wire !== 5) throw new ProtobufError(`${wire} is not a valid wire type`);
+    if (wire !== 0 && wire !== 1 && wire !== 2 && wire !== 5)
+      throw new ProtobufError(`${wire} is not a valid wire type`);
     return { number, wire };
   }
 

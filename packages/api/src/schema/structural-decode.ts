@@ -2,7 +2,7 @@ import { joinPath } from '../errors/fault-list.ts';
 import { canonicalQuantity, QuantityError } from '../quantity/quantity.ts';
 import { formatMicroTime, formatTime, parseTime } from '../text/time.ts';
 import { unreachable } from '../unreachable.ts';
-import { base64Encode, base64Fault, canonicalBase64 } from './base64.ts';
+import { base64Encode, base64Error, canonicalBase64 } from './base64.ts';
 import { type Int64, isNumeric } from './int64.ts';
 import type { Message, NamedField } from './message.ts';
 import type { IntegerType, JsonType, ValueType } from './value-type.ts';
@@ -148,7 +148,7 @@ class DecodeWalk {
     if (Array.isArray(given) && given.every((byte) => Number.isInteger(byte) && byte >= 0 && byte < 256))
       return base64Encode(Uint8Array.from(given));
     if (typeof given !== 'string') return this.#mistyped(given, '[]uint8');
-    const fault = base64Fault(given);
+    const fault = base64Error(given);
     return fault === undefined ? canonicalBase64(given) : this.#fault(fault);
   }
 

@@ -31,10 +31,10 @@ export type ValueType =
 export interface JsonType {
   readonly kind: 'json';
   /** Returns a copy with only the known fields. Paths are relative to the field. */
-  readonly read?: (sent: Readonly<Record<string, unknown>>, faults: JsonFaults) => Readonly<Record<string, unknown>>;
+  readonly read?: (sent: Readonly<Record<string, unknown>>, faults: JsonErrors) => Readonly<Record<string, unknown>>;
 }
 
-export interface JsonFaults {
+export interface JsonErrors {
   unknown(path: readonly string[]): void;
   mistyped(path: readonly string[], wanted: string, found: unknown): void;
 }

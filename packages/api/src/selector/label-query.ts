@@ -128,8 +128,8 @@ function labelKey(key: string): string {
 function labelValue(key: string, value: string): string {
   const fault = checkLabelValue(value);
   if (fault === undefined) return value;
-  const shown = JSON.stringify(value);
-  throw new SelectorError(`unable to parse requirement: values[0][${key}]: Invalid value: ${shown}: ${fault}`);
+  const formatted = JSON.stringify(value);
+  throw new SelectorError(`unable to parse requirement: values[0][${key}]: Invalid value: ${formatted}: ${fault}`);
 }
 
 function unparsable(text: string, why: string): SelectorError {

@@ -1,4 +1,4 @@
-import { parseDuration } from '../cel/value/moment-text.ts';
+import { parseDuration } from '../cel/value/time-text.ts';
 
 export type CronSchedule = CronFields | CronInterval;
 

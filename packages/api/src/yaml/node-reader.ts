@@ -13,7 +13,7 @@ const flowEnds = ',]}';
 /** A plain scalar cannot start with one of these. */
 const reserved = ',[]{}#&*!|>\'"%@`';
 
-export const belongsToNothing = 'unexpected content: check the indentation and the quotes';
+export const unexpectedContent = 'unexpected content: check the indentation and the quotes';
 
 /**
  * Parses one document into nodes, in one pass. Blocks follow their indentation. As in libyaml, and so in kubectl,
@@ -83,7 +83,7 @@ export class NodeReader {
     const cursor = this.#cursor;
     const start = cursor.position;
     if (!mayNest) cursor.fail('a list must start on its own line, not after a key');
-    cursor.refuseTab();
+    cursor.rejectTab();
     const items: YamlNode[] = [];
     return this.#budget.within(cursor, () => {
       do {
@@ -92,7 +92,7 @@ export class NodeReader {
         items.push(this.#blockNode({ indent: column, mayNest: true, mayBeFlush: false }));
         cursor.skip();
       } while (cursor.column === column && !cursor.isAtDocumentEnd() && cursor.isAtIndicator('-'));
-      this.#refuseDeeper(column);
+      this.#rejectDeeper(column);
       return { kind: 'list', start, items };
     });
   }
@@ -103,7 +103,7 @@ export class NodeReader {
     const start = first?.start ?? cursor.position;
     if (!mayNest)
       cursor.fail('a map cannot begin here: put the value in quotes, or the map on a line of its own', start);
-    cursor.refuseTab();
+    cursor.rejectTab();
     const pairs: YamlPair[] = [];
     return this.#budget.within(cursor, () => {
       let known = first;
@@ -113,16 +113,16 @@ export class NodeReader {
         known = undefined;
         cursor.skip();
       } while (cursor.column === column && !cursor.isAtDocumentEnd() && !cursor.isAtIndicator('-'));
-      this.#refuseDeeper(column);
+      this.#rejectDeeper(column);
       return { kind: 'map', start, pairs };
     });
   }
 
-  #refuseDeeper(column: number): void {
+  #rejectDeeper(column: number): void {
     const cursor = this.#cursor;
     if (cursor.column <= column || cursor.isAtDocumentEnd()) return;
-    cursor.refuseTab();
-    cursor.fail(belongsToNothing);
+    cursor.rejectTab();
+    cursor.fail(unexpectedContent);
   }
 
   #blockPair(column: number, known: YamlNode | undefined): YamlPair {
@@ -298,8 +298,7 @@ export class NodeReader {
     const cursor = this.#cursor;
     const start = cursor.position;
     const name = this.#name();
-    const target =
-      this.#anchors.get(name)?.node ?? cursor.fail(`unknown anchor &${excerpt(name)}`, start);
+    const target = this.#anchors.get(name)?.node ?? cursor.fail(`unknown anchor &${excerpt(name)}`, start);
     return { kind: 'alias', start, target };
   }
 

@@ -1,8 +1,8 @@
 import { joinPath } from '../errors/fault-list.ts';
-import { base64Decode, base64Fault } from '../schema/base64.ts';
+import { base64Decode, base64Error } from '../schema/base64.ts';
 import { isInteger, isNumeric } from '../schema/int64.ts';
+import { resolveScalar, type ScalarValue } from './scalar-resolution.ts';
 import { excerpt, type TextCursor } from './text-cursor.ts';
-import { type Meaning, plainMeaning } from './text-meaning.ts';
 import type { MapNode, TextNode, YamlBudget, YamlNode } from './yaml-node.ts';
 
 /** A duplicate key in a map. The last value wins. */
@@ -109,39 +109,44 @@ export class PlainValues {
   #keyText(key: YamlNode): string {
     const node = resolved(key);
     if (node.kind !== 'text') return this.#cursor.fail('a key must be a string', key.start);
-    const value = this.#meaning(node);
+    const value = this.#resolvedValue(node);
     if (value === null) return this.#cursor.fail('a key must be a string, got null', key.start);
     if (typeof value !== 'number' || Number.isFinite(value)) return String(value);
     return node.text;
   }
 
-  #textValue(node: TextNode): Meaning {
-    const value = this.#meaning(node);
+  #textValue(node: TextNode): ScalarValue {
+    const value = this.#resolvedValue(node);
     if (typeof value === 'number' && !Number.isFinite(value))
       this.#cursor.fail(`${excerpt(node.text)} is not a finite number: put it in quotes if it is a string`, node.start);
     return value;
   }
 
-  #meaning({ isPlain, start, tag, text }: TextNode): Meaning {
+  #resolvedValue({ isPlain, start, tag, text }: TextNode): ScalarValue {
     const type = tag?.replace(/^!<tag:yaml\.org,2002:(.*)>$/, '!!$1');
     if (type === '!!binary') return this.#binaryText(text, start);
     if (type === undefined ? !isPlain : !typesOfTags.has(type)) return text;
-    const meaning = plainMeaning(text);
-    if (type === undefined && this.#plain === 'text') return meaning === null ? null : text;
-    const isOfType = type === undefined || typesOfTags.get(type)?.(meaning) === true;
-    return isOfType ? meaning : this.#cursor.fail(`${JSON.stringify(excerpt(text))} is not a valid ${type}`, start);
+    const resolvedValue = resolveScalar(text);
+    if (type === undefined && this.#plain === 'text') return resolvedValue === null ? null : text;
+    const isOfType = type === undefined || typesOfTags.get(type)?.(resolvedValue) === true;
+    return isOfType
+      ? resolvedValue
+      : this.#cursor.fail(`${JSON.stringify(excerpt(text))} is not a valid ${type}`, start);
   }
 
   /** JSON has no binary type, so the bytes are decoded as a string. */
   #binaryText(text: string, start: number): string {
     const plain = text.replaceAll(/\s/g, '');
-    const fault = base64Fault(plain);
+    const fault = base64Error(plain);
     if (fault !== undefined) return this.#cursor.fail(`!!binary: ${fault}`, start);
     return new TextDecoder().decode(base64Decode(plain));
   }
 }
 
-const typesOfTags: ReadonlyMap<string, (value: Meaning) => boolean> = new Map<string, (value: Meaning) => boolean>([
+const typesOfTags: ReadonlyMap<string, (value: ScalarValue) => boolean> = new Map<
+  string,
+  (value: ScalarValue) => boolean
+>([
   ['!!null', (value) => value === null],
   ['!!bool', (value) => typeof value === 'boolean'],
   ['!!int', isInteger],

@@ -143,7 +143,8 @@ function readEscape(cursor: TextCursor): string {
   }
   const letter = cursor.text[cursor.position++] ?? '';
   const digits = escapeDigits[letter];
-  if (digits === undefined) return escapes[letter] ?? cursor.fail(`\\${letter} is not a valid YAML escape sequence`, start);
+  if (digits === undefined)
+    return escapes[letter] ?? cursor.fail(`\\${letter} is not a valid YAML escape sequence`, start);
   const hex = cursor.text.slice(cursor.position, cursor.position + digits);
   const code = /^[0-9a-fA-F]+$/.test(hex) && hex.length === digits ? Number.parseInt(hex, 16) : Number.NaN;
   if (!(code <= 0x10ffff)) cursor.fail(`\\${letter} needs ${digits} hexadecimal digits of a character`, start);
@@ -162,11 +163,11 @@ interface BlockHeader {
 /** Reads a block scalar. The cursor is at `|` or `>`, and `indent` is the column of the enclosing block. */
 export function readBlockText(cursor: TextCursor, indent: number): string {
   const header = readHeader(cursor);
-  const told = header.deeper === undefined ? undefined : Math.max(indent, 0) + header.deeper;
+  const explicitColumn = header.deeper === undefined ? undefined : Math.max(indent, 0) + header.deeper;
   let text = '';
   /** The line breaks since the last non-empty line. */
   let breaks = 0;
-  let column = told;
+  let column = explicitColumn;
   let wasIndented = false;
   while (cursor.position < cursor.text.length) {
     skipIndentation(cursor, column);

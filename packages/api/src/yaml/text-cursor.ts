@@ -96,7 +96,7 @@ export class TextCursor {
   }
 
   /** A block that starts here sets the indentation of what follows, which a tab would make ambiguous. */
-  refuseTab(): void {
+  rejectTab(): void {
     if (this.#tabAt !== undefined) this.fail(tabMessage, this.#tabAt);
   }
 
@@ -104,8 +104,8 @@ export class TextCursor {
     // Whatever went wrong at the start of a line that is indented with a tab, the tab is the likely cause.
     const lineStart = this.text.lastIndexOf('\n', position - 1) + 1;
     const tabAt = /^( *)\t[ \t]*(?:[\w.-]+)?$/.exec(this.text.slice(lineStart, position))?.[1]?.length;
-    if (tabAt !== undefined) throw new YamlError(tabMessage, placeIn(this.text, lineStart + tabAt));
-    throw new YamlError(message + hintAbout(this.text, position), placeIn(this.text, position));
+    if (tabAt !== undefined) throw new YamlError(tabMessage, positionIn(this.text, lineStart + tabAt));
+    throw new YamlError(message + hintAbout(this.text, position), positionIn(this.text, position));
   }
 }
 
@@ -122,12 +122,12 @@ function hintAbout(text: string, position: number): string {
   const near = text.slice(start, lineEnd < 0 ? undefined : lineEnd);
   for (const [pattern, hint] of lookalikes) {
     const at = near.search(pattern);
-    if (at >= 0) return ` (line ${placeIn(text, start + at).line} ${hint})`;
+    if (at >= 0) return ` (line ${positionIn(text, start + at).line} ${hint})`;
   }
   return '';
 }
 
-export function placeIn(text: string, position: number): TextPlace {
+export function positionIn(text: string, position: number): TextPlace {
   let line = 1;
   let lineStart = 0;
   for (let at = 0; at < position; at++) {

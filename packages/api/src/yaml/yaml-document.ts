@@ -1,6 +1,6 @@
-import { belongsToNothing, NodeReader } from './node-reader.ts';
+import { NodeReader, unexpectedContent } from './node-reader.ts';
 import { type PlainForm, PlainValues } from './plain-value.ts';
-import { placeIn, TextCursor, type TextPlace, YamlError } from './text-cursor.ts';
+import { positionIn, TextCursor, type TextPlace, YamlError } from './text-cursor.ts';
 import { type YamlBounds, YamlBudget, type YamlNode } from './yaml-node.ts';
 
 /** One document of a YAML text. */
@@ -45,7 +45,7 @@ export function readYaml(text: string, bounds: YamlBounds, plain: PlainForm = 't
     const node = new NodeReader(cursor, written).read(isBegin);
     cursor.skip();
     const isObject = node.kind === 'map' && text[node.start] === '{';
-    if (!cursor.isAtDocumentEnd() && !(isObject && text[cursor.position] === '{')) cursor.fail(belongsToNothing);
+    if (!cursor.isAtDocumentEnd() && !(isObject && text[cursor.position] === '{')) cursor.fail(unexpectedContent);
     const isNothing = node.kind === 'text' && node.isPlain && node.text === '' && node.tag === undefined;
     if (!isNothing) documents.push(documentOf(node, new PlainValues(cursor, meant, plain), text));
   }
@@ -56,9 +56,9 @@ function documentOf(node: YamlNode, values: PlainValues, text: string): YamlDocu
   return {
     value,
     root: node,
-    duplicates: values.duplicates.map(({ start, ...named }) => ({ ...named, place: placeIn(text, start) })),
-    placeOf: (fieldPath) => placeIn(text, startOf(node, fieldPath)),
-    placeOfNode: ({ start }) => placeIn(text, start),
+    duplicates: values.duplicates.map(({ start, ...named }) => ({ ...named, place: positionIn(text, start) })),
+    placeOf: (fieldPath) => positionIn(text, startOf(node, fieldPath)),
+    placeOfNode: ({ start }) => positionIn(text, start),
   };
 }
 
@@ -99,7 +99,7 @@ export function decodeYamlText(bytes: Uint8Array): string {
     return new TextDecoder(encoding, { fatal: true }).decode(bytes);
   } catch {
     const text = new TextDecoder(encoding).decode(bytes);
-    const place = placeIn(text, Math.max(0, text.indexOf('\ufffd')));
+    const place = positionIn(text, Math.max(0, text.indexOf('\ufffd')));
     throw new YamlError('this is not UTF-8: save the file in that encoding', place);
   }
 }

@@ -1,4 +1,4 @@
-import { plainMeaning } from './text-meaning.ts';
+import { resolveScalar } from './scalar-resolution.ts';
 
 /** Characters that need quoting: control characters, and the additional line breaks of YAML 1.1. */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for.
@@ -48,7 +48,7 @@ function textOf(text: string, depth: number): string {
 
 function needsQuotes(text: string): boolean {
   return (
-    plainMeaning(text) !== text ||
+    resolveScalar(text) !== text ||
     marked.test(text) ||
     numberElsewhere.test(text) ||
     unprintable.test(text) ||

@@ -70,10 +70,10 @@ function sceneOf({ namespaces, params = [], request }: Recorded['in']): PolicySc
 
 test.each(recorded)('$name', async ({ in: given, out }) => {
   const { annotations, refusals, warnings } = await policyOutcome(given.policies, given.bindings, sceneOf(given));
-  const [refusal] = refusals;
-  const reason = refusal?.reason as keyof typeof statusReasons | undefined;
+  const [rejection] = refusals;
+  const reason = rejection?.reason as keyof typeof statusReasons | undefined;
   expect({
-    allowed: refusal === undefined,
+    allowed: rejection === undefined,
     annotations: [...annotations.keys()],
     warnings: warnings.length,
     ...(reason === undefined ? {} : { code: statusReasons[reason].httpCode, reason }),

@@ -74,7 +74,7 @@ test('an existing error in an unchanged value is only a warning', () => {
   expect(check(schema, { spec: { size: 8 } }, object).faults).toHaveLength(1);
 });
 
-function definitionFaults(schema: RuleSchema): readonly string[] {
+function definitionErrors(schema: RuleSchema): readonly string[] {
   const faults = new FaultList();
   checkRuleDefinitions(schema, faults);
   return faults.faults.map(({ body, path }) => `${path}: ${body}`);
@@ -86,12 +86,12 @@ const pairs = { rule: 'self.a.all(x, self.a.all(y, x == y || x != y))' };
 
 test('a rule that could be too expensive is rejected, unless the schema bounds its input', () => {
   const place = 'properties[spec].x-kubernetes-validations[0].rule: Forbidden: ';
-  expect(definitionFaults(spec(pairs, { a: texts }))).toEqual([
+  expect(definitionErrors(spec(pairs, { a: texts }))).toEqual([
     expect.stringContaining(`${place}estimated rule cost exceeds budget by factor of more than 100x`),
     expect.stringContaining(`${place}contributed to estimated rule cost total`),
     expect.stringContaining('<root>: Forbidden: x-kubernetes-validations estimated rule cost total'),
   ]);
-  expect(definitionFaults(spec(pairs, { a: few }))).toEqual([]);
+  expect(definitionErrors(spec(pairs, { a: few }))).toEqual([]);
 });
 
 test.each([
@@ -113,14 +113,14 @@ test.each([
     'optionalOldSelf: Invalid value: true: may not be set if oldSelf is not used in rule',
   ],
 ])('a definition with %j is rejected', (rule, fault) => {
-  const [first = '', ...more] = definitionFaults(spec(rule));
+  const [first = '', ...more] = definitionErrors(spec(rule));
   expect(first).toContain(`properties[spec].x-kubernetes-validations[0].${fault}`);
   expect(more).toEqual([]);
 });
 
 test('a rule cannot use oldSelf on items that cannot be correlated', () => {
   const items = { type: 'integer', 'x-kubernetes-validations': [{ rule: 'self >= oldSelf' }] };
-  expect(definitionFaults({ type: 'object', properties: { a: { type: 'array', items } } })).toEqual([
+  expect(definitionErrors({ type: 'object', properties: { a: { type: 'array', items } } })).toEqual([
     expect.stringContaining('oldSelf cannot be used on the uncorrelatable portion of the schema'),
   ]);
 });

@@ -18,7 +18,7 @@ export function draftOf(sent: object): CustomResourceDefinition {
   return object as CustomResourceDefinition;
 }
 
-export function createFaultList(
+export function createErrorList(
   kind: Kind<CustomResourceDefinition>,
   definition: CustomResourceDefinition,
 ): readonly Fault[] {

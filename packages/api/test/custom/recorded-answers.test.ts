@@ -10,7 +10,7 @@ import {
   templateText,
 } from '@berth/api';
 import { describe, expect, test } from 'vitest';
-import { createFaultList, draftOf } from './definitions.ts';
+import { createErrorList, draftOf } from './definitions.ts';
 
 /** Results recorded from Kubernetes' own libraries for the same inputs. */
 function recorded<In, Out>(name: string): readonly { readonly name: string; readonly in: In; readonly out: Out }[] {
@@ -80,7 +80,7 @@ describe('definitions are rejected as in Kubernetes', () => {
   test.each(recorded<CustomResourceDefinition, { readonly causes: readonly Cause[] }>('crd'))(
     '$name',
     ({ in: sent, out }) => {
-      expect(causesOf(createFaultList(resources.customResourceDefinitions, draftOf(sent)))).toEqual(sorted(out.causes));
+      expect(causesOf(createErrorList(resources.customResourceDefinitions, draftOf(sent)))).toEqual(sorted(out.causes));
     },
   );
 });

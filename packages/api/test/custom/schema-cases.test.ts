@@ -8,12 +8,12 @@ import {
   validateUpdate,
 } from '@berth/api';
 import { describe, expect, test } from 'vitest';
-import { createFaultList, draftOf } from './definitions.ts';
-import { acceptedSchemas, objectCases, refusedRoots, refusedSchemas } from './schema-cases.ts';
+import { createErrorList, draftOf } from './definitions.ts';
+import { acceptedSchemas, objectCases, rejectedRoots, rejectedSchemas } from './schema-cases.ts';
 
 const definitions = resources.customResourceDefinitions;
 const rootOf = (spec: object): object => ({ type: 'object', properties: { spec, status: { type: 'integer' } } });
-const told = (faults: readonly Fault[]): string => faults.flatMap((fault) => Object.values(fault)).join(' ');
+const reported = (faults: readonly Fault[]): string => faults.flatMap((fault) => Object.values(fault)).join(' ');
 
 function definitionOf(spec: object, shortNames: readonly string[] = []): CustomResourceDefinition {
   return definitionWith({ schema: { openAPIV3Schema: rootOf(spec) } }, shortNames);
@@ -35,13 +35,13 @@ function refusalOf(schema: object, sent: object, old?: object, how: 'check' | 'c
   form.applyDefaults(value);
   if (old === undefined) form.check(value, undefined, faults);
   else form[how](value, { metadata: {}, ...old }, faults);
-  return told(faults.faults);
+  return reported(faults.faults);
 }
 
 describe('as in Kubernetes', () => {
-  test.for(objectCases)('%j answers %j with %j', ([schema, spec, refusal, old]) => {
+  test.for(objectCases)('%j answers %j with %j', ([schema, spec, rejection, old]) => {
     const answer = refusalOf(schema, { spec }, old === undefined ? undefined : { spec: old });
-    expect(answer).toEqual(refusal === '' ? '' : expect.stringContaining(refusal));
+    expect(answer).toEqual(rejection === '' ? '' : expect.stringContaining(rejection));
   });
 
   test.each([{ maxLength: 3 }, { 'x-kubernetes-validations': [{ rule: 'self.size() < 4' }] }])(
@@ -73,36 +73,36 @@ describe('as in Kubernetes', () => {
     expect(unknownFields).toEqual(['spec.a.b', 'spec[a].metadata.c']);
   });
 
-  test.each(refusedSchemas)('a definition with %j is rejected: %s', (schema, refusal) => {
-    expect(told(createFaultList(definitions, definitionOf(schema)))).toContain(refusal);
+  test.each(rejectedSchemas)('a definition with %j is rejected: %s', (schema, rejection) => {
+    expect(reported(createErrorList(definitions, definitionOf(schema)))).toContain(rejection);
   });
 
-  test.each(refusedRoots)('a definition with %j at its root is rejected: %s', (facts, refusal) => {
+  test.each(rejectedRoots)('a definition with %j at its root is rejected: %s', (facts, rejection) => {
     const schema = { openAPIV3Schema: { ...rootOf({ type: 'string' }), ...facts } };
-    expect(told(createFaultList(definitions, definitionWith({ schema })))).toContain(refusal);
+    expect(reported(createErrorList(definitions, definitionWith({ schema })))).toContain(rejection);
   });
 
   test('with a status subresource, the root schema cannot constrain fields together', () => {
     const schema = { openAPIV3Schema: { ...rootOf({ type: 'string' }), anyOf: [{ required: ['spec'] }] } };
-    expect(createFaultList(definitions, definitionWith({ schema }))).toEqual([]);
-    expect(told(createFaultList(definitions, definitionWith({ schema, subresources: { status: {} } })))).toContain(
+    expect(createErrorList(definitions, definitionWith({ schema }))).toEqual([]);
+    expect(reported(createErrorList(definitions, definitionWith({ schema, subresources: { status: {} } })))).toContain(
       'anyOf is not allowed at the root of the schema if the status subresource is enabled',
     );
   });
 
   test.each(acceptedSchemas)('a definition with %j is accepted', (schema) => {
-    expect(createFaultList(definitions, definitionOf(schema))).toEqual([]);
+    expect(createErrorList(definitions, definitionOf(schema))).toEqual([]);
   });
 });
 
 describe('stored data that would now be rejected', () => {
-  test.each(refusedSchemas)('a definition with %j changes in all but its schema', (schema, refusal) => {
+  test.each(rejectedSchemas)('a definition with %j changes in all but its schema', (schema, rejection) => {
     const old = definitionOf(schema);
     const held = { ...old, metadata: { ...old.metadata, finalizers: ['example.com/a'] } };
     expect(validateUpdate(definitions, old, held)).toEqual([]);
     expect(validateStatusUpdate(definitions, old, old)).toEqual([]);
     expect(validateUpdate(definitions, definitionOf(schema, ['th']), old)).toEqual([]);
-    expect(told(validateUpdate(definitions, definitionOf({ ...schema, title: 'New' }), old))).toContain(refusal);
+    expect(reported(validateUpdate(definitions, definitionOf({ ...schema, title: 'New' }), old))).toContain(rejection);
   });
 
   test('`additionalProperties: false` beside `properties` drops unknown fields', () => {
@@ -112,7 +112,7 @@ describe('stored data that would now be rejected', () => {
     expect(refusalOf(schema, sent)).toBe('');
   });
 
-  test.for(objectCases.filter(([, , refusal]) => refusal !== ''))(
+  test.for(objectCases.filter(([, , rejection]) => rejection !== ''))(
     'under %j, %j changes its metadata',
     ([schema, spec]) => {
       expect(refusalOf(schema, { spec }, { metadata: { finalizers: ['example.com/a'] }, spec })).toBe('');

@@ -2,7 +2,7 @@
  * The schema of `spec`, its value, and a part of the error; empty if Kubernetes accepts it. `old` was stored under a
  * laxer schema.
  */
-export type ObjectCase = readonly [schema: object, value: unknown, refusal: string, old?: unknown];
+export type ObjectCase = readonly [schema: object, value: unknown, rejection: string, old?: unknown];
 
 const integer = { type: 'integer' };
 const small = { ...integer, maximum: 1 };
@@ -90,7 +90,7 @@ export const objectCases: readonly ObjectCase[] = [
   [ruled(holding(integer), 'has(self.a)'), { a: 'x', b: 1 }, 'expected int, got string', { a: 'x' }],
 ];
 
-export const refusedSchemas: readonly (readonly [schema: object, refusal: string])[] = [
+export const rejectedSchemas: readonly (readonly [schema: object, rejection: string])[] = [
   [{ ...holding(integer), additionalProperties: false }, 'mutual exclusive'],
   [{ ...holding({ ...integer, default: 1 }), required: ['a'], default: {} }, 'default.a'],
   [{ ...holding(integer), default: { a: null } }, 'must be of type integer'],
@@ -112,7 +112,7 @@ export const refusedSchemas: readonly (readonly [schema: object, refusal: string
 ];
 
 /** Keywords that are added to the root schema. */
-export const refusedRoots: readonly (readonly [facts: object, refusal: string])[] = [
+export const rejectedRoots: readonly (readonly [facts: object, rejection: string])[] = [
   [{ nullable: true }, 'nullable cannot be true at the root'],
   [{ properties: {}, additionalProperties: integer }, 'must not be used at the root'],
   [{ properties: { kind: { type: 'string', default: 'Thing' } } }, 'must not be set in kind'],

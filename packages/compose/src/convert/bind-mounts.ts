@@ -67,10 +67,7 @@ function directoryClaim(
   }
   const filling =
     cluster === undefined ? 'only `berth stack deploy` copies the files into it' : 'the files are copied into it once';
-  problems.warn(
-    at,
-    `${local} is a local directory, so the data is kept in the claim ${claimName}; ${filling}`,
-  );
+  problems.warn(at, `${local} is a local directory, so the data is kept in the claim ${claimName}; ${filling}`);
   return {
     hint: 'dir',
     source: { persistentVolumeClaim: { claimName } },
@@ -85,7 +82,7 @@ function readOnlyCopy({ at, path, readOnly }: BindMount, storage: StackStorage):
   const local = localPath(path, conversion);
   const kind = files.kindOf(local) ?? 'folder';
   if (kind !== 'file' && kind !== 'folder') {
-    problems.refuse(at, `${local} is neither a file nor a directory, so it cannot be copied to other machines`);
+    problems.error(at, `${local} is neither a file nor a directory, so it cannot be copied to other machines`);
     return undefined;
   }
   if (!readOnly) problems.warn(at, 'the container gets a read-only copy');
@@ -124,7 +121,7 @@ function localPath(path: string, { directory }: Conversion): string {
 
 /** Derived from the path within the project, so that it is the same from any working directory and in any checkout. */
 function nameFor(prefix: string, path: string, { directory, namespace, project, stack }: Conversion): string {
-  const own = relativePath(resolvePath(directory, project.folder), path);
+  const own = relativePath(resolvePath(directory, project.dir), path);
   const hash = podTemplateHash(stack === namespace ? own : [stack, own]);
   return [prefix, objectName(baseName(own).slice(0, 40)), hash].filter((part) => part !== '').join('-');
 }

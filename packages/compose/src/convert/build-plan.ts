@@ -27,7 +27,7 @@ export function buildPlans(services: readonly ComposeService[], conversion: Conv
       if (base !== undefined && !chain.includes(base.name)) visit(base, [...chain, base.name]);
       else if (context.startsWith('service:')) {
         const why = base === undefined ? 'is not a service in the file' : 'creates a dependency cycle';
-        conversion.problems.refuse(at, `${context} ${why}`);
+        conversion.problems.error(at, `${context} ${why}`);
       }
     }
     plans.set(service.name, buildPlan(service, conversion));
@@ -103,7 +103,7 @@ function pairs(name: string, build: Fields, key: string, { project }: Conversion
 
 function platform(build: Fields, service: Fields): readonly string[] {
   const [first, another] = build.texts('platforms');
-  if (another !== undefined) build.refuse('platforms', 'not supported: multiple platforms; specify one');
+  if (another !== undefined) build.error('platforms', 'not supported: multiple platforms; specify one');
   return option('platform', service.text('platform') ?? first?.text);
 }
 
@@ -127,9 +127,9 @@ function secretOf(secret: Fields, environment: Record<string, string>, { project
   if (known !== undefined && file !== undefined)
     return `${id},src=${hostPath(known.at('file'), file, project.variables)}`;
   if (variable === undefined)
-    return secret.refuse('source', `secrets.${source} is not defined with a file or an environment variable`);
+    return secret.error('source', `secrets.${source} is not defined with a file or an environment variable`);
   const value = project.variables.get(variable);
-  if (value === undefined) return known?.refuse('environment', `the variable ${variable} is not set`);
+  if (value === undefined) return known?.error('environment', `the variable ${variable} is not set`);
   environment[variable] = value;
   return `${id},env=${variable}`;
 }

@@ -1,5 +1,5 @@
 import type { Container, EnvVar, Lifecycle, LifecycleHandler } from '@berth/api';
-import { shown } from '../document/compose-value.ts';
+import { describeValue } from '../document/compose-value.ts';
 import type { Fields } from '../document/fields.ts';
 import { type ReadingContext, readEnvFile } from '../project/project-files.ts';
 import { hostPath, isAbsolute } from '../syntax/file-path.ts';
@@ -14,8 +14,9 @@ export function commandOf(fields: Fields, name: string): readonly string[] | und
   const value = fields.find(name);
   if (value === undefined) return undefined;
   if (value.kind === 'list') return fields.texts(name).map(({ text }) => text);
-  if (value.kind === 'map') return fields.refuse(name, `expected a string or a list of strings, got ${shown(value)}`);
-  return shellWords(value.text) ?? fields.refuse(name, 'unterminated quote');
+  if (value.kind === 'map')
+    return fields.error(name, `expected a string or a list of strings, got ${describeValue(value)}`);
+  return shellWords(value.text) ?? fields.error(name, 'unterminated quote');
 }
 
 export function entryOf(fields: Fields): Pick<Container, 'command' | 'args'> {
@@ -65,7 +66,8 @@ export function lifecycleOf(fields: Fields): Lifecycle | undefined {
 
 function hookOf(fields: Fields, name: string): LifecycleHandler | undefined {
   const [hook, another] = fields.items(name);
-  if (another !== undefined) return fields.refuse(name, 'not supported: more than one hook; combine the commands into one');
+  if (another !== undefined)
+    return fields.error(name, 'not supported: more than one hook; combine the commands into one');
   const command = hook === undefined ? undefined : commandOf(hook, 'command');
   return command === undefined ? undefined : { exec: { command } };
 }
@@ -74,7 +76,7 @@ function signalOf(fields: Fields): string | undefined {
   const signal = fields.text('stop_signal')?.toUpperCase();
   if (signal === undefined || signal === '') return undefined;
   if (/^\d+$/.test(signal))
-    return numberedSignal(Number(signal)) ?? fields.refuse('stop_signal', 'expected a signal name');
+    return numberedSignal(Number(signal)) ?? fields.error('stop_signal', 'expected a signal name');
   return signal.startsWith('SIG') ? signal : `SIG${signal}`;
 }
 
@@ -95,5 +97,5 @@ export function checkContainerPath(fields: Fields, name: string): string | undef
   const path = fields.text(name);
   if (path === undefined || isAbsolute(path)) return path;
   if (path === '' && name === 'working_dir') return undefined;
-  return fields.refuse(name, `expected an absolute path in the container, got ${JSON.stringify(path)}`);
+  return fields.error(name, `expected an absolute path in the container, got ${JSON.stringify(path)}`);
 }

@@ -22,8 +22,8 @@ interface Content {
 }
 
 const bytesMax = 1024 * 1024;
-const usualMode = 0o444;
-const secretsFolder = '/run/secrets';
+const defaultMode = 0o444;
+const secretsDirectory = '/run/secrets';
 
 /** One object for each config and secret that is not external. One that no service uses may lack its file or variable, as in Compose. */
 export function contentObjects(
@@ -76,17 +76,17 @@ function bytesOf(member: Fields, { files, project }: Conversion): Uint8Array | u
   if (variable !== undefined) {
     const value = project.variables.get(variable);
     return value === undefined
-      ? member.refuse('environment', `the variable ${variable} is not set`)
+      ? member.error('environment', `the variable ${variable} is not set`)
       : new TextEncoder().encode(value);
   }
   if (path === undefined) {
-    member.problems.refuse(member.value.at, 'expected one of file, environment, content or external');
+    member.problems.error(member.value.at, 'expected one of file, environment, content or external');
     return undefined;
   }
   const bytes = files.read(hostPath(member.at('file'), path, project.variables));
-  if (bytes === undefined) return member.refuse('file', `the file ${path} does not exist`);
+  if (bytes === undefined) return member.error('file', `the file ${path} does not exist`);
   if (bytes.length > bytesMax)
-    return member.refuse('file', `${path} has ${bytes.length} bytes; the limit is ${bytesMax}`);
+    return member.error('file', `${path} has ${bytes.length} bytes; the limit is ${bytesMax}`);
   return bytes;
 }
 
@@ -110,7 +110,7 @@ export function contentMounts(
     secrets: itemsOf('secrets', service, conversion),
   };
   const together = sources.secrets.filter(({ target }) => !isAbsolute(target));
-  const folder: readonly VolumeMount[] =
+  const dir: readonly VolumeMount[] =
     together.length === 0
       ? []
       : [
@@ -120,7 +120,7 @@ export function contentMounts(
                 sources: together.map(({ content, item }) => ({ secret: { name: content.objectName, items: [item] } })),
               },
             }),
-            mountPath: secretsFolder,
+            mountPath: secretsDirectory,
             readOnly: true,
           },
         ];
@@ -137,7 +137,7 @@ export function contentMounts(
         return { name: volumes.add(section, source), mountPath, subPath: 'file', readOnly: true };
       }),
   );
-  return [...folder, ...single];
+  return [...dir, ...single];
 }
 
 interface ContentItem {
@@ -151,14 +151,14 @@ function itemsOf(section: Section, { fields }: ComposeService, conversion: Conve
   return fields.items(section).flatMap((wanted) => {
     const source = wanted.text('source');
     if (source === undefined || known?.has(source) !== true) {
-      wanted.refuse('source', `${section}.${source ?? 'NAME'} is not defined`);
+      wanted.error('source', `${section}.${source ?? 'NAME'} is not defined`);
       return [];
     }
     const content = contentOf(section, source, conversion);
     const written = wanted.text('target') ?? source;
     // The secrets directory is read-only, so nothing can be mounted inside it.
-    const isThere = section === 'secrets' && written.startsWith(`${secretsFolder}/`);
-    const target = isThere ? written.slice(secretsFolder.length + 1) : written;
+    const isThere = section === 'secrets' && written.startsWith(`${secretsDirectory}/`);
+    const target = isThere ? written.slice(secretsDirectory.length + 1) : written;
     const path = isAbsolute(target) ? baseName(target) : target;
     return [{ content, target, item: { key: content.key, path, mode: modeOf(wanted) } }];
   });
@@ -170,10 +170,10 @@ function itemsOf(section: Section, { fields }: ComposeService, conversion: Conve
  */
 function modeOf(wanted: Fields): number {
   const text = wanted.text('mode') ?? '';
-  const mode = text === '' ? usualMode : parseMode(text);
+  const mode = text === '' ? defaultMode : parseMode(text);
   if (mode === undefined) {
-    wanted.refuse('mode', `expected permission bits such as 0440, got ${JSON.stringify(text)}`);
-    return usualMode;
+    wanted.error('mode', `expected permission bits such as 0440, got ${JSON.stringify(text)}`);
+    return defaultMode;
   }
-  return wanted.has('uid') || wanted.has('gid') ? mode | usualMode : mode;
+  return wanted.has('uid') || wanted.has('gid') ? mode | defaultMode : mode;
 }

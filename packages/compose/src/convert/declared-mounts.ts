@@ -100,7 +100,7 @@ function declaredMount(item: Fields, owner: string, { directory, project }: Conv
       const isFilled = options?.flag('nocopy') !== true && !base.readOnly;
       if (source === '') return [{ ...base, type: 'anonymous', owner, isFilled }];
       if (project.top.fields('volumes')?.value.entries.has(source) !== true) {
-        item.refuse('source', `volumes.${source} is not defined; a host path must start with ./ or /`);
+        item.error('source', `volumes.${source} is not defined; a host path must start with ./ or /`);
         return [];
       }
       const volume = project.top.fields('volumes')?.fields(source);
@@ -110,7 +110,7 @@ function declaredMount(item: Fields, owner: string, { directory, project }: Conv
       ];
     }
     default:
-      item.refuse('type', `not supported: ${type}; use volume, bind or tmpfs`);
+      item.error('type', `not supported: ${type}; use volume, bind or tmpfs`);
       return [];
   }
 }
@@ -126,7 +126,7 @@ function relativeDevice(
   const device = options?.text('device') ?? '';
   if (options === undefined || !/(?:^|,)r?bind(?:,|$)/.test(options.text('o') ?? '') || /^[/~]|^$/.test(device))
     return undefined;
-  const root = resolvePath(directory, resolvePath(options.at('device').source.folder, device));
+  const root = resolvePath(directory, resolvePath(options.at('device').source.dir, device));
   return { ...base, type: 'bind', path: resolvePath(root, subPath ?? '.'), isRelative: true };
 }
 
@@ -150,7 +150,7 @@ function inherited(
   return fields.texts('volumes_from').flatMap(({ at, text }) => {
     const from = volumesFromEntry(text, conversion.project);
     if (from === undefined || chain.includes(from.service.name)) {
-      conversion.problems.refuse(at, `expected the name of another service, got ${JSON.stringify(text)}`);
+      conversion.problems.error(at, `expected the name of another service, got ${JSON.stringify(text)}`);
       return [];
     }
     return declaredMounts(from.service, conversion, chain)

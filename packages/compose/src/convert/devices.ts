@@ -18,7 +18,10 @@ export function devicesOf(fields: Fields, volumes: VolumeSet): Devices {
     if (!isAbsolute(source) || !isAbsolute(target)) {
       const found = JSON.stringify(source === target ? source : `${source}:${target}`);
       const hint = source.includes('=') ? '; request GPUs with `deploy.resources.reservations.devices`' : '';
-      fields.problems.refuse(device.value.at, `expected a device such as /dev/ttyUSB0:/dev/ttyUSB0, got ${found}${hint}`);
+      fields.problems.error(
+        device.value.at,
+        `expected a device such as /dev/ttyUSB0:/dev/ttyUSB0, got ${found}${hint}`,
+      );
       return [];
     }
     // The engine does not copy symbolic links such as those in /dev/serial/by-id.

@@ -1,6 +1,6 @@
 import { type EngineSettings, engineSettingsKey, type ProcessLimit } from '@berth/api';
 import type { Fields } from '../document/fields.ts';
-import { parseWhole } from '../syntax/units.ts';
+import { parseInteger } from '../syntax/units.ts';
 import type { Mounts } from './mounts.ts';
 
 /**
@@ -32,9 +32,9 @@ function limitsOf(fields: Fields): Readonly<Record<string, ProcessLimit>> {
     const [soft, hard] =
       both?.kind === 'map'
         ? [limits?.fields(name)?.whole('soft'), limits?.fields(name)?.whole('hard')]
-        : [parseWhole(limits?.text(name) ?? ''), undefined];
+        : [parseInteger(limits?.text(name) ?? ''), undefined];
     if (soft !== undefined) return [[name, { soft, hard: hard ?? soft }]];
-    limits?.refuse(name, 'expected a number, or soft and hard');
+    limits?.error(name, 'expected a number, or soft and hard');
     return [];
   });
   return Object.fromEntries(entries);

@@ -66,7 +66,7 @@ export function checkDistinctNames({ problems, project }: Conversion): void {
       seen.set(objectName(given), other);
       if (other.given === given || members === undefined) continue;
       const clash = `${other.name} and ${name} would both be the ${kinds[section]} ${objectName(given)}`;
-      problems.refuse(members.at(name), `${clash}: give one of them another \`name\``);
+      problems.error(members.at(name), `${clash}: give one of them another \`name\``);
     }
   }
 }

@@ -1,11 +1,11 @@
 import type { Container, Probe } from '@berth/api';
-import { shown } from '../document/compose-value.ts';
+import { describeValue } from '../document/compose-value.ts';
 import type { Fields } from '../document/fields.ts';
 import type { ImageFacts } from './cluster-facts.ts';
 import { commandOf } from './commands.ts';
 
 /** Docker's defaults, which also apply to a value of 0. */
-const usual = { interval: 30, timeout: 30, retries: 3, startInterval: 5, startPeriod: 0 };
+const defaults = { interval: 30, timeout: 30, retries: 3, startInterval: 5, startPeriod: 0 };
 
 /** What is known of the image of a service, and whether another service waits for this one to be healthy. */
 export interface HealthContext {
@@ -32,10 +32,10 @@ export function probesOf(
     if (!hasTest && !isDisabled) warnOfMissingCheck(fields, { image, isAwaited });
     return {};
   }
-  const seconds = (name: string, key: Exclude<keyof typeof usual, 'retries'>): number =>
-    Math.ceil(check?.seconds(name) || inherited?.[key] || usual[key]);
+  const seconds = (name: string, key: Exclude<keyof typeof defaults, 'retries'>): number =>
+    Math.ceil(check?.seconds(name) || inherited?.[key] || defaults[key]);
   const interval = seconds('interval', 'interval');
-  const retries = check?.whole('retries') || inherited?.retries || usual.retries;
+  const retries = check?.whole('retries') || inherited?.retries || defaults.retries;
   const startInterval = Math.min(interval, seconds('start_interval', 'startInterval'));
   const startSeconds = seconds('start_period', 'startPeriod') + interval * retries;
   const common: Probe = {
@@ -56,7 +56,9 @@ export function probesOf(
 
 function warnOfMissingCheck(fields: Fields, { image, isAwaited }: HealthContext): void {
   const why = image === undefined ? 'the HEALTHCHECK of the image is not known' : 'the image has no HEALTHCHECK';
-  const effect = isAwaited ? 'services that wait for `service_healthy` start once this one runs' : 'no health check runs';
+  const effect = isAwaited
+    ? 'services that wait for `service_healthy` start once this one runs'
+    : 'no health check runs';
   fields.warn('healthcheck', `the file has no test and ${why}: ${effect}`);
 }
 
@@ -65,9 +67,9 @@ function testOf(check: Fields): readonly string[] | undefined {
   if (test?.kind === 'text') return test.text === '' ? undefined : commandOfTest(['CMD-SHELL', test.text]);
   const words = commandOf(check, 'test') ?? [];
   const [how = 'NONE'] = words;
-  if (how === 'CMD' && words.length === 1) return check.refuse('test', 'expected a command after CMD');
+  if (how === 'CMD' && words.length === 1) return check.error('test', 'expected a command after CMD');
   if (['', 'NONE', 'CMD', 'CMD-SHELL'].includes(how)) return commandOfTest(words);
-  return check.refuse('test', `expected a list that begins with CMD, CMD-SHELL or NONE, got ${shown(test)}`);
+  return check.error('test', `expected a list that begins with CMD, CMD-SHELL or NONE, got ${describeValue(test)}`);
 }
 
 function commandOfTest([how, ...words]: readonly string[]): readonly string[] | undefined {

@@ -48,7 +48,7 @@ export function nameServices(
     const name = serviceObjectName(service.name);
     const other = owners.get(name);
     if (other === undefined) owners.set(name, service);
-    else problems.refuse(service.fields.value.at, `${other.name} and ${service.name} would both be named ${name}`);
+    else problems.error(service.fields.value.at, `${other.name} and ${service.name} would both be named ${name}`);
   }
   for (const service of services)
     for (const name of [{ text: service.name, at: service.fields.value.at }, ...aliasesOf(service)]) add(service, name);
@@ -116,8 +116,7 @@ function nameService(
   const deploy = service.fields.fields('deploy');
   const ports = knownPorts(service);
   const isStable = deploy?.oneOf('endpoint_mode', ['vip', 'dnsrr']) === 'vip';
-  if (isStable && ports.length === 0)
-    deploy?.refuse('endpoint_mode', 'vip requires ports: list them in `expose`');
+  if (isStable && ports.length === 0) deploy?.error('endpoint_mode', 'vip requires ports: list them in `expose`');
   const metadata = { ...metadataOf(conversion, name), labels: labelsOf(conversion, service.name) };
   // A replica may need to resolve its own name before it is ready, e.g. in its health check.
   const address = isStable ? {} : { clusterIP: 'None', publishNotReadyAddresses: true };

@@ -12,7 +12,7 @@ import {
 /**
  * The validation errors that the API would return for an object, so that they can be reported before anything is sent.
  */
-export function objectFaults(object: ApiObject): readonly string[] {
+export function objectErrors(object: ApiObject): readonly string[] {
   const kind = kindOfObject(object.apiVersion, object.kind);
   if (kind === undefined) return [`unknown kind ${object.kind}`];
   try {

@@ -14,9 +14,14 @@ interface Requirement {
  * More domains than any cluster has. With fewer domains than `minDomains`, the global minimum is 0, which turns
  * `maxSkew` into a limit.
  */
-const placesMax = 1_000_000;
+const domainsMax = 1_000_000;
 
-const processors: Readonly<Record<string, string>> = { x86_64: 'amd64', aarch64: 'arm64', armhf: 'arm', armv7l: 'arm' };
+const architectures: Readonly<Record<string, string>> = {
+  x86_64: 'amd64',
+  aarch64: 'arm64',
+  armhf: 'arm',
+  armv7l: 'arm',
+};
 
 /** The node affinity and topology spread constraints of a service. */
 export function placementOf(
@@ -40,16 +45,16 @@ export function placementOf(
 function platformOf(fields: Fields): readonly Requirement[] {
   const platform = fields.text('platform') ?? '';
   if (platform === '') return [];
-  const [system, processor] = platform.toLowerCase().split('/');
+  const [system, architecture] = platform.toLowerCase().split('/');
   if (system !== 'linux') {
-    fields.refuse('platform', `expected linux/ARCH, got ${JSON.stringify(platform)}`);
+    fields.error('platform', `expected linux/ARCH, got ${JSON.stringify(platform)}`);
     return [];
   }
-  return processor === undefined ? [] : [processorRequirement(processor, 'In')];
+  return architecture === undefined ? [] : [architectureRequirement(architecture, 'In')];
 }
 
-function processorRequirement(name: string, operator: Requirement['operator']): Requirement {
-  return { key: 'kubernetes.io/arch', operator, values: [processors[name] ?? name] };
+function architectureRequirement(name: string, operator: Requirement['operator']): Requirement {
+  return { key: 'kubernetes.io/arch', operator, values: [architectures[name] ?? name] };
 }
 
 function requirementOf({ at, text }: TextValue, problems: Problems): readonly Requirement[] {
@@ -63,14 +68,14 @@ function requirementOf({ at, text }: TextValue, problems: Problems): readonly Re
     case 'node.platform.os':
       return [{ key: 'kubernetes.io/os', operator, values: [value.toLowerCase()] }];
     case 'node.platform.arch':
-      return [processorRequirement(value.toLowerCase(), operator)];
+      return [architectureRequirement(value.toLowerCase(), operator)];
     case 'node.role':
       if ((value === 'manager') === (operator === 'In')) {
         problems.warn(at, 'ignored: control plane servers run no containers, so every node is a worker');
       }
       return [];
     default:
-      problems.refuse(
+      problems.error(
         at,
         `expected node.hostname, node.labels.NAME or node.platform.arch with == or !=, got ${JSON.stringify(text)}`,
       );
@@ -88,7 +93,7 @@ function spreadOf(
       const spread = preference.text('spread') ?? '';
       const key = /^node\.labels\.(.+)$/.exec(spread)?.[1];
       if (key === undefined) {
-        problems.refuse(preference.at('spread'), `expected node.labels.NAME, got ${JSON.stringify(spread)}`);
+        problems.error(preference.at('spread'), `expected node.labels.NAME, got ${JSON.stringify(spread)}`);
         return [];
       }
       return [{ maxSkew: 1, topologyKey: key, whenUnsatisfiable: 'ScheduleAnyway', labelSelector }];
@@ -100,7 +105,7 @@ function spreadOf(
     ...preferred,
     {
       maxSkew: most,
-      minDomains: placesMax,
+      minDomains: domainsMax,
       topologyKey: hostnameLabel,
       whenUnsatisfiable: 'DoNotSchedule',
       labelSelector,

@@ -40,7 +40,7 @@ export interface PodContext {
 }
 
 /** Docker's default. */
-const usualGraceSeconds = 10;
+const defaultGraceSeconds = 10;
 const nameserversMax = 3;
 
 /** The pod of a service and of those that share its network. */
@@ -53,15 +53,15 @@ export function podTemplate({ main, members }: PodGroup, context: PodContext): P
   const annotations: Record<string, string> = {};
   const containers = services.map((service): Container => {
     const { fields } = service;
-    const folders = mountsOf(service, storage, volumes);
-    const mounts = [...folders.mounts, ...contentMounts(service, conversion, volumes)];
+    const ownMounts = mountsOf(service, storage, volumes);
+    const mounts = [...ownMounts.mounts, ...contentMounts(service, conversion, volumes)];
     const env = environmentOf(service, conversion);
     const ports = containerPorts(service, conversion);
     const name = objectName(service.name);
     const image = imageName(service, conversion);
-    if (image === '') conversion.problems.refuse(fields.value.at, 'expected image or build');
-    const settings = engineAnnotations(name, fields, folders, accountNames(fields, { isMain: service === main }));
-    Object.assign(annotations, ownAnnotations(service, conversion), folders.annotations, settings);
+    if (image === '') conversion.problems.error(fields.value.at, 'expected image or build');
+    const settings = engineAnnotations(name, fields, ownMounts, accountNames(fields, { isMain: service === main }));
+    Object.assign(annotations, ownAnnotations(service, conversion), ownMounts.annotations, settings);
     const policy = pullPolicyOf(fields);
     return present({
       name,
@@ -88,7 +88,7 @@ export function podTemplate({ main, members }: PodGroup, context: PodContext): P
     automountServiceAccountToken: false,
     enableServiceLinks: false,
     terminationGracePeriodSeconds: Math.ceil(
-      Math.max(...services.map(({ fields }) => fields.seconds('stop_grace_period') ?? usualGraceSeconds)),
+      Math.max(...services.map(({ fields }) => fields.seconds('stop_grace_period') ?? defaultGraceSeconds)),
     ),
     imagePullSecrets: services.some((service) => pullSecret?.images.has(imageName(service, conversion)))
       ? [{ name: pullSecret?.name ?? '' }]
@@ -125,7 +125,7 @@ function pullPolicyOf(fields: Fields): string {
   const policy = fields.text('pull_policy') ?? '';
   if (policy === 'always' || policy === 'never') return policy === 'always' ? 'Always' : 'Never';
   if (!['', 'missing', 'if_not_present', 'build'].includes(policy) && !isRefreshed(fields)) {
-    fields.refuse(
+    fields.error(
       'pull_policy',
       `expected always, missing, never, build, daily, weekly or every_DURATION, got ${JSON.stringify(policy)}`,
     );
@@ -157,10 +157,10 @@ function hostAliasesOf(fields: Fields): readonly HostAlias[] | undefined {
 function namespacesOf(fields: Fields, group: readonly ComposeService[]): Partial<PodSpec> {
   const [network, ipc] = ['network_mode', 'ipc'].map((name) => fields.text(name) ?? '');
   if (!['', 'bridge', 'default', 'host'].includes(network ?? '')) {
-    fields.refuse('network_mode', `not supported: ${network}; use host, bridge or service:NAME`);
+    fields.error('network_mode', `not supported: ${network}; use host, bridge or service:NAME`);
   }
   if (!['', 'host', 'private', 'shareable', 'none'].includes(ipc ?? '') && !sharedService(ipc ?? '', group))
-    fields.refuse('ipc', `not supported: ${ipc}; use host, or service:NAME of a service that shares this network`);
+    fields.error('ipc', `not supported: ${ipc}; use host, or service:NAME of a service that shares this network`);
   return {
     ...(network === 'host' && { hostNetwork: true, dnsPolicy: 'ClusterFirstWithHostNet' }),
     ...(ipc === 'host' && { hostIPC: true }),
@@ -175,7 +175,7 @@ function processesOf(group: readonly ComposeService[]): Pick<PodSpec, 'hostPID' 
   for (const { fields } of sharing) {
     const pid = fields.text('pid') ?? '';
     if (sharedService(pid, group) === undefined)
-      fields.refuse('pid', `not supported: ${pid}; use host, or service:NAME of a service that shares this network`);
+      fields.error('pid', `not supported: ${pid}; use host, or service:NAME of a service that shares this network`);
   }
   return { shareProcessNamespace: true };
 }

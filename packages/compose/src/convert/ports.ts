@@ -31,7 +31,7 @@ function publishedPorts(fields: Fields): readonly PublishedPort[] {
         ['target', 'published'].every((key) => other.text(key) === port.text(key));
       const hasIpv4 = items.some((other) => isSame(other) && !other.text('host_ip')?.includes(':'));
       if (hasIpv4) port.warn('host_ip', `ignored: the port is open at its IPv4 address only, not at ${hostIp}`);
-      else port.refuse('host_ip', `not supported: IPv6 addresses such as ${hostIp}`);
+      else port.error('host_ip', `not supported: IPv6 addresses such as ${hostIp}`);
       return [];
     }
     return [
@@ -50,14 +50,14 @@ function publishedPorts(fields: Fields): readonly PublishedPort[] {
 function portOf(port: Fields, name: string): number | undefined {
   const text = port.text(name) ?? '';
   if (text === '' && name === 'published') return undefined;
-  return parseRange(text)?.first ?? port.refuse(name, `expected a port from 1 to 65535, got ${JSON.stringify(text)}`);
+  return parseRange(text)?.first ?? port.error(name, `expected a port from 1 to 65535, got ${JSON.stringify(text)}`);
 }
 
 function protocolOf(port: Fields): Protocol {
   const name = port.text('protocol')?.toUpperCase() ?? '';
   if (name === '' || name === 'TCP') return 'TCP';
   if (name === 'UDP' || name === 'SCTP') return name;
-  port.refuse('protocol', `expected tcp or udp, got ${JSON.stringify(port.text('protocol'))}`);
+  port.error('protocol', `expected tcp or udp, got ${JSON.stringify(port.text('protocol'))}`);
   return 'TCP';
 }
 
@@ -99,7 +99,7 @@ function exposedPorts(fields: Fields): readonly { readonly target: number; reado
     const [ports = '', protocol = 'tcp'] = text.split('/');
     const range = parseRange(ports);
     if (range === undefined) {
-      fields.refuse('expose', `expected ports such as "3000" or "8000-8010/tcp", got ${JSON.stringify(text)}`);
+      fields.error('expose', `expected ports such as "3000" or "8000-8010/tcp", got ${JSON.stringify(text)}`);
       return [];
     }
     const kind: Protocol = ({ udp: 'UDP', sctp: 'SCTP' } as const)[protocol.toLowerCase()] ?? 'TCP';
@@ -133,7 +133,7 @@ export function publishingServices(
       const name = `${port.protocol}-${port.published ?? port.target}`.toLowerCase();
       const { target = port.target } = unique.get(name) ?? {};
       if (target !== port.target)
-        service.fields.refuse('ports', `the port ${port.published} is published for both ${target} and ${port.target}`);
+        service.fields.error('ports', `the port ${port.published} is published for both ${target} and ${port.target}`);
       unique.set(name, port);
     }
     return [...unique].map(([name, { appProtocol, protocol, published, target }]) =>

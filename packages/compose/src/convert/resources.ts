@@ -38,11 +38,11 @@ function gpusOf(devices: readonly Fields[]): Readonly<Record<string, string>> {
   for (const device of devices) {
     const resource = gpuResources[device.text('driver') ?? 'nvidia'];
     const count = device.whole('count');
-    if (resource === undefined) device.refuse('driver', `expected ${Object.keys(gpuResources).join(' or ')}`);
+    if (resource === undefined) device.error('driver', `expected ${Object.keys(gpuResources).join(' or ')}`);
     else if (!device.texts('capabilities').some(({ text }) => text === 'gpu'))
-      device.refuse('capabilities', 'not supported: devices other than GPUs; use `[gpu]`');
+      device.error('capabilities', 'not supported: devices other than GPUs; use `[gpu]`');
     else if (count !== undefined) found[resource] = String(count);
-    else if (!device.has('count')) device.refuse('count', 'specify how many GPUs the container needs');
+    else if (!device.has('count')) device.error('count', 'specify how many GPUs the container needs');
   }
   return found;
 }

@@ -43,7 +43,7 @@ function userParts(fields: Fields): readonly [user: string, group: string] {
   const text = fields.text('user') ?? '';
   const [user = '', group = '', ...more] = text.split(':').map((part) => (part === 'root' ? '0' : part));
   if (more.length === 0 && [user, group].every((part) => part === '' || isAccountName(part))) return [user, group];
-  fields.refuse('user', `expected USER or USER:GROUP, as names or numbers, got ${JSON.stringify(text)}`);
+  fields.error('user', `expected USER or USER:GROUP, as names or numbers, got ${JSON.stringify(text)}`);
   return ['', ''];
 }
 
@@ -57,7 +57,7 @@ function userOf(fields: Fields): Pick<SecurityContext, 'runAsUser' | 'runAsGroup
 function groupsOf(fields: Fields): readonly string[] {
   return fields.texts('group_add').flatMap(({ at, text }) => {
     if (isAccountName(text)) return [text === 'root' ? '0' : text];
-    if (text !== '') fields.problems.refuse(at, `expected the name or number of a group, got ${JSON.stringify(text)}`);
+    if (text !== '') fields.problems.error(at, `expected the name or number of a group, got ${JSON.stringify(text)}`);
     return [];
   });
 }
@@ -84,7 +84,7 @@ function securityOptions(fields: Fields, problems: Problems): SecurityOptions {
     else if (name === 'label')
       options.seLinuxOptions = { ...options.seLinuxOptions, ...seLinuxOption(option, value, problems) };
     else {
-      problems.refuse(
+      problems.error(
         option.at,
         `not supported: ${JSON.stringify(option.text)}; use no-new-privileges, seccomp:unconfined, apparmor:unconfined or label`,
       );
@@ -98,7 +98,7 @@ function seLinuxOption(option: TextValue, value: string, problems: Problems): SE
   if (value === 'disable') return { type: 'spc_t' };
   const [, part, label] = /^(user|role|type|level)[:=](.+)$/.exec(value) ?? [];
   if (part !== undefined && label !== undefined) return { [part]: label };
-  problems.refuse(option.at, `expected label:disable or label:type:NAME, got ${JSON.stringify(option.text)}`);
+  problems.error(option.at, `expected label:disable or label:type:NAME, got ${JSON.stringify(option.text)}`);
   return {};
 }
 
@@ -107,7 +107,7 @@ export function podSecurityOf(fields: Fields): PodSecurityContext | undefined {
   const groups = groupsOf(fields).filter(isNumber).map(Number);
   const sysctls = fields.pairs('sysctls').map(([name, value = '', at]) => {
     if (!isSafeSysctl(name))
-      fields.problems.refuse(at, `not supported: ${name}; pods may set only network sysctls (net.*)`);
+      fields.problems.error(at, `not supported: ${name}; pods may set only network sysctls (net.*)`);
     return { name, value };
   });
   const context = present({

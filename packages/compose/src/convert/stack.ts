@@ -1,7 +1,7 @@
 import { type ApiObject, deepEqual } from '@berth/api';
 import type { ComposeValue } from '../document/compose-value.ts';
 import type { Fields } from '../document/fields.ts';
-import { checkKeys, type KeyTable } from '../keys/key-facts.ts';
+import { checkKeys, type KeyTable } from '../keys/key-support.ts';
 import { configKeys, networkKeys, projectKeys, secretKeys, volumeKeys } from '../keys/project-keys.ts';
 import { serviceKeys } from '../keys/service-keys.ts';
 import { type BuildPlan, buildPlans } from './build-plan.ts';
@@ -10,7 +10,7 @@ import { contentObjects } from './contents.ts';
 import { checkDistinctNames, type ExternalObjects, externalObjects } from './expected-objects.ts';
 import { nameServices } from './names.ts';
 import { placeWithData } from './node-groups.ts';
-import { objectFaults } from './object-check.ts';
+import { objectErrors } from './object-check.ts';
 import { type ComposeService, type Conversion, imageName, labelsOf, objectName } from './object-parts.ts';
 import { isRefreshed, type PodGroup, podTemplate, sharedService } from './pods.ts';
 import { publishingServices } from './ports.ts';
@@ -66,7 +66,7 @@ export function stackOf(given: Conversion): Stack {
   // After a syntax error, most other errors would only be its consequences.
   const services = [...(project.isComplete ? project.services : [])].map(([name, fields]) => ({ name, fields }));
   if (services.length === 0 && project.isComplete)
-    problems.refuse(project.top.at('services'), `expected at least one service, got none${profileHint(conversion)}`);
+    problems.error(project.top.at('services'), `expected at least one service, got none${profileHint(conversion)}`);
   for (const { fields } of services) checkKeys(fields.value, serviceKeys, problems);
   const groups = groupsOf(services);
   const storage = new StackStorage(groups, conversion);
@@ -182,7 +182,7 @@ function groupsOf(services: readonly ComposeService[]): readonly PodGroup[] {
   const hosts = new Map(services.map((service) => [service, sharedService(modeOf(service), mains)]));
   for (const service of services) {
     if (mains.includes(service) || hosts.get(service) !== undefined) continue;
-    service.fields.refuse('network_mode', `expected a service with a network of its own, got ${modeOf(service)}`);
+    service.fields.error('network_mode', `expected a service with a network of its own, got ${modeOf(service)}`);
   }
   return mains.map((main) => ({ main, members: services.filter((service) => hosts.get(service) === main) }));
 }
@@ -218,10 +218,10 @@ function checkObjects(
   for (const object of objects) {
     const title = `${object.kind} ${object.metadata.name}`;
     const faults = deepEqual(seen.get(title) ?? object, object)
-      ? objectFaults(object)
+      ? objectErrors(object)
       : ['two parts of the file need this name; rename one of them'];
     seen.set(title, object);
     const own = services.find(({ name }) => objectName(name) === object.metadata.name);
-    for (const fault of faults) problems.refuse((own?.fields ?? project.top).value.at, `${title}: ${fault}`);
+    for (const fault of faults) problems.error((own?.fields ?? project.top).value.at, `${title}: ${fault}`);
   }
 }

@@ -25,7 +25,7 @@ export function dependenciesOf({ fields, name }: ComposeService, project: Projec
     if (project.services.has(service) && service !== name) found.set(service, { service, condition, isRequired });
     else if (isRequired) {
       const why = project.inactive.has(service) ? 'belongs to a profile that is not enabled' : 'is not in the file';
-      fields.problems.refuse(
+      fields.problems.error(
         at,
         service === name ? 'a service cannot wait for itself' : `the service ${service} ${why}`,
       );
@@ -56,16 +56,16 @@ export function checkOrder(
     if (chain.includes(name)) return [...chain.slice(chain.indexOf(name)), name];
     if (settled.has(name)) return undefined;
     for (const { service } of waitsFor.get(name) ?? []) {
-      const circle = visit(service, [...chain, name]);
-      if (circle !== undefined) return circle;
+      const cycle = visit(service, [...chain, name]);
+      if (cycle !== undefined) return cycle;
     }
     settled.add(name);
     return undefined;
   };
   for (const { fields, name } of services) {
-    const circle = visit(name, []);
-    if (circle === undefined) continue;
-    problems.refuse(fields.at('depends_on'), `dependency cycle: ${circle.join(' → ')}`);
+    const cycle = visit(name, []);
+    if (cycle === undefined) continue;
+    problems.error(fields.at('depends_on'), `dependency cycle: ${cycle.join(' → ')}`);
     return;
   }
 }

@@ -17,7 +17,7 @@ import { bytesText } from './resources.ts';
 import type { ResolvedMount, StackStorage } from './stack-storage.ts';
 
 /** Compose volumes have no size, but claims need one. */
-const usualBytes = 10 * 2 ** 30;
+const defaultClaimBytes = 10 * 2 ** 30;
 
 interface ClaimOptions {
   readonly bytes?: number | undefined;
@@ -25,7 +25,7 @@ interface ClaimOptions {
 }
 
 export function claimOf(name: string, conversion: Conversion, options: ClaimOptions): PersistentVolumeClaim {
-  const { annotations = {}, bytes = usualBytes } = options;
+  const { annotations = {}, bytes = defaultClaimBytes } = options;
   return {
     apiVersion: 'v1',
     kind: 'PersistentVolumeClaim',
@@ -88,7 +88,7 @@ type OtherSource = Pick<ResolvedMount, 'source' | 'nfsOptions' | 'readOnly'>;
 /** The `local` driver accepts the options of `mount`: NFS, a host directory or tmpfs. */
 function otherSource(volume: Fields, { project }: Conversion): OtherSource | undefined {
   const driver = volume.text('driver') ?? 'local';
-  if (!['', 'default', 'local'].includes(driver)) return volume.refuse('driver', `not supported: ${driver}; use local`);
+  if (!['', 'default', 'local'].includes(driver)) return volume.error('driver', `not supported: ${driver}; use local`);
   const options = volume.fields('driver_opts');
   const device = options?.text('device') ?? '';
   const type = options?.text('type') ?? '';
@@ -105,10 +105,9 @@ function otherSource(volume: Fields, { project }: Conversion): OtherSource | und
     return { source: { emptyDir: { medium: 'Memory', ...(size ? { sizeLimit: bytesText(size) } : {}) } } };
   }
   if (!flags.includes('bind') && !flags.includes('rbind'))
-    return options.refuse('type', `not supported: ${JSON.stringify(type)}; use nfs, tmpfs or o: bind`);
+    return options.error('type', `not supported: ${JSON.stringify(type)}; use nfs, tmpfs or o: bind`);
   const path = hostPath(options.at('device'), device, project.variables);
-  if (device === '' || !isAbsolute(path))
-    return options.refuse('device', 'expected the path of a directory');
+  if (device === '' || !isAbsolute(path)) return options.error('device', 'expected the path of a directory');
   ignore(/^(?:r?bind|rw|ro)$/);
   return { source: { hostPath: { path, type: 'Directory' } }, ...(flags.includes('ro') && { readOnly: true }) };
 }
@@ -118,10 +117,11 @@ function nfsSource(options: Fields, flags: readonly string[]): OtherSource | und
   const server = flagValue('addr', flags) ?? /^([^:]+):/.exec(device)?.[1];
   const path = device.replace(/^[^:]*:/, '');
   if (server === undefined || !isAbsolute(path))
-    return options.refuse('device', 'expected o: addr=SERVER and device: :/PATH');
+    return options.error('device', 'expected o: addr=SERVER and device: :/PATH');
   const given = flags.filter((flag) => !/^(?:addr=|r[ow]$|defaults$)/.test(flag));
   const unknown = given.find((flag) => !isNfsOption(flag));
-  if (unknown !== undefined) return options.refuse('o', `not supported: the NFS mount option ${JSON.stringify(unknown)}`);
+  if (unknown !== undefined)
+    return options.error('o', `not supported: the NFS mount option ${JSON.stringify(unknown)}`);
   const needsVersion = options.text('type') === 'nfs4' && !given.some((flag) => /^(?:nfs)?vers=/.test(flag));
   return {
     source: { nfs: { server, path, ...(flags.includes('ro') && { readOnly: true }) } },

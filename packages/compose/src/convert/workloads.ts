@@ -28,9 +28,9 @@ export type Workload =
 type Form = Workload['kind'];
 
 /** The `backoffLimit` of a Job that is retried until it succeeds. */
-const triesMax = 1_000_000;
+const unlimitedRetries = 1_000_000;
 /** The Kubernetes default. It is raised only for a long `minReadySeconds`. */
-const usualDeadlineSeconds = 600;
+const defaultDeadlineSeconds = 600;
 
 interface WorkloadOptions {
   /** Another service waits for it to complete. */
@@ -48,7 +48,7 @@ export function workloadOf(
   options: WorkloadOptions,
 ): Workload {
   const deploy = service.fields.fields('deploy');
-  const form = formOf(service.fields, options.isAwaited);
+  const form = workloadKindOf(service.fields, options.isAwaited);
   const given = updateOf(service.fields);
   const update = options.stopsFirst ? { ...given, startsFirst: false } : given;
   const annotations = {
@@ -60,7 +60,7 @@ export function workloadOf(
   const selector = { matchLabels: labelsOf(conversion, service.name) };
   const minReady = update.readySeconds === 0 ? {} : { minReadySeconds: update.readySeconds };
   const replicas = replicasOf(service.fields);
-  const lasting = withEnds(template, [service, ...members]);
+  const lasting = withCompletionAnnotations(template, [service, ...members]);
   switch (form) {
     case 'DaemonSet': {
       const rollingUpdate = update.startsFirst
@@ -87,13 +87,13 @@ export function workloadOf(
         spec: {
           completions: replicas,
           parallelism: replicas,
-          backoffLimit: triesOf(service.fields),
+          backoffLimit: backoffLimitOf(service.fields),
           template: { ...template, spec },
         },
       };
     }
     case 'Deployment': {
-      const progressDeadlineSeconds = Math.max(usualDeadlineSeconds, update.readySeconds * 2);
+      const progressDeadlineSeconds = Math.max(defaultDeadlineSeconds, update.readySeconds * 2);
       return {
         apiVersion: 'apps/v1',
         kind: 'Deployment',
@@ -119,12 +119,12 @@ interface Update {
 }
 
 /** Docker's default: a container that runs this long counts as healthy. Not used if there is a health check. */
-const usualMonitorSeconds = 5;
+const defaultMonitorSeconds = 5;
 
 function updateOf(fields: Fields): Update {
   const update = fields.fields('deploy')?.fields('update_config');
   const parallelism = update?.whole('parallelism') ?? 1;
-  const monitor = update?.seconds('monitor') ?? (fields.has('healthcheck') ? 0 : usualMonitorSeconds);
+  const monitor = update?.seconds('monitor') ?? (fields.has('healthcheck') ? 0 : defaultMonitorSeconds);
   const seconds = Math.max(update?.seconds('delay') ?? 0, monitor);
   return {
     startsFirst: update?.oneOf('order', ['start-first', 'stop-first']) === 'start-first',
@@ -140,10 +140,7 @@ function rollbackAnnotation(fields: Fields, form: Form, { readySeconds }: Update
   const update = fields.fields('deploy')?.fields('update_config');
   if (update?.oneOf('failure_action', ['continue', 'pause', 'rollback']) !== 'rollback') return {};
   if (form === 'Job') {
-    update.warn(
-      'failure_action',
-      'ignored: the service is a Job, which has no earlier revision to roll back to',
-    );
+    update.warn('failure_action', 'ignored: the service is a Job, which has no earlier revision to roll back to');
     return {};
   }
   return { [autoRollbackAnnotation]: `${Math.min(Math.max(readySeconds, rollbackSeconds.min), rollbackSeconds.max)}s` };
@@ -161,10 +158,10 @@ function strategyOf({ atOnce, startsFirst }: Update, replicas: number): Deployme
  * another one waits for its completion, if it is never restarted, or if it is restarted only on failure and does not
  * look like a server.
  */
-function formOf(fields: Fields, isAwaited: boolean): Form {
+function workloadKindOf(fields: Fields, isAwaited: boolean): Form {
   const deploy = fields.fields('deploy');
   const mode = deploy?.oneOf('mode', ['replicated', 'global', 'replicated-job', 'global-job']);
-  if (mode === 'global-job') deploy?.refuse('mode', 'not supported: global-job');
+  if (mode === 'global-job') deploy?.error('mode', 'not supported: global-job');
   if (mode === 'global') return 'DaemonSet';
   if (mode === 'replicated-job' || isAwaited) return 'Job';
   const restart = restartOf(fields);
@@ -215,7 +212,7 @@ function replicasOf(fields: Fields): number {
  * Without `restart`, a server cannot be distinguished from a script until it exits. Exit code 0 then counts as
  * completion.
  */
-function withEnds(template: PodTemplateSpec, services: readonly ComposeService[]): PodTemplateSpec {
+function withCompletionAnnotations(template: PodTemplateSpec, services: readonly ComposeService[]): PodTemplateSpec {
   const scripts = services.filter(({ fields }) => restartOf(fields) === undefined && !serves(fields));
   if (scripts.length === 0) return template;
   const own = scripts.map(({ name }) => [endsWhenDoneKey(objectName(name)), endsWhenDone]);
@@ -236,7 +233,7 @@ function restartOf(fields: Fields): Restart {
   if (restart === 'always' || restart === 'unless-stopped') return 'always';
   if (restart === 'no' || restart === 'false') return 'no';
   if (/^on-failure(?::\d+)?$/.test(restart)) return 'on-failure';
-  return fields.refuse(
+  return fields.error(
     'restart',
     `expected no, always, on-failure[:RETRIES] or unless-stopped, got ${JSON.stringify(restart)}`,
   );
@@ -246,10 +243,10 @@ function isRetried(fields: Fields): boolean {
   return restartOf(fields) === 'on-failure' || restartOf(fields) === 'always';
 }
 
-function triesOf(fields: Fields): number {
+function backoffLimitOf(fields: Fields): number {
   if (!isRetried(fields)) return 0;
   const attempts = fields.fields('deploy')?.fields('restart_policy')?.whole('max_attempts');
   const written = /^on-failure:(\d+)$/.exec(fields.text('restart') ?? '')?.[1];
   // In Docker, 0 means no limit.
-  return (attempts ?? Number(written ?? 0)) || triesMax;
+  return (attempts ?? Number(written ?? 0)) || unlimitedRetries;
 }

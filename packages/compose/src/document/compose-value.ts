@@ -5,7 +5,7 @@ export interface SourceFile {
   /** The name that the user or another file gave, relative to the working directory. */
   readonly name: string;
   /** The directory that its relative paths are resolved against. */
-  readonly folder: string;
+  readonly dir: string;
   /** `start` counts characters from the beginning. Undefined for a file that cannot be read. */
   placeOf(start: number): TextPlace | undefined;
 }
@@ -33,7 +33,7 @@ export interface TextValue extends Placed {
 }
 
 /** A key without a value, or `null`. */
-export interface NothingValue extends Placed {
+export interface NullValue extends Placed {
   readonly kind: 'nothing';
 }
 
@@ -47,11 +47,11 @@ export interface MapValue extends Placed {
   readonly entries: ReadonlyMap<string, ComposeValue>;
 }
 
-export type ComposeValue = TextValue | NothingValue | ListValue | MapValue;
+export type ComposeValue = TextValue | NullValue | ListValue | MapValue;
 
 /** The location of a whole file, without line and column. */
 export function wholeFile(name: string): Origin {
-  return { source: { name, folder: '.', placeOf: () => undefined }, start: 0, path: '' };
+  return { source: { name, dir: '.', placeOf: () => undefined }, start: 0, path: '' };
 }
 
 export function textValue(at: Origin, text: string): TextValue {
@@ -73,7 +73,7 @@ export function below(at: Origin, step: string | number): Origin {
 }
 
 /** Describes a value for an error message. */
-export function shown(value: ComposeValue | undefined): string {
+export function describeValue(value: ComposeValue | undefined): string {
   switch (value?.kind) {
     case undefined:
     case 'nothing':

@@ -1,5 +1,12 @@
-import { parseBytes, parseDecimal, parseFlag, parseSeconds, parseWhole } from '../syntax/units.ts';
-import { below, type ComposeValue, type MapValue, type Origin, shown, type TextValue } from './compose-value.ts';
+import { parseBytes, parseDecimal, parseFlag, parseInteger, parseSeconds } from '../syntax/units.ts';
+import {
+  below,
+  type ComposeValue,
+  describeValue,
+  type MapValue,
+  type Origin,
+  type TextValue,
+} from './compose-value.ts';
 import type { Problems } from './problems.ts';
 
 /**
@@ -29,8 +36,8 @@ export class Fields {
     return this.value.entries.get(name)?.at ?? below(this.value.at, name);
   }
 
-  refuse(name: string, message: string): undefined {
-    this.problems.refuse(this.at(name), message);
+  error(name: string, message: string): undefined {
+    this.problems.error(this.at(name), message);
     return undefined;
   }
 
@@ -47,7 +54,7 @@ export class Fields {
   text(name: string): string | undefined {
     const value = this.find(name);
     if (value === undefined || value.kind === 'text') return value?.text;
-    return this.refuse(name, `expected a string, got ${shown(value)}`);
+    return this.error(name, `expected a string, got ${describeValue(value)}`);
   }
 
   flag(name: string): boolean | undefined {
@@ -55,7 +62,7 @@ export class Fields {
   }
 
   whole(name: string): number | undefined {
-    return this.#parsed(name, parseWhole, 'an integer');
+    return this.#parsed(name, parseInteger, 'an integer');
   }
 
   decimal(name: string): number | undefined {
@@ -79,7 +86,7 @@ export class Fields {
     const value = this.find(name);
     if (value === undefined) return undefined;
     if (value.kind === 'map') return new Fields(value, this.problems);
-    return this.refuse(name, `expected a map, got ${shown(value)}`);
+    return this.error(name, `expected a map, got ${describeValue(value)}`);
   }
 
   /** A single string counts as a list of one item. */
@@ -87,13 +94,13 @@ export class Fields {
     const value = this.find(name);
     if (value?.kind === 'list') return value.items;
     if (value?.kind === 'text') return value.text === '' ? [] : [value];
-    if (value !== undefined) this.refuse(name, `expected a list, got ${shown(value)}`);
+    if (value !== undefined) this.error(name, `expected a list, got ${describeValue(value)}`);
     return [];
   }
 
   texts(name: string): readonly TextValue[] {
     return this.list(name).filter((item): item is TextValue => {
-      if (item.kind !== 'text') this.problems.refuse(item.at, `expected a string, got ${shown(item)}`);
+      if (item.kind !== 'text') this.problems.error(item.at, `expected a string, got ${describeValue(item)}`);
       return item.kind === 'text';
     });
   }
@@ -102,7 +109,7 @@ export class Fields {
   items(name: string): readonly Fields[] {
     return this.list(name).flatMap((item) => {
       if (item.kind === 'map') return [new Fields(item, this.problems)];
-      this.problems.refuse(item.at, `expected a map, got ${shown(item)}`);
+      this.problems.error(item.at, `expected a map, got ${describeValue(item)}`);
       return [];
     });
   }
@@ -117,6 +124,6 @@ export class Fields {
     const value = this.find(name);
     if (value === undefined || (value.kind === 'text' && value.text === '')) return undefined;
     const parsed = value.kind === 'text' ? parse(value.text.trim()) : undefined;
-    return parsed ?? this.refuse(name, `expected ${wanted}, got ${shown(value)}`);
+    return parsed ?? this.error(name, `expected ${wanted}, got ${describeValue(value)}`);
   }
 }

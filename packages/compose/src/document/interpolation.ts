@@ -115,7 +115,8 @@ class TemplateReader {
     const name = this.#take(nameForm);
     const operator = name === undefined ? undefined : this.#take(operatorForm);
     if (name === undefined || operator === undefined) throw this.#wrong(start);
-    if (++this.#depth > depthMax) throw new InterpolationError(`variables are nested more than ${depthMax} levels deep`);
+    if (++this.#depth > depthMax)
+      throw new InterpolationError(`variables are nested more than ${depthMax} levels deep`);
     const word = this.read();
     this.#depth--;
     if (this.#text.charAt(this.#position) !== '}') throw this.#wrong(start);

@@ -25,7 +25,7 @@ export class Problems {
     return [...this.#warnings.values()];
   }
 
-  refuse(at: Origin, message: string): void {
+  error(at: Origin, message: string): void {
     add(this.#refusals, at, message);
   }
 

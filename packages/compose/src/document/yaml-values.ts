@@ -51,7 +51,7 @@ function textOf(text: string, at: Origin, { problems, variables }: Reading): str
     );
   } catch (error) {
     if (!(error instanceof InterpolationError)) throw error;
-    problems.refuse(at, error.message);
+    problems.error(at, error.message);
     return '';
   }
 }
@@ -68,7 +68,7 @@ function entriesOf({ pairs }: MapNode, at: Origin, reading: Reading): ReadonlyMa
       continue;
     }
     const place = { ...below(at, name.text), start: key.start };
-    if (entries.has(name.text)) reading.problems.refuse(place, 'duplicate key');
+    if (entries.has(name.text)) reading.problems.error(place, 'duplicate key');
     entries.set(name.text, composeValue(value, place, reading));
   }
   for (const node of merged.map(resolved)) {

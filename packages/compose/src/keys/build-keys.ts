@@ -1,4 +1,4 @@
-import { asSpecified, type KeyTable, refused, served, withoutEffect } from './key-facts.ts';
+import { asSpecified, ignored, type KeyTable, supported, unsupported } from './key-support.ts';
 
 /** The keys under `build`, which become options of `docker build`. */
 export const buildKeys: KeyTable = {
@@ -11,21 +11,21 @@ export const buildKeys: KeyTable = {
   dockerfile_inline: asSpecified,
   entitlements: asSpecified,
   extra_hosts: asSpecified,
-  isolation: refused('Windows only'),
+  isolation: unsupported('Windows only'),
   labels: asSpecified,
   network: asSpecified,
   no_cache: asSpecified,
-  platforms: served('one platform'),
-  privileged: refused('privileged builds; use `entitlements`'),
+  platforms: supported('one platform'),
+  privileged: unsupported('privileged builds; use `entitlements`'),
   provenance: asSpecified,
   pull: asSpecified,
   sbom: asSpecified,
-  secrets: served('', {
+  secrets: supported('', {
     source: asSpecified,
     target: asSpecified,
-    uid: withoutEffect('set the permissions in the Dockerfile'),
-    gid: withoutEffect('set the permissions in the Dockerfile'),
-    mode: withoutEffect('set the permissions in the Dockerfile'),
+    uid: ignored('set the permissions in the Dockerfile'),
+    gid: ignored('set the permissions in the Dockerfile'),
+    mode: ignored('set the permissions in the Dockerfile'),
   }),
   shm_size: asSpecified,
   ssh: asSpecified,

@@ -1,25 +1,27 @@
-import { asSpecified, type KeyTable, refused, served, withoutEffect } from './key-facts.ts';
+import { asSpecified, ignored, type KeyTable, supported, unsupported } from './key-support.ts';
 
-const labels = served('annotations of the object');
-const external = served('must already exist; it is neither created nor deleted');
+const labels = supported('annotations of the object');
+const external = supported('must already exist; it is neither created nor deleted');
 const driver = 'Docker Engine plugins';
 
 export const networkKeys: KeyTable = {
-  attachable: withoutEffect('all pods can reach each other'),
-  driver: withoutEffect('there is one network'),
-  driver_opts: withoutEffect('there is one network'),
-  enable_ipv4: withoutEffect('pods always have an IPv4 address'),
-  enable_ipv6: withoutEffect('pods have no IPv6 address'),
-  external: served('its services find each other as NAME.STACK'),
-  internal: withoutEffect('pods can reach external networks'),
-  ipam: withoutEffect("addresses come from the cluster's pod network"),
-  labels: withoutEffect('there is one network'),
-  name: withoutEffect('there is one network'),
+  attachable: ignored('all pods can reach each other'),
+  driver: ignored('there is one network'),
+  driver_opts: ignored('there is one network'),
+  enable_ipv4: ignored('pods always have an IPv4 address'),
+  enable_ipv6: ignored('pods have no IPv6 address'),
+  external: supported('its services find each other as NAME.STACK'),
+  internal: ignored('pods can reach external networks'),
+  ipam: ignored("addresses come from the cluster's pod network"),
+  labels: ignored('there is one network'),
+  name: ignored('there is one network'),
 };
 
 export const volumeKeys: KeyTable = {
-  driver: served('`local`; others are rejected'),
-  driver_opts: served('`type: nfs` with `device` and its options in `o`; `o: bind`; `type: tmpfs`, one for each pod'),
+  driver: supported('`local`; others are rejected'),
+  driver_opts: supported(
+    '`type: nfs` with `device` and its options in `o`; `o: bind`; `type: tmpfs`, one for each pod',
+  ),
   external,
   labels,
   name: asSpecified,
@@ -32,29 +34,29 @@ export const configKeys: KeyTable = {
   file: asSpecified,
   labels,
   name: asSpecified,
-  template_driver: refused('templates; use `content`, which interpolates variables'),
+  template_driver: unsupported('templates; use `content`, which interpolates variables'),
 };
 
 export const secretKeys: KeyTable = {
-  driver: refused(driver),
-  driver_opts: refused(driver),
+  driver: unsupported(driver),
+  driver_opts: unsupported(driver),
   environment: asSpecified,
   external,
   file: asSpecified,
   labels,
   name: asSpecified,
-  template_driver: refused('templates'),
+  template_driver: unsupported('templates'),
 };
 
 /** The keys of a file, without those of services. */
 export const projectKeys: KeyTable = {
-  configs: served('ConfigMaps'),
+  configs: supported('ConfigMaps'),
   include: asSpecified,
-  models: refused('language models'),
-  name: served('the name on the command line takes precedence'),
-  networks: served('names only; there is one network'),
-  secrets: served('Secrets'),
+  models: unsupported('language models'),
+  name: supported('the name on the command line takes precedence'),
+  networks: supported('names only; there is one network'),
+  secrets: supported('Secrets'),
   services: asSpecified,
   version: asSpecified,
-  volumes: served('persistent volume claims'),
+  volumes: supported('persistent volume claims'),
 };

@@ -1,6 +1,6 @@
 import { type ComposeValue, type MapValue, mapValue, type Origin } from '../document/compose-value.ts';
 import { Fields } from '../document/fields.ts';
-import { folderOf, hostPath } from '../syntax/file-path.ts';
+import { dirName, hostPath } from '../syntax/file-path.ts';
 import { mergedMaps } from './merging.ts';
 import { type ReadingContext, readComposeFile } from './project-files.ts';
 
@@ -20,12 +20,12 @@ export function withExtensions(file: MapValue, name: string, context: ReadingCon
   const known = outer?.kind === 'map' ? mergedMaps(outer, services) : services;
   const extended = [...services.entries].map(([service, value]): [string, ComposeValue] => [
     service,
-    value.kind === 'map' ? laidOver(value, known, [{ file: name, service }], context) : value,
+    value.kind === 'map' ? resolveExtends(value, known, [{ file: name, service }], context) : value,
   ]);
   return { ...file, entries: new Map([...file.entries, ['services', mapValue(services.at, extended)]]) };
 }
 
-function laidOver(
+function resolveExtends(
   service: MapValue,
   services: MapValue,
   chain: readonly Reference[],
@@ -39,27 +39,27 @@ function laidOver(
   const path = wanted.text('file');
   const here = chain.at(-1)?.file ?? '';
   if (name === undefined) {
-    problems.refuse(wanted.value.at, 'expected a service name');
+    problems.error(wanted.value.at, 'expected a service name');
     return own;
   }
   const file = path === undefined ? here : hostPath(wanted.at('file'), path, context.variables);
   if (chain.length > chainMax || chain.some((each) => each.file === file && each.service === name)) {
     const names = [...chain.map((each) => each.service), name].join(' → ');
-    problems.refuse(wanted.value.at, `services extend each other in a cycle: ${names}`);
+    problems.error(wanted.value.at, `services extend each other in a cycle: ${names}`);
     return own;
   }
   const others = file === here ? services : servicesOf(file, wanted.at('file'), context);
   const base = others?.entries.get(name);
   if (base?.kind !== 'map') {
-    if (others !== undefined) problems.refuse(wanted.at('service'), `${file} has no service ${JSON.stringify(name)}`);
+    if (others !== undefined) problems.error(wanted.at('service'), `${file} has no service ${JSON.stringify(name)}`);
     return own;
   }
-  return mergedMaps(laidOver(base, others ?? services, [...chain, { file, service: name }], context), own);
+  return mergedMaps(resolveExtends(base, others ?? services, [...chain, { file, service: name }], context), own);
 }
 
 /** Undefined if the file cannot be read or parsed. */
 function servicesOf(path: string, asked: Origin, context: ReadingContext): MapValue | undefined {
-  const file = readComposeFile(path, folderOf(path), context, asked);
+  const file = readComposeFile(path, dirName(path), context, asked);
   const services = file?.entries.get('services');
   return services?.kind === 'map' ? services : file === undefined ? undefined : mapValue(asked, []);
 }

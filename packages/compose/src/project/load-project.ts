@@ -2,7 +2,7 @@ import { type MapValue, mapValue, type Origin, wholeFile } from '../document/com
 import { Fields } from '../document/fields.ts';
 import type { Variables } from '../document/interpolation.ts';
 import type { Problems } from '../document/problems.ts';
-import { folderOf, hostPath } from '../syntax/file-path.ts';
+import { dirName, hostPath } from '../syntax/file-path.ts';
 import { withExtensions } from './extending.ts';
 import { mergedFiles } from './merging.ts';
 import { type ProjectFiles, type ReadingContext, readComposeFile } from './project-files.ts';
@@ -27,7 +27,7 @@ export interface Project {
   readonly inactive: ReadonlyMap<string, Fields>;
   readonly variables: Variables;
   /** The project directory, absolute or relative to the working directory. */
-  readonly folder: string;
+  readonly dir: string;
   /** False when a file is missing or has a syntax error: whatever else is wrong may only follow from that. */
   readonly isComplete: boolean;
 }
@@ -37,9 +37,9 @@ const includesMax = 20;
 
 export function loadProject(request: ProjectRequest, files: ProjectFiles, problems: Problems): Project {
   const context = { files, problems, variables: request.environment };
-  const { folder, paths, variables } = locateProject(request, context);
+  const { dir, paths, variables } = locateProject(request, context);
   const unread = new Set<string>();
-  const whole = loadWhole({ paths, folder, depth: 0, unread }, { ...context, variables });
+  const whole = loadWhole({ paths, dir, depth: 0, unread }, { ...context, variables });
   const top = new Fields(whole, problems);
   const { profiles: named = [] } = request;
   const profiles = new Set(named.length > 0 ? named : listIn(variables.get('COMPOSE_PROFILES'), ','));
@@ -55,12 +55,12 @@ export function loadProject(request: ProjectRequest, files: ProjectFiles, proble
     const isActive = own.length === 0 || profiles.has('*') || own.some((profile) => profiles.has(profile));
     (isActive ? services : inactive).set(name, service);
   }
-  return { top, services, inactive, variables, folder, isComplete: paths.length > 0 && unread.size === 0 };
+  return { top, services, inactive, variables, dir, isComplete: paths.length > 0 && unread.size === 0 };
 }
 
 interface Part {
   readonly paths: readonly string[];
-  readonly folder: string;
+  readonly dir: string;
   readonly depth: number;
   /** The location that references the files, unless they were given on the command line. */
   readonly asked?: Origin;
@@ -72,7 +72,7 @@ interface Part {
 function loadWhole(part: Part, context: ReadingContext): MapValue {
   let whole = mapValue(wholeFile(part.paths[0] ?? ''), []);
   for (const path of part.paths) {
-    const file = readComposeFile(path, part.folder, context, part.asked ?? wholeFile(path));
+    const file = readComposeFile(path, part.dir, context, part.asked ?? wholeFile(path));
     if (file === undefined) part.unread.add(path);
     else {
       const included = includedBy(file, part, context);
@@ -88,20 +88,20 @@ function includedBy(file: MapValue, part: Part, context: ReadingContext): MapVal
   let result = mapValue(file.at, []);
   for (const item of new Fields(file, problems).list('include')) {
     if (part.depth >= includesMax) {
-      problems.refuse(item.at, `includes are nested more than ${includesMax} levels deep; check for a cycle`);
+      problems.error(item.at, `includes are nested more than ${includesMax} levels deep; check for a cycle`);
       return result;
     }
     const long = item.kind === 'text' ? mapValue(item.at, [['path', item]]) : item;
     if (long.kind !== 'map') {
-      problems.refuse(item.at, 'expected a path, or a map with a path');
+      problems.error(item.at, 'expected a path, or a map with a path');
       continue;
     }
     const fields = new Fields(long, problems);
     const pathsOf = (name: string) => fields.texts(name).map(({ at, text }) => hostPath(at, text, outer));
     const paths = pathsOf('path');
-    const [folder = folderOf(paths[0] ?? '.')] = pathsOf('project_directory');
-    const variables = withEnvFiles(fields.has('env_file') ? pathsOf('env_file') : undefined, folder, context, item.at);
-    const inner = { ...part, paths, folder, depth: part.depth + 1, asked: item.at };
+    const [dir = dirName(paths[0] ?? '.')] = pathsOf('project_directory');
+    const variables = withEnvFiles(fields.has('env_file') ? pathsOf('env_file') : undefined, dir, context, item.at);
+    const inner = { ...part, paths, dir, depth: part.depth + 1, asked: item.at };
     const { at, entries } = loadWhole(inner, { ...context, variables });
     const members = [...entries].filter(([name]) => sections.has(name));
     result = mergedFiles(mapValue(at, members), result);

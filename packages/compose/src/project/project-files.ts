@@ -1,11 +1,11 @@
 import { decodeYamlText, readYaml, type YamlDocument, YamlError } from '@berth/api';
 import {
   type ComposeValue,
+  describeValue,
   type MapValue,
   mapValue,
   type Origin,
   type SourceFile,
-  shown,
   wholeFile,
 } from '../document/compose-value.ts';
 import { EnvFileError, parseEnvFile, parseRawEnvFile } from '../document/env-file.ts';
@@ -45,23 +45,23 @@ const bounds = { depth: 100, entries: 100_000 };
  */
 export function readComposeFile(
   path: string,
-  folder: string,
+  dir: string,
   { files, problems, variables }: ReadingContext,
   asked: Origin = wholeFile(path),
 ): MapValue | undefined {
   const bytes = files.read(path);
   if (bytes === undefined) {
-    problems.refuse(asked, asked.source.name === path ? 'the file does not exist' : `the file ${path} does not exist`);
+    problems.error(asked, asked.source.name === path ? 'the file does not exist' : `the file ${path} does not exist`);
     return undefined;
   }
   let whole: MapValue | undefined;
   const documents = documentsOf(path, bytes, problems);
   if (documents === undefined) return undefined;
   for (const document of documents) {
-    const source: SourceFile = { name: path, folder, placeOf: (start) => document.placeOfNode({ start }) };
+    const source: SourceFile = { name: path, dir, placeOf: (start) => document.placeOfNode({ start }) };
     const value = composeValues(document.root, source, { variables, problems });
     if (value.kind !== 'map') {
-      problems.refuse(value.at, `expected a map with services, got ${shown(value)}`);
+      problems.error(value.at, `expected a map with services, got ${describeValue(value)}`);
       return undefined;
     }
     const normal = withNormalServices(value, problems);
@@ -75,10 +75,7 @@ function documentsOf(path: string, bytes: Uint8Array, problems: Problems): reado
     return readYaml(decodeYamlText(bytes), bounds, 'text');
   } catch (error) {
     if (!(error instanceof YamlError)) throw error;
-    problems.refuse(
-      { ...wholeFile(path), source: { name: path, folder: '.', placeOf: () => error.place } },
-      error.message,
-    );
+    problems.error({ ...wholeFile(path), source: { name: path, dir: '.', placeOf: () => error.place } }, error.message);
     return undefined;
   }
 }
@@ -107,11 +104,12 @@ export function readEnvFile(
 ): ReadonlyMap<string, string | undefined> {
   const bytes = files.read(path);
   if (bytes === undefined) {
-    if (isRequired) problems.refuse(at, at.source.name === path ? 'the file does not exist' : `the file ${path} does not exist`);
+    if (isRequired)
+      problems.error(at, at.source.name === path ? 'the file does not exist' : `the file ${path} does not exist`);
     return new Map();
   }
   const placed = (line: number): Origin => {
-    return { source: { name: path, folder: '.', placeOf: () => ({ line, column: 1 }) }, start: 0, path: '' };
+    return { source: { name: path, dir: '.', placeOf: () => ({ line, column: 1 }) }, start: 0, path: '' };
   };
   try {
     const text = decodeYamlText(bytes);
@@ -120,9 +118,9 @@ export function readEnvFile(
       problems.warn(wholeFile(path), `the variable ${name} is not set: using an empty string`),
     );
   } catch (error) {
-    if (error instanceof EnvFileError) problems.refuse(placed(error.line), error.message);
-    else if (error instanceof YamlError) problems.refuse(placed(error.place.line), error.message);
-    else if (error instanceof InterpolationError) problems.refuse(wholeFile(path), error.message);
+    if (error instanceof EnvFileError) problems.error(placed(error.line), error.message);
+    else if (error instanceof YamlError) problems.error(placed(error.place.line), error.message);
+    else if (error instanceof InterpolationError) problems.error(wholeFile(path), error.message);
     else throw error;
     return new Map();
   }

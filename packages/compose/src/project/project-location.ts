@@ -1,6 +1,6 @@
 import { type Origin, wholeFile } from '../document/compose-value.ts';
 import type { Variables } from '../document/interpolation.ts';
-import { folderOf, resolvePath } from '../syntax/file-path.ts';
+import { dirName, resolvePath } from '../syntax/file-path.ts';
 import { parseFlag } from '../syntax/units.ts';
 import { type ReadingContext, readEnvFile } from './project-files.ts';
 
@@ -17,7 +17,7 @@ export interface LocationRequest {
 export interface ProjectLocation {
   readonly paths: readonly string[];
   /** The project directory: relative paths of all files start there. */
-  readonly folder: string;
+  readonly dir: string;
   readonly variables: Variables;
 }
 
@@ -39,26 +39,26 @@ export function locateProject(request: LocationRequest, context: ReadingContext)
   const isDisabled = parseFlag(context.variables.get('COMPOSE_DISABLE_ENV_FILE') ?? '') === true;
   const envFiles = request.envFiles ?? (listed.length > 0 || isDisabled ? listed : undefined);
   const { files: named = [] } = request;
-  const firstFolder = folderOf(named[0] ?? '');
-  const variables = withEnvFiles(envFiles, firstFolder, context);
-  if (named.length > 0) return { paths: named, folder: firstFolder, variables };
+  const firstDirectory = dirName(named[0] ?? '');
+  const variables = withEnvFiles(envFiles, firstDirectory, context);
+  if (named.length > 0) return { paths: named, dir: firstDirectory, variables };
   const chosen = listIn(variables.get('COMPOSE_FILE'), variables.get('COMPOSE_PATH_SEPARATOR') || ':');
   const paths = chosen.length > 0 ? chosen : defaultFiles(request.directory ?? '/', context);
-  const folder = resolvePath('.', folderOf(paths[0] ?? ''));
-  const isRead = envFiles !== undefined || folder === '.';
-  return { paths, folder, variables: isRead ? variables : withEnvFiles(undefined, folder, { ...context, variables }) };
+  const dir = resolvePath('.', dirName(paths[0] ?? ''));
+  const isRead = envFiles !== undefined || dir === '.';
+  return { paths, dir, variables: isRead ? variables : withEnvFiles(undefined, dir, { ...context, variables }) };
 }
 
 /** The given variables, then those of the env files, of which later ones win. Without `named`, the optional `.env` of `dir` is read. */
 export function withEnvFiles(
   named: readonly string[] | undefined,
-  folder: string,
+  dir: string,
   context: ReadingContext,
   asked?: Origin,
 ): Variables {
   const values = new Map<string, string>();
   const variables: Variables = { get: (name) => context.variables.get(name) ?? values.get(name) };
-  for (const path of named ?? [resolvePath(folder, '.env')]) {
+  for (const path of named ?? [resolvePath(dir, '.env')]) {
     const request = { path, at: asked ?? wholeFile(path), isRequired: named !== undefined };
     for (const [name, value] of readEnvFile(request, { ...context, variables }))
       if (value !== undefined) values.set(name, value);
@@ -78,18 +78,18 @@ export function listIn(text: string | undefined, separator: string): readonly st
 function defaultFiles(directory: string, context: ReadingContext): readonly string[] {
   const depth = directory.split('/').filter((step) => step !== '').length;
   for (let up = 0; up <= depth; up++) {
-    const folder = resolvePath('.', '../'.repeat(up));
-    const main = preferred(mainNames, folder, context);
-    if (main.length > 0) return [...main, ...preferred(overrideNames, folder, context)];
+    const dir = resolvePath('.', '../'.repeat(up));
+    const main = preferred(mainNames, dir, context);
+    if (main.length > 0) return [...main, ...preferred(overrideNames, dir, context)];
   }
   const message = 'not found in this directory or its parents; specify the file with -c';
-  context.problems.refuse(wholeFile('compose.yaml'), message);
+  context.problems.error(wholeFile('compose.yaml'), message);
   return [];
 }
 
-function preferred(names: readonly string[], folder: string, { files, problems }: ReadingContext): readonly string[] {
+function preferred(names: readonly string[], dir: string, { files, problems }: ReadingContext): readonly string[] {
   const [first, ...others] = names
-    .map((name) => resolvePath(folder, name))
+    .map((name) => resolvePath(dir, name))
     .filter((path) => files.kindOf(path) === 'file');
   if (first === undefined) return [];
   if (others.length > 0) problems.warn(wholeFile(first), `this file is used, and ${others.join(', ')} is ignored`);

@@ -7,7 +7,7 @@ export function isAbsolute(path: string): boolean {
   return path.startsWith('/');
 }
 
-export function folderOf(path: string): string {
+export function dirName(path: string): string {
   const end = path.lastIndexOf('/');
   return end < 0 ? '.' : end === 0 ? '/' : path.slice(0, end);
 }
@@ -17,8 +17,8 @@ export function baseName(path: string): string {
 }
 
 /** Resolves `path` against `dir` and normalizes it. */
-export function resolvePath(folder: string, path: string): string {
-  const whole = isAbsolute(path) ? path : `${folder}/${path}`;
+export function resolvePath(dir: string, path: string): string {
+  const whole = isAbsolute(path) ? path : `${dir}/${path}`;
   const steps: string[] = [];
   for (const step of whole.split('/')) {
     if (step === '' || step === '.') continue;
@@ -32,20 +32,20 @@ export function resolvePath(folder: string, path: string): string {
 /** A path on this machine as a Compose file gives it: `~` is the home directory, and a relative path starts in the directory of that file. */
 export function hostPath(at: Origin, text: string, variables: Variables): string {
   return resolvePath(
-    at.source.folder,
+    at.source.dir,
     text.replace(/^~(?=\/|$)/, () => variables.get('HOME') ?? '/root'),
   );
 }
 
 /** The part of `path` below `dir`, empty when both are the same, and undefined when it is outside. Both must be normalized. */
-export function pathBelow(folder: string, path: string): string | undefined {
-  if (path === folder) return '';
-  const prefix = folder === '/' ? '/' : `${folder}/`;
+export function pathBelow(dir: string, path: string): string | undefined {
+  if (path === dir) return '';
+  const prefix = dir === '/' ? '/' : `${dir}/`;
   return path.startsWith(prefix) ? path.slice(prefix.length) : undefined;
 }
 
 /** The relative path from one absolute, normalized path to another. */
-export function relativePath(folder: string, path: string): string {
-  const below = pathBelow(folder, path);
-  return resolvePath('.', below ?? `../${relativePath(folderOf(folder), path)}`);
+export function relativePath(dir: string, path: string): string {
+  const below = pathBelow(dir, path);
+  return resolvePath('.', below ?? `../${relativePath(dirName(dir), path)}`);
 }

@@ -11,7 +11,7 @@ export function mount(item: TextValue, problems: Problems): ComposeValue | undef
   const [source, target, modes = ''] = parts.length === 1 ? [undefined, parts[0]] : parts;
   const options = modes.split(',').filter((option) => option !== '');
   if (target === undefined || target === '' || source === '' || parts.length > 3) {
-    problems.refuse(item.at, `expected SOURCE:TARGET or SOURCE:TARGET:ro, got ${JSON.stringify(item.text)}`);
+    problems.error(item.at, `expected SOURCE:TARGET or SOURCE:TARGET:ro, got ${JSON.stringify(item.text)}`);
     return undefined;
   }
   for (const option of options.filter((each) => !accessModes.has(each) && !propagations.has(each)))

@@ -20,17 +20,17 @@ export function portMappings(item: TextValue, problems: Problems): readonly Comp
   const outside = published === '' ? undefined : parseRange(published);
   const isWrong = inside === undefined || (published !== '' && outside === undefined) || more.length > 0;
   if (isWrong || (before !== undefined && !/^(?:.*:)?[\d-]*$/.test(before))) {
-    problems.refuse(item.at, `${wanted}, got ${JSON.stringify(item.text)}`);
+    problems.error(item.at, `${wanted}, got ${JSON.stringify(item.text)}`);
     return [];
   }
   const count = inside.last - inside.first + 1;
   if (count > rangeMax) {
-    problems.refuse(item.at, `the range has ${count} ports; the limit is ${rangeMax}`);
+    problems.error(item.at, `the range has ${count} ports; the limit is ${rangeMax}`);
     return [];
   }
   // `8000-9000:80` means one of them: the first is as good as any.
   if (outside !== undefined && count > 1 && outside.last - outside.first + 1 !== count) {
-    problems.refuse(item.at, `the two ranges of ${JSON.stringify(item.text)} have different lengths`);
+    problems.error(item.at, `the two ranges of ${JSON.stringify(item.text)} have different lengths`);
     return [];
   }
   return Array.from({ length: count }, (_, index) =>

@@ -46,7 +46,7 @@ export function parseDecimal(text: string): number | undefined {
 }
 
 /** Accepts a sign and YAML's digit separators. */
-export function parseWhole(text: string): number | undefined {
+export function parseInteger(text: string): number | undefined {
   const digits = text.replaceAll('_', '');
   return /^[-+]?\d{1,15}$/.test(digits) ? Number(digits) : undefined;
 }

@@ -1,7 +1,7 @@
 import type { FaultList, Kind } from '@berth/api';
 import type { WriteContext } from '../contract/registry.ts';
 import type { ObjectName, StoredObject } from '../contract/stored-object.ts';
-import type { Companions } from '../transaction/companions.ts';
+import type { AdditionalOperations } from '../transaction/additional-operations.ts';
 import type { ObjectDraft } from '../transaction/object-draft.ts';
 import type { StateReader } from '../transaction/state-reader.ts';
 
@@ -21,7 +21,7 @@ export interface AdmissionRequest {
   /** Reads the state that a decision depends on. If that state turns out to be stale, admission runs again. */
   readonly reader: StateReader;
   /** Allocations, releases and conditions that go into the same transaction as the object. */
-  readonly companions: Companions;
+  readonly companions: AdditionalOperations;
 }
 
 /**
@@ -40,5 +40,5 @@ export interface AdmissionStep {
   /** Checks a valid object and allocates what it needs. For a deletion, it receives the stored object. */
   admit?(draft: ObjectDraft, request: AdmissionRequest, faults: FaultList): Promise<void> | void;
   /** Releases the allocations of a deleted object. Called for kinds whose `delete` operation `concerns` accepts. */
-  release?(object: StoredObject, companions: Companions): void;
+  release?(object: StoredObject, companions: AdditionalOperations): void;
 }

@@ -1,7 +1,7 @@
 import { FaultList, type Kind } from '@berth/api';
 import type { StoredObject } from '../contract/stored-object.ts';
-import type { Companions } from '../transaction/companions.ts';
-import { type ObjectDraft, refuse } from '../transaction/object-draft.ts';
+import type { AdditionalOperations } from '../transaction/additional-operations.ts';
+import { type ObjectDraft, rejectIfInvalid } from '../transaction/object-draft.ts';
 import type { AdmissionRequest, AdmissionStep, WriteOperation } from './admission-step.ts';
 
 /** Runs the built-in admission steps in order. */
@@ -30,10 +30,10 @@ export class Admission {
   async admit(draft: ObjectDraft, request: AdmissionRequest): Promise<void> {
     const faults = new FaultList();
     for (const step of this.#of(request.kind, request.operation)) await step.admit?.(draft, request, faults);
-    refuse(request.kind, draft, faults.faults);
+    rejectIfInvalid(request.kind, draft, faults.faults);
   }
 
-  release(kind: Kind, object: StoredObject, companions: Companions): void {
+  release(kind: Kind, object: StoredObject, companions: AdditionalOperations): void {
     for (const step of this.#of(kind, 'delete')) step.release?.(object, companions);
   }
 

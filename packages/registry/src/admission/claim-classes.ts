@@ -10,8 +10,8 @@ import {
   type StorageClass,
 } from '@berth/api';
 import type { StoredObject } from '../contract/stored-object.ts';
-import { storageKey, storageRange } from '../stored/resource-key.ts';
 import { decodeStored } from '../contract/stored-object.ts';
+import { storageKey, storageRange } from '../stored/resource-key.ts';
 import type { ObjectDraft } from '../transaction/object-draft.ts';
 import type { AdmissionStep } from './admission-step.ts';
 
@@ -31,7 +31,7 @@ export const defaultStorageClass: AdmissionStep = {
 };
 
 /** A claim can be expanded only if its StorageClass allows volume expansion. */
-export const claimGrowth: AdmissionStep = {
+export const claimExpansion: AdmissionStep = {
   name: 'persistent-volume-claim-resize',
   concerns: ({ resource }, operation) => resource === persistentVolumeClaims.resource && operation === 'update',
   async admit(draft, { before, companions: { reader }, name }) {

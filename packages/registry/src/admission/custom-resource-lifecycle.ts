@@ -1,6 +1,6 @@
 import { type CustomResourceDefinition, forbidden, isTerminating, resources } from '@berth/api';
-import { storageKey } from '../stored/resource-key.ts';
 import { decodeStored } from '../contract/stored-object.ts';
+import { storageKey } from '../stored/resource-key.ts';
 import type { AdmissionStep } from './admission-step.ts';
 
 /**

@@ -1,6 +1,6 @@
 import { defaultAmong, type Ingress, type IngressClass, ingressClassAnnotation, resources } from '@berth/api';
-import { storageRange } from '../stored/resource-key.ts';
 import { decodeStored } from '../contract/stored-object.ts';
+import { storageRange } from '../stored/resource-key.ts';
 import type { AdmissionStep } from './admission-step.ts';
 
 const defaultAnnotation = 'ingressclass.kubernetes.io/is-default-class';

@@ -15,8 +15,8 @@ import {
   resources,
 } from '@berth/api';
 import type { StoredObject } from '../contract/stored-object.ts';
-import { storageRange } from '../stored/resource-key.ts';
 import { decodeStored } from '../contract/stored-object.ts';
+import { storageRange } from '../stored/resource-key.ts';
 import type { ObjectDraft } from '../transaction/object-draft.ts';
 import type { AdmissionRequest, AdmissionStep } from './admission-step.ts';
 
@@ -41,7 +41,7 @@ export const limitRanges: AdmissionStep = {
     // A claim that is older than the limits can still be bound, labelled and deleted.
     if (request.operation === 'update' && deepEqual(askedBy(draft), askedBy(request.before))) return;
     const items = await itemsFor(request);
-    const faults = request.kind.resource === pods.resource ? podFaults(draft, items) : claimFaults(draft, items);
+    const faults = request.kind.resource === pods.resource ? podErrors(draft, items) : claimErrors(draft, items);
     if (faults.length === 0) return;
     const { group, plural } = request.kind;
     const [fault = ''] = faults;
@@ -87,7 +87,7 @@ function fillResources(draft: ObjectDraft, items: readonly LimitRangeItem[]): vo
   draft.metadata = { ...draft.metadata, annotations: { ...draft.metadata.annotations, [annotation]: text } };
 }
 
-function podFaults(draft: ObjectDraft, items: readonly LimitRangeItem[]): readonly string[] {
+function podErrors(draft: ObjectDraft, items: readonly LimitRangeItem[]): readonly string[] {
   const spec = draft['spec'] as PodSpec;
   const containers = [...(spec.initContainers ?? []), ...spec.containers];
   return items.flatMap((item) => {
@@ -103,22 +103,22 @@ function askedBy(claim: ObjectDraft | StoredObject | undefined): Readonly<Record
   return (claim?.['spec'] as PersistentVolumeClaim['spec'])?.resources?.requests;
 }
 
-function claimFaults(draft: ObjectDraft, items: readonly LimitRangeItem[]): readonly string[] {
+function claimErrors(draft: ObjectDraft, items: readonly LimitRangeItem[]): readonly string[] {
   const requests = parsedAmounts(askedBy(draft));
   return items
     .filter(({ type }) => type === 'PersistentVolumeClaim')
-    .flatMap((item) => [...tooLittle(item, requests, new Map()), ...beyond(item, 'request', requests)]);
+    .flatMap((item) => [...minimumErrors(item, requests, new Map()), ...beyond(item, 'request', requests)]);
 }
 
 function faultsOf(item: LimitRangeItem, requests: Amounts, limits: Amounts): readonly string[] {
   return [
-    ...tooLittle(item, requests, limits),
-    ...tooMuch(item, requests, limits),
-    ...tooUneven(item, requests, limits),
+    ...minimumErrors(item, requests, limits),
+    ...maximumErrors(item, requests, limits),
+    ...ratioErrors(item, requests, limits),
   ];
 }
 
-function tooLittle({ min, type }: LimitRangeItem, requests: Amounts, limits: Amounts): readonly string[] {
+function minimumErrors({ min, type }: LimitRangeItem, requests: Amounts, limits: Amounts): readonly string[] {
   return [...parsedAmounts(min)].flatMap(([name, least]) => {
     const rule = `minimum ${name} usage per ${type} is ${formatQuantity(least)}`;
     const [request, limit] = [requests.get(name), limits.get(name)];
@@ -130,7 +130,7 @@ function tooLittle({ min, type }: LimitRangeItem, requests: Amounts, limits: Amo
   });
 }
 
-function tooMuch(item: LimitRangeItem, requests: Amounts, limits: Amounts): readonly string[] {
+function maximumErrors(item: LimitRangeItem, requests: Amounts, limits: Amounts): readonly string[] {
   const faults = beyond(item, 'limit', limits);
   return faults.length > 0 ? faults : beyond({ ...item, max: onlyOf(item.max, requests) }, 'request', requests);
 }
@@ -149,7 +149,7 @@ function onlyOf(bounds: Readonly<Record<string, string>> = {}, amounts: Amounts)
 }
 
 /** Enforces `maxLimitRequestRatio`: a limit far above the request can starve other containers on the node. */
-function tooUneven(
+function ratioErrors(
   { maxLimitRequestRatio, type }: LimitRangeItem,
   requests: Amounts,
   limits: Amounts,

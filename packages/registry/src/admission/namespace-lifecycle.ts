@@ -1,6 +1,6 @@
 import { ApiError, forbidden, type Kind, type Namespace, notFound, resources } from '@berth/api';
-import { storageKey } from '../stored/resource-key.ts';
 import { decodeStored } from '../contract/stored-object.ts';
+import { storageKey } from '../stored/resource-key.ts';
 import type { AdmissionStep } from './admission-step.ts';
 
 /** System namespaces, which cannot be deleted. */
@@ -34,7 +34,7 @@ function isPermanentKind(kind: Kind, operation: string): boolean {
 }
 
 function beingTerminated(kind: Kind, namespace: string, name: string): ApiError {
-  const refusal = forbidden(
+  const rejection = forbidden(
     { group: kind.group, resource: kind.plural },
     name,
     `unable to create new content in namespace ${namespace} because it is being terminated`,
@@ -44,5 +44,5 @@ function beingTerminated(kind: Kind, namespace: string, name: string): ApiError 
     message: `namespace ${namespace} is being terminated`,
     field: 'metadata.namespace',
   };
-  return new ApiError('Forbidden', refusal.message, { ...refusal.status.details, causes: [cause] });
+  return new ApiError('Forbidden', rejection.message, { ...rejection.status.details, causes: [cause] });
 }

@@ -3,7 +3,7 @@ import type { World } from '@berth/world';
 import { ClusterIpAllocation } from '../allocation/cluster-ip-allocation.ts';
 import { defaultNodePorts, NodePortAllocation, type PortRange } from '../allocation/node-port-allocation.ts';
 import { PodCidrAllocation } from '../allocation/pod-cidr-allocation.ts';
-import { allocateForService, freeOfService } from '../allocation/service-allocation.ts';
+import { allocateForService, releaseForService } from '../allocation/service-allocation.ts';
 import type { StoredObject } from '../contract/stored-object.ts';
 import type { ObjectDraft } from '../transaction/object-draft.ts';
 import type { AdmissionStep } from './admission-step.ts';
@@ -24,17 +24,17 @@ const defaultServiceCidr = '10.96.0.0/16';
 const defaultPodCidr = '10.244.0.0/16';
 
 /** Allocates a pod CIDR to each node when it is created, and releases it when the node is deleted. */
-export function nodeAddressBlocks(ranges: NetworkRanges, world: Pick<World, 'clock'>): AdmissionStep {
+export function nodePodCidrs(ranges: NetworkRanges, world: Pick<World, 'clock'>): AdmissionStep {
   const podCidrs = new PodCidrAllocation(ranges.podCidr ?? defaultPodCidr, world.clock);
   const specOf = (node: ObjectDraft | StoredObject): NodeSpec => (node['spec'] as NodeSpec | undefined) ?? {};
   return {
     name: 'node-address-blocks',
-    concerns: (kind, operation) => kind.resource === resources.nodes.resource && takesOrGives(operation),
+    concerns: (kind, operation) => kind.resource === resources.nodes.resource && allocatesOrReleases(operation),
     async admit(draft, { before, companions, operation }, faults) {
       if (operation === 'delete' || (before !== undefined && specOf(before).podCIDR !== undefined)) return;
       const spec = specOf(draft);
-      const podCIDR = spec.podCIDR ?? (await podCidrs.takeAny(companions));
-      if (spec.podCIDR !== undefined) await podCidrs.takeThis(companions, podCIDR, faults);
+      const podCIDR = spec.podCIDR ?? (await podCidrs.allocateAny(companions));
+      if (spec.podCIDR !== undefined) await podCidrs.allocateRequested(companions, podCIDR, faults);
       draft['spec'] = { ...spec, podCIDR, podCIDRs: spec.podCIDRs ?? [podCIDR] };
     },
     release(node, companions) {
@@ -53,16 +53,16 @@ export function serviceAddresses(ranges: NetworkRanges): AdmissionStep {
   const specOf = (service: ObjectDraft | StoredObject): Service['spec'] => service['spec'] as Service['spec'];
   return {
     name: 'service-addresses',
-    concerns: (kind, operation) => kind.resource === resources.services.resource && takesOrGives(operation),
+    concerns: (kind, operation) => kind.resource === resources.services.resource && allocatesOrReleases(operation),
     async admit(draft, { before, companions, operation }, faults) {
       if (operation === 'delete') return;
       const held = before === undefined ? undefined : specOf(before);
       draft['spec'] = await allocateForService(pools, companions, held, specOf(draft), faults);
     },
-    release: (service, companions) => freeOfService(pools, companions, specOf(service)),
+    release: (service, companions) => releaseForService(pools, companions, specOf(service)),
   };
 }
 
-function takesOrGives(operation: string): boolean {
+function allocatesOrReleases(operation: string): boolean {
   return operation === 'create' || operation === 'update' || operation === 'delete';
 }

@@ -1,6 +1,6 @@
 import { type ApiObject, type Pod, pinnedRevisionOf, recordedDigests, resources, withPinnedImages } from '@berth/api';
-import { isStorableName, storageKey } from '../stored/resource-key.ts';
 import { decodeStored } from '../contract/stored-object.ts';
+import { isStorableName, storageKey } from '../stored/resource-key.ts';
 import type { AdmissionStep } from './admission-step.ts';
 
 /** A new pod of a revision with pinned image digests uses those digests, even if the tags have moved since. */

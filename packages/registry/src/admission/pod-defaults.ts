@@ -7,8 +7,8 @@ import {
   type Stored,
   systemPriorities,
 } from '@berth/api';
-import { storageKey, storageRange } from '../stored/resource-key.ts';
 import { decodeStored } from '../contract/stored-object.ts';
+import { storageKey, storageRange } from '../stored/resource-key.ts';
 import type { ObjectDraft } from '../transaction/object-draft.ts';
 import type { StateReader } from '../transaction/state-reader.ts';
 import type { AdmissionStep } from './admission-step.ts';
@@ -27,10 +27,10 @@ export const podPriority: AdmissionStep = {
   async complete(draft, { companions: { reader } }) {
     const spec = podSpecOf(draft);
     const name = draft.metadata.name ?? '';
-    const asked = spec.priorityClassName ?? '';
-    const found = asked === '' ? await defaultClass(reader) : await classNamed(asked, reader);
-    if (found === undefined && asked !== '')
-      throw forbidden(pods, name, `no PriorityClass with name ${asked} was found`);
+    const requested = spec.priorityClassName ?? '';
+    const found = requested === '' ? await defaultClass(reader) : await classNamed(requested, reader);
+    if (found === undefined && requested !== '')
+      throw forbidden(pods, name, `no PriorityClass with name ${requested} was found`);
     const priority = found?.value ?? 0;
     if (spec.priority !== undefined && spec.priority !== priority)
       throw forbidden(

@@ -13,8 +13,8 @@ import {
   resources,
 } from '@berth/api';
 import type { StoredObject } from '../contract/stored-object.ts';
-import { storageKey, storageRange } from '../stored/resource-key.ts';
 import { decodeStored } from '../contract/stored-object.ts';
+import { storageKey, storageRange } from '../stored/resource-key.ts';
 import type { ObjectDraft } from '../transaction/object-draft.ts';
 import type { AdmissionRequest, AdmissionStep } from './admission-step.ts';
 import { podTemplateOf, podTemplatePath } from './pod-templates.ts';
@@ -91,7 +91,7 @@ function policyOf(
 }
 
 /** The maximum number of existing pods that are checked when a namespace gets a stricter level. */
-const podsLookedAtMax = 3_000;
+const podsCheckedMax = 3_000;
 
 /** Rejects invalid Pod Security labels, and warns about existing pods that violate a stricter level. */
 export const podSecurityLabels: AdmissionStep = {
@@ -101,18 +101,18 @@ export const podSecurityLabels: AdmissionStep = {
   async admit(draft, request, faults) {
     const { before } = request;
     const { labels = {} } = draft.metadata;
-    if (before === undefined || hasSoundLabels(before)) checkPodSecurityLabels(labels, faults);
-    if (before !== undefined && request.context.warn !== undefined) await tellViolators(before, labels, request);
+    if (before === undefined || hasValidLabels(before)) checkPodSecurityLabels(labels, faults);
+    if (before !== undefined && request.context.warn !== undefined) await warnAboutViolations(before, labels, request);
   },
 };
 
-function hasSoundLabels({ metadata }: StoredObject): boolean {
+function hasValidLabels({ metadata }: StoredObject): boolean {
   const faults = new FaultList();
   checkPodSecurityLabels(metadata.labels ?? {}, faults);
   return faults.faults.length === 0;
 }
 
-async function tellViolators(before: StoredObject, labels: Labels, request: AdmissionRequest): Promise<void> {
+async function warnAboutViolations(before: StoredObject, labels: Labels, request: AdmissionRequest): Promise<void> {
   const { context, name, reader } = request;
   const settings = await settingsOf(request);
   const former = policyOf(settings, name.name, before.metadata.labels ?? {}, 'enforce');
@@ -120,7 +120,7 @@ async function tellViolators(before: StoredObject, labels: Labels, request: Admi
   if (next.level === 'privileged' || (next.level === former.level && next.version === former.version)) return;
   const { kvs } = await reader.range(storageRange(resources.pods, name.name));
   const byFault = new Map<string, string[]>();
-  for (const pod of kvs.slice(0, podsLookedAtMax).map((kv) => decodeStored<Pod>(kv))) {
+  for (const pod of kvs.slice(0, podsCheckedMax).map((kv) => decodeStored<Pod>(kv))) {
     const checked = checkedPod(resources.pods.resource, pod);
     const reasons =
       checked === undefined || isExempt(settings, name.name, checked)

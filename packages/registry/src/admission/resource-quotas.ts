@@ -19,27 +19,27 @@ import {
   type Stored,
   sumOfAmounts,
 } from '@berth/api';
-import { storageKey, storageRange } from '../stored/resource-key.ts';
 import { decodeStored } from '../contract/stored-object.ts';
+import { storageKey, storageRange } from '../stored/resource-key.ts';
+import { KeyedMutex } from '../transaction/keyed-mutex.ts';
 import type { StateReader } from '../transaction/state-reader.ts';
-import { Turns } from '../transaction/turns.ts';
 import type { AdmissionRequest, AdmissionStep } from './admission-step.ts';
-import { type Foreseen, forgetChains, QuotasUnderWay } from './quotas-under-way.ts';
+import { type ExpectedQuota, forgetChains, PendingQuotaUsage } from './pending-quota-usage.ts';
 
 const { resourceQuotas: quotaKind } = resources;
 
 /** Resources whose updates can increase usage or move an object into a quota's scope. */
 const growing: ReadonlySet<string> = new Set(['persistentvolumeclaims', 'pods', 'services']);
 /** If a quota limits one of these resources, every container must specify it. */
-const mustBeNamed = /^((requests|limits)\.)?(cpu|memory)$/;
+const mustBeSpecified = /^((requests|limits)\.)?(cpu|memory)$/;
 
 /**
  * Adds the usage of a write to the namespace's quotas in the same transaction, so concurrent writes cannot exceed a
  * quota. The quota controller recounts usage after deletions.
  */
 export function resourceQuotas(): AdmissionStep {
-  const turns = new Turns();
-  const underWay = new QuotasUnderWay();
+  const locks = new KeyedMutex();
+  const pending = new PendingQuotaUsage();
   return {
     name: 'resource-quotas',
     concerns: ({ namespaced, resource }, operation) =>
@@ -56,14 +56,14 @@ export function resourceQuotas(): AdmissionStep {
       const range = storageRange(quotaKind, namespace);
       if ((await companions.reader.keys(range)).length === 0) return;
       // Serialize the writes: concurrent ones would only conflict on the quota object.
-      const end = await turns.next(namespace);
+      const end = await locks.next(namespace);
       companions.whenSettled(end);
       // Pending writes may still fail, so the final attempt waits for them before it can deny this one.
-      if (companions.reader.isNewest) await underWay.settled(namespace);
+      if (companions.reader.isNewest) await pending.settled(namespace);
       else companions.whenSent(end);
       const { kvs } = await companions.reader.range(range);
-      const chain = underWay.of(namespace);
-      const changed = new Map<string, Foreseen>();
+      const chain = pending.of(namespace);
+      const changed = new Map<string, ExpectedQuota>();
       for (const kv of kvs) {
         const { key } = kv;
         const ahead = chain?.quotas.get(key);
@@ -77,7 +77,7 @@ export function resourceQuotas(): AdmissionStep {
         if (key !== storageKey(kind, name))
           companions.also({ kind: 'put', key, value: encodeObject(quotaKind, quota) });
       }
-      if (changed.size > 0) underWay.add(namespace, chain, changed, companions);
+      if (changed.size > 0) pending.add(namespace, chain, changed, companions);
     },
     release: ({ metadata: { namespace = '' } }, companions) => companions.also(forgetChains(namespace)),
   };
@@ -101,9 +101,9 @@ async function usedWith(
   const { spec = {}, status } = quota;
   if (!isInScope(spec, kind, draft)) return undefined;
   const hard = Object.entries(spec.hard ?? {}).filter(([resource]) => isMeasuredIn(kind, resource));
-  const refuse = (why: string) => forbidden({ group: kind.group, resource: kind.plural }, name.name, why);
-  const open = kind.resource === 'pods' ? leftOpen(draft, hard) : [];
-  if (open.length > 0) throw refuse(`failed quota: ${quota.metadata.name}: must specify ${open.join('; ')}`);
+  const reject = (why: string) => forbidden({ group: kind.group, resource: kind.plural }, name.name, why);
+  const open = kind.resource === 'pods' ? unspecifiedResources(draft, hard) : [];
+  if (open.length > 0) throw reject(`failed quota: ${quota.metadata.name}: must specify ${open.join('; ')}`);
 
   const wanted = quotaUsage(kind, draft);
   const held = before !== undefined && isInScope(spec, kind, before) ? quotaUsage(kind, before) : undefined;
@@ -121,13 +121,13 @@ async function usedWith(
   });
   const over = steps.filter(({ most, next }) => compareQuantities(next, most) > 0);
   if (over.length > 0) {
-    const shown = (part: 'more' | 'most' | 'used'): string =>
+    const formatted = (part: 'more' | 'most' | 'used'): string =>
       over
         .map((step) => `${step.resource}=${formatQuantity(step[part])}`)
         .sort()
         .join(',');
-    throw refuse(
-      `exceeded quota: ${quota.metadata.name}, requested: ${shown('more')}, used: ${shown('used')}, limited: ${shown('most')}`,
+    throw reject(
+      `exceeded quota: ${quota.metadata.name}, requested: ${formatted('more')}, used: ${formatted('used')}, limited: ${formatted('most')}`,
     );
   }
   return {
@@ -137,7 +137,7 @@ async function usedWith(
 }
 
 /** Returns e.g. `limits.cpu for: web,log` for each required resource that a container does not specify. */
-function leftOpen(draft: ApiObject, hard: readonly (readonly [string, string])[]): readonly string[] {
+function unspecifiedResources(draft: ApiObject, hard: readonly (readonly [string, string])[]): readonly string[] {
   const {
     containers = [],
     initContainers = [],
@@ -145,7 +145,7 @@ function leftOpen(draft: ApiObject, hard: readonly (readonly [string, string])[]
   } = (draft as ApiObject & { spec: Partial<PodSpec> }).spec;
   return hard
     .map(([resource]) => resource)
-    .filter((resource) => mustBeNamed.test(resource))
+    .filter((resource) => mustBeSpecified.test(resource))
     .sort()
     .flatMap((resource) => {
       const part = resource.startsWith('limits.') ? 'limits' : 'requests';

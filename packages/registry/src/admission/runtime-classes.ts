@@ -8,8 +8,8 @@ import {
   resources,
   type Stored,
 } from '@berth/api';
-import { storageKey } from '../stored/resource-key.ts';
 import { decodeStored } from '../contract/stored-object.ts';
+import { storageKey } from '../stored/resource-key.ts';
 import type { AdmissionStep } from './admission-step.ts';
 
 type Amounts = Readonly<Record<string, string>>;
@@ -20,24 +20,24 @@ export const runtimeClasses: AdmissionStep = {
   concerns: ({ resource }, operation) => resource === resources.pods.resource && operation === 'create',
   async complete(draft, { companions: { reader }, name }) {
     const spec = draft['spec'] as PodSpec;
-    const refuse = (why: string) => forbidden({ group: '', resource: 'pods' }, name.name, why);
-    const asked = spec.runtimeClassName ?? '';
-    if (asked === '') {
+    const reject = (why: string) => forbidden({ group: '', resource: 'pods' }, name.name, why);
+    const requested = spec.runtimeClassName ?? '';
+    if (requested === '') {
       if (hasAmounts(spec.overhead))
-        throw refuse('pod rejected: Pod Overhead set without corresponding RuntimeClass defined Overhead');
+        throw reject('pod rejected: Pod Overhead set without corresponding RuntimeClass defined Overhead');
       return;
     }
-    const kv = await reader.get(storageKey(resources.runtimeClasses, { name: asked }));
-    if (kv === undefined) throw refuse(`pod rejected: RuntimeClass "${asked}" not found`);
+    const kv = await reader.get(storageKey(resources.runtimeClasses, { name: requested }));
+    if (kv === undefined) throw reject(`pod rejected: RuntimeClass "${requested}" not found`);
     const { overhead, scheduling = {} } = decodeStored<RuntimeClass>(kv);
     if (hasAmounts(spec.overhead) && !sameAmounts(spec.overhead, overhead?.podFixed))
-      throw refuse("pod rejected: Pod's Overhead doesn't match RuntimeClass's defined Overhead");
+      throw reject("pod rejected: Pod's Overhead doesn't match RuntimeClass's defined Overhead");
     const conflict = selectorConflict(spec.nodeSelector, scheduling.nodeSelector);
-    if (conflict !== undefined) throw refuse(conflict);
+    if (conflict !== undefined) throw reject(conflict);
     draft['spec'] = {
       ...spec,
       ...(overhead?.podFixed === undefined ? {} : { overhead: overhead.podFixed }),
-      ...withPlaces(spec, scheduling),
+      ...withScheduling(spec, scheduling),
     };
   },
 };
@@ -63,7 +63,7 @@ function selectorConflict(own: Amounts = {}, wanted: Amounts = {}): string | und
   return `conflict: runtimeClass.scheduling.nodeSelector[${key}] = ${value}; pod.spec.nodeSelector[${key}] = ${own[key]}`;
 }
 
-function withPlaces(
+function withScheduling(
   { nodeSelector, tolerations = [] }: PodSpec,
   scheduling: NonNullable<Stored<RuntimeClass>['scheduling']>,
 ): Pick<PodSpec, 'nodeSelector' | 'tolerations'> {

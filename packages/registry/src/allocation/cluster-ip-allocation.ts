@@ -1,5 +1,5 @@
 import { type FaultList, internalError } from '@berth/api';
-import type { Companions } from '../transaction/companions.ts';
+import type { AdditionalOperations } from '../transaction/additional-operations.ts';
 import { AllocationPool, type Candidates } from '../transaction/allocation-pool.ts';
 import { containsAddress, formatIpv4, type Ipv4Range, parseIpv4, parseIpv4Range } from './ipv4-range.ts';
 
@@ -15,7 +15,7 @@ export class ClusterIpAllocation {
     this.#candidates = candidatesOf(this.#range);
   }
 
-  async takeAny(companions: Companions): Promise<string> {
+  async allocateAny(companions: AdditionalOperations): Promise<string> {
     const address = await addresses.draw(companions.reader, this.#candidates, companions.integer, new Set());
     if (address === undefined)
       throw internalError(`failed to allocate a cluster IP: range ${this.#range.text} is full`);
@@ -23,18 +23,18 @@ export class ClusterIpAllocation {
     return address;
   }
 
-  async takeThis(companions: Companions, address: string, faults: FaultList): Promise<void> {
-    const refuse = (why: string): void =>
+  async allocateRequested(companions: AdditionalOperations, address: string, faults: FaultList): Promise<void> {
+    const reject = (why: string): void =>
       faults.invalid('spec.clusterIPs', [address], `failed to allocate IP ${address}: ${why}`);
     const number = parseIpv4(address);
     const { first, size, text } = this.#range;
     if (!containsAddress(this.#range, number) || number === first || number === first + size - 1)
-      refuse(`the provided IP (${address}) is not in the valid range. The range of valid IPs is ${text}`);
-    else if (await addresses.isTaken(companions.reader, address)) refuse('provided IP is already allocated');
+      reject(`the provided IP (${address}) is not in the valid range. The range of valid IPs is ${text}`);
+    else if (await addresses.isTaken(companions.reader, address)) reject('provided IP is already allocated');
     else companions.take(addresses, address);
   }
 
-  free(companions: Companions, address: string): void {
+  free(companions: AdditionalOperations, address: string): void {
     companions.free(addresses, address);
   }
 }

@@ -1,5 +1,5 @@
 import { type FaultList, internalError } from '@berth/api';
-import type { Companions } from '../transaction/companions.ts';
+import type { AdditionalOperations } from '../transaction/additional-operations.ts';
 import { AllocationPool, type Candidates } from '../transaction/allocation-pool.ts';
 
 /** Both bounds are inclusive. */
@@ -24,7 +24,7 @@ export class NodePortAllocation {
     this.#candidates = candidatesOf(range);
   }
 
-  async takeAny(companions: Companions, used: ReadonlySet<number>): Promise<number> {
+  async allocateAny(companions: AdditionalOperations, used: ReadonlySet<number>): Promise<number> {
     const also = new Set([...used, ...(this.#portsInUse?.() ?? [])].map(String));
     const port = await ports.draw(companions.reader, this.#candidates, companions.integer, also);
     if (port === undefined) throw internalError('failed to allocate a nodePort: range is full');
@@ -33,7 +33,12 @@ export class NodePortAllocation {
   }
 
   /** `field` is the port's path in the Service, e.g. `spec.ports[0].nodePort`. */
-  async takeThis(companions: Companions, port: number, field: string, faults: FaultList): Promise<void> {
+  async allocateRequested(
+    companions: AdditionalOperations,
+    port: number,
+    field: string,
+    faults: FaultList,
+  ): Promise<void> {
     const { first, last } = this.#range;
     if (port < first || port > last)
       faults.invalid(
@@ -46,7 +51,7 @@ export class NodePortAllocation {
     else companions.take(ports, String(port));
   }
 
-  free(companions: Companions, port: number): void {
+  free(companions: AdditionalOperations, port: number): void {
     companions.free(ports, String(port));
   }
 }

@@ -1,6 +1,6 @@
 import { type FaultList, internalError } from '@berth/api';
 import type { Clock } from '@berth/world';
-import type { Companions } from '../transaction/companions.ts';
+import type { AdditionalOperations } from '../transaction/additional-operations.ts';
 import { AllocationPool } from '../transaction/allocation-pool.ts';
 import { formatIpv4, type Ipv4Range, parseIpv4Range } from './ipv4-range.ts';
 
@@ -29,7 +29,7 @@ export class PodCidrAllocation {
    * Allocates the lowest free block, which gives small clusters recognizable addresses. Nodes that register at the same
    * time get different blocks; otherwise all but one of their writes would have to be retried.
    */
-  async takeAny(companions: Companions): Promise<string> {
+  async allocateAny(companions: AdditionalOperations): Promise<string> {
     const taken = await blocks.taken(companions.reader);
     this.#forgetOldOffers();
     const address =
@@ -42,14 +42,14 @@ export class PodCidrAllocation {
   }
 
   /** A block outside the pod network is managed externally and accepted unchecked. */
-  async takeThis(companions: Companions, cidr: string, faults: FaultList): Promise<void> {
+  async allocateRequested(companions: AdditionalOperations, cidr: string, faults: FaultList): Promise<void> {
     const address = this.#address(cidr);
     if (address === undefined) return;
     if (await blocks.isTaken(companions.reader, address)) faults.invalid('spec.podCIDR', cidr, 'is already allocated');
     else companions.take(blocks, address);
   }
 
-  free(companions: Companions, cidr: string): void {
+  free(companions: AdditionalOperations, cidr: string): void {
     const address = this.#address(cidr);
     if (address === undefined) return;
     this.#offered.delete(address);

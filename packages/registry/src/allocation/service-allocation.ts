@@ -1,5 +1,5 @@
 import { type FaultList, getsNodePorts, needsHealthCheckPort, type ServicePort, type ServiceSpec } from '@berth/api';
-import type { Companions } from '../transaction/companions.ts';
+import type { AdditionalOperations } from '../transaction/additional-operations.ts';
 import type { ClusterIpAllocation } from './cluster-ip-allocation.ts';
 import type { NodePortAllocation } from './node-port-allocation.ts';
 
@@ -16,7 +16,7 @@ export interface ServicePools {
  */
 export async function allocateForService(
   pools: ServicePools,
-  companions: Companions,
+  companions: AdditionalOperations,
   before: Spec | undefined,
   wanted: Spec,
   faults: FaultList,
@@ -26,7 +26,7 @@ export async function allocateForService(
 }
 
 /** Releases the cluster IP and node ports of a deleted Service. */
-export function freeOfService(pools: ServicePools, companions: Companions, spec: Spec): void {
+export function releaseForService(pools: ServicePools, companions: AdditionalOperations, spec: Spec): void {
   const address = addressOf(spec);
   if (address !== undefined) pools.clusterIps.free(companions, address);
   for (const port of nodePortsOf(spec)) pools.nodePorts.free(companions, port);
@@ -34,27 +34,27 @@ export function freeOfService(pools: ServicePools, companions: Companions, spec:
 
 async function allocateAddress(
   pool: ClusterIpAllocation,
-  companions: Companions,
+  companions: AdditionalOperations,
   before: Spec | undefined,
   wanted: Spec,
   faults: FaultList,
 ): Promise<Spec> {
   const held = before === undefined ? undefined : addressOf(before);
   const spec = normalized(wanted);
-  const asked = addressOf(spec);
-  if (held !== undefined && held !== asked) pool.free(companions, held);
+  const requested = addressOf(spec);
+  if (held !== undefined && held !== requested) pool.free(companions, held);
   if (!needsAddress(spec) || spec.clusterIP === 'None') return spec;
-  if (asked === undefined) {
-    const clusterIP = await pool.takeAny(companions);
+  if (requested === undefined) {
+    const clusterIP = await pool.allocateAny(companions);
     return { ...spec, clusterIP, clusterIPs: [clusterIP] };
   }
-  if (asked !== held) await pool.takeThis(companions, asked, faults);
+  if (requested !== held) await pool.allocateRequested(companions, requested, faults);
   return spec;
 }
 
 async function allocatePorts(
   pool: NodePortAllocation,
-  companions: Companions,
+  companions: AdditionalOperations,
   before: Spec | undefined,
   spec: Spec,
   faults: FaultList,
@@ -63,9 +63,10 @@ async function allocatePorts(
   const used = nodePortsOf(spec);
   for (const port of held) if (!used.has(port)) pool.free(companions, port);
   const taken = new Set(held);
-  const take = async (asked: number | undefined, field: string): Promise<number> => {
-    const port = asked ?? (await pool.takeAny(companions, used));
-    if (asked !== undefined && !taken.has(asked)) await pool.takeThis(companions, asked, field, faults);
+  const take = async (requested: number | undefined, field: string): Promise<number> => {
+    const port = requested ?? (await pool.allocateAny(companions, used));
+    if (requested !== undefined && !taken.has(requested))
+      await pool.allocateRequested(companions, requested, field, faults);
     used.add(port);
     taken.add(port);
     return port;
@@ -80,10 +81,10 @@ async function allocatePorts(
   }
   const allocated = spec.ports === undefined ? spec : { ...spec, ports };
   if (!needsHealthCheckPort(spec)) return allocated;
-  const [asked, field] = [spec.healthCheckNodePort, 'spec.healthCheckNodePort'];
-  if (asked !== undefined && ports.some(({ nodePort }) => nodePort === asked))
-    faults.invalid(field, asked, 'provided port is already allocated');
-  return { ...allocated, healthCheckNodePort: await take(asked, field) };
+  const [requested, field] = [spec.healthCheckNodePort, 'spec.healthCheckNodePort'];
+  if (requested !== undefined && ports.some(({ nodePort }) => nodePort === requested))
+    faults.invalid(field, requested, 'provided port is already allocated');
+  return { ...allocated, healthCheckNodePort: await take(requested, field) };
 }
 
 /** The same port number in another protocol, such as 53/UDP beside 53/TCP, gets the same node port. */

@@ -10,8 +10,8 @@ import {
 } from '@berth/store';
 import type { World } from '@berth/world';
 import type { StoredObject } from '../contract/stored-object.ts';
-import { objectKey, parseStorageKey } from '../stored/resource-key.ts';
 import { decodeStored } from '../contract/stored-object.ts';
+import { objectKey, parseStorageKey } from '../stored/resource-key.ts';
 import { type KindCache, ObjectIndex } from './object-index.ts';
 
 /** A change of one object. `before` is absent for a creation, `after` for a deletion. */
@@ -161,7 +161,7 @@ class StoreObjectCache implements ObjectCache {
     using _watch = store.watch(
       { ...everything, startRevision: (revision + 1) as Revision, bookmarkIntervalMs },
       {
-        events: (events, at) => this.#takeIn(events, at),
+        events: (events, at) => this.#applyEvents(events, at),
         bookmark: (at) => this.#advance(at),
         end: resolve,
       },
@@ -196,20 +196,20 @@ class StoreObjectCache implements ObjectCache {
       const ref = parseStorageKey(kv.key);
       if (ref !== undefined) changes.push(this.#change(ref.resource, objectKey(ref), decodeStored(kv), revision));
     }
-    for (const change of changes) this.#tell(change);
+    for (const change of changes) this.#notify(change);
     this.#synced = true;
     this.#advance(revision);
   }
 
   /** Applies all events of a transaction before it notifies any listener. */
-  #takeIn(events: readonly StoreEvent[], revision: Revision): boolean {
+  #applyEvents(events: readonly StoreEvent[], revision: Revision): boolean {
     const changes = events.map((event) => {
       const ref = parseStorageKey(event.kind === 'put' ? event.kv.key : event.key);
       if (ref === undefined) return undefined;
       const after = event.kind === 'put' ? decodeStored(event.kv) : undefined;
       return this.#change(ref.resource, objectKey(ref), after, revision);
     });
-    for (const change of changes) if (change !== undefined) this.#tell(change);
+    for (const change of changes) if (change !== undefined) this.#notify(change);
     return this.#advance(revision);
   }
 
@@ -227,8 +227,8 @@ class StoreObjectCache implements ObjectCache {
     };
   }
 
-  #tell(change: ObjectChange): void {
-    for (const listener of this.#listeners) tell(listener, change);
+  #notify(change: ObjectChange): void {
+    for (const listener of this.#listeners) notify(listener, change);
   }
 
   #indexOf(resource: string): ObjectIndex {
@@ -245,7 +245,7 @@ class StoreObjectCache implements ObjectCache {
 }
 
 /** A listener that throws is a bug: the other listeners are still notified, then the process crashes. */
-function tell(listener: (change: ObjectChange) => void, change: ObjectChange): void {
+function notify(listener: (change: ObjectChange) => void, change: ObjectChange): void {
   try {
     listener(change);
   } catch (error) {

@@ -1,5 +1,5 @@
 import type { ApiObject, Kind } from '@berth/api';
-import type { Consistency, Revision, StoreEvent, KeyRange } from '@berth/store';
+import type { Consistency, KeyRange, Revision, StoreEvent } from '@berth/store';
 import type { ObjectName, Written } from './stored-object.ts';
 
 /** A point in history: the state at `revision`, as of the time `wallMs`. */
@@ -16,7 +16,7 @@ export interface PastChange {
   readonly event: StoreEvent;
 }
 
-export interface PastChangesRequest extends KeyRange {
+export interface HistoryRequest extends KeyRange {
   /** Filters the changes in the range. Excluded changes do not count towards the limit. */
   readonly wants?: (change: PastChange) => boolean | Promise<boolean>;
   /** Only changes with this kind of cause: `user`, `controller`… */
@@ -30,7 +30,7 @@ export interface PastChangesRequest extends KeyRange {
   readonly limit: number;
 }
 
-export interface PastChanges {
+export interface HistoryChanges {
   /** Newest first. */
   readonly changes: readonly PastChange[];
   /** There may be more changes before this revision. Absent if the retained history has no more. */
@@ -61,11 +61,7 @@ export interface Past {
   oldest(notBefore?: Revision): Promise<Moment | undefined>;
   read<T extends ApiObject>(kind: Kind<T>, name: ObjectName, at: Revision): Promise<Written<T>>;
   /** The changes of the keys in a range, newest first. */
-  changes(request: PastChangesRequest): Promise<PastChanges>;
+  changes(request: HistoryRequest): Promise<HistoryChanges>;
   /** The cause chain of an object's last change between two revisions; 404 if there is no such change. */
-  causes(
-    kind: Kind,
-    name: ObjectName,
-    bounds: Pick<PastChangesRequest, 'after' | 'before' | 'fresh'>,
-  ): Promise<CauseChain>;
+  causes(kind: Kind, name: ObjectName, bounds: Pick<HistoryRequest, 'after' | 'before' | 'fresh'>): Promise<CauseChain>;
 }

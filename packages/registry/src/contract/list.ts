@@ -1,5 +1,5 @@
-import type { KeyRange, KeyValue, Revision } from '@berth/store';
 import type { Kind } from '@berth/api';
+import type { KeyRange, KeyValue, Revision } from '@berth/store';
 import type { StoredObject } from './stored-object.ts';
 
 export type VersionMatch = 'Exact' | 'NotOlderThan';

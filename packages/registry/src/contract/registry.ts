@@ -1,9 +1,9 @@
-import type { ApiObject, Kind, Disruption, Eviction, Int64, Scale, Stored } from '@berth/api';
-import type { ObjectName, Written } from './stored-object.ts';
+import type { ApiObject, Disruption, Eviction, Int64, Kind, Scale, Stored } from '@berth/api';
 import type { Consistency, Fence } from '@berth/store';
 import type { Past } from './history.ts';
 import type { KindDirectory } from './kind-directory.ts';
-import type { ObjectPage, ListOptions, Selection } from './list.ts';
+import type { ListOptions, ObjectPage, Selection } from './list.ts';
+import type { ObjectName, Written } from './stored-object.ts';
 
 /** The authenticated user of a request. */
 export interface Requester {
@@ -52,7 +52,6 @@ export interface WriteContext {
   /** Called after each wait for an admission webhook, with times of the monotonic clock. */
   onWebhookWait?(fromMs: number, toMs: number): void;
 }
-
 
 export interface DeleteRequest {
   readonly gracePeriodSeconds?: Int64;

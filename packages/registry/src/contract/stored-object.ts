@@ -1,5 +1,5 @@
-import { type ApiObject, type Stored, parseExactJson } from '@berth/api';
-import type { Revision, KeyValue } from '@berth/store';
+import { type ApiObject, parseExactJson, type Stored } from '@berth/api';
+import type { KeyValue, Revision } from '@berth/store';
 
 /** An encoded object in the store. GET, LIST and WATCH send these bytes without parsing them. */
 export type StoredBytes = Pick<KeyValue, 'value' | 'modRevision'>;

@@ -1,9 +1,9 @@
 import type { ContainerStatus, Node, Pod } from '@berth/api';
-import { type StoreEvent, type Revision, revision, type Store, StoreError, type Transaction } from '@berth/store';
-import { parseStorageKey, storageKey } from '../stored/resource-key.ts';
-import { decodeStored, type StoredObject } from '../contract/stored-object.ts';
-import type { Origin, CauseChain, PastChange } from '../contract/history.ts';
+import { type Revision, revision, type Store, StoreError, type StoreEvent, type Transaction } from '@berth/store';
+import type { CauseChain, Origin, PastChange } from '../contract/history.ts';
 import type { KindDirectory } from '../contract/kind-directory.ts';
+import { decodeStored, type StoredObject } from '../contract/stored-object.ts';
+import { parseStorageKey, storageKey } from '../stored/resource-key.ts';
 import { type Cause, parseCause } from './cause.ts';
 
 /** Far more steps than any rollout takes from the user's change to its last pod. */
@@ -22,7 +22,7 @@ export async function causeChain(store: Store, kinds: KindDirectory, change: Pas
     const earlier = origin === undefined ? await earlierCause(store, kinds, last, cause) : undefined;
     if (earlier === undefined) {
       if (waited !== undefined) return { steps: steps.slice(0, waited), origin: { kind: 'timer' } };
-      return { steps, origin: origin ?? { kind: isMade(last) ? 'server' : 'forgotten' } };
+      return { steps, origin: origin ?? { kind: isCreation(last) ? 'server' : 'forgotten' } };
     }
     steps.push(earlier);
     last = earlier;
@@ -31,14 +31,14 @@ export async function causeChain(store: Store, kinds: KindDirectory, change: Pas
 }
 
 function originOf({ event }: PastChange, { kind, trigger }: Cause): Origin | undefined {
-  const failure = faultOf(event);
+  const failure = failureOf(event);
   if (failure !== undefined) return { kind: 'fault', message: failure };
   if (kind === 'user') return { kind: 'person' };
   if (trigger?.kind === 'node') return { kind: 'fault', message: 'a node agent connected or disconnected' };
   return trigger?.kind === 'timer' && trigger.since === undefined ? { kind: 'timer' } : undefined;
 }
 
-function isMade({ event }: PastChange): boolean {
+function isCreation({ event }: PastChange): boolean {
   return event.kind === 'put' && event.kv.version === 1;
 }
 
@@ -101,21 +101,21 @@ async function lastChange(store: Store, key: string, at: Revision): Promise<Past
 }
 
 /** Describes the failure that a change reports, if any: a terminated container, a failed pod or a lost node. */
-export function faultOf(event: StoreEvent): string | undefined {
+export function failureOf(event: StoreEvent): string | undefined {
   if (event.kind !== 'put' || event.previous === undefined) return undefined;
   const resource = parseStorageKey(event.kv.key)?.resource;
-  if (resource === 'pods') return podFault(decodeStored<Pod>(event.previous), decodeStored<Pod>(event.kv));
-  if (resource === 'nodes') return nodeFault(decodeStored<Node>(event.previous), decodeStored<Node>(event.kv));
+  if (resource === 'pods') return podFailure(decodeStored<Pod>(event.previous), decodeStored<Pod>(event.kv));
+  if (resource === 'nodes') return nodeFailure(decodeStored<Node>(event.previous), decodeStored<Node>(event.kv));
   return undefined;
 }
 
-function podFault(before: Pod, { metadata, spec, status }: Pod): string | undefined {
+function podFailure(before: Pod, { metadata, spec, status }: Pod): string | undefined {
   const place = spec.nodeName === undefined ? '' : ` on ${spec.nodeName}`;
   if (status?.reason === 'NodeLost' && before.status?.reason !== 'NodeLost')
     return `node ${spec.nodeName ?? ''} was lost while it ran pod ${metadata.name}`;
   const earlier = new Map(before.status?.containerStatuses?.map((container) => [container.name, container]));
   for (const container of status?.containerStatuses ?? []) {
-    const ended = newlyEnded(earlier.get(container.name), container);
+    const ended = newlyTerminated(earlier.get(container.name), container);
     if (ended === undefined || (ended.exitCode === 0 && ended.reason === 'Completed')) continue;
     return `container ${container.name} of pod ${metadata.name} terminated${place}: ${ended.reason ?? 'Error'}, exit code ${ended.exitCode}`;
   }
@@ -124,14 +124,14 @@ function podFault(before: Pod, { metadata, spec, status }: Pod): string | undefi
   return `pod ${metadata.name} failed${place}${why === '' ? '' : `: ${why}`}`;
 }
 
-function newlyEnded(before: ContainerStatus | undefined, { lastState, restartCount, state }: ContainerStatus) {
+function newlyTerminated(before: ContainerStatus | undefined, { lastState, restartCount, state }: ContainerStatus) {
   if (state?.terminated !== undefined) return before?.state?.terminated === undefined ? state.terminated : undefined;
   return restartCount > (before?.restartCount ?? 0) && before?.state?.terminated === undefined
     ? lastState?.terminated
     : undefined;
 }
 
-function nodeFault(before: Node, after: Node): string | undefined {
+function nodeFailure(before: Node, after: Node): string | undefined {
   const [was, is] = [before, after].map(({ status }) => status?.conditions?.find(({ type }) => type === 'Ready'));
   if (was?.status !== 'True' || is === undefined || is.status === 'True') return undefined;
   return `node ${after.metadata.name} is no longer ready: ${is.message ?? is.reason ?? is.status}`;

@@ -1,6 +1,6 @@
-import type { Moment } from '../contract/history.ts';
 import { ApiError, badRequest, parseTime } from '@berth/api';
 import { type Consistency, type Revision, revision, type Store, StoreError } from '@berth/store';
+import type { Moment } from '../contract/history.ts';
 
 /**
  * Resolves a revision or an RFC 3339 time. Rejects with 410, naming the oldest retained revision, if it is before the
@@ -11,7 +11,8 @@ export async function findMoment(store: Store, text: string, fresh: Consistency,
   const wallMs = parseTime(text);
   if (wallMs === undefined)
     throw badRequest(`at: expected a revision or a time such as 2026-03-29T02:13:00Z, got ${JSON.stringify(text)}`);
-  if (wallMs > nowMs) throw badRequest(`at: ${text} is in the future; the current time is ${new Date(nowMs).toISOString()}`);
+  if (wallMs > nowMs)
+    throw badRequest(`at: ${text} is in the future; the current time is ${new Date(nowMs).toISOString()}`);
   return { revision: await revisionAt(store, wallMs, fresh), wallMs };
 }
 
@@ -19,7 +20,7 @@ async function revisionAt(store: Store, wallMs: number, fresh: Consistency): Pro
   const known = await store.revisionAt(wallMs);
   // Timestamps never decrease, so if this server has a later revision, the local result is final.
   if (known !== undefined && known < store.status().revision) return known;
-  await present(store, fresh);
+  await currentRevision(store, fresh);
   const found = await store.revisionAt(wallMs);
   if (found === undefined) throw await beforeHistory(store, new Date(wallMs).toISOString());
   return found;
@@ -27,7 +28,7 @@ async function revisionAt(store: Store, wallMs: number, fresh: Consistency): Pro
 
 async function momentOfRevision(store: Store, at: Revision, fresh: Consistency): Promise<Moment> {
   if (at > store.status().revision) {
-    const newest = await present(store, fresh);
+    const newest = await currentRevision(store, fresh);
     if (at > newest) throw badRequest(`at: revision ${at} is in the future; the current revision is ${newest}`);
   }
   try {
@@ -40,7 +41,7 @@ async function momentOfRevision(store: Store, at: Revision, fresh: Consistency):
 }
 
 /** The current revision, read with the given consistency. */
-export async function present(store: Store, consistency: Consistency): Promise<Revision> {
+export async function currentRevision(store: Store, consistency: Consistency): Promise<Revision> {
   return (await store.range({ from: '/registry/', countOnly: true, consistency })).revision;
 }
 

@@ -1,9 +1,17 @@
-import type { ObjectPage, ListOptions, Selection } from '../contract/list.ts';
 import { ApiError, badRequest, continueExpired, resourceVersionTooLarge } from '@berth/api';
-import { type Consistency, type KeyRange, type KeyValue, type RangeResponse, type Revision, type Store, StoreError } from '@berth/store';
-import { nextKey } from '../stored/resource-key.ts';
+import {
+  type Consistency,
+  type KeyRange,
+  type KeyValue,
+  type RangeResponse,
+  type Revision,
+  type Store,
+  StoreError,
+} from '@berth/store';
+import type { ListOptions, ObjectPage, Selection } from '../contract/list.ts';
 import { decodeStored } from '../contract/stored-object.ts';
-import { showAll } from '../versions/shown-objects.ts';
+import { nextKey } from '../stored/resource-key.ts';
+import { showAll } from '../versions/convert-objects.ts';
 import { type ContinuePoint, decodeContinue, encodeContinue } from './continue-token.ts';
 
 /** The number of keys read at once while scanning for selector matches. */
@@ -42,7 +50,7 @@ export async function listObjects(
       throw new StoreError('compacted', `revision ${plan.exact} is older than the reader may see`);
     return await readPage(store, selection, options.limit, point, plan, token);
   } catch (error) {
-    throw refusal(error, point, plan, store);
+    throw rejection(error, point, plan, store);
   }
 }
 
@@ -142,7 +150,7 @@ function continuePoint(options: ListOptions): ContinuePoint | undefined {
   return point;
 }
 
-function refusal(error: unknown, point: ContinuePoint | undefined, plan: ReadPlan, store: Store): unknown {
+function rejection(error: unknown, point: ContinuePoint | undefined, plan: ReadPlan, store: Store): unknown {
   if (!(error instanceof StoreError)) return error;
   if (error.code === 'compacted')
     return point === undefined
@@ -150,8 +158,8 @@ function refusal(error: unknown, point: ContinuePoint | undefined, plan: ReadPla
       : continueExpired(encodeContinue({ start: point.start }));
   if (error.code === 'not-yet' || error.code === 'future-revision') {
     const { consistency } = plan;
-    const asked = consistency.kind === 'atLeast' ? String(consistency.revision) : 'current';
-    return resourceVersionTooLarge(asked, String(store.status().revision));
+    const requested = consistency.kind === 'atLeast' ? String(consistency.revision) : 'current';
+    return resourceVersionTooLarge(requested, String(store.status().revision));
   }
   return error;
 }

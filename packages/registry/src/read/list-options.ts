@@ -1,6 +1,6 @@
-import type { VersionMatch, ListOptions, WatchOptions } from '../contract/list.ts';
 import { badRequest, FaultList, type Int64, int64Of, invalid } from '@berth/api';
 import { type Revision, revision } from '@berth/store';
+import type { ListOptions, VersionMatch, WatchOptions } from '../contract/list.ts';
 
 export type Query = Readonly<Record<string, string | readonly string[] | undefined>>;
 
@@ -39,7 +39,7 @@ export function parseListOptions(query: Query): ListOptions {
   if (queryFlag(query, 'sendInitialEvents') !== undefined)
     faults.forbidden('sendInitialEvents', 'sendInitialEvents is forbidden for list');
   checkMatch(options, faults);
-  refuse(faults);
+  rejectIfInvalid(faults);
   return options;
 }
 
@@ -56,7 +56,7 @@ export function parseWatchOptions(query: Query): WatchOptions {
   } else if (options.resourceVersionMatch !== 'NotOlderThan') {
     faults.forbidden('resourceVersionMatch', 'sendInitialEvents requires setting resourceVersionMatch to NotOlderThan');
   }
-  refuse(faults);
+  rejectIfInvalid(faults);
   const timeoutSeconds = queryInteger(query, 'timeoutSeconds');
   return {
     ...options,
@@ -83,7 +83,7 @@ function readListOptions(query: Query): ListOptions {
   if (match !== undefined && match !== 'Exact' && match !== 'NotOlderThan') {
     const faults = new FaultList();
     faults.unsupported('resourceVersionMatch', match, ['Exact', 'NotOlderThan']);
-    refuse(faults);
+    rejectIfInvalid(faults);
   }
   const labelSelector = queryText(query, 'labelSelector');
   const fieldSelector = queryText(query, 'fieldSelector');
@@ -110,6 +110,6 @@ function checkMatch(options: ListOptions, faults: FaultList): void {
     faults.forbidden(field, 'resourceVersionMatch "exact" is forbidden for resourceVersion "0"');
 }
 
-function refuse(faults: FaultList): void {
+function rejectIfInvalid(faults: FaultList): void {
   if (faults.faults.length > 0) throw invalid({ group: 'meta.k8s.io', kind: 'ListOptions' }, '', faults.faults);
 }

@@ -1,6 +1,19 @@
-import type { Selection } from '../contract/list.ts';
-import { type ApiObject, badRequest, type FieldRequirements, fieldReader, type Kind, type LabelRequirements, matchesFields, matchesLabels, parseFieldQuery, parseLabelQuery, SelectorError, unselectableFields } from '@berth/api';
+import {
+  type ApiObject,
+  badRequest,
+  type FieldRequirements,
+  fieldReader,
+  type Kind,
+  type LabelRequirements,
+  matchesFields,
+  matchesLabels,
+  parseFieldQuery,
+  parseLabelQuery,
+  SelectorError,
+  unselectableFields,
+} from '@berth/api';
 import type { KeyRange } from '@berth/store';
+import type { Selection } from '../contract/list.ts';
 import type { StoredObject } from '../contract/stored-object.ts';
 import { storageKey, storageRange } from '../stored/resource-key.ts';
 
@@ -24,7 +37,7 @@ export function selectionOf(kind: Kind, request: SelectionRequest): Selection {
   if (selects === undefined) return { range };
   // A webhook may change labels and fields, but not the name or namespace.
   const needsContent = labels.length > 0 || fields.some(({ field }) => Object.hasOwn(kind.selectableFields, field));
-  return needsContent && kind.conversion?.ask !== undefined
+  return needsContent && kind.conversion?.callWebhook !== undefined
     ? { range, selects, convertedTo: kind }
     : { range, selects };
 }
@@ -44,13 +57,13 @@ function predicate(
 ): ((object: StoredObject) => boolean) | undefined {
   if (fields.length === 0 && labels.length === 0) return undefined;
   // Field selectors apply to the requested version.
-  const seen = (object: StoredObject): ApiObject => (fields.length === 0 ? object : showFields(kind, object));
+  const seen = (object: StoredObject): ApiObject => (fields.length === 0 ? object : servedFields(kind, object));
   return (object) =>
     matchesLabels(labels, object.metadata.labels) && matchesFields(fields, fieldReader(kind, seen(object)));
 }
 
-function showFields({ conversion }: Kind, object: StoredObject): ApiObject {
-  return conversion === undefined ? object : conversion.show(object);
+function servedFields({ conversion }: Kind, object: StoredObject): ApiObject {
+  return conversion === undefined ? object : conversion.toServed(object);
 }
 
 function checkFields(kind: Kind, fields: FieldRequirements): void {

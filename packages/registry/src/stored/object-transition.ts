@@ -1,6 +1,5 @@
 import type { Revision, StoreEvent } from '@berth/store';
-import type { StoredObject } from '../contract/stored-object.ts';
-import type { StoredBytes } from '../contract/stored-object.ts';
+import type { StoredBytes, StoredObject } from '../contract/stored-object.ts';
 import { atRevision, decodeStored } from '../contract/stored-object.ts';
 
 type ChangeType = 'ADDED' | 'MODIFIED' | 'DELETED';
@@ -39,16 +38,16 @@ export function transitionOf(event: StoreEvent, selects: Selects | undefined): T
       : undefined;
   }
   const { kv } = event;
-  if (selects === undefined) return shown(kv.version === 1 ? 'ADDED' : 'MODIFIED', kv);
+  if (selects === undefined) return transition(kv.version === 1 ? 'ADDED' : 'MODIFIED', kv);
   const matches = selects(decodeStored(kv));
-  if (kv.version === 1) return matches ? shown('ADDED', kv) : undefined;
+  if (kv.version === 1) return matches ? transition('ADDED', kv) : undefined;
   if (before === undefined) throw new HistoryGoneError(kv.key);
   const matched = selects(decodeStored(before));
-  if (matches) return shown(matched ? 'MODIFIED' : 'ADDED', kv);
+  if (matches) return transition(matched ? 'MODIFIED' : 'ADDED', kv);
   return matched ? departed(before.value, before.modRevision, kv.modRevision) : undefined;
 }
 
-function shown(type: ChangeType, bytes: StoredBytes): Transition {
+function transition(type: ChangeType, bytes: StoredBytes): Transition {
   return { type, bytes, object: () => decodeStored(bytes) };
 }
 

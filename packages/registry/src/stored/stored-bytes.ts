@@ -1,5 +1,5 @@
-import type { StoredBytes } from '../contract/stored-object.ts';
 import type { Revision } from '@berth/store';
+import type { StoredBytes } from '../contract/stored-object.ts';
 
 const text = new TextEncoder();
 const metadataOpening = text.encode('"metadata":{');

@@ -12,15 +12,13 @@ export function draftFrom(stored: StoredObject): ObjectDraft {
   return { ...stored, metadata: { ...(stored.metadata as ObjectDraft['metadata']) } };
 }
 
-
-
 /** Reports the warnings about an accepted object, if the client accepts warnings. */
-export function tellWarnings(kind: Kind, object: ApiObject, { warn }: WriteContext): void {
+export function reportWarnings(kind: Kind, object: ApiObject, { warn }: WriteContext): void {
   if (warn !== undefined) for (const text of objectWarnings(kind, object)) warn(text);
 }
 
 /** Throws an Invalid error that lists all field errors, if there are any. */
-export function refuse(kind: Kind, draft: ApiObject, faults: readonly Fault[]): void {
+export function rejectIfInvalid(kind: Kind, draft: ApiObject, faults: readonly Fault[]): void {
   if (faults.length > 0) throw invalid(kind, draft.metadata.name ?? '', faults);
 }
 

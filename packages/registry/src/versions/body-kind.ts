@@ -9,7 +9,7 @@ import {
   validateFields,
 } from '@berth/api';
 import type { WriteContext } from '../contract/registry.ts';
-import { checkFieldProblems } from './sent-object.ts';
+import { checkFieldProblems } from './request-object.ts';
 
 /** A kind that is sent in request bodies but never stored: Scale, Binding, Eviction, DeleteOptions. */
 export interface BodyKind<T extends object> {
@@ -28,8 +28,8 @@ export function readValue<T extends object>(kind: BodyKind<T>, body: unknown, co
   const sentKind = (body as { readonly kind?: unknown } | null)?.kind ?? '';
   if (sentKind !== '' && sentKind !== kind.kind) throw unreadable(kind, `the object sent is a ${String(sentKind)}`);
   const { value, unknownFields, typeFaults } = structuralDecode(kind.message, body);
-  const [typeFault] = typeFaults;
-  if (typeFault !== undefined) throw unreadable(kind, typeFault.message);
+  const [decodeError] = typeFaults;
+  if (decodeError !== undefined) throw unreadable(kind, decodeError.message);
   const unknown = unknownFields.map((path) => `unknown field ${JSON.stringify(path)}`);
   checkFieldProblems(unknown, context, (all) => unreadable(kind, `strict decoding error: ${all.join(', ')}`));
   if (kind.defaulted === true) applyDefaults(kind.message, value);

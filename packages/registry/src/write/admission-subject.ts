@@ -9,17 +9,16 @@ import {
 import type { Revision } from '@berth/store';
 import type { AdmissionSubject } from '../admission/dynamic-admission.ts';
 import type { WriteContext } from '../contract/registry.ts';
-import type { ObjectName, StoredObject } from '../contract/stored-object.ts';
-import type { StoredBytes } from '../contract/stored-object.ts';
+import type { ObjectName, StoredBytes, StoredObject } from '../contract/stored-object.ts';
 import { decodeStored } from '../contract/stored-object.ts';
-import { draftOf, storage } from '../versions/sent-object.ts';
-import { showOne } from '../versions/shown-objects.ts';
 import type { ObjectDraft } from '../transaction/object-draft.ts';
+import { convertOne } from '../versions/convert-objects.ts';
+import { draftOf, storage } from '../versions/request-object.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
 /** The operation that a client requested, in API terms. */
-export interface AskedChange {
+export interface RequestedChange {
   readonly operation: AdmissionOperation;
   /** In the version that the client used. */
   readonly kind: Kind;
@@ -41,7 +40,7 @@ export interface SubresourceForm {
 
 /** Builds the attributes of a request that webhooks and policies receive. */
 export function attributesOf(
-  { context, form, name, operation, subresource }: AskedChange,
+  { context, form, name, operation, subresource }: RequestedChange,
   { group, kind, plural, version }: Kind,
   objects: Pick<AdmissionAttributes, 'object' | 'oldObject'>,
 ): AdmissionAttributes {
@@ -71,24 +70,24 @@ export class ObjectSubject implements AdmissionSubject {
   readonly replace?: (version: Kind, object: object) => Promise<void>;
   /** In the storage version; undefined for a deletion. */
   draft: ObjectDraft | undefined;
-  readonly #asked: AskedChange;
+  readonly #requested: RequestedChange;
   readonly #before: StoredBytes | undefined;
 
-  constructor(asked: AskedChange, before: StoredBytes | undefined, draft: ObjectDraft | undefined) {
-    this.operation = asked.operation;
-    this.kind = asked.kind;
-    this.subresource = asked.subresource;
-    this.name = asked.name;
-    this.context = asked.context;
+  constructor(requested: RequestedChange, before: StoredBytes | undefined, draft: ObjectDraft | undefined) {
+    this.operation = requested.operation;
+    this.kind = requested.kind;
+    this.subresource = requested.subresource;
+    this.name = requested.name;
+    this.context = requested.context;
     this.draft = draft;
-    this.#asked = asked;
+    this.#requested = requested;
     this.#before = before;
-    const { form } = asked;
+    const { form } = requested;
     this.mergeType = form?.mergeType;
     if (draft !== undefined)
       this.replace = async (version, changed) => {
         const object =
-          form?.into(version, decodeStored(await showOne(version, this.#encoded(this.draft ?? draft))), changed) ??
+          form?.into(version, decodeStored(await convertOne(version, this.#encoded(this.draft ?? draft))), changed) ??
           changed;
         this.draft = await this.#decoded(version, object, draft);
       };
@@ -96,8 +95,8 @@ export class ObjectSubject implements AdmissionSubject {
 
   async attributes(version: Kind): Promise<AdmissionAttributes> {
     const now = this.draft === undefined ? undefined : this.#encoded(this.draft);
-    const [object, oldObject] = [await this.#shown(version, now), await this.#shown(version, this.#before)];
-    return attributesOf(this.#asked, version, { object, oldObject });
+    const [object, oldObject] = [await this.#converted(version, now), await this.#converted(version, this.#before)];
+    return attributesOf(this.#requested, version, { object, oldObject });
   }
 
   #encoded(draft: ObjectDraft): StoredBytes {
@@ -107,10 +106,10 @@ export class ObjectSubject implements AdmissionSubject {
     };
   }
 
-  async #shown(version: Kind, bytes: StoredBytes | undefined): Promise<Fields | null> {
+  async #converted(version: Kind, bytes: StoredBytes | undefined): Promise<Fields | null> {
     if (bytes === undefined) return null;
-    const object = decodeStored(await showOne(version, bytes));
-    return (this.#asked.form?.of(version, object) as Fields | undefined) ?? object;
+    const object = decodeStored(await convertOne(version, bytes));
+    return (this.#requested.form?.of(version, object) as Fields | undefined) ?? object;
   }
 
   /** Decodes a mutated object, keeping the metadata that the URL and the server determine. */

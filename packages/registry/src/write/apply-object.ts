@@ -1,15 +1,29 @@
-import type { ApplyPatch, AppliedObject, ChangedPart, WriteContext } from '../contract/registry.ts';
-import { ApiError, type ApiObject, applyConflict, applyObject, badRequest, decodeObject, fieldsBeside, formatTime, invalid, type Kind, preconditionFailed, strictDecodingError, UnmergeableError } from '@berth/api';
+import {
+  ApiError,
+  type ApiObject,
+  applyConflict,
+  applyObject,
+  badRequest,
+  decodeObject,
+  fieldsBeside,
+  formatTime,
+  invalid,
+  type Kind,
+  preconditionFailed,
+  strictDecodingError,
+  UnmergeableError,
+} from '@berth/api';
+import type { AppliedObject, ApplyPatch, ChangedPart, WriteContext } from '../contract/registry.ts';
 import type { ObjectName, StoredObject } from '../contract/stored-object.ts';
 import { changeObject } from './change-object.ts';
 import { createObject } from './create-object.ts';
-import { groupResource, type WriteParts } from './write-parts.ts';
+import { groupResource, type WriteDependencies } from './write-dependencies.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
 /** Server-side apply: updates the object, or creates it if it does not exist. */
 export async function applyToObject<T extends ApiObject>(
-  parts: WriteParts,
+  dependencies: WriteDependencies,
   kind: Kind<T>,
   name: ObjectName,
   part: ChangedPart,
@@ -18,11 +32,11 @@ export async function applyToObject<T extends ApiObject>(
 ): Promise<AppliedObject<T>> {
   const applied = checkedBody(kind, name, patch.value);
   const merge = (fields: Fields, current: StoredObject | undefined): unknown =>
-    mergeApplied(parts, kind, part, { ...patch, value: fields }, current);
+    mergeApplied(dependencies, kind, part, { ...patch, value: fields }, current);
   for (;;) {
     try {
       const make = (current: ApiObject): unknown => merge(applied, current as StoredObject);
-      const { written } = await changeObject(parts, { kind, name, part, context, make });
+      const { written } = await changeObject(dependencies, { kind, name, part, context, make });
       return { written, isNew: false };
     } catch (error) {
       if (!isReason(error, 'NotFound') || part !== 'object') throw error;
@@ -33,7 +47,10 @@ export async function applyToObject<T extends ApiObject>(
     if (uid !== undefined) throw preconditionFailed(groupResource(kind), name.name, 'UID', String(uid), '');
     const value = merge({ ...applied, metadata }, undefined);
     try {
-      return { written: await createObject(parts, { kind, namespace: name.namespace, value, context }), isNew: true };
+      return {
+        written: await createObject(dependencies, { kind, namespace: name.namespace, value, context }),
+        isNew: true,
+      };
     } catch (error) {
       // Another client created it concurrently: retry as an update.
       if (!isReason(error, 'AlreadyExists')) throw error;
@@ -70,7 +87,7 @@ function checkCustomFields(kind: Kind, name: string, body: Fields): void {
 
 /** Merges an apply request into the current object and updates its managedFields. Throws 409 on conflicts. */
 export function mergeApplied(
-  { world }: WriteParts,
+  { world }: WriteDependencies,
   kind: Kind,
   part: ChangedPart | 'scale',
   { value, manager, force }: ApplyPatch,

@@ -14,27 +14,30 @@ import {
 import type { PodBinding, WriteContext } from '../contract/registry.ts';
 import type { StoredObject } from '../contract/stored-object.ts';
 import { decodeStored } from '../contract/stored-object.ts';
-import type { BodyKind } from '../versions/body-kind.ts';
-import { guardedWrite } from './guarded-write.ts';
 import { draftFrom, type ObjectDraft } from '../transaction/object-draft.ts';
-import { storing } from './guarded-write.ts';
-import { admittedBody, checkPodName } from './request-hearing.ts';
-import { groupResource, type WriteParts } from './write-parts.ts';
+import type { BodyKind } from '../versions/body-kind.ts';
+import { admittedBody, checkPodName } from './body-admission.ts';
+import { guardedWrite, putDecision } from './guarded-write.ts';
+import { groupResource, type WriteDependencies } from './write-dependencies.ts';
 
 export const bindingKind: BodyKind<Binding> = { group: '', version: 'v1', kind: 'Binding', message: bindingMessage };
 
 const bindings = { group: '', resource: 'pods/binding' };
 
 /** Binds an unassigned pod to a node, permanently. An admission step checks whether the pod fits. */
-export async function bindPod(parts: WriteParts, wanted: PodBinding, context: WriteContext): Promise<void> {
-  const { admission, world } = parts;
+export async function bindPod(
+  dependencies: WriteDependencies,
+  wanted: PodBinding,
+  context: WriteContext,
+): Promise<void> {
+  const { admission, world } = dependencies;
   const kind = resources.pods;
   const { namespace, pod, nodeName } = wanted;
   if (nodeName === '') throw badRequest('target.name: a node name is required');
   const name = { namespace, name: pod };
-  const asked = { operation: 'CREATE', kind, subresource: 'binding', name, context } as const;
-  const binding = podBindingOf(await admittedBody(parts, asked, bindingKind, posted(wanted)), wanted);
-  await guardedWrite(parts, {
+  const requested = { operation: 'CREATE', kind, subresource: 'binding', name, context } as const;
+  const binding = podBindingOf(await admittedBody(dependencies, requested, bindingKind, posted(wanted)), wanted);
+  await guardedWrite(dependencies, {
     kind,
     name,
     startFrom: 'stored',
@@ -55,7 +58,7 @@ export async function bindPod(parts: WriteParts, wanted: PodBinding, context: Wr
       await admission.permit(request);
       const draft = bound(before, binding, formatTime(world.clock.wallMs()));
       await admission.admit(draft, request);
-      return storing(kind, draft);
+      return putDecision(kind, draft);
     },
   });
 }

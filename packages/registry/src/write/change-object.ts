@@ -19,19 +19,17 @@ import {
 } from '@berth/api';
 import type { AdmissionRequest } from '../admission/admission-step.ts';
 import type { ChangedPart, Outcome, WriteContext } from '../contract/registry.ts';
-import type { ObjectName, StoredObject } from '../contract/stored-object.ts';
-import type { StoredBytes } from '../contract/stored-object.ts';
+import type { ObjectName, StoredBytes, StoredObject } from '../contract/stored-object.ts';
 import { decodeStored } from '../contract/stored-object.ts';
-import { draftOf, ownStatus, storage } from '../versions/sent-object.ts';
-import { showOne } from '../versions/shown-objects.ts';
+import { type ObjectDraft, rejectIfInvalid, reportWarnings, writerOf } from '../transaction/object-draft.ts';
+import { convertOne } from '../versions/convert-objects.ts';
+import { draftOf, ownStatus, storage } from '../versions/request-object.ts';
 import type { SubresourceForm } from './admission-subject.ts';
-import { isUnchanged, noteOwners } from './field-owners.ts';
-import { type Decision, guardedWrite } from './guarded-write.ts';
-import { Hearing } from './hearing.ts';
-import { type ObjectDraft, refuse, tellWarnings, writerOf } from '../transaction/object-draft.ts';
-import { storing, storingInSteps } from './guarded-write.ts';
-import { refuseOvergrown } from './object-size.ts';
-import { groupResource, type WriteParts } from './write-parts.ts';
+import { DynamicAdmissionRun } from './dynamic-admission-run.ts';
+import { type Decision, guardedWrite, putDecision, putDecisionInSteps } from './guarded-write.ts';
+import { isUnchanged, updateManagedFields } from './managed-fields.ts';
+import { rejectOversizedEarly } from './object-size.ts';
+import { groupResource, type WriteDependencies } from './write-dependencies.ts';
 
 export interface ObjectChange<T extends ApiObject> {
   readonly kind: Kind<T>;
@@ -50,11 +48,14 @@ export interface ObjectChange<T extends ApiObject> {
 /**
  * Replaces an object or its status with the result of `make`. Deletes the object when its last finalizer is removed.
  */
-export function changeObject<T extends ApiObject>(parts: WriteParts, change: ObjectChange<T>): Promise<Outcome<T>> {
+export function changeObject<T extends ApiObject>(
+  dependencies: WriteDependencies,
+  change: ObjectChange<T>,
+): Promise<Outcome<T>> {
   const { name, part, context } = change;
   const kind = storage(change.kind);
-  const hearing = hearingOf(parts, change);
-  return guardedWrite(parts, {
+  const dynamic = dynamicAdmissionOf(dependencies, change);
+  return guardedWrite(dependencies, {
     kind,
     name,
     startFrom: 'stored',
@@ -62,22 +63,22 @@ export function changeObject<T extends ApiObject>(parts: WriteParts, change: Obj
     async decide(kv, companions) {
       if (kv === undefined) throw notFound(groupResource(change.kind), name.name);
       // A custom resource may have been stored in an earlier version; the draft is in the current storage version.
-      const before = decodeStored<T>(await showOne(kind, kv));
-      const shown = decodeStored<T>(await showOne(change.kind, kv));
-      const value = change.make(shown);
+      const before = decodeStored<T>(await convertOne(kind, kv));
+      const converted = decodeStored<T>(await convertOne(change.kind, kv));
+      const value = change.make(converted);
       if (value === undefined) return { kind: 'keep' };
       const bytes = Math.max(kv.value.length, context.sentBytes ?? 0);
-      await parts.steps.next(bytes);
+      await dependencies.steps.next(bytes);
       const isStatus = part === 'status' || part === 'status-and-labels';
       const own = isStatus ? ownStatus(change.kind, value, context) : undefined;
-      const draft = own ?? (await draftOf(change.kind, value, context, shown));
-      refuseOvergrown(draft, bytes);
-      await parts.steps.next(bytes);
+      const draft = own ?? (await draftOf(change.kind, value, context, converted));
+      rejectOversizedEarly(draft, bytes);
+      await dependencies.steps.next(bytes);
       checkPreconditions(kind, name, draft, before, context);
       const operation = isStatus ? 'status' : part === 'resize' ? 'resize' : 'update';
       const request = { operation, kind, name, context, before, reader: companions.reader, companions } as const;
-      await parts.admission.permit(request);
-      const open = { ...parts, hearing, stored: kv };
+      await dependencies.admission.permit(request);
+      const open = { ...dependencies, dynamic, stored: kv };
       if (part === 'object') return await changeWhole(open, request, draft, before);
       if (part === 'ephemeralcontainers' || part === 'resize')
         return await changeSpecPart(open, request, part, draft, before);
@@ -87,32 +88,32 @@ export function changeObject<T extends ApiObject>(parts: WriteParts, change: Obj
 }
 
 /** The state that the phases of one attempt share. */
-interface OpenChange extends WriteParts {
-  readonly hearing: Hearing;
+interface ChangeAttempt extends WriteDependencies {
+  readonly dynamic: DynamicAdmissionRun;
   readonly stored: StoredBytes;
 }
 
-function hearingOf<T extends ApiObject>(
-  { dynamicAdmission }: WriteParts,
+function dynamicAdmissionOf<T extends ApiObject>(
+  { dynamicAdmission }: WriteDependencies,
   { context, kind, name, part, through }: ObjectChange<T>,
-): Hearing {
+): DynamicAdmissionRun {
   const own = part === 'object' ? '' : part === 'status-and-labels' ? 'status' : part;
-  const asked = { operation: 'UPDATE', kind: kind as Kind<ApiObject>, name, context } as const;
-  return new Hearing(
+  const requested = { operation: 'UPDATE', kind: kind as Kind<ApiObject>, name, context } as const;
+  return new DynamicAdmissionRun(
     dynamicAdmission,
     through === undefined
-      ? { ...asked, subresource: own }
-      : { ...asked, subresource: through.subresource, form: through },
+      ? { ...requested, subresource: own }
+      : { ...requested, subresource: through.subresource, form: through },
   );
 }
 
 async function changeWhole(
-  parts: OpenChange,
+  dependencies: ChangeAttempt,
   request: AdmissionRequest,
   sent: ObjectDraft,
   before: StoredObject,
 ): Promise<Decision> {
-  const { admission, hearing, stored } = parts;
+  const { admission, dynamic, stored } = dependencies;
   const { kind, companions, context } = request;
   const prepare = (draft: ObjectDraft): void => {
     keepIdentity(draft, before);
@@ -123,78 +124,78 @@ async function changeWhole(
     return draft;
   };
   prepare(sent);
-  noteOwners(parts, kind, sent, before, context);
-  const draft = await hearing.mutate(await complete(sent), stored, async (changed) => {
+  updateManagedFields(dependencies, kind, sent, before, context);
+  const draft = await dynamic.mutate(await complete(sent), stored, async (changed) => {
     prepare(changed);
     return await complete(changed);
   });
-  await parts.steps.next(context.sentBytes);
-  refuse(kind, draft, await parts.steps.through(updateChecks(kind, draft, before), context.sentBytes));
-  await hearing.validate(draft, stored);
+  await dependencies.steps.next(context.sentBytes);
+  rejectIfInvalid(kind, draft, await dependencies.steps.through(updateChecks(kind, draft, before), context.sentBytes));
+  await dynamic.validate(draft, stored);
   if (isFinished(draft) && kind.ending?.isHeld?.(draft) !== true) {
     admission.release(kind, before, companions);
     return { kind: 'delete', last: encodeObject(kind, draft) };
   }
   if (isUnchanged(draft, decodeStored(stored))) return { kind: 'keep' };
   await admission.admit(draft, request);
-  await parts.steps.next(context.sentBytes);
+  await dependencies.steps.next(context.sentBytes);
   // A client that changes only labels or annotations gets no warnings about the spec.
   if (kind.specChanged === undefined || draft.metadata.generation !== before.metadata.generation)
-    tellWarnings(kind, draft, context);
-  return await storingInSteps(parts, kind, draft, context);
+    reportWarnings(kind, draft, context);
+  return await putDecisionInSteps(dependencies, kind, draft, context);
 }
 
 async function changeSpecPart(
-  parts: OpenChange,
+  dependencies: ChangeAttempt,
   request: AdmissionRequest,
   part: string,
   sent: ObjectDraft,
   before: StoredObject,
 ): Promise<Decision> {
-  const { admission, hearing, stored } = parts;
+  const { admission, dynamic, stored } = dependencies;
   const { kind, context } = request;
-  const goOver = async (wanted: ObjectDraft): Promise<ObjectDraft> => {
+  const runBuiltInSteps = async (wanted: ObjectDraft): Promise<ObjectDraft> => {
     const merged = kind.specParts?.[part]?.merged(before, wanted) ?? before;
     const draft = { ...merged, metadata: { ...before.metadata } } as ObjectDraft;
     prepareForUpdate(kind, draft, before);
     await admission.complete(draft, request);
     return draft;
   };
-  const draft = await hearing.mutate(await goOver(sent), stored, goOver);
+  const draft = await dynamic.mutate(await runBuiltInSteps(sent), stored, runBuiltInSteps);
   if (isUnchanged(draft, decodeStored(stored))) return { kind: 'keep' };
-  noteOwners(parts, kind, draft, before, context);
-  refuse(kind, draft, validateSpecPart(kind, part, draft, before));
-  await hearing.validate(draft, stored);
+  updateManagedFields(dependencies, kind, draft, before, context);
+  rejectIfInvalid(kind, draft, validateSpecPart(kind, part, draft, before));
+  await dynamic.validate(draft, stored);
   await admission.admit(draft, request);
-  return storing(kind, draft);
+  return putDecision(kind, draft);
 }
 
 async function changeStatus(
-  parts: OpenChange,
+  dependencies: ChangeAttempt,
   request: AdmissionRequest,
   part: 'status' | 'status-and-labels',
   sent: ObjectDraft,
   before: StoredObject,
 ): Promise<Decision> {
-  const { admission, hearing, stored } = parts;
+  const { admission, dynamic, stored } = dependencies;
   const { kind, context } = request;
   const labelsAndAnnotations = part === 'status' || kind.isCustom === true ? 'kept' : 'taken';
-  const goOver = async (wanted: ObjectDraft): Promise<ObjectDraft> => {
+  const runBuiltInSteps = async (wanted: ObjectDraft): Promise<ObjectDraft> => {
     const draft = withStatus<ApiObject>(before, wanted, { labelsAndAnnotations }) as ObjectDraft;
     if (kind.statusKeepsLabels === true) keepLabels(draft, before);
-    const status = kind.completedStatus?.(draft, before, formatTime(parts.world.clock.wallMs()));
+    const status = kind.completedStatus?.(draft, before, formatTime(dependencies.world.clock.wallMs()));
     if (status !== undefined) draft['status'] = status;
     await admission.complete(draft, request);
     return draft;
   };
-  const draft = await hearing.mutate(await goOver(sent), stored, goOver);
+  const draft = await dynamic.mutate(await runBuiltInSteps(sent), stored, runBuiltInSteps);
   if (part !== 'status') draft.metadata.managedFields = sent.metadata.managedFields ?? [];
-  noteOwners(parts, kind, draft, before, context);
+  updateManagedFields(dependencies, kind, draft, before, context);
   if (isUnchanged(draft, decodeStored(stored))) return { kind: 'keep' };
-  refuse(kind, draft, validateStatusUpdate(kind, draft, before, writerOf(context)));
-  await hearing.validate(draft, stored);
+  rejectIfInvalid(kind, draft, validateStatusUpdate(kind, draft, before, writerOf(context)));
+  await dynamic.validate(draft, stored);
   await admission.admit(draft, request);
-  return storing(kind, draft);
+  return putDecision(kind, draft);
 }
 
 function keepLabels({ metadata }: ObjectDraft, { metadata: { labels } }: StoredObject): void {

@@ -12,12 +12,11 @@ import {
 import type { DeleteRequest, Outcome, WriteContext } from '../contract/registry.ts';
 import type { ObjectName, StoredObject } from '../contract/stored-object.ts';
 import { decodeStored } from '../contract/stored-object.ts';
-import { showOne } from '../versions/shown-objects.ts';
-import { guardedWrite } from './guarded-write.ts';
-import { Hearing } from './hearing.ts';
 import { draftFrom, type ObjectDraft } from '../transaction/object-draft.ts';
-import { storing } from './guarded-write.ts';
-import { groupResource, type WriteParts } from './write-parts.ts';
+import { convertOne } from '../versions/convert-objects.ts';
+import { DynamicAdmissionRun } from './dynamic-admission-run.ts';
+import { guardedWrite, putDecision } from './guarded-write.ts';
+import { groupResource, type WriteDependencies } from './write-dependencies.ts';
 
 /** Keeps the owner until the garbage collector has removed its dependents. */
 const foregroundFinalizer = 'foregroundDeletion';
@@ -29,16 +28,22 @@ const orphanFinalizer = 'orphan';
  * hold it, or if the propagation policy requires handling its dependents first.
  */
 export function deleteObject<T extends ApiObject>(
-  parts: WriteParts,
+  dependencies: WriteDependencies,
   typedKind: Kind<T>,
   name: ObjectName,
   request: DeleteRequest,
   context: WriteContext,
 ): Promise<Outcome<T>> {
   const kind: Kind = typedKind;
-  const { admission, world } = parts;
-  const hearing = new Hearing(parts.dynamicAdmission, { operation: 'DELETE', kind, subresource: '', name, context });
-  return guardedWrite(parts, {
+  const { admission, world } = dependencies;
+  const dynamic = new DynamicAdmissionRun(dependencies.dynamicAdmission, {
+    operation: 'DELETE',
+    kind,
+    subresource: '',
+    name,
+    context,
+  });
+  return guardedWrite(dependencies, {
     kind: typedKind,
     name,
     startFrom: 'stored',
@@ -57,7 +62,7 @@ export function deleteObject<T extends ApiObject>(
         companions,
       } as const;
       await admission.permit(admitted);
-      await hearing.confirmDeletion(kv);
+      await dynamic.admitDeletion(kv);
       const graceSeconds = kind.ending?.graceSeconds?.(before, request.gracePeriodSeconds) ?? 0;
       const finalizers = finalizersFor(before.metadata.finalizers ?? [], request);
       const draft = draftFrom(before);
@@ -73,9 +78,12 @@ export function deleteObject<T extends ApiObject>(
       if (before.metadata.deletionTimestamp === undefined)
         kind.ending?.mark?.(draft, { disruption: request.disruption, now: formatTime(nowMs) });
       if (deepEqual(draft, before)) return { kind: 'keep' };
-      if (before.apiVersion === kind.apiVersion) return storing(kind, draft);
+      if (before.apiVersion === kind.apiVersion) return putDecision(kind, draft);
       // The object was stored in an earlier version: write it in the current storage version.
-      return storing(kind, decodeStored(await showOne(kind, { ...kv, value: Buffer.from(JSON.stringify(draft)) })));
+      return putDecision(
+        kind,
+        decodeStored(await convertOne(kind, { ...kv, value: Buffer.from(JSON.stringify(draft)) })),
+      );
     },
   });
 }

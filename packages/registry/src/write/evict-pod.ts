@@ -16,15 +16,15 @@ import {
 } from '@berth/api';
 import type { WriteContext } from '../contract/registry.ts';
 import type { ObjectName } from '../contract/stored-object.ts';
-import { storageKey, storageRange } from '../stored/resource-key.ts';
 import { decodeStored } from '../contract/stored-object.ts';
+import { storageKey, storageRange } from '../stored/resource-key.ts';
+import { StateReader } from '../transaction/state-reader.ts';
 import type { BodyKind } from '../versions/body-kind.ts';
+import { admittedBody, checkPodName } from './body-admission.ts';
 import { changeObject } from './change-object.ts';
 import { deleteObject } from './delete-object.ts';
 import { deleteRequestOf } from './delete-request.ts';
-import { admittedBody, checkPodName } from './request-hearing.ts';
-import { StateReader } from '../transaction/state-reader.ts';
-import { groupResource, type WriteParts } from './write-parts.ts';
+import { groupResource, type WriteDependencies } from './write-dependencies.ts';
 
 const { podDisruptionBudgets, pods } = resources;
 
@@ -37,36 +37,36 @@ export const evictionKind: BodyKind<Eviction> = {
 
 /** Deletes a pod unless a disruption budget forbids it. Pending and finished pods do not count against budgets. */
 export async function evictPod(
-  parts: WriteParts,
+  dependencies: WriteDependencies,
   name: ObjectName,
   sent: Partial<Eviction>,
   sentContext: WriteContext,
 ): Promise<void> {
   checkPodName('eviction', sent.metadata?.name, name.name);
   const posted = { ...sent, kind: 'Eviction', apiVersion: 'policy/v1', metadata: { ...sent.metadata, ...name } };
-  const asked = {
+  const requested = {
     operation: 'CREATE',
     kind: pods as Kind,
     subresource: 'eviction',
     name,
     context: contextOf(sent, sentContext),
   } as const;
-  const eviction = await admittedBody(parts, asked, evictionKind, posted);
+  const eviction = await admittedBody(dependencies, requested, evictionKind, posted);
   checkPodName('eviction', eviction.metadata?.name, name.name);
   const request = deleteRequestOf(eviction.deleteOptions ?? {});
-  const context = contextOf(eviction, asked.context);
-  const reader = new StateReader(parts.store, { kind: 'linearizable' });
+  const context = contextOf(eviction, requested.context);
+  const reader = new StateReader(dependencies.store, { kind: 'linearizable' });
   const kv = await reader.get(storageKey(pods, name));
   if (kv === undefined) throw notFound(groupResource(pods), name.name);
   const pod = decodeStored<Pod>(kv);
   const budget = countsForBudgets(pod) ? await budgetOf(pod, reader) : undefined;
-  if (budget !== undefined) await takeFrom(parts, budget, pod, context);
+  if (budget !== undefined) await takeFrom(dependencies, budget, pod, context);
   const { uid } = pod.metadata;
   const disruption = { reason: 'EvictionByEvictionAPI', message: 'Eviction API: evicting' };
   const preconditions = { uid, ...request.preconditions };
   // The eviction has passed dynamic admission, so the resulting deletion skips it.
   await deleteObject(
-    { ...parts, dynamicAdmission: undefined },
+    { ...dependencies, dynamicAdmission: undefined },
     pods,
     name,
     { ...request, preconditions, disruption },
@@ -104,14 +104,14 @@ async function budgetOf(
 
 /** Each eviction decrements `disruptionsAllowed`, so that concurrent evictions cannot exceed the budget. */
 async function takeFrom(
-  parts: WriteParts,
+  dependencies: WriteDependencies,
   { metadata }: Stored<PodDisruptionBudget>,
   pod: Stored<Pod>,
   context: WriteContext,
 ): Promise<void> {
   const isReady = pod.status?.conditions?.some(({ status, type }) => type === 'Ready' && status === 'True') === true;
   const { name, namespace = '' } = metadata;
-  await changeObject(parts, {
+  await changeObject(dependencies, {
     kind: podDisruptionBudgets,
     name: { namespace, name },
     part: 'status',
@@ -128,7 +128,10 @@ async function takeFrom(
         throw disruptionBudgetExceeded(
           `The disruption budget ${name} needs ${desiredHealthy} healthy pods and has ${currentHealthy} currently`,
         );
-      const disruptedPods = { ...status?.disruptedPods, [pod.metadata.name]: formatTime(parts.world.clock.wallMs()) };
+      const disruptedPods = {
+        ...status?.disruptedPods,
+        [pod.metadata.name]: formatTime(dependencies.world.clock.wallMs()),
+      };
       return { ...budget, status: { ...status, disruptionsAllowed: disruptionsAllowed - 1, disruptedPods } };
     },
   });

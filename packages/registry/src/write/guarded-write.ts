@@ -1,14 +1,22 @@
-import { type ApiObject, encodeObject, encodeOrdered, type Kind, orderedObject, ApiError, objectModified } from '@berth/api';
-import type { WriteContext, Outcome } from '../contract/registry.ts';
-import { refuseOversized } from './object-size.ts';
-import { type WriteParts, groupResource, ownerText } from './write-parts.ts';
-import { refuse } from '../transaction/object-draft.ts';
+import {
+  ApiError,
+  type ApiObject,
+  encodeObject,
+  encodeOrdered,
+  type Kind,
+  objectModified,
+  orderedObject,
+} from '@berth/api';
 import type { Compare, KeyValue, Operation, Revision, Store, TxnRequest } from '@berth/store';
+import type { Outcome, WriteContext } from '../contract/registry.ts';
 import { type ObjectName, Written } from '../contract/stored-object.ts';
 import { storageKey } from '../stored/resource-key.ts';
-import { Companions } from '../transaction/companions.ts';
+import { AdditionalOperations } from '../transaction/additional-operations.ts';
+import { waitForEarlierWriter } from '../transaction/keyed-mutex.ts';
+import { rejectIfInvalid } from '../transaction/object-draft.ts';
 import { StateReader } from '../transaction/state-reader.ts';
-import { waitAsWriter } from '../transaction/turns.ts';
+import { rejectOversized } from './object-size.ts';
+import { groupResource, ownerText, type WriteDependencies } from './write-dependencies.ts';
 
 export type Decision =
   | { readonly kind: 'put'; readonly value: Uint8Array }
@@ -28,11 +36,11 @@ export interface GuardedWrite<T extends ApiObject> {
    * Decides what to do with the current object (undefined if there is none). May be called several times, at first on a
    * state that may be stale. A rejection is final only if it was decided on the latest state.
    */
-  decide(current: KeyValue | undefined, companions: Companions): Decision | Promise<Decision>;
+  decide(current: KeyValue | undefined, companions: AdditionalOperations): Decision | Promise<Decision>;
 }
 
 /** A write that keeps conflicting for this long is rejected. */
-const racesMs = 10_000;
+const conflictTimeoutMs = 10_000;
 /** The minimum number of attempts, however long they take. */
 const attemptsMin = 12;
 
@@ -41,21 +49,25 @@ const attemptsMin = 12;
  * conflicts it takes one round through the log. On a conflict, the transaction returns the latest state for the retry.
  */
 export async function guardedWrite<T extends ApiObject>(
-  parts: WriteParts,
+  dependencies: WriteDependencies,
   write: GuardedWrite<T>,
 ): Promise<Outcome<T>> {
-  const { store, turns, world } = parts;
+  const { store, locks, world } = dependencies;
   const key = storageKey(write.kind, write.name);
   const begunMs = world.clock.monotonicMs();
   using own = new DisposableStack();
-  let isInTurn = turns.isWanted(key);
-  const takeTurn = async (): Promise<void> =>
-    void own.defer(await turns.next(key, (before) => waitAsWriter(world.timers, before)));
-  if (isInTurn) await takeTurn();
+  let hasLock = locks.isLocked(key);
+  const acquireLock = async (): Promise<void> =>
+    void own.defer(await locks.next(key, (before) => waitForEarlierWriter(world.timers, before)));
+  if (hasLock) await acquireLock();
   let state = await firstState(store, write, key);
-  for (let attempt = 0; attempt < attemptsMin || world.clock.monotonicMs() - begunMs < racesMs; attempt += 1) {
+  for (
+    let attempt = 0;
+    attempt < attemptsMin || world.clock.monotonicMs() - begunMs < conflictTimeoutMs;
+    attempt += 1
+  ) {
     const reader = new StateReader(store, state.newest ? { kind: 'linearizable' } : { kind: 'local' });
-    const companions = companionsFor(parts, write, reader);
+    const companions = additionalOpsFor(dependencies, write, reader);
     let at: Revision | undefined;
     try {
       const verdict = await settle(write, state.current, companions);
@@ -66,16 +78,16 @@ export async function guardedWrite<T extends ApiObject>(
         if (state.current?.modRevision !== known || reader.used) continue;
       }
       if (verdict.kind === 'reject') throw verdict.error;
-      const done = await carryOut<T>(store, write, key, state.current, verdict, companions);
+      const done = await execute<T>(store, write, key, state.current, verdict, companions);
       if (done.kind !== 'conflict') {
         if (write.context.dryRun !== true) at = done.at;
         return done;
       }
       state = { current: done.current, newest: true };
-      if (isInTurn) continue;
-      isInTurn = true;
-      const others = turns.isWanted(key);
-      await takeTurn();
+      if (hasLock) continue;
+      hasLock = true;
+      const others = locks.isLocked(key);
+      await acquireLock();
       if (others) state = { current: await new StateReader(store, { kind: 'linearizable' }).get(key), newest: true };
     } finally {
       companions.settle(at);
@@ -84,8 +96,12 @@ export async function guardedWrite<T extends ApiObject>(
   throw objectModified(groupResource(write.kind), write.name.name);
 }
 
-function companionsFor({ world }: WriteParts, { name, uid }: AnyWrite, reader: StateReader): Companions {
-  return new Companions(reader, (below) => world.random.integer(below), ownerText(name, uid));
+function additionalOpsFor(
+  { world }: WriteDependencies,
+  { name, uid }: AnyWrite,
+  reader: StateReader,
+): AdditionalOperations {
+  return new AdditionalOperations(reader, (below) => world.random.integer(below), ownerText(name, uid));
 }
 
 /** A write of an object of any type. */
@@ -108,7 +124,11 @@ async function firstState(store: Store, write: AnyWrite, key: string): Promise<S
   return { current: await new StateReader(store, { kind: 'local' }).get(key), newest: false };
 }
 
-async function settle(write: AnyWrite, current: KeyValue | undefined, companions: Companions): Promise<Verdict> {
+async function settle(
+  write: AnyWrite,
+  current: KeyValue | undefined,
+  companions: AdditionalOperations,
+): Promise<Verdict> {
   try {
     return await write.decide(current, companions);
   } catch (error) {
@@ -117,20 +137,20 @@ async function settle(write: AnyWrite, current: KeyValue | undefined, companions
   }
 }
 
-async function carryOut<T extends ApiObject>(
+async function execute<T extends ApiObject>(
   store: Store,
   write: AnyWrite,
   key: string,
   current: KeyValue | undefined,
   decision: Decision,
-  companions: Companions,
+  companions: AdditionalOperations,
 ): Promise<Attempt<T>> {
   if (decision.kind === 'keep') {
     if (current === undefined) throw new Error(`cannot keep ${key}: the key does not exist`);
     return { kind: 'unchanged', written: new Written(current), at: current.modRevision };
   }
   const txn = transaction(write, key, current, decision, companions);
-  if (write.context.dryRun === true) return rehearse(store, txn, key, current, decision);
+  if (write.context.dryRun === true) return dryRun(store, txn, key, current, decision);
   if (decision.kind === 'put') write.context.beforeStoring?.(decision.value.length);
   const sent = store.txn(txn);
   companions.send();
@@ -145,7 +165,7 @@ function transaction(
   key: string,
   current: KeyValue | undefined,
   decision: Exclude<Decision, { kind: 'keep' }>,
-  companions: Companions,
+  companions: AdditionalOperations,
 ): TxnRequest {
   const unchanged: Compare =
     current === undefined
@@ -179,7 +199,7 @@ function isDeletionStep({ requester }: WriteContext, current: KeyValue | undefin
 }
 
 /** A dry run checks the conditions as they are now and stores nothing. */
-async function rehearse<T extends ApiObject>(
+async function dryRun<T extends ApiObject>(
   store: Store,
   txn: TxnRequest,
   key: string,
@@ -207,27 +227,27 @@ function outcome<T extends ApiObject>(
     return { kind: 'stored', written: new Written({ value: decision.value, modRevision: revision }), at: revision };
   if (current === undefined) throw new Error('cannot delete an object that does not exist');
   const { last } = decision;
-  const shown =
+  const result =
     last === undefined
       ? { value: current.value, modRevision: revision }
       : { value: last, modRevision: current.modRevision };
-  return { kind: 'deleted', written: new Written(shown), at: revision };
+  return { kind: 'deleted', written: new Written(result), at: revision };
 }
 
 /** The decision to store a draft. */
-export function storing(kind: Kind, draft: ApiObject): Decision {
+export function putDecision(kind: Kind, draft: ApiObject): Decision {
   return { kind: 'put', value: encodeObject(kind, draft) };
 }
 
 /** Like `storing`, for a client's object that may be large: yields before each half of the work. */
-export async function storingInSteps(
-  { steps }: Pick<WriteParts, 'steps'>,
+export async function putDecisionInSteps(
+  { steps }: Pick<WriteDependencies, 'steps'>,
   kind: Kind,
   draft: ApiObject,
   { sentBytes }: WriteContext,
 ): Promise<Decision> {
   await steps.next(sentBytes);
-  refuseOversized(draft, sentBytes);
+  rejectOversized(draft, sentBytes);
   const ordered = orderedObject(kind, draft);
   await steps.next(sentBytes);
   return { kind: 'put', value: encodeOrdered(ordered) };

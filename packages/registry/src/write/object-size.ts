@@ -1,24 +1,24 @@
 import { requestEntityTooLarge } from '@berth/api';
 import { requestLimits } from '@berth/store';
-import { largeBytes } from './large-steps.ts';
+import { largeBytes } from './large-object-scheduler.ts';
 
 /**
  * Rejects an object that cannot fit into a transaction, before the expensive encoding. The estimate is a lower bound;
  * the store checks the exact size.
  */
-export function refuseOversized(object: object, sentBytes: number | undefined): void {
-  refuseAbove(requestLimits.txnBytes, object, sentBytes);
+export function rejectOversized(object: object, sentBytes: number | undefined): void {
+  rejectAbove(requestLimits.txnBytes, object, sentBytes);
 }
 
 /**
  * Rejects, before the expensive validation, an object that defaulting has made larger than any request body. For
  * smaller objects, clients expect validation errors first.
  */
-export function refuseOvergrown(object: object, sentBytes: number | undefined): void {
-  refuseAbove(2 * requestLimits.txnBytes, object, sentBytes);
+export function rejectOversizedEarly(object: object, sentBytes: number | undefined): void {
+  rejectAbove(2 * requestLimits.txnBytes, object, sentBytes);
 }
 
-function refuseAbove(bytesMax: number, object: object, sentBytes: number | undefined): void {
+function rejectAbove(bytesMax: number, object: object, sentBytes: number | undefined): void {
   if (sentBytes === undefined || sentBytes <= largeBytes) return;
   if (textLeft(object, bytesMax) < 0) throw requestEntityTooLarge(requestLimits.txnBytes);
 }

@@ -1,5 +1,14 @@
+import {
+  ApiError,
+  applyJsonPatch,
+  applyMergePatch,
+  applyStrategicMergePatch,
+  badRequest,
+  type Message,
+  PatchError,
+  type PatchFault,
+} from '@berth/api';
 import type { ObjectPatch } from '../contract/registry.ts';
-import { ApiError, applyJsonPatch, applyMergePatch, applyStrategicMergePatch, badRequest, type Message, PatchError, type PatchFault } from '@berth/api';
 
 /** Returns the patched document without modifying the original. */
 export function applyPatch(message: Message<object>, { type, value }: ObjectPatch, document: object): unknown {
@@ -22,12 +31,12 @@ export function applyPatch(message: Message<object>, { type, value }: ObjectPatc
         return type satisfies never;
     }
   } catch (error) {
-    if (error instanceof PatchError) throw refusals[error.fault](error);
+    if (error instanceof PatchError) throw patchErrors[error.fault](error);
     throw error;
   }
 }
 
-const refusals: Readonly<Record<PatchFault, (error: PatchError) => ApiError>> = {
+const patchErrors: Readonly<Record<PatchFault, (error: PatchError) => ApiError>> = {
   malformed: ({ message }) => badRequest(`error decoding patch: ${message}`),
   inapplicable: ({ message }) => new ApiError('Invalid', `the patch cannot be applied to the object: ${message}`),
   'too-large': ({ message }) => new ApiError('RequestEntityTooLarge', message),

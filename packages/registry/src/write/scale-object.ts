@@ -12,19 +12,18 @@ import {
   type Stored,
   scaleMessage,
 } from '@berth/api';
-import type { WriteContext } from '../contract/registry.ts';
+import type { ApplyPatch, WriteContext } from '../contract/registry.ts';
 import type { ObjectName, StoredObject } from '../contract/stored-object.ts';
 import { decodeStored } from '../contract/stored-object.ts';
 import { type BodyKind, readValue, type Strictness } from '../versions/body-kind.ts';
-import { showOne } from '../versions/shown-objects.ts';
+import { convertOne } from '../versions/convert-objects.ts';
 import { mergeApplied } from './apply-object.ts';
-import type { ApplyPatch } from '../contract/registry.ts';
 import { changeObject, checkPreconditions } from './change-object.ts';
-import { groupResource, type WriteParts } from './write-parts.ts';
+import { groupResource, type WriteDependencies } from './write-dependencies.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
-const usualPlaces: ScalePlaces = { specReplicas: ['spec', 'replicas'], statusReplicas: ['status', 'replicas'] };
+const defaultScalePaths: ScalePlaces = { specReplicas: ['spec', 'replicas'], statusReplicas: ['status', 'replicas'] };
 
 const scaleName = { group: 'autoscaling', version: 'v1', kind: 'Scale' };
 
@@ -33,7 +32,7 @@ export const scaleKind: BodyKind<Scale> = { ...scaleName, message: scaleMessage 
 /** The `autoscaling/v1` Scale of any kind that has replicas. */
 export function scaleOf<T extends ApiObject>(kind: Kind<T>, object: Stored<T>): Scale {
   const { name, namespace, uid, resourceVersion, creationTimestamp } = object.metadata;
-  const { labelSelector, specReplicas, statusReplicas } = kind.scale ?? usualPlaces;
+  const { labelSelector, specReplicas, statusReplicas } = kind.scale ?? defaultScalePaths;
   const replicas = numberAt(object, specReplicas);
   const selector = kind.scale === undefined ? selectorText(object) : textAt(object, labelSelector ?? []);
   return {
@@ -84,14 +83,14 @@ function withValue(object: object, [name, ...rest]: readonly string[], value: un
 
 /** Sets the replica count to that of the Scale that `change` returns. */
 export function changeScale<T extends ApiObject>(
-  parts: WriteParts,
+  dependencies: WriteDependencies,
   kind: Kind<T>,
   name: ObjectName,
   change: (current: Scale) => Scale,
   context: WriteContext,
 ): Promise<Scale> {
   return writeScale(
-    parts,
+    dependencies,
     kind,
     name,
     (current) => scaled(kind, name, change(scaleOf(kind, current)), current, context),
@@ -101,33 +100,33 @@ export function changeScale<T extends ApiObject>(
 
 /** Applies only the replica count to the workload, so that ownership is tracked on the workload's own field. */
 export function applyScale(
-  parts: WriteParts,
+  dependencies: WriteDependencies,
   kind: Kind,
   name: ObjectName,
   patch: ApplyPatch,
   context: WriteContext,
 ): Promise<Scale> {
   const scale = readValue(scaleKind, patch.value, context);
-  const place = (kind.scale ?? usualPlaces).specReplicas;
+  const place = (kind.scale ?? defaultScalePaths).specReplicas;
   // Decoding drops a zero, which is a value to own like any other.
-  const replicas = valueAt(patch.value as object, usualPlaces.specReplicas) ?? undefined;
+  const replicas = valueAt(patch.value as object, defaultScalePaths.specReplicas) ?? undefined;
   const value = replicas === undefined ? {} : withValue({}, place, replicas);
   const make = (current: StoredObject): object => {
     checkScale(kind, name, scale, current, {});
-    const merged = mergeApplied(parts, kind, 'scale', { ...patch, value }, current) as object;
+    const merged = mergeApplied(dependencies, kind, 'scale', { ...patch, value }, current) as object;
     return withValue(merged, place, numberAt(merged, place));
   };
-  return writeScale(parts, kind, name, make, context);
+  return writeScale(dependencies, kind, name, make, context);
 }
 
 async function writeScale<T extends ApiObject>(
-  parts: WriteParts,
+  dependencies: WriteDependencies,
   kind: Kind<T>,
   name: ObjectName,
   make: (current: Stored<T> & StoredObject) => object,
   context: WriteContext,
 ): Promise<Scale> {
-  const outcome = await changeObject(parts, {
+  const outcome = await changeObject(dependencies, {
     kind,
     name,
     part: 'object',
@@ -142,12 +141,12 @@ async function writeScale<T extends ApiObject>(
     make,
   });
   if (outcome.kind === 'deleted') throw notFound(groupResource(kind), name.name);
-  return scaleOf(kind, decodeStored<T>(await showOne(kind, outcome.written)));
+  return scaleOf(kind, decodeStored<T>(await convertOne(kind, outcome.written)));
 }
 
 function scaled(kind: Kind, name: ObjectName, scale: Scale, current: StoredObject, context: Strictness): object {
   checkScale(kind, name, scale, current, context);
-  return withValue(current, (kind.scale ?? usualPlaces).specReplicas, scale.spec.replicas ?? 0);
+  return withValue(current, (kind.scale ?? defaultScalePaths).specReplicas, scale.spec.replicas ?? 0);
 }
 
 function checkScale(

@@ -1,6 +1,6 @@
 import type { Overload } from '../functions/declaration.ts';
 import { clauseTypes, formatClauses } from '../functions/format-text.ts';
-import type { FunctionDirectory } from '../functions/function-directory.ts';
+import type { FunctionTable } from '../functions/function-directory.ts';
 import { specialSignatures } from '../functions/operators.ts';
 import type { Call, Expression, Fold, ListItem, Literal, Select } from '../syntax/expression.ts';
 import { qualifiedName } from '../syntax/expression-reader.ts';
@@ -23,7 +23,7 @@ import { TypeBindings } from './type-bindings.ts';
 /** The declarations that an expression may reference. */
 export interface Vocabulary {
   readonly variables: Readonly<Record<string, CelType>>;
-  readonly functions: FunctionDirectory;
+  readonly functions: FunctionTable;
   /** The object types that it can construct, by name: `JSONPatch{op: "add"}`. */
   readonly objects?: (name: string) => MadeObject | undefined;
 }
@@ -34,7 +34,7 @@ export interface MadeObject {
   fieldFault(field: string, given: CelType): string | undefined;
 }
 
-export interface CallMeaning {
+export interface ResolvedCall {
   /** The overloads that match the argument types. There are several if a type is only known at run time. */
   readonly overloads: readonly Overload[];
   /** The arguments, with the receiver of a method first. */
@@ -45,7 +45,7 @@ export interface CheckedExpression {
   readonly text: string;
   readonly expression: Expression;
   readonly type: CelType;
-  readonly calls: ReadonlyMap<Expression, CallMeaning>;
+  readonly calls: ReadonlyMap<Expression, ResolvedCall>;
   /** Identifiers that refer to a type. */
   readonly typeNames: ReadonlyMap<Expression, CelType>;
   /** References to variables whose names contain dots. */
@@ -65,15 +65,13 @@ class ExpressionCheck {
   readonly #vocabulary: Vocabulary;
   readonly #bindings = new TypeBindings();
   readonly #types = new Map<Expression, CelType>();
-  readonly #calls = new Map<Expression, CallMeaning>();
+  readonly #calls = new Map<Expression, ResolvedCall>();
   readonly #typeNames = new Map<Expression, CelType>();
   readonly #dotted = new Map<Expression, string>();
   readonly #uses = new Set<string>();
   /** The variables of the enclosing macros, innermost last. */
   readonly #locals: (readonly [name: string, type: CelType])[] = [];
-  /**
-   * The items of a list, or the keys or values of a map. They must have one type, except in the arguments of `format`.
-   */
+  /** List items, map keys or map values. Each group must have one type, except in the arguments of `format`. */
   readonly #alike: (readonly Expression[])[] = [];
   #mixes = false;
 
@@ -221,7 +219,7 @@ class ExpressionCheck {
     if (special !== undefined) {
       const given = parts.map((part) => this.#check(part));
       const fitting = special.flatMap(([wanted, result]) => this.#resultOf(wanted, result, given) ?? []);
-      return this.#joined(fitting) ?? this.#refuse(at, name, given);
+      return this.#joined(fitting) ?? this.#reject(at, name, given);
     }
     // `sets.contains(…)` is a function with a dot in its name.
     const prefix = target === undefined ? undefined : qualifiedName(target);
@@ -248,7 +246,7 @@ class ExpressionCheck {
       if (found !== undefined) results.push(found);
       return found !== undefined;
     });
-    const result = this.#joined(results) ?? this.#refuse(call.at, name, given);
+    const result = this.#joined(results) ?? this.#reject(call.at, name, given);
     this.#calls.set(call, { overloads: fitting, parts });
     if (name === 'format') this.#checkFormat(call, parts);
     return result;
@@ -292,7 +290,7 @@ class ExpressionCheck {
     const type = this.#bindings.resolve(this.#check(range));
     if (fold === 'optional-map' || fold === 'optional-flat-map') {
       const value = this.#bindings.variable();
-      if (!this.#bindings.fits(type, optionalType(value))) this.#refuse(at, 'hasValue', [type]);
+      if (!this.#bindings.fits(type, optionalType(value))) this.#reject(at, 'hasValue', [type]);
       const result = this.#within([[first, this.#bindings.resolve(value)]], body);
       if (fold === 'optional-map') return optionalType(result);
       if (!this.#bindings.fits(result, optionalType(this.#bindings.variable())))
@@ -371,11 +369,11 @@ class ExpressionCheck {
   }
 
   #mismatch(at: number, wanted: CelType, found: CelType): ExpressionFault {
-    return this.#fault(at, `expected type '${this.#shown(wanted)}' but found '${this.#shown(found)}'`);
+    return this.#fault(at, `expected type '${this.#formatted(wanted)}' but found '${this.#formatted(found)}'`);
   }
 
-  #refuse(at: number, name: string, given: readonly CelType[]): never {
-    const types = given.map((type) => this.#shown(type)).join(', ');
+  #reject(at: number, name: string, given: readonly CelType[]): never {
+    const types = given.map((type) => this.#formatted(type)).join(', ');
     throw this.#fault(at, `found no matching overload for '${name}' applied to '(${types})'`);
   }
 
@@ -383,7 +381,7 @@ class ExpressionCheck {
     return this.#fault(at, `undeclared reference to '${name}' (in container '')`);
   }
 
-  #shown(type: CelType): string {
+  #formatted(type: CelType): string {
     return typeText(this.#bindings.resolve(type));
   }
 

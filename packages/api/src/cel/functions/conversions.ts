@@ -1,5 +1,5 @@
 import { type CelValue, Failure, type Timestamp, TypeName, typeNameOf } from '../value/cel-value.ts';
-import { durationText, parseDuration, parseTimestamp, timestampAt, timestampText } from '../value/moment-text.ts';
+import { durationText, parseDuration, parseTimestamp, timestampAt, timestampText } from '../value/time-text.ts';
 import { a, any, bool, bytes, double, duration, fn, int, type Overload, text, timestamp, uint } from './declaration.ts';
 import { checkedInt, checkedUint } from './operators.ts';
 

@@ -11,7 +11,7 @@ import {
   typeNameOf,
   Uint,
 } from '../value/cel-value.ts';
-import { durationText, timestampText } from '../value/moment-text.ts';
+import { durationText, timestampText } from '../value/time-text.ts';
 import { doubleText } from './conversions.ts';
 
 export type Verb = 's' | 'd' | 'f' | 'e' | 'b' | 'x' | 'X' | 'o';

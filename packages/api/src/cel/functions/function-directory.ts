@@ -12,10 +12,10 @@ import { textFunctions } from './text-functions.ts';
 import { timeFunctions } from './time-functions.ts';
 import { urlFunctions } from './url-functions.ts';
 
-export type FunctionDirectory = ReadonlyMap<string, readonly Overload[]>;
+export type FunctionTable = ReadonlyMap<string, readonly Overload[]>;
 
 /** Groups overloads by name. If several match, the first one is used. */
-export function functionDirectory(...lists: readonly (readonly Overload[])[]): FunctionDirectory {
+export function functionDirectory(...lists: readonly (readonly Overload[])[]): FunctionTable {
   const directory = new Map<string, Overload[]>();
   for (const overload of lists.flat()) {
     const known = directory.get(overload.name);
@@ -41,4 +41,4 @@ export const standardFunctions: readonly Overload[] = [
   ...formatFunctions,
 ];
 
-export const standardDirectory: FunctionDirectory = functionDirectory(standardFunctions);
+export const standardFunctionTable: FunctionTable = functionDirectory(standardFunctions);

@@ -63,10 +63,10 @@ function flat(items: ListValue, depth: bigint): CelValue[] {
 }
 
 function slice(items: ListValue, from: bigint, to: bigint): CelValue {
-  const refuse = (why: string): Failure => new Failure(`cannot slice(${from}, ${to}), ${why}`);
-  if (from < 0n || to < 0n) return refuse('negative indexes not supported');
-  if (from > to) return refuse('start index must be less than or equal to end index');
-  if (to > items.size) return refuse(`list is length ${items.size}`);
+  const reject = (why: string): Failure => new Failure(`cannot slice(${from}, ${to}), ${why}`);
+  if (from < 0n || to < 0n) return reject('negative indexes not supported');
+  if (from > to) return reject('start index must be less than or equal to end index');
+  if (to > items.size) return reject(`list is length ${items.size}`);
   return new PlainList([...items].slice(Number(from), Number(to)));
 }
 

@@ -1,4 +1,4 @@
-import { base64Fault } from '../../schema/base64.ts';
+import { base64Error } from '../../schema/base64.ts';
 import {
   checkDns1035Label,
   checkDnsLabel,
@@ -62,7 +62,7 @@ const formats: ReadonlyMap<string, FormatValue> = new Map(
         },
       ],
       ['uuid', 70, like(uuid, 'does not match the UUID format')],
-      ['byte', 84, (value) => (value === '' || base64Fault(value) !== undefined ? 'invalid base64' : undefined)],
+      ['byte', 84, (value) => (value === '' || base64Error(value) !== undefined ? 'invalid base64' : undefined)],
       ['date', 71, (value) => (isDate(value) ? undefined : 'invalid date')],
       ['datetime', 71, (value) => (parseTime(value) === undefined ? 'invalid datetime' : undefined)],
     ] satisfies readonly (readonly [string, number, (text: string) => string | undefined])[]

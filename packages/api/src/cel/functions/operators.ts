@@ -1,6 +1,6 @@
 import { boolType, type CelType } from '../check/cel-type.ts';
 import { type CelValue, Duration, Failure, type Timestamp, Uint } from '../value/cel-value.ts';
-import { timestampAt } from '../value/moment-text.ts';
+import { timestampAt } from '../value/time-text.ts';
 import { compareValues, equality, equalValues, joinLists } from '../value/value-order.ts';
 import {
   a,

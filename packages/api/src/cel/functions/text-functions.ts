@@ -3,7 +3,7 @@ import { fn, int, listOf, method, type Overload, text } from './declaration.ts';
 import { formatText } from './format-text.ts';
 
 /** The maximum length of a result. Without it, a short expression could exhaust memory. */
-const madeTextMax: number = 16 * 1024 * 1024;
+const resultLengthMax: number = 16 * 1024 * 1024;
 
 const textList = listOf(text).type;
 const wholeCount = (count: bigint): number => (count < 0n ? Infinity : Number(count));
@@ -52,8 +52,8 @@ function split(whole: string, separator: string, count: number): CelValue {
 function replace(whole: string, old: string, next: string, count: number): CelValue {
   const parts = old === '' ? ['', ...whole, ''] : whole.split(old);
   const replaced = Math.min(parts.length - 1, count);
-  if (whole.length + replaced * next.length > madeTextMax)
-    return new Failure(`replace: the result would be longer than ${madeTextMax} characters`);
+  if (whole.length + replaced * next.length > resultLengthMax)
+    return new Failure(`replace: the result would be longer than ${resultLengthMax} characters`);
   const head = parts.slice(0, replaced + 1).join(next);
   return [head, ...parts.slice(replaced + 1)].join(old);
 }

@@ -35,17 +35,17 @@ const shape = /^(?:([a-zA-Z][a-zA-Z0-9+.-]*):)?(?:\/\/((?:[^/?@]*@)?)([^/?]*))?(
 const hostShape = /^(?:\[[0-9a-f:.]+(?:%25[^\]]+)?\]|(?:[^\s:[\]^`{}|\\#%]|%25|%[89a-f][0-9a-f])*)(?::[0-9]*)?$/i;
 
 export function parseUrl(written: string): UrlValue | Failure {
-  const refuse = (why: string): Failure =>
+  const reject = (why: string): Failure =>
     new Failure(`URL parse error during conversion from string: parse ${JSON.stringify(written)}: ${why}`);
-  if (written === '') return refuse('empty url');
+  if (written === '') return reject('empty url');
   // biome-ignore lint/suspicious/noControlCharactersInRegex: these characters are rejected
-  if (/[\x00-\x1f\x7f]/.test(written)) return refuse('net/url: invalid control character in URL');
+  if (/[\x00-\x1f\x7f]/.test(written)) return reject('net/url: invalid control character in URL');
   const [, scheme = '', user = '', host, rest = '', asked = ''] = shape.exec(written) ?? [];
   const hasPath = rest.startsWith('/') || written === '*';
-  if (scheme === '' && !hasPath && host === undefined) return refuse('invalid URI for request');
-  if (host !== undefined && !hostShape.test(host)) return refuse(`invalid host ${JSON.stringify(host)}`);
+  if (scheme === '' && !hasPath && host === undefined) return reject('invalid URI for request');
+  if (host !== undefined && !hostShape.test(host)) return reject(`invalid host ${JSON.stringify(host)}`);
   const badEscape = /%(?![0-9a-fA-F]{2}).{0,2}/s.exec(hasPath ? user + rest : user)?.[0];
-  if (badEscape !== undefined) return refuse(`invalid URL escape ${JSON.stringify(badEscape)}`);
+  if (badEscape !== undefined) return reject(`invalid URL escape ${JSON.stringify(badEscape)}`);
   const path = hasPath ? withoutFragment(rest) : '';
   const query = rest.includes('#') ? '' : withoutFragment(asked);
   return new UrlValue({ scheme: scheme.toLowerCase(), host: decodedHost(host ?? ''), path, query, written });

@@ -14,11 +14,11 @@ import {
 } from './call-estimate.ts';
 
 /**
- The schema location of a value. `made`: computed by the expression. `lost`: a location that the schema does not declare.
-
- As in Kubernetes, a child of a computed value, and a type name, are assumed to be as large as `self`. That is not a
- true bound, but published definitions rely on it, and evaluation has its own limit.
-/
+ * The schema location of a value. `made`: computed by the expression. `lost`: not declared in the schema.
+ *
+ * As in Kubernetes, a child of a computed value, and a type name, are assumed to be as large as `self`. That is not a
+ * true bound, but published definitions rely on it, and evaluation has its own limit.
+ */
 type Place = DataType | 'made' | 'lost';
 
 /** The static estimate for a subexpression. */
@@ -110,8 +110,8 @@ class CostEstimator {
       case '_||_':
         return { cost, size: one };
       case '_?_:_': {
-        const dearest = Math.max(...others.map((branch) => branch.cost));
-        return { cost: first.cost + dearest, size: union(sizes(others)), itemSize: itemSizeOf(others) };
+        const costliest = Math.max(...others.map((branch) => branch.cost));
+        return { cost: first.cost + costliest, size: union(sizes(others)), itemSize: itemSizeOf(others) };
       }
       case '_[_]': {
         if (this.#checked.typeOf(expressions[0] ?? call).kind === 'optional') return this.#at(call, 'made', cost + 1);

@@ -49,10 +49,10 @@ export function enter(run: Run, container: CelValue, key: CelValue, optional: bo
   if (isOptional) return found === undefined ? Optional.none : found instanceof Optional ? found : new Optional(found);
   if (found !== undefined) return found;
   return new Failure(
-    container instanceof ListValue ? `index out of bounds: ${shown(key)}` : `no such key: ${shown(key)}`,
+    container instanceof ListValue ? `index out of bounds: ${formatted(key)}` : `no such key: ${formatted(key)}`,
   );
 }
 
-function shown(key: CelValue): string {
+function formatted(key: CelValue): string {
   return typeof key === 'object' ? 'value' : String(key);
 }

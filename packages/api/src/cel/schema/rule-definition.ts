@@ -59,9 +59,9 @@ class DefinitionCheck {
     const root: Place = { schema, data: undefined, isRoot: true, isRuled: false, count: 1 };
     this.#visit(root);
     if (this.#cost <= estimatedRulesCostMax) return;
-    const dearest = [...this.#costs].filter(([, cost]) => cost >= estimatedRulesCostMax / 100);
-    dearest.sort(([, left], [, right]) => right - left);
-    this.#blamed = new Set(dearest.slice(0, blamedMax).map(([rule]) => rule));
+    const costliest = [...this.#costs].filter(([, cost]) => cost >= estimatedRulesCostMax / 100);
+    costliest.sort(([, left], [, right]) => right - left);
+    this.#blamed = new Set(costliest.slice(0, blamedMax).map(([rule]) => rule));
     this.#visit(root);
     const what = 'x-kubernetes-validations estimated rule cost total for entire OpenAPIv3 schema';
     this.#faults.forbidden('', costText(what, this.#cost, estimatedRulesCostMax));
@@ -115,7 +115,11 @@ class DefinitionCheck {
     }
     if (this.#isMalformed(rule, place.schema)) return;
     if (data === undefined) {
-      this.#faults.invalid('rule', rule.rule, 'the schema does not specify a type for this value, so a rule cannot access it');
+      this.#faults.invalid(
+        'rule',
+        rule.rule,
+        'the schema does not specify a type for this value, so a rule cannot access it',
+      );
       return;
     }
     const { isTransition, message, program } = ruleProgram(rule, place.schema, data);
@@ -165,6 +169,6 @@ class DefinitionCheck {
 
 function costText(what: string, cost: number, max: number): string {
   const factor = cost / max;
-  const shown = factor > 100 ? 'more than 100x' : `${factor.toFixed(factor < 1.5 ? 6 : 1)}x`;
-  return `${what} exceeds budget by factor of ${shown} (try simplifying the rule, or adding maxItems, maxProperties, and maxLength where arrays, maps, and strings are declared)`;
+  const formatted = factor > 100 ? 'more than 100x' : `${factor.toFixed(factor < 1.5 ? 6 : 1)}x`;
+  return `${what} exceeds budget by factor of ${formatted} (try simplifying the rule, or adding maxItems, maxProperties, and maxLength where arrays, maps, and strings are declared)`;
 }

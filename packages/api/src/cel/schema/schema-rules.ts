@@ -11,7 +11,7 @@ import { expressionName, schemaType } from './schema-type.ts';
 /** The cost budget for all rules on one object, as in Kubernetes. */
 export const rulesCostMax = 10_000_000;
 /** A longer result of `messageExpression` is not used. */
-const madeMessageMax: number = 5 * 1024;
+const messageLengthMax: number = 5 * 1024;
 
 /** The rules of a schema and its descendants. */
 interface RuleNode {
@@ -74,7 +74,7 @@ function ruleNode(rules: RuleSchema, schema: RuleSchema, data: DataType | undefi
 }
 
 /** Lazily determines whether a value is unchanged. */
-type Sameness = () => boolean;
+type UnchangedCheck = () => boolean;
 
 class RuleRun {
   readonly #faults: FaultList;
@@ -95,7 +95,7 @@ class RuleRun {
   }
 
   /** A value without an old value counts as unchanged if its nearest correlated ancestor is, which `outer` reports. */
-  #visit(node: RuleNode, value: unknown, before: unknown, outer: Sameness): void {
+  #visit(node: RuleNode, value: unknown, before: unknown, outer: UnchangedCheck): void {
     if (value === undefined || value === null || this.#left < 0) return;
     const isSame = before === undefined ? outer : (): boolean => isUnchanged(node.schema, value, before);
     if (node.rules.length > 0) this.#rules(node, value, before ?? undefined, isSame);
@@ -116,14 +116,19 @@ class RuleRun {
   }
 
   /** Only items of keyed lists have old values. */
-  #items({ items, schema }: RuleNode, value: readonly unknown[], before: readonly unknown[], isSame: Sameness): void {
+  #items(
+    { items, schema }: RuleNode,
+    value: readonly unknown[],
+    before: readonly unknown[],
+    isSame: UnchangedCheck,
+  ): void {
     if (items === undefined) return;
     const earlier = earlierItems(schema, before);
     for (const [index, item] of value.entries())
       this.#faults.within(index, () => this.#visit(items, item, earlier(item), isSame));
   }
 
-  #rules(node: RuleNode, value: unknown, before: unknown, isSame: Sameness): void {
+  #rules(node: RuleNode, value: unknown, before: unknown, isSame: UnchangedCheck): void {
     const self = jsonValue(value, node.data);
     const oldSelf = before === undefined ? undefined : jsonValue(before, node.data);
     for (const program of node.rules) {
@@ -140,7 +145,7 @@ class RuleRun {
     { schema }: RuleNode,
     value: unknown,
     variables: Readonly<Record<string, CelValue>>,
-    isSame: Sameness,
+    isSame: UnchangedCheck,
   ): void {
     const type = schema.type ?? '';
     if ('fault' in program) {
@@ -172,13 +177,13 @@ class RuleRun {
     if (this.#left < 0) return;
     // Ratcheting: an existing error in an unchanged value is only a warning.
     if (!isTransition && isSame()) this.#warnings.push(detail);
-    else this.#tell(rule.reason, path, value, detail);
+    else this.#report(rule.reason, path, value, detail);
   }
 
   #made(outcome: { readonly value: CelValue; readonly cost: number }, type: string): string | undefined {
     if (!this.#spend(outcome.cost, type)) return undefined;
     const text = typeof outcome.value === 'string' ? outcome.value.trim() : '';
-    return text === '' || text.includes('\n') || text.length > madeMessageMax ? undefined : text;
+    return text === '' || text.includes('\n') || text.length > messageLengthMax ? undefined : text;
   }
 
   /** Charges the cost, and returns whether the budget covered it. */
@@ -193,7 +198,7 @@ class RuleRun {
     return false;
   }
 
-  #tell(reason: string | undefined, path: readonly string[], value: unknown, detail: string): void {
+  #report(reason: string | undefined, path: readonly string[], value: unknown, detail: string): void {
     const [last = '', ...outer] = path.toReversed();
     for (const step of outer.toReversed()) this.#faults.enter(step);
     switch (reason) {

@@ -28,10 +28,10 @@ const intMax = 2n ** 63n - 1n;
 
 /** Throws an `ExpressionFault` with the position of the error. */
 export function readExpression(text: string): Expression {
-  return new ExpressionReader(text).whole();
+  return new ExpressionParser(text).whole();
 }
 
-class ExpressionReader {
+class ExpressionParser {
   readonly #tokens: TokenReader;
   #now: Token;
   #depth = 0;
@@ -39,10 +39,7 @@ class ExpressionReader {
   constructor(text: string) {
     this.#tokens = new TokenReader(text);
     if (text.length > expressionLengthMax)
-      throw this.#tokens.fault(
-        0,
-        `expression is ${text.length} characters long, the limit is ${expressionLengthMax}`,
-      );
+      throw this.#tokens.fault(0, `expression is ${text.length} characters long, the limit is ${expressionLengthMax}`);
     this.#now = this.#tokens.next();
   }
 

@@ -1,9 +1,9 @@
-import { base64Decode, base64Encode, base64Fault } from '../../schema/base64.ts';
+import { base64Decode, base64Encode, base64Error } from '../../schema/base64.ts';
 import { deepEqual } from '../../schema/deep-equal.ts';
 import { int64Of, isInteger, isNumeric } from '../../schema/int64.ts';
 import type { DataType } from '../check/data-type.ts';
 import { type CelValue, Duration, Failure, ListValue, MapValue, Timestamp, typeNameOf, Uint } from './cel-value.ts';
-import { durationText, parseTimestamp, parseWordedDuration, timestampText } from './moment-text.ts';
+import { durationText, parseTimestamp, parseWordedDuration, timestampText } from './time-text.ts';
 import { allEqual, equality, identityText } from './value-order.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -63,7 +63,7 @@ function textValue(text: string, { isDate, type: { kind } }: DataType): CelValue
   switch (kind) {
     case 'bytes': {
       const standard = text.replaceAll('-', '+').replaceAll('_', '/');
-      return base64Fault(standard) === undefined ? base64Decode(standard) : new Failure(`invalid base64: ${text}`);
+      return base64Error(standard) === undefined ? base64Decode(standard) : new Failure(`invalid base64: ${text}`);
     }
     case 'timestamp':
       return timeValue(isDate === true ? `${text}T00:00:00Z` : text) ?? new Failure(`invalid time: ${text}`);

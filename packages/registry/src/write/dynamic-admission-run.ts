@@ -1,19 +1,19 @@
 import type { DynamicAdmission, Inquiry } from '../admission/dynamic-admission.ts';
 import type { StoredBytes } from '../contract/stored-object.ts';
-import { type AskedChange, ObjectSubject } from './admission-subject.ts';
 import type { ObjectDraft } from '../transaction/object-draft.ts';
+import { ObjectSubject, type RequestedChange } from './admission-subject.ts';
 
 /** Runs the built-in preparation and mutating steps; returns the same draft or a new one. */
-type GoOver = (draft: ObjectDraft) => Promise<ObjectDraft>;
+type RunBuiltInSteps = (draft: ObjectDraft) => Promise<ObjectDraft>;
 
 /** Runs the admission webhooks and policies for one write. */
-export class Hearing {
+export class DynamicAdmissionRun {
   readonly #inquiry: Inquiry | undefined;
-  readonly #asked: AskedChange;
+  readonly #requested: RequestedChange;
 
-  constructor(admission: DynamicAdmission | undefined, asked: AskedChange) {
-    this.#inquiry = admission?.inquiry(asked.kind, asked.operation, asked.subresource);
-    this.#asked = asked;
+  constructor(admission: DynamicAdmission | undefined, requested: RequestedChange) {
+    this.#inquiry = admission?.inquiry(requested.kind, requested.operation, requested.subresource);
+    this.#requested = requested;
   }
 
   /** Whether an object may be changed before it is validated. */
@@ -22,26 +22,30 @@ export class Hearing {
   }
 
   /** Runs the mutating phase. The built-in steps run again after each mutation, so that no change bypasses them. */
-  async mutate(draft: ObjectDraft, before: StoredBytes | undefined, goOver: GoOver): Promise<ObjectDraft> {
+  async mutate(
+    draft: ObjectDraft,
+    before: StoredBytes | undefined,
+    runBuiltInSteps: RunBuiltInSteps,
+  ): Promise<ObjectDraft> {
     if (this.#inquiry === undefined || !this.mutates) return draft;
-    const subject = new ObjectSubject(this.#asked, before, draft);
+    const subject = new ObjectSubject(this.#requested, before, draft);
     const again = await this.#inquiry.mutate(subject);
     if (again === undefined) return draft;
-    const once = await goOver(subject.draft ?? draft);
+    const once = await runBuiltInSteps(subject.draft ?? draft);
     subject.draft = once;
     await again();
-    return subject.draft === once ? once : await goOver(subject.draft);
+    return subject.draft === once ? once : await runBuiltInSteps(subject.draft);
   }
 
   /** Runs the validating phase, and rejects if the write is denied. */
   async validate(draft: ObjectDraft, before: StoredBytes | undefined): Promise<void> {
-    await this.#inquiry?.validate(new ObjectSubject(this.#asked, before, draft));
+    await this.#inquiry?.validate(new ObjectSubject(this.#requested, before, draft));
   }
 
   /** Runs both phases for a deletion. */
-  async confirmDeletion(before: StoredBytes): Promise<void> {
+  async admitDeletion(before: StoredBytes): Promise<void> {
     if (this.#inquiry === undefined) return;
-    const subject = new ObjectSubject(this.#asked, before, undefined);
+    const subject = new ObjectSubject(this.#requested, before, undefined);
     await this.#inquiry.mutate(subject);
     await this.#inquiry.validate(subject);
   }

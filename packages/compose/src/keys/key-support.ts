@@ -1,4 +1,4 @@
-import { type ComposeValue, type MapValue, shown } from '../document/compose-value.ts';
+import { type ComposeValue, describeValue, type MapValue } from '../document/compose-value.ts';
 import type { Problems } from '../document/problems.ts';
 
 /**
@@ -12,18 +12,18 @@ export type KeyFact =
 
 export type KeyTable = Readonly<Record<string, KeyFact>>;
 
-export function served(text: string, members?: KeyTable): KeyFact {
+export function supported(text: string, members?: KeyTable): KeyFact {
   return { fate: 'served', text, ...(members === undefined ? {} : { below: members }) };
 }
 
 /** The key behaves as the Compose specification says, so the manual needs no note. */
-export const asSpecified: KeyFact = served('');
+export const asSpecified: KeyFact = supported('');
 
-export function withoutEffect(text: string): KeyFact {
+export function ignored(text: string): KeyFact {
   return { fate: 'without effect', text };
 }
 
-export function refused(text: string): KeyFact {
+export function unsupported(text: string): KeyFact {
   return { fate: 'refused', text };
 }
 
@@ -35,10 +35,10 @@ export function checkKeys(value: MapValue, table: KeyTable, problems: Problems):
   for (const [name, member] of value.entries) {
     if (name.startsWith('x-')) continue;
     const fact = Object.hasOwn(table, name) ? table[name] : table['*'];
-    if (fact === undefined) problems.refuse(member.at, `unknown key${suggestion(name, table)}`);
+    if (fact === undefined) problems.error(member.at, `unknown key${suggestion(name, table)}`);
     else if (fact.fate === 'served') checkBelow(member, fact.below, problems);
-    else if (!asksForNothing(member)) {
-      if (fact.fate === 'refused') problems.refuse(member.at, `not supported: ${fact.text}`);
+    else if (!isEmptyOrFalse(member)) {
+      if (fact.fate === 'refused') problems.error(member.at, `not supported: ${fact.text}`);
       else problems.warn(member.at, `ignored: ${fact.text}`);
     }
   }
@@ -49,14 +49,14 @@ function checkBelow(member: ComposeValue, table: KeyTable | undefined, problems:
   if (member.kind === 'map') checkKeys(member, table, problems);
   else if (member.kind === 'list') for (const item of member.items) checkBelow(item, table, problems);
   else if (member.kind === 'text' && member.text !== '') {
-    problems.refuse(
+    problems.error(
       member.at,
-      `expected a map with ${Object.keys(table).slice(0, 3).join(', ')} …, got ${shown(member)}`,
+      `expected a map with ${Object.keys(table).slice(0, 3).join(', ')} …, got ${describeValue(member)}`,
     );
   }
 }
 
-function asksForNothing(value: ComposeValue): boolean {
+function isEmptyOrFalse(value: ComposeValue): boolean {
   switch (value.kind) {
     case 'nothing':
       return true;

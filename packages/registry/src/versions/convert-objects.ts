@@ -6,7 +6,7 @@ import { decodeStored } from '../contract/stored-object.ts';
  * Stored bytes are immutable, so each value is converted once per version. An entry is garbage-collected with its
  * bytes.
  */
-const shownByValue = new WeakMap<Uint8Array, WeakMap<Kind, Uint8Array>>();
+const convertedByValue = new WeakMap<Uint8Array, WeakMap<Kind, Uint8Array>>();
 
 /**
  * Converts stored objects to the version of `kind`, keeping their order. Objects that need no conversion keep their
@@ -15,35 +15,35 @@ const shownByValue = new WeakMap<Uint8Array, WeakMap<Kind, Uint8Array>>();
 export async function showAll<B extends StoredBytes>(kind: Kind, items: readonly B[]): Promise<readonly B[]> {
   const { conversion } = kind;
   if (conversion === undefined || items.length === 0) return items;
-  if (conversion.ask !== undefined) await askFor(kind, conversion, items);
-  return items.map((item) => shown(kind, conversion, item));
+  if (conversion.callWebhook !== undefined) await callWebhook(kind, conversion, items);
+  return items.map((item) => converted(kind, conversion, item));
 }
 
-export async function showOne<B extends StoredBytes>(kind: Kind, item: B): Promise<B> {
+export async function convertOne<B extends StoredBytes>(kind: Kind, item: B): Promise<B> {
   const [one] = await showAll(kind, [item]);
   return one ?? item;
 }
 
 /** Converts synchronously; undefined if a conversion webhook must be called. */
-export function showNow<B extends StoredBytes>(kind: Kind, item: B): B | undefined {
+export function convertNow<B extends StoredBytes>(kind: Kind, item: B): B | undefined {
   const { conversion } = kind;
   if (conversion === undefined) return item;
-  const mustAsk = conversion.ask !== undefined && known(kind, item) === undefined && isForeign(kind, item);
-  return mustAsk ? undefined : shown(kind, conversion, item);
+  const mustAsk = conversion.callWebhook !== undefined && known(kind, item) === undefined && isForeign(kind, item);
+  return mustAsk ? undefined : converted(kind, conversion, item);
 }
 
-function shown<B extends StoredBytes>(kind: Kind, conversion: KindConversion, item: B): B {
-  const value = known(kind, item) ?? keep(kind, item, conversion.show(decodeStored(item)));
+function converted<B extends StoredBytes>(kind: Kind, conversion: KindConversion, item: B): B {
+  const value = known(kind, item) ?? keep(kind, item, conversion.toServed(decodeStored(item)));
   return value === item.value ? item : { ...item, value };
 }
 
-async function askFor(kind: Kind, conversion: KindConversion, items: readonly StoredBytes[]): Promise<void> {
+async function callWebhook(kind: Kind, conversion: KindConversion, items: readonly StoredBytes[]): Promise<void> {
   const foreign = items.filter((item) => known(kind, item) === undefined && isForeign(kind, item));
   for (const batch of batchesOf(foreign)) {
-    const answers = await conversion.ask?.(batch.map(decodeStored), kind.apiVersion);
-    for (const [index, answer] of (answers ?? []).entries()) {
+    const apiErrors = await conversion.callWebhook?.(batch.map(decodeStored), kind.apiVersion);
+    for (const [index, answer] of (apiErrors ?? []).entries()) {
       const item = batch[index];
-      if (item !== undefined) keep(kind, item, conversion.show(answer));
+      if (item !== undefined) keep(kind, item, conversion.toServed(answer));
     }
   }
 }
@@ -70,13 +70,13 @@ function isForeign(kind: Kind, item: StoredBytes): boolean {
 }
 
 function known(kind: Kind, { value }: StoredBytes): Uint8Array | undefined {
-  return shownByValue.get(value)?.get(kind);
+  return convertedByValue.get(value)?.get(kind);
 }
 
 function keep(kind: Kind, item: StoredBytes, object: ApiObject): Uint8Array {
   const value = object === decodeStored(item) ? item.value : encodeObject(kind, object);
-  const versions = shownByValue.get(item.value) ?? new WeakMap<Kind, Uint8Array>();
+  const versions = convertedByValue.get(item.value) ?? new WeakMap<Kind, Uint8Array>();
   versions.set(kind, value);
-  shownByValue.set(item.value, versions);
+  convertedByValue.set(item.value, versions);
   return value;
 }

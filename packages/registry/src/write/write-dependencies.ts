@@ -4,20 +4,20 @@ import type { World } from '@berth/world';
 import type { Admission } from '../admission/admission.ts';
 import type { DynamicAdmission } from '../admission/dynamic-admission.ts';
 import type { ObjectName } from '../contract/stored-object.ts';
-import type { LargeSteps } from './large-steps.ts';
-import type { Turns } from '../transaction/turns.ts';
+import type { KeyedMutex } from '../transaction/keyed-mutex.ts';
+import type { LargeObjectScheduler } from './large-object-scheduler.ts';
 
 /** The dependencies of every write. */
-export interface WriteParts {
+export interface WriteDependencies {
   readonly store: Store;
   readonly world: World;
   readonly admission: Admission;
   /** Absent if webhooks and policies are skipped. */
   readonly dynamicAdmission?: DynamicAdmission | undefined;
   /** Yields between the steps of large client objects. */
-  readonly steps: LargeSteps;
+  readonly steps: LargeObjectScheduler;
   /** Serializes writers that conflicted on one key, so that they do not keep invalidating each other's reads. */
-  readonly turns: Turns;
+  readonly locks: KeyedMutex;
 }
 
 /** The group and resource, as errors name them. */

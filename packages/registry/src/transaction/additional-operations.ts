@@ -5,7 +5,7 @@ import type { StateReader } from './state-reader.ts';
 /**
  * The operations and conditions that a write adds to its transaction, e.g. allocations and a check of the namespace.
  */
-export class Companions {
+export class AdditionalOperations {
   readonly reader: StateReader;
   /** Returns a random integer in [0, below). */
   readonly integer: (below: number) => number;

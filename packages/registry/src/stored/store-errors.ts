@@ -15,10 +15,10 @@ const retryAfterSeconds = 1;
  * The API error for each store error. Quorum loss has no `Retry-After`: kubectl would silently retry ten times, and the
  * user would not see the cause.
  */
-const answers: Readonly<Record<StoreErrorCode, (error: StoreError, doing: Doing) => ApiError>> = {
-  unavailable: ({ message }, doing) =>
+const apiErrors: Readonly<Record<StoreErrorCode, (error: StoreError, operation: StoreOperation) => ApiError>> = {
+  unavailable: ({ message }, operation) =>
     serviceUnavailable(
-      doing === 'write'
+      operation === 'write'
         ? `no quorum: ${message}; nothing was applied`
         : `no quorum: ${message}; use ?consistency=stale to read this server's last known state`,
     ),
@@ -35,11 +35,11 @@ const answers: Readonly<Record<StoreErrorCode, (error: StoreError, doing: Doing)
   closed: () => serviceUnavailable('the server is shutting down', retryAfterSeconds),
 };
 
-export type Doing = 'read' | 'write';
+export type StoreOperation = 'read' | 'write';
 
 /** Converts any error to an `ApiError`: store errors by the table above, and unknown errors as internal errors. */
-export function toApiError(error: unknown, doing: Doing): ApiError {
+export function toApiError(error: unknown, operation: StoreOperation): ApiError {
   if (error instanceof ApiError) return error;
-  if (error instanceof StoreError) return answers[error.code](error, doing);
+  if (error instanceof StoreError) return apiErrors[error.code](error, operation);
   return internalError('an unexpected error; see the server log for details', error);
 }

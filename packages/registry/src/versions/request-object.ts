@@ -12,7 +12,7 @@ import {
   validateVersion,
 } from '@berth/api';
 import type { WriteContext } from '../contract/registry.ts';
-import { type ObjectDraft, refuse } from '../transaction/object-draft.ts';
+import { type ObjectDraft, rejectIfInvalid } from '../transaction/object-draft.ts';
 
 /**
  * Decodes a parsed body into a draft in the storage version, with defaults applied. Unknown fields are dropped,
@@ -28,9 +28,9 @@ export async function draftOf(
   const sent = ownDraft(kind, value, context);
   const { conversion } = kind;
   if (conversion === undefined || isStored(kind)) return sent;
-  refuse(kind, sent, validateVersion(kind, sent, before));
+  rejectIfInvalid(kind, sent, validateVersion(kind, sent, before));
   const { stored } = conversion;
-  const [answer = sent] = (await conversion.ask?.([sent], stored.apiVersion)) ?? [];
+  const [answer = sent] = (await conversion.callWebhook?.([sent], stored.apiVersion)) ?? [];
   return ownDraft(stored, conversion.store(answer), { ...context, fieldValidation: 'Ignore' });
 }
 
@@ -47,7 +47,7 @@ export function ownStatus(kind: Kind, value: unknown, { fieldValidation }: Write
 function ownDraft(kind: Kind, value: unknown, context: WriteContext): ObjectDraft {
   const { object, problems } = decodeObject(kind, value);
   checkFieldProblems(problems, context, (all) =>
-    context.isPatched === true ? unfitPatch(kind, all) : strictDecodingError(kind, all),
+    context.isPatched === true ? invalidPatch(kind, all) : strictDecodingError(kind, all),
   );
   applyObjectDefaults(kind, object);
   return object as ObjectDraft;
@@ -60,16 +60,16 @@ function ownDraft(kind: Kind, value: unknown, context: WriteContext): ObjectDraf
 export function checkFieldProblems(
   unknown: readonly string[],
   { fieldValidation, repeatedKeys, warn }: Pick<WriteContext, 'fieldValidation' | 'repeatedKeys' | 'warn'>,
-  refusal: (problems: readonly string[]) => ApiError,
+  rejection: (problems: readonly string[]) => ApiError,
 ): void {
   if (unknown.length === 0 && repeatedKeys === undefined) return;
   if (fieldValidation === 'Strict')
-    throw refusal(repeatedKeys === undefined ? unknown : [repeatedKeys.together, ...unknown]);
+    throw rejection(repeatedKeys === undefined ? unknown : [repeatedKeys.together, ...unknown]);
   if (fieldValidation === 'Warn') for (const problem of [...(repeatedKeys?.each ?? []), ...unknown]) warn?.(problem);
 }
 
 /** The 422 error for a patch that adds unknown fields. */
-function unfitPatch({ kind }: Kind, problems: readonly string[]): ApiError {
+function invalidPatch({ kind }: Kind, problems: readonly string[]): ApiError {
   const faults = new FaultList();
   faults.unfit('patch', `strict decoding error: ${problems.join(', ')}`);
   return invalid({ group: '', kind }, '', faults.faults);

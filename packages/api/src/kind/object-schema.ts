@@ -4,7 +4,7 @@ import type { FaultList } from '../errors/fault-list.ts';
 import { canonicalOrder } from '../schema/canonical-order.ts';
 import { applyDefaults } from '../schema/defaulting.ts';
 import { validateFields } from '../schema/field-validation.ts';
-import { type WarningList, warnOfFields } from '../schema/field-warnings.ts';
+import { collectFieldWarnings, type WarningList } from '../schema/field-warnings.ts';
 import { checkImmutableFields } from '../schema/immutability.ts';
 import type { Message } from '../schema/message.ts';
 import type { OpenApiSchema, SchemaCollection } from '../schema/openapi-schema.ts';
@@ -14,7 +14,7 @@ import { type Decoded, structuralDecode } from '../schema/structural-decode.ts';
  * How objects of a kind are decoded, defaulted, validated and encoded. Built-in kinds follow their message; custom
  * resources follow the schema of their definition.
  */
-export interface ObjectForm {
+export interface ObjectSchema {
   /** Parses untrusted JSON into a fresh object. */
   decode(body: unknown): Decoded<object>;
   /** Applies defaults in place. Idempotent. */
@@ -24,7 +24,7 @@ export interface ObjectForm {
   /** The same for metadata and status alone. */
   checkStatus(object: object, old: object, faults: FaultList): void;
   /** Finds the type errors in an applied object that `decode` does not detect. */
-  checkApplied?(object: object): AppliedFaults;
+  checkApplied?(object: object): ApplyTypeErrors;
   warn(object: object, warnings: WarningList): void;
   /** A copy in the order of stored bytes: `kind`, `apiVersion`, `metadata` first. */
   ordered(object: object): object;
@@ -34,7 +34,7 @@ export interface ObjectForm {
   refer(schemas: SchemaCollection): { readonly name: string; readonly reference: OpenApiSchema };
 }
 
-export interface AppliedFaults {
+export interface ApplyTypeErrors {
   /** Messages with the paths of fields that cannot be merged. */
   readonly unmergeable: readonly string[];
   /** Nulls in fields that do not allow them. */
@@ -42,7 +42,7 @@ export interface AppliedFaults {
 }
 
 /** The implementation for built-in kinds. */
-export function messageForm(message: Message<object>): ObjectForm {
+export function builtInSchema(message: Message<object>): ObjectSchema {
   return {
     decode: (body) => structuralDecode(message, body),
     applyDefaults: (object) => applyDefaults(message, object),
@@ -59,7 +59,7 @@ export function messageForm(message: Message<object>): ObjectForm {
           faults.within(name, () => validateFields(type.message, value as object, faults));
       }
     },
-    warn: (object, warnings) => warnOfFields(message, object, warnings),
+    warn: (object, warnings) => collectFieldWarnings(message, object, warnings),
     ordered: (object) => canonicalOrder(message, object),
     get mergeType() {
       return mergeTypeOf(message);

@@ -1,5 +1,5 @@
 import { FaultList } from '../errors/fault-list.ts';
-import type { AppliedFaults } from '../kind/object-form.ts';
+import type { ApplyTypeErrors } from '../kind/object-schema.ts';
 import { isJsonObject, type JsonObject } from '../patch/patch-error.ts';
 import { type CustomSchema, fieldOf } from './custom-schema.ts';
 import { checkType } from './value-validation.ts';
@@ -8,10 +8,10 @@ import { checkType } from './value-validation.ts';
  * Finds type errors in an applied object. Kubernetes merges null like any value and rejects the result, unless a
  * default replaces it. A value of any other wrong type cannot be merged at all.
  */
-export function appliedFaults(
+export function applyTypeErrors(
   schema: CustomSchema,
   { apiVersion: _, kind: _kind, metadata: _metadata, ...fields }: JsonObject,
-): AppliedFaults {
+): ApplyTypeErrors {
   const walk: Walk = { types: new FaultList(), nulls: new FaultList() };
   visitFields(walk, schema, fields);
   return {

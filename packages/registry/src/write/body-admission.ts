@@ -2,10 +2,10 @@ import { badRequest, mergeTypeOf } from '@berth/api';
 import type { AdmissionSubject } from '../admission/dynamic-admission.ts';
 import type { ConnectRequest } from '../contract/registry.ts';
 import { type BodyKind, readValue } from '../versions/body-kind.ts';
-import { type AskedChange, attributesOf } from './admission-subject.ts';
-import type { WriteParts } from './write-parts.ts';
+import { attributesOf, type RequestedChange } from './admission-subject.ts';
+import type { WriteDependencies } from './write-dependencies.ts';
 
-type Asked = Omit<AskedChange, 'form'>;
+type Requested = Omit<RequestedChange, 'form'>;
 
 interface Body {
   readonly apiVersion: string;
@@ -13,11 +13,14 @@ interface Body {
 }
 
 /** Runs dynamic admission for a request that cannot be mutated, and rejects if it is denied. */
-export async function confirmRequest({ dynamicAdmission }: WriteParts, request: ConnectRequest & Asked): Promise<void> {
-  const { posted, ...asked } = request;
-  const inquiry = dynamicAdmission?.inquiry(asked.kind, asked.operation, asked.subresource);
+export async function admitRequest(
+  { dynamicAdmission }: WriteDependencies,
+  request: ConnectRequest & Requested,
+): Promise<void> {
+  const { posted, ...requested } = request;
+  const inquiry = dynamicAdmission?.inquiry(requested.kind, requested.operation, requested.subresource);
   if (inquiry === undefined) return;
-  const subject = subjectOf(asked, () => posted);
+  const subject = subjectOf(requested, () => posted);
   await inquiry.mutate(subject);
   await inquiry.validate(subject);
 }
@@ -27,16 +30,16 @@ export async function confirmRequest({ dynamicAdmission }: WriteParts, request: 
  * is denied.
  */
 export async function admittedBody<T extends Body>(
-  { dynamicAdmission }: WriteParts,
-  asked: Asked,
+  { dynamicAdmission }: WriteDependencies,
+  requested: Requested,
   kind: BodyKind<T>,
   posted: T,
 ): Promise<T> {
-  const inquiry = dynamicAdmission?.inquiry(asked.kind, asked.operation, asked.subresource);
+  const inquiry = dynamicAdmission?.inquiry(requested.kind, requested.operation, requested.subresource);
   if (inquiry === undefined) return posted;
   let body = posted;
   const subject: AdmissionSubject = {
-    ...subjectOf(asked, () => body),
+    ...subjectOf(requested, () => body),
     mergeType: mergeTypeOf(kind.message),
     async replace(_version, changed) {
       body = { ...readValue(kind, changed, {}), kind: posted.kind, apiVersion: posted.apiVersion };
@@ -54,13 +57,13 @@ export function checkPodName(body: 'binding' | 'eviction', named: string | undef
     throw badRequest(`the name of the ${body} (${named}) does not match the name of the pod on the URL (${pod})`);
 }
 
-function subjectOf(asked: Asked, current: () => Body): AdmissionSubject {
+function subjectOf(requested: Requested, current: () => Body): AdmissionSubject {
   const { apiVersion, kind } = current();
   const [version = '', group = ''] = apiVersion.split('/').toReversed();
   return {
-    ...asked,
-    attributes: async (shownIn) => ({
-      ...attributesOf(asked, shownIn, { object: { ...current() }, oldObject: null }),
+    ...requested,
+    attributes: async (targetKind) => ({
+      ...attributesOf(requested, targetKind, { object: { ...current() }, oldObject: null }),
       kind: { group, version, kind },
     }),
   };

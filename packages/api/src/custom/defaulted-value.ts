@@ -6,22 +6,22 @@ import { prunedDefault } from './pruned-value.ts';
  * Applies the schema's defaults, and removes nulls that it does not allow. Unchanged values keep their identity, so
  * that reading stored objects copies nothing.
  */
-export function completedValue(schema: CustomSchema | undefined, value: unknown): unknown {
+export function defaultedValue(schema: CustomSchema | undefined, value: unknown): unknown {
   if (schema === undefined) return value;
-  if (Array.isArray(value)) return completedItems(schema.items, value);
-  return isJsonObject(value) ? completedFields(schema, value) : value;
+  if (Array.isArray(value)) return defaultedItems(schema.items, value);
+  return isJsonObject(value) ? defaultedFields(schema, value) : value;
 }
 
-function completedItems(schema: CustomSchema | undefined, items: readonly unknown[]): readonly unknown[] {
+function defaultedItems(schema: CustomSchema | undefined, items: readonly unknown[]): readonly unknown[] {
   if (schema === undefined) return items;
   const next = items.map((item) => {
     const given = isBareNull(schema, item) ? (defaultOf(schema) ?? null) : item;
-    return completedValue(schema, given);
+    return defaultedValue(schema, given);
   });
   return next.every((item, index) => item === items[index]) ? items : next;
 }
 
-function completedFields(schema: CustomSchema, object: JsonObject): JsonObject {
+function defaultedFields(schema: CustomSchema, object: JsonObject): JsonObject {
   let next: Record<string, unknown> | undefined;
   const change = (): Record<string, unknown> => {
     next ??= { ...object };
@@ -37,7 +37,7 @@ function completedFields(schema: CustomSchema, object: JsonObject): JsonObject {
     const part = fieldOf(schema, name);
     if (part === undefined) continue;
     const value = isBareNull(part, given) ? defaultOf(part) : given;
-    const completed = completedValue(part, value);
+    const completed = defaultedValue(part, value);
     if (completed === undefined) delete change()[name];
     else if (completed !== given) change()[name] = completed;
   }

@@ -4,7 +4,7 @@ import type { World } from '@berth/world';
 export const largeBytes: number = 64 * 1024;
 
 /** Processes large objects at one step per event loop iteration, so that other work can run between the steps. */
-export class LargeSteps {
+export class LargeObjectScheduler {
   readonly #timers: World['timers'];
   #last: Promise<void> = Promise.resolve();
 
@@ -15,7 +15,7 @@ export class LargeSteps {
   /** Resolves when the next step for an object of this size may run; immediately for a small object. */
   async next(bytes: number | undefined): Promise<void> {
     if (bytes === undefined || bytes <= largeBytes) return;
-    this.#last = this.#last.then(() => this.#comeRound());
+    this.#last = this.#last.then(() => this.#yieldToEventLoop());
     await this.#last;
   }
 
@@ -29,7 +29,7 @@ export class LargeSteps {
   }
 
   /** Sleeps twice: a timer set before a long step has expired by its end, and would fire before any I/O is polled. */
-  async #comeRound(): Promise<void> {
+  async #yieldToEventLoop(): Promise<void> {
     await this.#timers.sleep(0);
     await this.#timers.sleep(0);
   }

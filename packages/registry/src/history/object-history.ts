@@ -1,32 +1,32 @@
-import { type KeyValue, type Revision, type Store, StoreError } from '@berth/store';
-import type { Past } from '../contract/history.ts';
 import { type ApiObject, type Kind, notFound } from '@berth/api';
+import { type KeyValue, type Revision, type Store, StoreError } from '@berth/store';
 import type { World } from '@berth/world';
+import type { Past } from '../contract/history.ts';
 import type { KindDirectory } from '../contract/kind-directory.ts';
 import { type ObjectName, Written } from '../contract/stored-object.ts';
 import { storageKey } from '../stored/resource-key.ts';
-import { toApiError } from '../stored/store-failure.ts';
+import { toApiError } from '../stored/store-errors.ts';
 import { causeChain } from './cause-chain.ts';
+import { readChanges } from './change-history.ts';
 import { findMoment, oldestMoment } from './moment.ts';
-import { pastChanges } from './past-changes.ts';
 
-export function openPast(store: Store, world: World, kinds: KindDirectory): Past {
+export function openHistory(store: Store, world: World, kinds: KindDirectory): Past {
   return {
-    moment: (text, fresh) => refusing(() => findMoment(store, text, fresh, world.clock.wallMs())),
-    oldest: (notBefore) => refusing(() => oldestMoment(store, notBefore)),
+    moment: (text, fresh) => withApiErrors(() => findMoment(store, text, fresh, world.clock.wallMs())),
+    oldest: (notBefore) => withApiErrors(() => oldestMoment(store, notBefore)),
     read: <T extends ApiObject>(kind: Kind<T>, name: ObjectName, at: Revision) =>
-      refusing(async () => {
+      withApiErrors(async () => {
         const found = await valueAt(store, storageKey(kind, name), at);
         if (found === undefined) throw missing(kind, name);
         return new Written<T>(found);
       }),
-    changes: (request) => refusing(() => pastChanges(store, request)),
+    changes: (request) => withApiErrors(() => readChanges(store, request)),
     causes: (kind, name, bounds) =>
-      refusing(async () => {
+      withApiErrors(async () => {
         const search = { ...bounds, from: storageKey(kind, name), limit: 1 };
-        let found = await pastChanges(store, search);
+        let found = await readChanges(store, search);
         while (found.changes.length === 0 && found.before !== undefined)
-          found = await pastChanges(store, { ...search, before: found.before });
+          found = await readChanges(store, { ...search, before: found.before });
         const [last] = found.changes;
         if (last === undefined) throw missing(kind, name);
         return await causeChain(store, kinds, last);
@@ -38,7 +38,7 @@ function missing({ group, plural }: Kind, { name }: ObjectName): Error {
   return notFound({ group, resource: plural }, name);
 }
 
-async function refusing<R>(run: () => Promise<R>): Promise<R> {
+async function withApiErrors<R>(run: () => Promise<R>): Promise<R> {
   try {
     return await run();
   } catch (error) {

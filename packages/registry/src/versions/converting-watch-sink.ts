@@ -1,12 +1,12 @@
 import type { Kind } from '@berth/api';
 import type { KeyValue, Revision, StoreEvent, WatchEnd, WatchSink } from '@berth/store';
-import { showAll, showNow } from './shown-objects.ts';
+import { convertNow, showAll } from './convert-objects.ts';
 
 /** The maximum number of events that wait for conversion. Beyond it, the watcher counts as too slow. */
 const waitingMax = 10_000;
 
 /** Caches converted events, so that all watchers of one version share them. */
-const shownByEvent = new WeakMap<StoreEvent, WeakMap<Kind, StoreEvent>>();
+const convertedByEvent = new WeakMap<StoreEvent, WeakMap<Kind, StoreEvent>>();
 
 /**
  * Converts store events for a watcher of a version other than the storage version. Order is preserved: while a
@@ -27,14 +27,14 @@ export class ShownEvents implements WatchSink {
   events(events: readonly StoreEvent[], revision: Revision): boolean {
     if (this.#isOver) return false;
     if (this.#waiting === 0) {
-      const shown = events.map((event) => shownNow(this.#kind, event));
-      if (shown.every((event) => event !== undefined)) return this.#sink.events(shown, revision);
+      const converted = events.map((event) => convertEventNow(this.#kind, event));
+      if (converted.every((event) => event !== undefined)) return this.#sink.events(converted, revision);
     }
     if (this.#waiting + events.length > waitingMax) return false;
     this.#afterwards(events.length, async () => {
       await showAll(this.#kind, events.flatMap(valuesOf));
-      const shown = events.map((event) => shownNow(this.#kind, event) ?? event);
-      if (!this.#sink.events(shown, revision)) this.#finish({ kind: 'slow' });
+      const converted = events.map((event) => convertEventNow(this.#kind, event) ?? event);
+      if (!this.#sink.events(converted, revision)) this.#finish({ kind: 'slow' });
     });
     return true;
   }
@@ -78,21 +78,21 @@ function valuesOf(event: StoreEvent): readonly KeyValue[] {
 }
 
 /** Undefined if a conversion webhook must be called first. */
-function shownNow(kind: Kind, event: StoreEvent): StoreEvent | undefined {
-  const known = shownByEvent.get(event)?.get(kind);
+function convertEventNow(kind: Kind, event: StoreEvent): StoreEvent | undefined {
+  const known = convertedByEvent.get(event)?.get(kind);
   if (known !== undefined) return known;
-  const shown = convert(kind, event);
-  if (shown === undefined) return undefined;
-  const versions = shownByEvent.get(event) ?? new WeakMap<Kind, StoreEvent>();
-  versions.set(kind, shown);
-  shownByEvent.set(event, versions);
-  return shown;
+  const converted = convert(kind, event);
+  if (converted === undefined) return undefined;
+  const versions = convertedByEvent.get(event) ?? new WeakMap<Kind, StoreEvent>();
+  versions.set(kind, converted);
+  convertedByEvent.set(event, versions);
+  return converted;
 }
 
 function convert(kind: Kind, event: StoreEvent): StoreEvent | undefined {
-  const previous = event.previous === undefined ? undefined : showNow(kind, event.previous);
+  const previous = event.previous === undefined ? undefined : convertNow(kind, event.previous);
   if (event.previous !== undefined && previous === undefined) return undefined;
   if (event.kind === 'delete') return { ...event, previous };
-  const kv = showNow(kind, event.kv);
+  const kv = convertNow(kind, event.kv);
   return kv === undefined ? undefined : { ...event, kv, previous };
 }

@@ -2,15 +2,15 @@ import { deepEqual, fieldsBeside, formatTime, type Kind, managedFieldsAfterUpdat
 import type { WriteContext } from '../contract/registry.ts';
 import type { StoredObject } from '../contract/stored-object.ts';
 import type { ObjectDraft } from '../transaction/object-draft.ts';
-import type { WriteParts } from './write-parts.ts';
+import type { WriteDependencies } from './write-dependencies.ts';
 
 /**
  * Updates the managedFields of a draft. The context's field manager takes ownership of the fields it changes; writers
  * without one, such as controllers, take none. Called before admission, so fields that the server or a webhook adds
  * have no owner.
  */
-export function noteOwners(
-  { world }: WriteParts,
+export function updateManagedFields(
+  { world }: WriteDependencies,
   kind: Kind,
   draft: ObjectDraft,
   before: StoredObject | undefined,

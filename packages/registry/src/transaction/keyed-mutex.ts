@@ -1,10 +1,10 @@
 import type { Timers } from '@berth/world';
 
 /** A FIFO mutex per name. */
-export class Turns {
+export class KeyedMutex {
   readonly #last = new Map<string, Promise<void>>();
 
-  isWanted(name: string): boolean {
+  isLocked(name: string): boolean {
     return this.#last.has(name);
   }
 
@@ -22,14 +22,14 @@ export class Turns {
 }
 
 /** A writer that holds the lock for longer, e.g. because of a slow webhook, no longer blocks the others. */
-const turnMs = 1_000;
+const lockTimeoutMs = 1_000;
 /** A pause between writers, so that other servers get a chance. Otherwise the leader's writers would always win. */
 const pauseMs = 5;
 
 /** How writers of one object wait for each other. */
-export async function waitAsWriter(timers: Timers, before: Promise<void>): Promise<void> {
-  const patience = Promise.withResolvers<void>();
-  using _limit = timers.after(turnMs, patience.resolve);
-  await Promise.race([before, patience.promise]);
+export async function waitForEarlierWriter(timers: Timers, before: Promise<void>): Promise<void> {
+  const timeout = Promise.withResolvers<void>();
+  using _limit = timers.after(lockTimeoutMs, timeout.resolve);
+  await Promise.race([before, timeout.promise]);
   await timers.sleep(pauseMs);
 }

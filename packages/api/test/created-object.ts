@@ -11,7 +11,7 @@ import {
 } from '@berth/api';
 
 /** A new object as the server would create it from a body. */
-export function madeObject<T extends ApiObject>(kind: Kind<T>, body: object): T {
+export function createdObject<T extends ApiObject>(kind: Kind<T>, body: object): T {
   const { object, problems } = decodeObject(kind, body);
   if (problems.length > 0) throw new Error(`the test's own body is wrong: ${problems.join(', ')}`);
   applyObjectDefaults(kind, object);
@@ -20,8 +20,8 @@ export function madeObject<T extends ApiObject>(kind: Kind<T>, body: object): T 
 }
 
 /** The validation errors of a new object, as strings. */
-export function createFaults<T extends ApiObject>(kind: Kind<T>, body: object): readonly string[] {
-  return validateCreate(kind, madeObject(kind, body)).map(faultText);
+export function createErrors<T extends ApiObject>(kind: Kind<T>, body: object): readonly string[] {
+  return validateCreate(kind, createdObject(kind, body)).map(faultText);
 }
 
 /** The object that an update would store, and its validation errors. */

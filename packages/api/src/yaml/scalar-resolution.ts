@@ -1,21 +1,21 @@
 import { int64Of } from '../schema/int64.ts';
 
 /** The value that a plain scalar resolves to. */
-export type Meaning = string | number | bigint | boolean | null;
+export type ScalarValue = string | number | bigint | boolean | null;
 
-const words: ReadonlyMap<string, Meaning> = new Map<string, Meaning>([
-  ...['', '~', 'null', 'Null', 'NULL'].map((word): [string, Meaning] => [word, null]),
-  ...['y', 'Y', 'yes', 'Yes', 'YES', 'true', 'True', 'TRUE', 'on', 'On', 'ON'].map((word): [string, Meaning] => [
+const words: ReadonlyMap<string, ScalarValue> = new Map<string, ScalarValue>([
+  ...['', '~', 'null', 'Null', 'NULL'].map((word): [string, ScalarValue] => [word, null]),
+  ...['y', 'Y', 'yes', 'Yes', 'YES', 'true', 'True', 'TRUE', 'on', 'On', 'ON'].map((word): [string, ScalarValue] => [
     word,
     true,
   ]),
-  ...['n', 'N', 'no', 'No', 'NO', 'false', 'False', 'FALSE', 'off', 'Off', 'OFF'].map((word): [string, Meaning] => [
+  ...['n', 'N', 'no', 'No', 'NO', 'false', 'False', 'FALSE', 'off', 'Off', 'OFF'].map((word): [string, ScalarValue] => [
     word,
     false,
   ]),
-  ...['.inf', '.Inf', '.INF', '+.inf', '+.Inf', '+.INF'].map((word): [string, Meaning] => [word, Infinity]),
-  ...['-.inf', '-.Inf', '-.INF'].map((word): [string, Meaning] => [word, -Infinity]),
-  ...['.nan', '.NaN', '.NAN'].map((word): [string, Meaning] => [word, Number.NaN]),
+  ...['.inf', '.Inf', '.INF', '+.inf', '+.Inf', '+.INF'].map((word): [string, ScalarValue] => [word, Infinity]),
+  ...['-.inf', '-.Inf', '-.INF'].map((word): [string, ScalarValue] => [word, -Infinity]),
+  ...['.nan', '.NaN', '.NAN'].map((word): [string, ScalarValue] => [word, Number.NaN]),
 ]);
 
 const beginsNumber = /^[-+.0-9]/;
@@ -26,7 +26,7 @@ const decimal = /^[-+]?(?:\.[0-9]+|[0-9]+(?:\.[0-9]*)?)(?:[eE][-+]?[0-9]+)?$/;
  * Kubernetes uses YAML 1.1 without dates and times, plus the `0o17` of 1.2: `yes` is true and `0777` is 511, while
  * `12:30` and `.` are strings.
  */
-export function plainMeaning(text: string): Meaning {
+export function resolveScalar(text: string): ScalarValue {
   if (text.length <= 5) {
     const word = words.get(text);
     if (word !== undefined) return word;
@@ -45,7 +45,7 @@ export function plainMeaning(text: string): Meaning {
 const digitsMax = 66;
 
 /** `literal` is in JavaScript syntax. A number that is too large to represent stays a string. */
-function wholeNumber(literal: string, sign: string | undefined, text: string): Meaning {
+function wholeNumber(literal: string, sign: string | undefined, text: string): ScalarValue {
   const number = Number(literal);
   if (number > Number.MAX_SAFE_INTEGER && literal.length <= digitsMax)
     return int64Of(sign === '-' ? -BigInt(literal) : BigInt(literal));

@@ -1,10 +1,10 @@
 import type { ResourceQuota, Stored } from '@berth/api';
 import { type Operation, prefixRange } from '@berth/store';
 import { nextKey } from '../stored/resource-key.ts';
-import type { Companions } from '../transaction/companions.ts';
+import type { AdditionalOperations } from '../transaction/additional-operations.ts';
 
 /** The expected state of a quota once all pending writes have been committed. */
-export interface Foreseen {
+export interface ExpectedQuota {
   readonly quota: Stored<ResourceQuota>;
   /** The store's version of the quota's key at that point. */
   readonly version: number;
@@ -16,7 +16,7 @@ export interface Chain {
   readonly key: string;
   readonly length: number;
   /** By storage key. */
-  readonly quotas: ReadonlyMap<string, Foreseen>;
+  readonly quotas: ReadonlyMap<string, ExpectedQuota>;
 }
 
 const noBytes = new Uint8Array(0);
@@ -25,7 +25,7 @@ const noBytes = new Uint8Array(0);
  * Tracks the quota usage of writes that were sent but are not committed yet, so that a write need not wait for earlier
  * ones to reach disk. Each write is conditional on the earlier ones, and is retried if one of them failed.
  */
-export class QuotasUnderWay {
+export class PendingQuotaUsage {
   readonly #chains = new Map<string, Chain>();
   readonly #writes = new Map<string, Set<Promise<void>>>();
 
@@ -39,7 +39,7 @@ export class QuotasUnderWay {
   }
 
   /** Appends a write to the chain on which it was admitted. It is counted from when it is sent until it settles. */
-  add(namespace: string, ahead: Chain | undefined, changed: Chain['quotas'], companions: Companions): void {
+  add(namespace: string, ahead: Chain | undefined, changed: Chain['quotas'], companions: AdditionalOperations): void {
     const { key, length, quotas } = ahead ?? newChain(namespace, companions);
     companions.suppose({ key, target: 'version', is: '=', version: length });
     companions.also({ kind: 'put', key, value: noBytes });
@@ -73,7 +73,7 @@ function prefixOf(namespace: string): string {
  * The first write of a chain deletes the previous chain's key. It uses two ranges, because a transaction may not put a
  * key that it deletes.
  */
-function newChain(namespace: string, companions: Companions): Chain {
+function newChain(namespace: string, companions: AdditionalOperations): Chain {
   const { from, to } = prefixRange(prefixOf(namespace));
   const key = `${from}${companions.integer(2 ** 32)}`;
   companions.also({ kind: 'delete', from, to: key }, { kind: 'delete', from: nextKey(key), to });

@@ -1,8 +1,17 @@
-import type { PastChange, PastChangesRequest, PastChanges } from '../contract/history.ts';
-import { boundedRange, gapAt, inRange, revision, type Store, StoreError, type StoreEvent, type Transaction } from '@berth/store';
+import {
+  boundedRange,
+  gapAt,
+  inRange,
+  revision,
+  type Store,
+  StoreError,
+  type StoreEvent,
+  type Transaction,
+} from '@berth/store';
+import type { HistoryChanges, HistoryRequest, PastChange } from '../contract/history.ts';
 import { parseCause } from './cause.ts';
 import { keyOf } from './cause-chain.ts';
-import { present } from './moment.ts';
+import { currentRevision } from './moment.ts';
 
 /** The maximum number and size of transactions read at once. A single transaction may be larger. */
 const blockTransactions = 256;
@@ -23,7 +32,7 @@ interface Search {
  * Returns the change history of a key range. Each version of a key points to the previous one, so a single key needs no
  * scan, unless it has been deleted or changes from before its creation are wanted.
  */
-export async function pastChanges(store: Store, request: PastChangesRequest): Promise<PastChanges> {
+export async function readChanges(store: Store, request: HistoryRequest): Promise<HistoryChanges> {
   const range = boundedRange(request);
   const isSingle = request.to === undefined;
   const reader = new BackwardReader(store);
@@ -58,7 +67,7 @@ export async function pastChanges(store: Store, request: PastChangesRequest): Pr
 async function wantedChanges(
   { cause, revision: at, wallMs }: Transaction,
   events: readonly StoreEvent[],
-  { by, wants }: PastChangesRequest,
+  { by, wants }: HistoryRequest,
 ): Promise<readonly PastChange[]> {
   if (by !== undefined && parseCause(cause).kind !== by) return [];
   const wanted: PastChange[] = [];
@@ -69,8 +78,8 @@ async function wantedChanges(
   return wanted;
 }
 
-async function beginning(store: Store, { before, fresh, from, to }: PastChangesRequest): Promise<Search> {
-  const newest = await present(store, fresh);
+async function beginning(store: Store, { before, fresh, from, to }: HistoryRequest): Promise<Search> {
+  const newest = await currentRevision(store, fresh);
   if (before !== undefined) return { upTo: Math.min(newest, before - 1), isNext: false };
   if (to !== undefined) return { upTo: newest, isNext: false };
   const { kvs } = await store.range({ from, consistency: { kind: 'atLeast', revision: newest } });
