@@ -40,20 +40,20 @@ const emptyByType: Readonly<Record<FieldType['kind'], unknown>> = {
   message: {},
 };
 
-const refused = unsupportedFields();
+const unsupportedList = unsupportedFields();
 
-function faultsWith({ message, field }: (typeof refused)[number]): readonly string[] {
+function faultsWith({ message, field }: (typeof unsupportedList)[number]): readonly string[] {
   const faults = new FaultList();
   validateFields(message, { [field.name]: emptyByType[field.type.kind] }, faults);
   return faults.faults.map(faultText).filter((text) => text.startsWith(`${field.name}: Forbidden`));
 }
 
 describe('an unsupported field', () => {
-  test.each(rejected.filter(({ message }) => message.union !== true))('$name may ask for nothing', (one) => {
+  test.each(unsupportedList.filter(({ message }) => message.union !== true))('$name may ask for nothing', (one) => {
     expect(faultsWith(one)).toEqual([]);
   });
 
-  test.each(rejected.filter(({ message }) => message.union === true))(
+  test.each(unsupportedList.filter(({ message }) => message.union === true))(
     '$name is rejected even if it is empty, because it selects a union member',
     (one) => {
       expect(faultsWith(one)).toHaveLength(1);

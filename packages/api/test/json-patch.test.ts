@@ -108,7 +108,7 @@ test.each<[string, unknown, unknown, string]>([
   ['a path without a slash', { a: 1 }, [{ op: 'remove', path: 'a' }], 'inapplicable'],
   ['a lone tilde', { a: 1 }, [{ op: 'remove', path: '/~a' }], 'inapplicable'],
   ['an object instead of a list', {}, { op: 'add', path: '/a', value: 1 }, 'malformed'],
-  ['a text in the list', {}, ['add'], 'malformed'],
+  ['a string in the list', {}, ['add'], 'malformed'],
   ['__proto__ in a path', {}, [{ op: 'add', path: '/__proto__/admin', value: true }], 'malformed'],
   ['too many operations', {}, Array.from({ length: 10_001 }, () => ({ op: 'test', path: '', value: {} })), 'too-large'],
 ])('%s is rejected', (_title, document, patch, fault) => {

@@ -64,14 +64,14 @@ test('strict decoding errors use the wording of Kubernetes', () => {
 
 test.each<[string, Kind, unknown, string, string]>([
   [
-    'a text for a number',
+    'a string for a number',
     deployment,
     { spec: { replicas: 'three' } },
     'spec.replicas',
     'json: cannot unmarshal string into Go struct field DeploymentSpec.spec.replicas of type int32',
   ],
   [
-    'a number for a text',
+    'a number for a string',
     pod,
     containerWith({ env: [{ name: 'A', value: 5 }] }),
     'spec.containers[0].env[0].value',
@@ -85,7 +85,7 @@ test.each<[string, Kind, unknown, string, string]>([
     'json: cannot unmarshal object into Go struct field PodSpec.spec.containers of type []v1.Container',
   ],
   [
-    'a text for an object',
+    'a string for an object',
     pod,
     { spec: 'web' },
     'spec',
@@ -106,14 +106,14 @@ test.each<[string, Kind, unknown, string, string]>([
     'json: cannot unmarshal number into Go struct field ObjectMeta.metadata.labels[a] of type string',
   ],
   [
-    'a text for a flag',
+    'a string for a boolean',
     pod,
     podWith({ hostNetwork: 'yes' }),
     'spec.hostNetwork',
     'json: cannot unmarshal string into Go struct field PodSpec.spec.hostNetwork of type bool',
   ],
   [
-    'a fraction for a whole number',
+    'a fraction for an integer',
     deployment,
     { spec: { replicas: 1.5 } },
     'spec.replicas',

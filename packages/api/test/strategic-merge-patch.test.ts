@@ -166,7 +166,7 @@ test.each<[string, unknown, string]>([
     { spec: { containers: [{ image: 'x' }] } },
     'does not contain declared merge key: name',
   ],
-  ['an element that is no object', { spec: { containers: ['x'] } }, 'elements of containers must be objects'],
+  ['an element that is not an object', { spec: { containers: ['x'] } }, 'elements of containers must be objects'],
   ['an unknown directive', { spec: { $patch: 'explode' } }, 'unknown patch type'],
   [
     'merging a list as a whole',
@@ -178,7 +178,7 @@ test.each<[string, unknown, string]>([
     { spec: { '$setElementOrder/containers': [{ name: 'b' }], containers: [{ name: 'a' }] } },
     "doesn't match $setElementOrder",
   ],
-  ['an order that is no list', { spec: { '$setElementOrder/containers': 1 } }, 'must be a list'],
+  ['an order that is not a list', { spec: { '$setElementOrder/containers': 1 } }, 'must be a list'],
   ['keys to retain that lack one', { spec: { $retainKeys: [], hostname: 'x' } }, '$retainKeys must list every field'],
   ['__proto__', JSON.parse('{"metadata":{"labels":{"__proto__":{"a":"b"}}}}'), '"__proto__" is not accepted'],
 ])('%s is rejected', (_title, patch, message) => {

@@ -72,7 +72,7 @@ test.each<[string, unknown]>([
 });
 
 test.each<[string, string, readonly unknown[]]>([
-  ['quoted text whose end stands as far left as the key', "rules: '[\n  1\n]'\n", [{ rules: '[ 1 ]' }]],
+  ['a quoted string that ends at the indentation of its key', "rules: '[\n  1\n]'\n", [{ rules: '[ 1 ]' }]],
   [
     'brackets that go on at the beginning of a line',
     'a: [\n1,\n{b: 2}\n]\nc: {\n"d": 3\n}\n',
@@ -106,15 +106,15 @@ test('a duplicate key is reported with its path and position, and the last value
 
 test.each([
   ['a text with a colon', 'a: b: c\n', '1:4 a map cannot begin here'],
-  ['a tab', 'a:\n\tb: 1\n', '2:1 a tab stands where spaces must indent'],
+  ['a tab', 'a:\n\tb: 1\n', '2:1 tabs cannot be used for indentation; use spaces'],
   ['an open quote', 'a: "b\nc: d\n', '1:4 the closing " is missing'],
   ['an open bracket', 'a: [b,\n  c\n', '1:4 the closing ] is missing'],
-  ['a bad indent', 'a: 1\n  b: 2\n', '2:4 this belongs to nothing before it'],
+  ['a bad indent', 'a: 1\n  b: 2\n', '2:4 unexpected content'],
   ['a key without a colon', 'a: 1\nb\n', '2:1 a key must be followed by a colon'],
-  ['an unknown anchor', 'a: *b\n', '1:4 nothing before this is called &b'],
-  ['no number for JSON', 'a: .inf\n', '1:4 no field takes .inf'],
-  ['a list as a key', '[a]: b\n', '1:1 a key must be a text'],
-  ['a placeholder', 'a: {{ .Values.a }}\n', '1:5 a key must be a text'],
+  ['an unknown anchor', 'a: *b\n', '1:4 unknown anchor &b'],
+  ['no number for JSON', 'a: .inf\n', '1:4 .inf is not a finite number'],
+  ['a list as a key', '[a]: b\n', '1:1 a key must be a string'],
+  ['a placeholder', 'a: {{ .Values.a }}\n', '1:5 a key must be a string'],
 ])('%s is rejected with its position', (_title, text, message) => {
   expect(() => read(text)).toThrow(YamlError);
   try {

@@ -53,8 +53,8 @@ test('a quoted value can span lines, with any line ending', () => {
 });
 
 test.each([
-  ['A=1\nB="never closed\n', 2, 'the quote before the value of B is never closed'],
-  ['A=1\n\n=x', 3, 'wanted NAME=value, got "=x"'],
+  ['A=1\nB="never closed\n', 2, 'unterminated quote in the value of B'],
+  ['A=1\n\n=x', 3, 'expected NAME=value, got "=x"'],
   ['A="x" y', 1, 'unexpected " y" after the value of A'],
 ])('%j is rejected in line %i', (text, line, message) => {
   expect(() => read(text)).toThrow(expect.objectContaining({ line, message }));

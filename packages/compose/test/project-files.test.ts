@@ -100,7 +100,7 @@ test.each([
   ['services:\n  web:\n    image: a\n    ports:\n\t- 80', '5:1'],
   ['services:\n  web:\n    image: a\n    \tports: []', '4:5'],
 ])('a tab as indentation is the only thing reported: %j', (text, place) => {
-  expect(convert(text).refusals).toEqual([`compose.yaml:${place}: a tab stands where spaces must indent`]);
+  expect(convert(text).refusals).toEqual([`compose.yaml:${place}: tabs cannot be used for indentation; use spaces`]);
 });
 
 test('a syntax error in one file causes no follow-up errors in the other files', () => {

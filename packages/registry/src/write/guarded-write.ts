@@ -13,7 +13,6 @@ import { type ObjectName, Written } from '../contract/stored-object.ts';
 import { storageKey } from '../stored/resource-key.ts';
 import { AdditionalOperations } from '../transaction/additional-operations.ts';
 import { waitForEarlierWriter } from '../transaction/keyed-mutex.ts';
-import { rejectIfInvalid } from '../transaction/object-draft.ts';
 import { StateReader } from '../transaction/state-reader.ts';
 import { rejectOversized } from './object-size.ts';
 import { groupResource, ownerText, type WriteDependencies } from './write-dependencies.ts';
