@@ -5,7 +5,7 @@ import { createdObject, createErrors, updated } from './created-object.ts';
 const { deviceClasses, resourceClaims, resourceSlices } = resources;
 const exactly = { deviceClassName: 'gpu.example.com' };
 
-function claimFaults(devices: object): readonly string[] {
+function claimErrors(devices: object): readonly string[] {
   return createErrors(resourceClaims, { metadata: { name: 'gpu', namespace: 'default' }, spec: { devices } });
 }
 
@@ -25,13 +25,13 @@ describe('a ResourceClaim', () => {
       /constraints\[0\]\.requests\[0\]: Invalid value: "nic": must be the name of a request in the claim/,
     ],
   ])('%j is rejected', (devices, fault) => {
-    expect(claimFaults(devices).join('\n')).toMatch(fault);
+    expect(claimErrors(devices).join('\n')).toMatch(fault);
   });
 
   test('may refer to a subrequest, and is immutable', () => {
     const requests = [{ name: 'gpu', firstAvailable: [{ name: 'large', ...exactly }] }];
     const constraints = [{ requests: ['gpu/large'], matchAttribute: 'gpu.example.com/numa' }];
-    expect(claimFaults({ requests, constraints })).toEqual([]);
+    expect(claimErrors({ requests, constraints })).toEqual([]);
     const metadata = { name: 'gpu', namespace: 'default' };
     const claim = createdObject(resourceClaims, { metadata, spec: { devices: { requests } } });
     const other = { metadata, spec: { devices: { requests: [{ name: 'gpu', exactly }] } } };

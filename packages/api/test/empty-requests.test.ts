@@ -42,7 +42,7 @@ const emptyByType: Readonly<Record<FieldType['kind'], unknown>> = {
 
 const unsupportedList = unsupportedFields();
 
-function faultsWith({ message, field }: (typeof unsupportedList)[number]): readonly string[] {
+function errorsWith({ message, field }: (typeof unsupportedList)[number]): readonly string[] {
   const faults = new FaultList();
   validateFields(message, { [field.name]: emptyByType[field.type.kind] }, faults);
   return faults.faults.map(faultText).filter((text) => text.startsWith(`${field.name}: Forbidden`));
@@ -50,13 +50,13 @@ function faultsWith({ message, field }: (typeof unsupportedList)[number]): reado
 
 describe('an unsupported field', () => {
   test.each(unsupportedList.filter(({ message }) => message.union !== true))('$name may ask for nothing', (one) => {
-    expect(faultsWith(one)).toEqual([]);
+    expect(errorsWith(one)).toEqual([]);
   });
 
   test.each(unsupportedList.filter(({ message }) => message.union === true))(
     '$name is rejected even if it is empty, because it selects a union member',
     (one) => {
-      expect(faultsWith(one)).toHaveLength(1);
+      expect(errorsWith(one)).toHaveLength(1);
     },
   );
 
@@ -107,7 +107,7 @@ describe('a pod is accepted with a warning', () => {
       warning: 'spec.containers[0].env[1]: hides previous definition of "MODE", which may be dropped when using apply',
     },
     {
-      why: 'for a port that stands twice',
+      why: 'for a duplicate port',
       spec: inContainer({
         ports: [
           { containerPort: 80, name: 'a' },

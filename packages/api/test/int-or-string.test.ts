@@ -15,5 +15,5 @@ test.each([
 
 test('other strings are not percentages', () => {
   expect(percentOf('25')).toBeUndefined();
-  expect(() => scaledValue('a quarter', 10, 'up')).toThrow('"25%" is wanted, got "a quarter"');
+  expect(() => scaledValue('a quarter', 10, 'up')).toThrow('a percentage such as "25%", got "a quarter"');
 });

@@ -114,7 +114,7 @@ test.each<[string, unknown, unknown, string]>([
 ])('%s is rejected', (_title, document, patch, fault) => {
   const attempt = () => applyJsonPatch(document, patch);
   expect(attempt).toThrow(PatchError);
-  expect(faultOf(attempt)).toBe(fault);
+  expect(errorKindOf(attempt)).toBe(fault);
 });
 
 test('copies that double a document again and again are stopped', () => {
@@ -124,7 +124,7 @@ test('copies that double a document again and again are stopped', () => {
       { list: [], text: 'x'.repeat(1000) },
       Array.from({ length: 40 }, () => double),
     );
-  expect(faultOf(attempt)).toBe('too-large');
+  expect(errorKindOf(attempt)).toBe('too-large');
 });
 
 test('the message names the operation by its index', () => {
@@ -132,7 +132,9 @@ test('the message names the operation by its index', () => {
     { op: 'add', path: '/a', value: 1 },
     { op: 'remove', path: '/b' },
   ];
-  expect(() => applyJsonPatch({}, patch)).toThrow('operation 1 (remove) of the JSON patch: there is no "b"');
+  expect(() => applyJsonPatch({}, patch)).toThrow(
+    'operation 1 (remove) of the JSON patch: the path segment "b" does not exist',
+  );
 });
 
 test('a failing patch leaves the document as it was', () => {
@@ -160,12 +162,12 @@ test('adding and then removing at the same place changes nothing', () => {
   );
 });
 
-function faultOf(attempt: () => unknown): string {
+function errorKindOf(attempt: () => unknown): string {
   try {
     attempt();
     return 'none';
   } catch (error) {
-    return error instanceof PatchError ? error.fault : String(error);
+    return error instanceof PatchError ? error.kind : String(error);
   }
 }
 

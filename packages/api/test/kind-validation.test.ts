@@ -47,7 +47,7 @@ test.each<[string, Kind, object]>([
   expect(createErrors(kind, body)).toEqual([]);
 });
 
-const faulty: readonly (readonly [Kind, object, string])[] = [
+const invalidCases: readonly (readonly [Kind, object, string])[] = [
   [
     resources.clusterRoleBindings,
     {
@@ -285,7 +285,7 @@ const faulty: readonly (readonly [Kind, object, string])[] = [
   ],
 ];
 
-test.each(faulty.map(([kind, body, fault]) => ({ kind, body, fault, what: kind.singular })))(
+test.each(invalidCases.map(([kind, body, fault]) => ({ kind, body, fault, what: kind.singular })))(
   '$what: $fault',
   ({ kind, body, fault }) => {
     const faults = createErrors(kind, body);

@@ -291,5 +291,5 @@ function rejection(attempt: () => unknown): ApiError {
     if (error instanceof ApiError) return error;
     throw error;
   }
-  throw new Error('the attempt was not refused');
+  throw new Error('expected the attempt to be rejected');
 }

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { container, faultsOf } from './sample-specs.ts';
+import { container, errorsOf } from './sample-specs.ts';
 
-const inContainer = (fields: object) => faultsOf({ containers: [{ ...container, ...fields }] });
+const inContainer = (fields: object) => errorsOf({ containers: [{ ...container, ...fields }] });
 
 test('a minimal pod is valid', () => {
-  expect(faultsOf({})).toEqual([]);
+  expect(errorsOf({})).toEqual([]);
 });
 
 test('a pod that uses most supported fields is valid', () => {
@@ -73,7 +73,7 @@ test('a pod that uses most supported fields is valid', () => {
       seccompProfile: { type: 'RuntimeDefault' },
     },
   };
-  expect(faultsOf(spec)).toEqual([]);
+  expect(errorsOf(spec)).toEqual([]);
 });
 
 const name1123 =
@@ -139,7 +139,7 @@ test.each<[object, string]>([
   ],
   [
     { securityContext: { sysctls: [{ name: 'vm.swappiness', value: '1' }] } },
-    'spec.securityContext.sysctls[0].name: Forbidden: only kernel parameters that a pod has for itself',
+    'spec.securityContext.sysctls[0].name: Forbidden: only namespaced sysctls may be set',
   ],
   [
     { overhead: { speed: '1' } },
@@ -184,7 +184,7 @@ test.each<[object, string]>([
     'spec.affinity.nodeAffinity.preferredDuringSchedulingIgnoredDuringExecution[0].weight: Invalid value: 101: must be in the range 1-100',
   ],
 ])('a pod with %j: %s', (spec, fault) => {
-  const faults = faultsOf(spec);
+  const faults = errorsOf(spec);
   expect(faults).toHaveLength(1);
   expect(faults[0]).toContain(fault);
 });
@@ -325,7 +325,7 @@ test.each<[object, string]>([
 });
 
 test('with hostNetwork, the host port must equal the container port', () => {
-  const faults = faultsOf({
+  const faults = errorsOf({
     hostNetwork: true,
     containers: [{ ...container, ports: [{ containerPort: 80, hostPort: 81 }] }],
   });

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { container, faultsOf } from './sample-specs.ts';
+import { container, errorsOf } from './sample-specs.ts';
 
 const withVolume = (source: object, mount: object = {}) =>
-  faultsOf({
+  errorsOf({
     volumes: [{ name: 'v', ...source }],
     containers: [{ ...container, volumeMounts: [{ name: 'v', mountPath: '/v', ...mount }] }],
   });
@@ -121,11 +121,11 @@ test('two mounts may not have one path', () => {
     { name: 'v', mountPath: '/v', subPath: 'x' },
   ];
   const spec = { volumes: [{ name: 'v' }], containers: [{ ...container, volumeMounts }] };
-  expect(faultsOf(spec)).toEqual(['spec.containers[0].volumeMounts[1].mountPath: Invalid value: "/v": must be unique']);
+  expect(errorsOf(spec)).toEqual(['spec.containers[0].volumeMounts[1].mountPath: Invalid value: "/v": must be unique']);
 });
 
 test('two volumes may not have one name', () => {
-  expect(faultsOf({ volumes: [{ name: 'v' }, { name: 'v' }] })).toEqual(['spec.volumes[1].name: Duplicate value: "v"']);
+  expect(errorsOf({ volumes: [{ name: 'v' }, { name: 'v' }] })).toEqual(['spec.volumes[1].name: Duplicate value: "v"']);
 });
 
 test.each([
@@ -145,6 +145,6 @@ test.each([
     { name, devicePath },
   ];
   const containers = [{ ...container, volumeDevices, volumeMounts: [{ name: 'files', mountPath: '/files' }] }];
-  const faults = faultsOf({ volumes: [...claims, { name: 'scratch', emptyDir: {} }], containers });
+  const faults = errorsOf({ volumes: [...claims, { name: 'scratch', emptyDir: {} }], containers });
   expect(faults).toEqual(fault === undefined ? [] : [expect.stringContaining(`volumeDevices[1].${fault}`)]);
 });

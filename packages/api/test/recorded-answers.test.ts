@@ -40,12 +40,12 @@ import { filled, kindOf, recorded } from './recorded-answers.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** The result of `answer`, or `fault` if it throws. */
-function orFault<T, F>(answer: () => T, fault: F): T | F {
+/** The result of `answer`, or `fallback` if it throws. */
+function orFallback<T, F>(answer: () => T, fallback: F): T | F {
   try {
     return answer();
   } catch {
-    return fault;
+    return fallback;
   }
 }
 
@@ -65,7 +65,7 @@ describe('patches give the same result as in Kubernetes', () => {
       strategic: () => applyStrategicMergePatch(message ?? expect.fail('a kind is wanted'), object, patch),
       'three-way': () => threeWayPatch(message, { applied: original, current: object, wanted: patch }),
     };
-    expect(orFault(answers[type], { error: true })).toEqual(out);
+    expect(orFallback(answers[type], { error: true })).toEqual(out);
   });
 });
 
@@ -89,7 +89,7 @@ describe('label selectors select the same', () => {
         return { valid: true, canonical: printLabelRequirements(terms), matches: matchesLabels(terms, labels) };
       };
       const { canonical } = out;
-      expect(orFault(answer, { valid: false })).toEqual(
+      expect(orFallback(answer, { valid: false })).toEqual(
         canonical === undefined ? out : { ...out, canonical: canonical.replaceAll('==', '=') },
       );
     },
@@ -104,7 +104,7 @@ describe('field selectors select the same', () => {
         valid: true,
         matches: matchesFields(parseFieldQuery(selector), (field) => fields[field] ?? ''),
       });
-      expect(orFault(answer, { valid: false })).toEqual(matches === undefined ? { valid } : { valid, matches });
+      expect(orFallback(answer, { valid: false })).toEqual(matches === undefined ? { valid } : { valid, matches });
     },
   );
 });
@@ -117,7 +117,7 @@ describe('quantities are the same amounts, written the same', () => {
   test.each(recorded<string | readonly [string, string], QuantityAnswer>('quantity'))('$name', ({ in: sent, out }) => {
     if (typeof sent === 'string') {
       const answer = (): QuantityAnswer => ({ valid: true, canonical: canonicalQuantity(sent) });
-      expect(out).toMatchObject(orFault(answer, { valid: false }));
+      expect(out).toMatchObject(orFallback(answer, { valid: false }));
       return;
     }
     const [left, right] = [parseQuantity(sent[0]), parseQuantity(sent[1])];
@@ -184,6 +184,6 @@ describe('bodies decode the same, and the same fields are reported', () => {
       const unknown = problems.map((problem) => problem.replace(/^unknown field "(.*)"$/, 'unknown $1'));
       return { object, strict: [...twice.map((path) => `duplicate ${path}`), ...unknown] };
     };
-    expect(filled(orFault(answer, { error: true }))).toEqual(filled(out));
+    expect(filled(orFallback(answer, { error: true }))).toEqual(filled(out));
   });
 });

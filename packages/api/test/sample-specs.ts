@@ -13,6 +13,6 @@ export const workload: object = { selector: { matchLabels: labels }, template };
 export const ports: readonly object[] = [{ port: 80 }];
 
 /** The validation errors of a pod that is valid except for these fields of its spec. */
-export function faultsOf(spec: object): readonly string[] {
+export function errorsOf(spec: object): readonly string[] {
   return createErrors(pod, { metadata, spec: { containers: [container], ...spec } });
 }

@@ -55,7 +55,7 @@ test.each([
     /may not be set when maxUnavailable is non-zero/,
   ],
   ['job', { spec: { template } }, /restartPolicy: Unsupported value: "Always"/],
-  ['cronjob', { spec: { schedule: '61 * * * *', jobTemplate: { spec: { template } } } }, /"61" is no minute/],
+  ['cronjob', { spec: { schedule: '61 * * * *', jobTemplate: { spec: { template } } } }, /"61" is not a valid minute/],
   [
     'hpa',
     { spec: { scaleTargetRef: { kind: 'Deployment', name: 'web' }, minReplicas: 3, maxReplicas: 2 } },
@@ -66,7 +66,7 @@ test.each([
     { spec: { limits: [{ type: 'Container', min: { cpu: '2' }, max: { cpu: '1' } }] } },
     /greater than max value/,
   ],
-] as const)('a %s with %j is refused', (name, more, fault) => {
+] as const)('a %s with %j is rejected', (name, more, fault) => {
   expect(createErrors(kindNamed(name), bodyOf(name, more)).join('\n')).toMatch(fault);
 });
 
@@ -128,6 +128,6 @@ test('a Job without a selector finds its pods by its own uid', () => {
 test('creating an object that nothing acts on yet causes a warning', () => {
   const kind = kindNamed('netpol');
   expect(objectWarnings(kind, createdObject(kind, bodyOf('netpol')))).toEqual([
-    'NetworkPolicy objects are stored, but connections are not limited yet',
+    'NetworkPolicy objects are stored, but network policies are not enforced yet',
   ]);
 });

@@ -22,7 +22,7 @@ test.each(['Deployment', 'StatefulSet', 'DaemonSet'])(
     expect(faults('topology.kubernetes.io/zone')).toEqual([]);
     expect(faults('yes', 'berth.dev/auto-rollback').join()).toContain('must be "true", "false", or a time');
     expect(faults('my zone').join('\n')).toMatch(
-      /^metadata\.annotations\[berth\.dev\/upgrade-domains\]: .*"my zone": must be a label of nodes, e\.g\./,
+      /^metadata\.annotations\[berth\.dev\/upgrade-domains\]: .*"my zone": must be a node label key, e\.g\./,
     );
   },
 );

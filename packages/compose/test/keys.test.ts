@@ -165,7 +165,7 @@ test.each(['configs', 'secrets'])('a file in %s is limited to 1 MiB', (section) 
       large: 'x'.repeat(bytes),
     }).refusals;
   expect(refusalsAt(2 ** 20)).toEqual([]);
-  expect(refusalsAt(2 ** 20 + 1)).toEqual([expect.stringContaining('at most 1048576 are kept')]);
+  expect(refusalsAt(2 ** 20 + 1)).toEqual([expect.stringContaining('the limit is 1048576')]);
 });
 
 test.each<[string, readonly string[]]>([

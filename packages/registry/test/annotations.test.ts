@@ -92,7 +92,7 @@ describe('values', () => {
     [
       'berth.dev/depends-on',
       'deployments db',
-      'no pod can be made: must be KIND/NAME with one of deployment, statefulset, daemonset, job, e.g. "deployment/db, job/migrate", got "deployments db"',
+      'pods cannot be created: must be KIND/NAME with one of deployment, statefulset, daemonset, job, e.g. "deployment/db, job/migrate", got "deployments db"',
     ],
   ])('%s: %s is accepted in a template, with a warning', async (key, value, warning) => {
     await createDeployment({ [key]: value });
@@ -124,8 +124,8 @@ describe('permissions for annotations', () => {
     ];
     await createPod({});
     refusals.push(await refusalOf(annotatePod(gpu)), await refusalOf(annotatePod(gpu, user, 'status-and-labels')));
-    for (const refusal of refusals)
-      expect(refusal).toMatchObject({ code: 403, message: expect.stringContaining('is set by the scheduler') });
+    for (const rejection of refusals)
+      expect(rejection).toMatchObject({ code: 403, message: expect.stringContaining('is set by the scheduler') });
   });
 
   test('an administrator can, and a user can still annotate that pod', async () => {

@@ -28,10 +28,10 @@ test.each([
   [{ dataSource: source, dataSourceRef: { ...source, name: 'weekly' } }, 'must match dataSourceRef'],
   [{ dataSource: source, dataSourceRef: { ...source, namespace: 'ops' } }, 'when dataSourceRef.namespace is specified'],
   [{ dataSourceRef: { kind: 'VolumeSnapshot', name: 'nightly' } }, "must be 'PersistentVolumeClaim'"],
-])('a claim with %j is rejected', async (sources, fault) => {
+])('a claim with %j is rejected', async (sources, error) => {
   await using engine = await openEngine();
   const claim = { metadata: { name: 'data' }, spec: { ...sized, ...sources } };
-  await expect(engine.registry.create(resource, 'default', claim, admin)).rejects.toThrow(fault);
+  await expect(engine.registry.create(resource, 'default', claim, admin)).rejects.toThrow(error);
 });
 
 test('a dataSource that is neither a claim nor a snapshot is dropped, with a warning', async () => {

@@ -32,9 +32,9 @@ test.each<[string, object, object, typeof moved | (() => object), string | undef
     const spec = now['spec'] as typeof job.spec;
     return { ...now, spec: { ...spec, ...change(spec) } };
   };
-  const refused = await registry.modify(ref, 'object', changed, admin).then(
+  const rejected = await registry.modify(ref, 'object', changed, admin).then(
     () => undefined,
     ({ message }: Error) => /is invalid: (\S+): .*field is immutable$/.exec(message)?.[1] ?? message,
   );
-  expect(refused).toBe(fixed);
+  expect(rejected).toBe(fixed);
 });

@@ -23,7 +23,7 @@ test('a pod with dependencies gets a scheduling gate', async () => {
 test.each(['db', 'service/db', 'deployment/DB!', 'deployment/a/b', 'deployment/db,'])(
   'a dependency that names no workload is rejected: %s',
   async (text) => {
-    const refusal = await refusalOf(engine.registry.create('pods', 'default', dependingOn(text), admin));
-    expect(refusal.message).toContain('metadata.annotations[berth.dev/depends-on]: must be KIND/NAME');
+    const rejection = await refusalOf(engine.registry.create('pods', 'default', dependingOn(text), admin));
+    expect(rejection.message).toContain('metadata.annotations[berth.dev/depends-on]: must be KIND/NAME');
   },
 );

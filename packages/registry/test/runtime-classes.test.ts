@@ -44,7 +44,7 @@ test.each([
     why: 'conflict: runtimeClass.scheduling.nodeSelector[sealed] = yes; pod.spec.nodeSelector[sealed] = no',
   },
 ])('$what is rejected', async ({ spec, why }) => {
-  const refusal = await refusalOf(engine.registry.create('pods', 'default', pod('web', spec), admin));
-  expect(refusal.reason).toBe('Forbidden');
-  expect(refusal.message).toContain(why);
+  const rejection = await refusalOf(engine.registry.create('pods', 'default', pod('web', spec), admin));
+  expect(rejection.reason).toBe('Forbidden');
+  expect(rejection.message).toContain(why);
 });

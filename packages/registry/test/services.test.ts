@@ -130,8 +130,8 @@ describe('the node port of a service', () => {
   });
 
   test('outside the range is rejected', async () => {
-    const refusal = await refusalOf(create('web', { type: 'NodePort', ports: [{ port: 80, nodePort: 80 }] }));
-    expect(refusal.message).toBe(
+    const rejection = await refusalOf(create('web', { type: 'NodePort', ports: [{ port: 80, nodePort: 80 }] }));
+    expect(rejection.message).toBe(
       'Service "web" is invalid: spec.ports[0].nodePort: Invalid value: 80: provided port is not in the valid range. The range of valid ports is 30000-30063',
     );
   });

@@ -231,10 +231,10 @@ describe('update', () => {
     ],
   ])('rejects %s', async (_case, metadata, code, reason, message) => {
     await engine.registry.create('configmaps', 'default', configMap('a'), admin);
-    const refusal = await refusalOf(
+    const rejection = await refusalOf(
       engine.registry.update(settings('a'), { metadata: { name: 'a', ...metadata }, data: { x: 'y' } }, admin),
     );
-    expect(refusal).toEqual({
+    expect(rejection).toEqual({
       code,
       reason,
       message: typeof message === 'string' ? message : expect.stringMatching(message),
@@ -274,8 +274,8 @@ describe('update', () => {
     if (leadership.kind !== 'leader') throw new Error('the memory store leads');
     engine.store.elect('lead');
     const late = engine.registry.create('configmaps', 'default', configMap('a'), { ...admin, fence: leadership.fence });
-    const refusal: unknown = await late.catch((error: unknown) => error);
-    expect(refusal).toMatchObject({ code: 409, reason: 'Conflict', cause: { code: 'fenced' } });
+    const rejection: unknown = await late.catch((error: unknown) => error);
+    expect(rejection).toMatchObject({ code: 409, reason: 'Conflict', cause: { code: 'fenced' } });
   });
 
   test('without a quorum nothing is written, and the error says so', async () => {
@@ -344,8 +344,8 @@ describe('delete', () => {
     [{ resourceVersion: '1' }, 'ResourceVersion'],
   ])('is rejected when the precondition %o does not hold', async (preconditions, field) => {
     await engine.registry.create('configmaps', 'default', configMap('a'), admin);
-    const refusal = await refusalOf(engine.registry.delete(settings('a'), { preconditions }, admin));
-    expect(refusal).toMatchObject({ code: 409, message: expect.stringContaining(`Precondition failed: ${field}`) });
+    const rejection = await refusalOf(engine.registry.delete(settings('a'), { preconditions }, admin));
+    expect(rejection).toMatchObject({ code: 409, message: expect.stringContaining(`Precondition failed: ${field}`) });
   });
 
   test('of an unscheduled pod is immediate', async () => {

@@ -20,8 +20,8 @@ function checkEmbedded({ apiVersion, kind, metadata }: JsonObject, faults: Fault
     faults.invalid('apiVersion', apiVersion, `unexpected GroupVersion string: ${String(apiVersion)}`);
   if (kind === undefined || kind === '') faults.required('kind', 'must not be empty');
   else {
-    const fault = typeof kind === 'string' ? checkDns1035Label(kind.toLowerCase()) : 'must be a string';
-    if (fault !== undefined) faults.invalid('kind', kind, `may have mixed case, but should otherwise match: ${fault}`);
+    const error = typeof kind === 'string' ? checkDns1035Label(kind.toLowerCase()) : 'must be a string';
+    if (error !== undefined) faults.invalid('kind', kind, `may have mixed case, but should otherwise match: ${error}`);
   }
   if (isJsonObject(metadata)) faults.within('metadata', () => checkMetadata(metadata, faults));
 }
@@ -34,6 +34,6 @@ function checkMetadata(metadata: ObjectMeta, faults: FaultList): void {
     ['generateName', checkPathSegment(`${generateName}a`)],
     ['namespace', namespace === '' ? undefined : checkDnsLabel(namespace)],
   ] as const;
-  for (const [field, fault] of found) if (fault !== undefined) faults.invalid(field, metadata[field], fault);
+  for (const [field, error] of found) if (error !== undefined) faults.invalid(field, metadata[field], error);
   validateFields(customMeta, metadata, faults);
 }

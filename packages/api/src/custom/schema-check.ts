@@ -132,8 +132,8 @@ class SchemaCheck {
       );
     if (schema.pattern !== undefined) {
       const pattern = linearPattern(schema.pattern);
-      if ('fault' in pattern)
-        faults.invalid('pattern', schema.pattern, `must be a valid regular expression, but isn't: ${pattern.fault}`);
+      if ('error' in pattern)
+        faults.invalid('pattern', schema.pattern, `must be a valid regular expression, but isn't: ${pattern.error}`);
     }
   }
 

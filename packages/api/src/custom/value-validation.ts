@@ -144,7 +144,7 @@ function matches(pattern: string, text: string): boolean {
     compiled = linearPattern(pattern);
     patterns.set(pattern, compiled);
   }
-  return 'fault' in compiled || compiled.test(text);
+  return 'error' in compiled || compiled.test(text);
 }
 
 function checkItems(

@@ -107,7 +107,7 @@ export interface KindRules<T extends ApiObject> extends GroupVersionKind {
   checkStatusUpdate?(object: T, old: T, faults: FaultList): void;
   /**
    * Rules about the consistency of a status that a client writes. Berth's own controllers are exempt: a rejected write
-   * would stop them for this object, and nobody could correct the request.
+   * would stop them for this object, and no user could correct the request.
    */
   checkClientStatus?(object: T, old: T, faults: FaultList): void;
   /** Parts of the spec that `checkUpdate` protects and that a subresource can change, by subresource name. */

@@ -60,7 +60,7 @@ function otherKind(wanted: Kind, kind: string, body: object): ApiError {
 }
 
 function mistyped(kind: Kind, faults: readonly TypeFault[]): ApiError {
-  const list = faults.map((fault) => fault.message).join(', ');
+  const list = faults.map((error) => error.message).join(', ');
   // An error with an empty path means that the body is not an object, so it has no field to name.
   const causes = faults
     .filter(({ path }) => path !== '')

@@ -58,7 +58,7 @@ export function withoutFaultsOfOwner(faults: readonly Fault[], kind: Kind, owner
   const current = withCurrentDefaults(kind, owner);
   const keyOf = ({ path, body }: Fault): string => `${path.slice(path.lastIndexOf('.'))}: ${body}`;
   const inherited = new Set(contentErrors(kind, current, current).map(keyOf));
-  return faults.filter((fault) => !inherited.has(keyOf(fault)));
+  return faults.filter((error) => !inherited.has(keyOf(error)));
 }
 
 /**
@@ -77,7 +77,7 @@ function ratcheted<T extends ApiObject>(
   const current = withCurrentDefaults(kind, old);
   const keyOf = ({ path, body }: Fault): string => `${path.replace(/\[\d+\]/g, '[]')}: ${body}`;
   const inherited = Map.groupBy(check(current, current), keyOf);
-  return check(object, current).filter((fault) => inherited.get(keyOf(fault))?.pop() === undefined);
+  return check(object, current).filter((error) => inherited.get(keyOf(error))?.pop() === undefined);
 }
 
 export function validateCreate<T extends ApiObject>(kind: Kind<T>, object: T): readonly Fault[] {
@@ -145,8 +145,8 @@ function checkNames(kind: Kind, metadata: ObjectMeta, faults: FaultList): void {
   faults.enter('metadata');
   if (name === '') faults.required('name', 'name or generateName is required');
   else {
-    const fault = kind.nameFault(name);
-    if (fault !== undefined) faults.invalid('name', name, fault);
+    const error = kind.nameFault(name);
+    if (error !== undefined) faults.invalid('name', name, error);
   }
   checkGenerateName(kind, metadata, faults);
   if (kind.namespaced && namespace === undefined) faults.required('namespace');

@@ -29,7 +29,7 @@ export function applyJsonPatch(document: unknown, patch: unknown): unknown {
       apply(root, operation);
     } catch (error) {
       if (!(error instanceof PatchError)) throw error;
-      throw new PatchError(error.fault, `operation ${index} (${operation.op}) of the JSON patch: ${error.message}`);
+      throw new PatchError(error.kind, `operation ${index} (${operation.op}) of the JSON patch: ${error.message}`);
     }
   });
   return root.document;

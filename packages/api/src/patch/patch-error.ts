@@ -6,12 +6,12 @@
 export type PatchFault = 'malformed' | 'inapplicable' | 'too-large';
 
 export class PatchError extends Error {
-  readonly fault: PatchFault;
+  readonly kind: PatchFault;
 
-  constructor(fault: PatchFault, message: string) {
+  constructor(kind: PatchFault, message: string) {
     super(message);
     this.name = 'PatchError';
-    this.fault = fault;
+    this.kind = kind;
   }
 }
 

@@ -18,7 +18,7 @@ export function base64Encode(bytes: Uint8Array): string {
   return btoa(binary);
 }
 
-/** Decodes a text that `base64Fault` accepts. */
+/** Decodes a text that `base64Error` accepts. */
 export function base64Decode(text: string): Uint8Array {
   const binary = atob(withoutLineBreaks(text));
   return Uint8Array.from(binary, (character) => character.charCodeAt(0));

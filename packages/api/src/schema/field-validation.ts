@@ -66,8 +66,8 @@ function checkText(type: TextType, step: string | number, value: string, faults:
   const place = placeOf(step);
   if (type.values !== undefined && !type.values.includes(value)) faults.unsupported(place, value, type.values);
   if (type.bytesMax !== undefined && utf8Length(value) > type.bytesMax) faults.tooLong(place, type.bytesMax);
-  const fault = type.format?.check(value);
-  if (fault !== undefined) faults.invalid(place, value, fault);
+  const error = type.format?.check(value);
+  if (error !== undefined) faults.invalid(place, value, error);
 }
 
 function checkInteger({ min, max, rule }: IntegerType, step: string | number, value: number, faults: FaultList): void {

@@ -110,7 +110,7 @@ class DecodeWalk {
     const map: Record<string, unknown> = {};
     for (const key of Object.keys(given as Json).sort()) {
       this.#place.push(`[${key}]`);
-      if (key === '__proto__') this.#fault('the key "__proto__" is not accepted');
+      if (key === '__proto__') this.#error('the key "__proto__" is not accepted');
       else map[key] = this.#value(of, (given as Json)[key] ?? zeroOf(of));
       this.#place.pop();
     }
@@ -130,7 +130,7 @@ class DecodeWalk {
       return canonicalQuantity(String(given).trim());
     } catch (error) {
       if (!(error instanceof QuantityError)) throw error;
-      return this.#fault(error.message);
+      return this.#error(error.message);
     }
   }
 
@@ -138,7 +138,7 @@ class DecodeWalk {
     if (typeof given !== 'string') return this.#mistyped(given, 'v1.Time');
     const wallMs = parseTime(given);
     if (wallMs === undefined) {
-      return this.#fault(`parsing time ${JSON.stringify(given)}: must be RFC 3339, e.g. "2006-01-02T15:04:05Z"`);
+      return this.#error(`parsing time ${JSON.stringify(given)}: must be RFC 3339, e.g. "2006-01-02T15:04:05Z"`);
     }
     return precision === 'seconds' ? formatTime(wallMs) : formatMicroTime(wallMs);
   }
@@ -148,8 +148,8 @@ class DecodeWalk {
     if (Array.isArray(given) && given.every((byte) => Number.isInteger(byte) && byte >= 0 && byte < 256))
       return base64Encode(Uint8Array.from(given));
     if (typeof given !== 'string') return this.#mistyped(given, '[]uint8');
-    const fault = base64Error(given);
-    return fault === undefined ? canonicalBase64(given) : this.#fault(fault);
+    const error = base64Error(given);
+    return error === undefined ? canonicalBase64(given) : this.#error(error);
   }
 
   #json({ read }: JsonType, given: unknown): unknown {
@@ -172,10 +172,10 @@ class DecodeWalk {
   #mistyped(given: unknown, wanted: string, found = jsonKind(given)): undefined {
     const place = joinPath(this.#place);
     const target = this.#place.length === 0 ? 'Go value' : `Go struct field ${this.#owner}.${place}`;
-    return this.#fault(`json: cannot unmarshal ${found} into ${target} of type ${wanted}`, { named: true });
+    return this.#error(`json: cannot unmarshal ${found} into ${target} of type ${wanted}`, { named: true });
   }
 
-  #fault(text: string, { named } = { named: false }): undefined {
+  #error(text: string, { named } = { named: false }): undefined {
     if (this.typeFaults.length >= reportsMax) return;
     const path = joinPath(this.#place);
     this.typeFaults.push({ path, message: named ? text : `${path}: ${text}` });

@@ -120,16 +120,16 @@ function tokenize(text: string): readonly string[] {
 }
 
 function labelKey(key: string): string {
-  const fault = checkQualifiedName(key);
-  if (fault === undefined) return key;
-  throw new SelectorError(`unable to parse requirement: <nil>: Invalid value: ${JSON.stringify(key)}: ${fault}`);
+  const error = checkQualifiedName(key);
+  if (error === undefined) return key;
+  throw new SelectorError(`unable to parse requirement: <nil>: Invalid value: ${JSON.stringify(key)}: ${error}`);
 }
 
 function labelValue(key: string, value: string): string {
-  const fault = checkLabelValue(value);
-  if (fault === undefined) return value;
+  const error = checkLabelValue(value);
+  if (error === undefined) return value;
   const formatted = JSON.stringify(value);
-  throw new SelectorError(`unable to parse requirement: values[0][${key}]: Invalid value: ${formatted}: ${fault}`);
+  throw new SelectorError(`unable to parse requirement: values[0][${key}]: Invalid value: ${formatted}: ${error}`);
 }
 
 function unparsable(text: string, why: string): SelectorError {

@@ -15,8 +15,8 @@ export interface LinearPattern {
 const patternLengthMax = 16_384;
 
 /** Compiles a pattern, or returns its error. */
-export function linearPattern(pattern: string): LinearPattern | { readonly fault: string } {
-  if (pattern.length > patternLengthMax) return { fault: `pattern is longer than ${patternLengthMax} characters` };
+export function linearPattern(pattern: string): LinearPattern | { readonly error: string } {
+  if (pattern.length > patternLengthMax) return { error: `pattern is longer than ${patternLengthMax} characters` };
   try {
     const compiled = RE2JS.compile(pattern);
     return {
@@ -29,6 +29,6 @@ export function linearPattern(pattern: string): LinearPattern | { readonly fault
       },
     };
   } catch (error) {
-    return { fault: error instanceof Error ? error.message : String(error) };
+    return { error: error instanceof Error ? error.message : String(error) };
   }
 }

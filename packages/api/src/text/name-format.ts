@@ -78,8 +78,8 @@ export function checkQualifiedName(text: string): string | undefined {
   if (parts.length === 2) {
     const prefix = parts[0] ?? '';
     if (prefix === '') return 'prefix part must be non-empty';
-    const prefixFault = checkDnsSubdomain(prefix);
-    if (prefixFault !== undefined) return `prefix part ${prefixFault}`;
+    const prefixError = checkDnsSubdomain(prefix);
+    if (prefixError !== undefined) return `prefix part ${prefixError}`;
   }
   if (name === '') return 'name part must be non-empty';
   if (name.length > 63) return `name part ${tooLong(63)}`;

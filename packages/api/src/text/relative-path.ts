@@ -11,7 +11,7 @@ export function checkNoStepUp(path: string): string | undefined {
 
 /** Files of volumes made from keys may not hide the links that make their replacement atomic. */
 export function checkVolumeFilePath(path: string): string | undefined {
-  const fault = checkRelativePath(path);
-  if (fault !== undefined) return fault;
+  const error = checkRelativePath(path);
+  if (error !== undefined) return error;
   return path.startsWith('..') ? "must not start with '..'" : undefined;
 }

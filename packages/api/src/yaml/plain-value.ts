@@ -137,8 +137,8 @@ export class PlainValues {
   /** JSON has no binary type, so the bytes are decoded as a string. */
   #binaryText(text: string, start: number): string {
     const plain = text.replaceAll(/\s/g, '');
-    const fault = base64Error(plain);
-    if (fault !== undefined) return this.#cursor.fail(`!!binary: ${fault}`, start);
+    const error = base64Error(plain);
+    if (error !== undefined) return this.#cursor.fail(`!!binary: ${error}`, start);
     return new TextDecoder().decode(base64Decode(plain));
   }
 }

@@ -45,5 +45,5 @@ test.each<[string, number]>([
   const data = schemaType(schema, false);
   if (data === undefined) throw new Error('the schema has no type');
   const { program } = ruleProgram({ rule }, schema, data);
-  expect('fault' in program ? program.fault : program.costMax(data)).toBe(cost);
+  expect('error' in program ? program.error : program.costMax(data)).toBe(cost);
 });

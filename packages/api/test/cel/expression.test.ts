@@ -105,7 +105,7 @@ test('a string that would exhaust memory is not built', () => {
 test.each(['('.repeat(300), `${'['.repeat(300)}`, `1${' + 1'.repeat(300)}`, `a${'.a'.repeat(300)}`])(
   'excessive nesting is rejected: %s',
   (expression) => {
-    expect(() => run(expression, { a: {} })).toThrow('nested more than 250 deep');
+    expect(() => run(expression, { a: {} })).toThrow('nested more than 250 levels deep');
   },
 );
 

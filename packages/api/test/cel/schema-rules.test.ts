@@ -57,11 +57,11 @@ test('a failed rule reports its message or the result of its messageExpression',
 
 test('a value with a null that its schema forbids is not equal to itself, as in Kubernetes', () => {
   const list = { type: 'array', items: { 'x-kubernetes-preserve-unknown-fields': true } };
-  const faultsOf = (rule: string, items: readonly unknown[]) =>
+  const errorsOf = (rule: string, items: readonly unknown[]) =>
     check(spec({ rule }, { list }), { spec: { list: items } }).faults;
-  expect(faultsOf('self == self', [1, [null]])).toEqual([]);
-  expect(faultsOf('self == self', [null])).toHaveLength(1);
-  expect(faultsOf('self != self', [null])).toEqual([]);
+  expect(errorsOf('self == self', [1, [null]])).toEqual([]);
+  expect(errorsOf('self == self', [null])).toHaveLength(1);
+  expect(errorsOf('self != self', [null])).toEqual([]);
 });
 
 test('an existing error in an unchanged value is only a warning', () => {

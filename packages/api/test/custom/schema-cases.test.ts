@@ -39,7 +39,7 @@ function refusalOf(schema: object, sent: object, old?: object, how: 'check' | 'c
 }
 
 describe('as in Kubernetes', () => {
-  test.for(objectCases)('%j answers %j with %j', ([schema, spec, rejection, old]) => {
+  test.for(objectCases)('%j validates %j with the result %j', ([schema, spec, rejection, old]) => {
     const answer = refusalOf(schema, { spec }, old === undefined ? undefined : { spec: old });
     expect(answer).toEqual(rejection === '' ? '' : expect.stringContaining(rejection));
   });

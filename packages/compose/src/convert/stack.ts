@@ -217,11 +217,11 @@ function checkObjects(
   const seen = new Map<string, ApiObject>();
   for (const object of objects) {
     const title = `${object.kind} ${object.metadata.name}`;
-    const faults = deepEqual(seen.get(title) ?? object, object)
+    const errors = deepEqual(seen.get(title) ?? object, object)
       ? objectErrors(object)
       : ['two parts of the file need this name; rename one of them'];
     seen.set(title, object);
     const own = services.find(({ name }) => objectName(name) === object.metadata.name);
-    for (const fault of faults) problems.error((own?.fields ?? project.top).value.at, `${title}: ${fault}`);
+    for (const error of errors) problems.error((own?.fields ?? project.top).value.at, `${title}: ${error}`);
   }
 }

@@ -44,11 +44,11 @@ export const limitRanges: AdmissionStep = {
     const faults = request.kind.resource === pods.resource ? podErrors(draft, items) : claimErrors(draft, items);
     if (faults.length === 0) return;
     const { group, plural } = request.kind;
-    const [fault = ''] = faults;
+    const [error = ''] = faults;
     throw forbidden(
       { group, resource: plural },
       request.name.name,
-      faults.length === 1 ? fault : `[${faults.join(', ')}]`,
+      faults.length === 1 ? error : `[${faults.join(', ')}]`,
     );
   },
 };
@@ -91,10 +91,10 @@ function podErrors(draft: ObjectDraft, items: readonly LimitRangeItem[]): readon
   const spec = draft['spec'] as PodSpec;
   const containers = [...(spec.initContainers ?? []), ...spec.containers];
   return items.flatMap((item) => {
-    if (item.type === 'Pod') return faultsOf(item, podAmounts(spec, 'requests'), podAmounts(spec, 'limits'));
+    if (item.type === 'Pod') return errorsOf(item, podAmounts(spec, 'requests'), podAmounts(spec, 'limits'));
     if (item.type !== 'Container') return [];
     return containers.flatMap(({ resources: given }) =>
-      faultsOf(item, parsedAmounts(given?.requests), parsedAmounts(given?.limits)),
+      errorsOf(item, parsedAmounts(given?.requests), parsedAmounts(given?.limits)),
     );
   });
 }
@@ -110,7 +110,7 @@ function claimErrors(draft: ObjectDraft, items: readonly LimitRangeItem[]): read
     .flatMap((item) => [...minimumErrors(item, requests, new Map()), ...beyond(item, 'request', requests)]);
 }
 
-function faultsOf(item: LimitRangeItem, requests: Amounts, limits: Amounts): readonly string[] {
+function errorsOf(item: LimitRangeItem, requests: Amounts, limits: Amounts): readonly string[] {
   return [
     ...minimumErrors(item, requests, limits),
     ...maximumErrors(item, requests, limits),

@@ -49,9 +49,9 @@ export const podSecurity: AdmissionStep = {
     if (isExempt(settings, namespace, pod) || settings.exemptUsers.includes(context.requester.user)) return;
     const { labels = {} } = await namespaceMetadata(request, namespace);
     const violation = (mode: Mode) => podViolationText(policyOf(settings, namespace, labels, mode), pod);
-    const fault = isPod ? violation('enforce') : undefined;
-    if (fault !== undefined)
-      throw forbidden({ group: kind.group, resource: kind.plural }, name.name, `violates ${fault}`);
+    const error = isPod ? violation('enforce') : undefined;
+    if (error !== undefined)
+      throw forbidden({ group: kind.group, resource: kind.plural }, name.name, `violates ${error}`);
     const [warning, note] = [violation('warn'), violation('audit')];
     if (warning !== undefined) context.warn?.(`would violate ${warning}`);
     if (note !== undefined) context.annotate?.('pod-security.kubernetes.io/audit-violations', `would violate ${note}`);
@@ -119,7 +119,7 @@ async function warnAboutViolations(before: StoredObject, labels: Labels, request
   const next = policyOf(settings, name.name, labels, 'enforce');
   if (next.level === 'privileged' || (next.level === former.level && next.version === former.version)) return;
   const { kvs } = await reader.range(storageRange(resources.pods, name.name));
-  const byFault = new Map<string, string[]>();
+  const byViolation = new Map<string, string[]>();
   for (const pod of kvs.slice(0, podsCheckedMax).map((kv) => decodeStored<Pod>(kv))) {
     const checked = checkedPod(resources.pods.resource, pod);
     const reasons =
@@ -127,15 +127,15 @@ async function warnAboutViolations(before: StoredObject, labels: Labels, request
         ? []
         : podViolations(next, checked).map(({ reason }) => reason);
     if (reasons.length > 0)
-      byFault.set(reasons.join(', '), [...(byFault.get(reasons.join(', ')) ?? []), pod.metadata.name]);
+      byViolation.set(reasons.join(', '), [...(byViolation.get(reasons.join(', ')) ?? []), pod.metadata.name]);
   }
-  if (byFault.size === 0) return;
+  if (byViolation.size === 0) return;
   context.warn?.(
     `existing pods in namespace "${name.name}" violate the new PodSecurity enforce level "${next.level}:${next.version}"`,
   );
-  const texts = [...byFault].map(([fault, [first, ...others]]) => {
+  const texts = [...byViolation].map(([error, [first, ...others]]) => {
     const more = others.length === 0 ? '' : ` (and ${others.length} other pod${others.length === 1 ? '' : 's'})`;
-    return `${first}${more}: ${fault}`;
+    return `${first}${more}: ${error}`;
   });
   for (const text of texts.toSorted()) context.warn?.(text);
 }

@@ -40,8 +40,8 @@ function converted<B extends StoredBytes>(kind: Kind, conversion: KindConversion
 async function callWebhook(kind: Kind, conversion: KindConversion, items: readonly StoredBytes[]): Promise<void> {
   const foreign = items.filter((item) => known(kind, item) === undefined && isForeign(kind, item));
   for (const batch of batchesOf(foreign)) {
-    const apiErrors = await conversion.callWebhook?.(batch.map(decodeStored), kind.apiVersion);
-    for (const [index, answer] of (apiErrors ?? []).entries()) {
+    const results = await conversion.callWebhook?.(batch.map(decodeStored), kind.apiVersion);
+    for (const [index, answer] of (results ?? []).entries()) {
       const item = batch[index];
       if (item !== undefined) keep(kind, item, conversion.toServed(answer));
     }

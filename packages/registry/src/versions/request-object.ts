@@ -54,7 +54,7 @@ function ownDraft(kind: Kind, value: unknown, context: WriteContext): ObjectDraf
 }
 
 /**
- * Warns about unknown and duplicate fields, or rejects the body, according to `fieldValidation`. `refusal` builds the
+ * Warns about unknown and duplicate fields, or rejects the body, according to `fieldValidation`. `rejection` builds the
  * error from all messages.
  */
 export function checkFieldProblems(

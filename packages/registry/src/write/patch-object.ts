@@ -31,7 +31,7 @@ export function applyPatch(message: Message<object>, { type, value }: ObjectPatc
         return type satisfies never;
     }
   } catch (error) {
-    if (error instanceof PatchError) throw patchErrors[error.fault](error);
+    if (error instanceof PatchError) throw patchErrors[error.kind](error);
     throw error;
   }
 }

@@ -12,7 +12,7 @@ const any = /./;
 /** Each entry belongs to a row of `docs/kubernetes-differences.md`. */
 const documented: readonly Documented[] = [
   // Fields that are rejected.
-  { what: /rejects|fields/, berth: /not served by Berth|only kernel parameters that a pod has/ },
+  { what: /rejects|fields/, berth: /not served by Berth|only namespaced sysctls/ },
   {
     what: /fields/,
     request:
@@ -20,7 +20,7 @@ const documented: readonly Documented[] = [
   },
   { what: /values/, request: /Service\/headless/, berth: /^spec\.ipFamil/ },
   { what: /accepts/, request: /Service\/headless add \/spec\/selector/ },
-  { what: /warnings/, berth: /objects are stored, but|is not followed yet/ },
+  { what: /warnings/, berth: /objects are stored, but|is not supported yet and has no effect/ },
   // Fields and warnings of later versions.
   {
     what: any,

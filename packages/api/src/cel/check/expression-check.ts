@@ -85,7 +85,7 @@ class ExpressionCheck {
     for (const [first, ...others] of this.#alike)
       for (const other of others) {
         const [wanted, found] = [first, other].map((part) => this.#settled(part));
-        if (wanted !== found) throw this.#fault(other.at, `expected type '${wanted}' but found '${found}'`);
+        if (wanted !== found) throw this.#error(other.at, `expected type '${wanted}' but found '${found}'`);
       }
     return {
       text: this.#text,
@@ -144,8 +144,8 @@ class ExpressionCheck {
         const made = this.#vocabulary.objects?.(expression.name);
         if (made === undefined) throw this.#undeclared(expression.name, expression.at);
         for (const { at, name, optional, value } of expression.fields) {
-          const fault = made.fieldFault(name, this.#bindings.resolve(this.#entry(value, optional)));
-          if (fault !== undefined) throw this.#fault(at, fault);
+          const error = made.fieldFault(name, this.#bindings.resolve(this.#entry(value, optional)));
+          if (error !== undefined) throw this.#error(at, error);
         }
         return made.type;
       }
@@ -205,11 +205,11 @@ class ExpressionCheck {
       }
       case 'object': {
         const found = type.fields.get(field);
-        if (found === undefined) throw this.#fault(at, `undefined field '${field}'`);
+        if (found === undefined) throw this.#error(at, `undefined field '${field}'`);
         return found;
       }
       default:
-        throw this.#fault(at, `type '${typeText(type)}' does not support field selection`);
+        throw this.#error(at, `type '${typeText(type)}' does not support field selection`);
     }
   }
 
@@ -268,19 +268,19 @@ class ExpressionCheck {
   #checkFormat(call: Call, [pattern, list]: readonly Expression[]): void {
     if (pattern?.kind !== 'literal' || typeof pattern.value !== 'string' || list?.kind !== 'list') return;
     const parsed = formatClauses(pattern.value);
-    if ('fault' in parsed) throw this.#fault(call.at, parsed.fault);
+    if ('error' in parsed) throw this.#error(call.at, parsed.error);
     const { items } = list;
     for (const [index, { verb }] of parsed.clauses.entries()) {
       const item = items[index]?.value;
-      if (item === undefined) throw this.#fault(call.at, `index ${index} out of range`);
+      if (item === undefined) throw this.#error(call.at, `index ${index} out of range`);
       const type = this.#bindings.resolve(this.#types.get(item) ?? dynType);
       const { rule, types } = clauseTypes[verb];
       if (type.kind !== 'dyn' && type.kind !== 'variable' && !types.includes(type.kind))
-        throw this.#fault(item.at, `error during formatting: ${rule}, was given ${typeText(type)}`);
+        throw this.#error(item.at, `error during formatting: ${rule}, was given ${typeText(type)}`);
     }
     const count = parsed.clauses.length;
     if (items.length > count)
-      throw this.#fault(
+      throw this.#error(
         call.at,
         `too many arguments supplied to string.format (expected ${count}, got ${items.length})`,
       );
@@ -330,7 +330,7 @@ class ExpressionCheck {
     if (type.kind === 'list') return [intType, type.element];
     if (type.kind === 'map') return [type.key, type.value];
     if (type.kind === 'dyn' || type.kind === 'error' || type.kind === 'variable') return [dynType, dynType];
-    throw this.#fault(
+    throw this.#error(
       at,
       `expression of type '${typeText(type)}' cannot be range of a comprehension (must be list, map, or dynamic)`,
     );
@@ -369,23 +369,23 @@ class ExpressionCheck {
   }
 
   #mismatch(at: number, wanted: CelType, found: CelType): ExpressionFault {
-    return this.#fault(at, `expected type '${this.#formatted(wanted)}' but found '${this.#formatted(found)}'`);
+    return this.#error(at, `expected type '${this.#formatted(wanted)}' but found '${this.#formatted(found)}'`);
   }
 
   #reject(at: number, name: string, given: readonly CelType[]): never {
     const types = given.map((type) => this.#formatted(type)).join(', ');
-    throw this.#fault(at, `found no matching overload for '${name}' applied to '(${types})'`);
+    throw this.#error(at, `found no matching overload for '${name}' applied to '(${types})'`);
   }
 
   #undeclared(name: string, at: number): ExpressionFault {
-    return this.#fault(at, `undeclared reference to '${name}' (in container '')`);
+    return this.#error(at, `undeclared reference to '${name}' (in container '')`);
   }
 
   #formatted(type: CelType): string {
     return typeText(this.#bindings.resolve(type));
   }
 
-  #fault(at: number, detail: string): ExpressionFault {
+  #error(at: number, detail: string): ExpressionFault {
     return new ExpressionFault(this.#text, at, detail);
   }
 }

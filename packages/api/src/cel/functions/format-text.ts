@@ -29,7 +29,7 @@ const precisionMax = 1000;
 /** Parses the format string of `format`, or returns its error. */
 export function formatClauses(
   pattern: string,
-): { readonly clauses: readonly FormatClause[]; readonly after: string } | { readonly fault: string } {
+): { readonly clauses: readonly FormatClause[]; readonly after: string } | { readonly error: string } {
   const clauses: FormatClause[] = [];
   let before = '';
   let at = 0;
@@ -41,15 +41,15 @@ export function formatClauses(
       before += '%';
       continue;
     }
-    if (!isVerb(verb)) return { fault: `could not parse formatting clause: unrecognized formatting clause "${verb}"` };
+    if (!isVerb(verb)) return { error: `could not parse formatting clause: unrecognized formatting clause "${verb}"` };
     const places = precision === undefined ? 6 : Number(precision);
-    if (places > precisionMax) return { fault: `precision ${places} is more than ${precisionMax}` };
+    if (places > precisionMax) return { error: `precision ${places} is more than ${precisionMax}` };
     clauses.push({ before, verb, precision: places });
     before = '';
   }
   const after = before + pattern.slice(at);
   return after.endsWith('%') && !pattern.endsWith('%%')
-    ? { fault: 'could not parse formatting clause: unexpected end of string' }
+    ? { error: 'could not parse formatting clause: unexpected end of string' }
     : { clauses, after };
 }
 
@@ -81,7 +81,7 @@ export const clauseTypes: Readonly<Record<Verb, { readonly types: readonly strin
 /** `"%s is %d".format(["a", 5])` */
 export function formatText(pattern: string, values: ListValue): CelValue {
   const parsed = formatClauses(pattern);
-  if ('fault' in parsed) return new Failure(parsed.fault);
+  if ('error' in parsed) return new Failure(parsed.error);
   let written = '';
   for (const [index, { before, precision, verb }] of parsed.clauses.entries()) {
     if (index >= values.size) return new Failure(`index ${index} out of range`);

@@ -70,13 +70,13 @@ const formats: ReadonlyMap<string, FormatValue> = new Map(
 );
 
 const format = opaque('kubernetes.NamedFormat', FormatValue);
-const faultsType: CelType = { kind: 'optional', value: listType(stringType) };
+const errorsType: CelType = { kind: 'optional', value: listType(stringType) };
 
 export const formatFunctions: readonly Overload[] = [
   ...[...formats].map(([name, value]) => fn(`format.${name}`, [], format.type, () => value)),
   fn('format.named', [text], { kind: 'optional', value: format.type }, (name) => new Optional(formats.get(name))),
-  method('validate', [format, text], faultsType, ({ check }, value) => {
-    const fault = check(value);
-    return fault === undefined ? Optional.none : new Optional(new PlainList([fault]));
+  method('validate', [format, text], errorsType, ({ check }, value) => {
+    const error = check(value);
+    return error === undefined ? Optional.none : new Optional(new PlainList([error]));
   }),
 ];

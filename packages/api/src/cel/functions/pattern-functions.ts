@@ -11,7 +11,7 @@ export function compiledPattern(pattern: string): LinearPattern | Failure {
   const known = kept.get(pattern);
   if (known !== undefined) return known;
   const compiled = linearPattern(pattern);
-  if ('fault' in compiled) return new Failure(compiled.fault);
+  if ('error' in compiled) return new Failure(compiled.error);
   const [oldest] = kept.keys();
   if (kept.size >= keptMax && oldest !== undefined) kept.delete(oldest);
   kept.set(pattern, compiled);

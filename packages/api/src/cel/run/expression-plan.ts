@@ -182,10 +182,10 @@ class Planner {
       if (known !== undefined) return { step: (run) => contained(first.step(run), known) };
     }
     if (patternNames.has(name) && typeof items === 'string' && compiledPattern(items) instanceof Failure)
-      throw this.#fault(call.parts.at(-1)?.at ?? call.at, `invalid ${name} argument`);
+      throw this.#error(call.parts.at(-1)?.at ?? call.at, `invalid ${name} argument`);
     if (conversionNames.has(name) && first?.constant !== undefined && parts.length === 1) {
       const value = overloadFor(overloads)(first.constant, null);
-      if (value instanceof Failure) throw this.#fault(call.at, value.message);
+      if (value instanceof Failure) throw this.#error(call.at, value.message);
       return constant(value);
     }
     return { step: callStep(name, overloads, parts) };
@@ -207,7 +207,7 @@ class Planner {
     });
   }
 
-  #fault(at: number, detail: string): ExpressionFault {
+  #error(at: number, detail: string): ExpressionFault {
     return new ExpressionFault(this.#checked.text, at, detail);
   }
 }

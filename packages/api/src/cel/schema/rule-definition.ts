@@ -123,14 +123,14 @@ class DefinitionCheck {
       return;
     }
     const { isTransition, message, program } = ruleProgram(rule, place.schema, data);
-    if ('fault' in program) this.#faults.invalid('rule', rule.rule, program.fault);
+    if ('error' in program) this.#faults.invalid('rule', rule.rule, program.error);
     else this.#estimate(rule, 'rule', program, data, place.count);
-    if (message !== undefined && 'fault' in message)
-      this.#faults.invalid('messageExpression', rule.messageExpression, message.fault);
+    if (message !== undefined && 'error' in message)
+      this.#faults.invalid('messageExpression', rule.messageExpression, message.error);
     else if (message !== undefined) this.#estimate(rule, 'messageExpression', message, data, 1);
     if (isTransition && place.uncorrelated === true)
       this.#faults.invalid('rule', rule.rule, 'oldSelf cannot be used on the uncorrelatable portion of the schema');
-    if (!isTransition && !('fault' in program) && rule.optionalOldSelf !== undefined)
+    if (!isTransition && !('error' in program) && rule.optionalOldSelf !== undefined)
       this.#faults.invalid('optionalOldSelf', rule.optionalOldSelf, 'may not be set if oldSelf is not used in rule');
   }
 

@@ -8,8 +8,8 @@ import type { RuleSchema, ValidationRule } from './rule-schema.ts';
 /** A compiled rule, or its compile error. */
 export interface RuleProgram {
   readonly rule: ValidationRule;
-  readonly program: Program | { readonly fault: string };
-  readonly message?: Program | { readonly fault: string };
+  readonly program: Program | { readonly error: string };
+  readonly message?: Program | { readonly error: string };
   /** The path at which errors are reported, relative to the value. */
   readonly path: readonly string[];
   /** A transition rule uses `oldSelf`, and is skipped if there is no old value. */
@@ -34,7 +34,7 @@ export function ruleProgram(rule: ValidationRule, schema: RuleSchema, data: Data
           ),
         }),
     path: rulePath(rule.fieldPath ?? '', schema) ?? [],
-    isTransition: !('fault' in program) && program.uses.has('oldSelf'),
+    isTransition: !('error' in program) && program.uses.has('oldSelf'),
   };
 }
 
@@ -43,12 +43,12 @@ function compiled(
   kind: 'bool' | 'string',
   otherwise: string,
   compile: () => Program,
-): Program | { readonly fault: string } {
+): Program | { readonly error: string } {
   try {
     const program = compile();
-    return program.type.kind === kind ? program : { fault: otherwise };
+    return program.type.kind === kind ? program : { error: otherwise };
   } catch (error) {
     if (!(error instanceof ExpressionFault)) throw error;
-    return { fault: `compilation failed: ${error.message}\n | ${text.split('\n')[0]}` };
+    return { error: `compilation failed: ${error.message}\n | ${text.split('\n')[0]}` };
   }
 }

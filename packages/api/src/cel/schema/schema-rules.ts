@@ -148,8 +148,8 @@ class RuleRun {
     isSame: UnchangedCheck,
   ): void {
     const type = schema.type ?? '';
-    if ('fault' in program) {
-      this.#faults.invalid('', type, `rule compile error: ${program.fault}`);
+    if ('error' in program) {
+      this.#faults.invalid('', type, `rule compile error: ${program.error}`);
       return;
     }
     const name = (rule.message ?? rule.rule).trim();
@@ -172,7 +172,7 @@ class RuleRun {
       this.#faults.invalid('', type, detail);
       return;
     }
-    const made = message === undefined || 'fault' in message ? undefined : this.#made(message.run(variables), type);
+    const made = message === undefined || 'error' in message ? undefined : this.#made(message.run(variables), type);
     const detail = made ?? (rule.message === undefined ? `failed rule: ${name}` : name);
     if (this.#left < 0) return;
     // Ratcheting: an existing error in an unchanged value is only a warning.

@@ -39,7 +39,7 @@ class ExpressionParser {
   constructor(text: string) {
     this.#tokens = new TokenReader(text);
     if (text.length > expressionLengthMax)
-      throw this.#tokens.fault(0, `expression is ${text.length} characters long, the limit is ${expressionLengthMax}`);
+      throw this.#tokens.error(0, `expression is ${text.length} characters long, the limit is ${expressionLengthMax}`);
     this.#now = this.#tokens.next();
   }
 
@@ -89,7 +89,7 @@ class ExpressionParser {
       if (typeof value === 'number' || typeof value === 'bigint') {
         this.#advance();
         const negative = -value;
-        if (typeof negative === 'bigint' && negative < intMin) throw this.#fault(at, 'invalid int literal');
+        if (typeof negative === 'bigint' && negative < intMin) throw this.#error(at, 'invalid int literal');
         return this.#member({ kind: 'literal', at, value: negative });
       }
     }
@@ -110,7 +110,7 @@ class ExpressionParser {
         const opening = this.#now.at;
         if (!optional && this.#take('(')) {
           const parts = this.#list(')', () => this.#expression());
-          operand = foldFrom(operand, field, parts, opening, (place, detail) => this.#fault(place, detail));
+          operand = foldFrom(operand, field, parts, opening, (place, detail) => this.#error(place, detail));
         } else operand = { kind: 'select', at: optional ? at : nameAt - 1, operand, field, optional };
       } else if (this.#take('[')) {
         const name = this.#take('?') ? '_[?_]' : '_[_]';
@@ -131,7 +131,7 @@ class ExpressionParser {
     if (token.kind === 'literal') {
       this.#advance();
       const { value } = token;
-      if (typeof value === 'bigint' && value > intMax) throw this.#fault(at, 'invalid int literal');
+      if (typeof value === 'bigint' && value > intMax) throw this.#error(at, 'invalid int literal');
       return { kind: 'literal', at, value };
     }
     if (this.#take('(')) {
@@ -145,7 +145,7 @@ class ExpressionParser {
     const name = this.#name('an expression');
     const opening = this.#now.at;
     if (this.#take('(')) return this.#globalCall(name, opening);
-    if (reserved.has(name)) throw this.#fault(at, `reserved identifier: ${name}`);
+    if (reserved.has(name)) throw this.#error(at, `reserved identifier: ${name}`);
     return { kind: 'name', at, name };
   }
 
@@ -154,7 +154,7 @@ class ExpressionParser {
     if (name !== 'has') return { kind: 'call', at, name, parts };
     const [field, ...more] = parts;
     if (field?.kind !== 'select' || field.optional || more.length > 0)
-      throw this.#fault(at, 'invalid argument to has() macro');
+      throw this.#error(at, 'invalid argument to has() macro');
     return { kind: 'has', at, operand: field.operand, field: field.field };
   }
 
@@ -222,16 +222,16 @@ class ExpressionParser {
   }
 
   #tooDeep(at: number): ExpressionFault {
-    return this.#fault(at, `expression is nested more than ${expressionDepthMax} levels deep`);
+    return this.#error(at, `expression is nested more than ${expressionDepthMax} levels deep`);
   }
 
   #unexpected(wanted: string): ExpressionFault {
     const found = this.#now.kind === 'literal' ? literalText(this.#now.value) : this.#now.text;
-    return this.#fault(this.#now.at, `Syntax error: unexpected '${found}', expecting ${wanted}`);
+    return this.#error(this.#now.at, `Syntax error: unexpected '${found}', expecting ${wanted}`);
   }
 
-  #fault(at: number, detail: string): ExpressionFault {
-    return this.#tokens.fault(at, detail);
+  #error(at: number, detail: string): ExpressionFault {
+    return this.#tokens.error(at, detail);
   }
 }
 

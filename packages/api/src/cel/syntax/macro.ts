@@ -37,7 +37,7 @@ export function foldFrom(
   name: string,
   parts: readonly Expression[],
   at: number,
-  fault: (at: number, detail: string) => ExpressionFault,
+  error: (at: number, detail: string) => ExpressionFault,
 ): Expression {
   const macro = macros[`${name}/${parts.length}`];
   const body = parts.at(-1);
@@ -45,11 +45,11 @@ export function foldFrom(
   const variable = (index: number): string => {
     const part = parts[index];
     if (part?.kind === 'name') return part.name;
-    throw fault(part?.at ?? at, 'argument must be a simple name');
+    throw error(part?.at ?? at, 'argument must be a simple name');
   };
   const first = variable(0);
   const second = macro.variables === 2 ? variable(1) : undefined;
-  if (first === second) throw fault(parts[1]?.at ?? at, `duplicate variable name: ${first}`);
+  if (first === second) throw error(parts[1]?.at ?? at, `duplicate variable name: ${first}`);
   const filter = macro.filters ? parts[macro.variables] : undefined;
   return {
     kind: 'fold',

@@ -6,7 +6,7 @@ export interface QuotedForm {
   readonly isBytes: boolean;
   /** The offset of the literal, including its prefix. */
   readonly start: number;
-  fault(at: number, detail: string): ExpressionFault;
+  error(at: number, detail: string): ExpressionFault;
 }
 
 const escapes: Readonly<Record<string, string>> = {
@@ -49,7 +49,7 @@ export function readQuoted(
   while (!text.startsWith(quote, at)) {
     const character = text[at];
     if (character === undefined || (character === '\n' && quote.length === 1))
-      throw form.fault(form.start, `token recognition error at: '${text.slice(form.start, at)}'`);
+      throw form.error(form.start, `token recognition error at: '${text.slice(form.start, at)}'`);
     if (character !== '\\' || form.isRaw) {
       // A raw string keeps the backslash, and a quote after it does not terminate the string.
       const taken = character === '\\' ? text.slice(at, at + 2) : String.fromCodePoint(text.codePointAt(at) ?? 0);
@@ -73,7 +73,7 @@ export function readQuoted(
       count > 0 && digits.length === count && code.toString(base).padStart(count, '0') === digits.toLowerCase();
     const isCharacter = code <= 0x10_ffff && !(code >= 0xd800 && code <= 0xdfff);
     if (!isWhole || !isCharacter || (form.isBytes && count > 3))
-      throw form.fault(at, `invalid escape sequence '\\${letter}${digits}'`);
+      throw form.error(at, `invalid escape sequence '\\${letter}${digits}'`);
     // In bytes, \x and octal digits name a byte; in strings, a character.
     if (form.isBytes) bytes.push(code);
     else value += String.fromCodePoint(code);

@@ -41,10 +41,10 @@ export class TokenReader {
     if (digits !== undefined) return { kind: 'literal', at, value: this.#number(at, digits) };
     const found = this.#match(sign);
     if (found !== undefined) return { kind: 'sign', at, text: found[0] };
-    throw this.fault(at, `Syntax error: token recognition error at: '${[...this.text.slice(at, at + 2)][0]}'`);
+    throw this.error(at, `Syntax error: token recognition error at: '${[...this.text.slice(at, at + 2)][0]}'`);
   }
 
-  fault(at: number, detail: string): ExpressionFault {
+  error(at: number, detail: string): ExpressionFault {
     return new ExpressionFault(this.text, at, detail);
   }
 
@@ -61,7 +61,7 @@ export class TokenReader {
     const { value, end } = readQuoted(this.text, this.#at, quote, {
       isRaw: letters.includes('r'),
       isBytes: letters.includes('b'),
-      fault: (place, detail) => this.fault(place, `Syntax error: ${detail}`),
+      error: (place, detail) => this.error(place, `Syntax error: ${detail}`),
       start: at,
     });
     this.#at = end;
@@ -73,7 +73,7 @@ export class TokenReader {
     if (double !== undefined) return Number(double);
     const value = hex === undefined ? BigInt(uint ?? int) : BigInt(`0x${hex}`);
     if (uint !== undefined || hexIsUint !== '') {
-      if (value > uintMax) throw this.fault(at, 'invalid uint literal');
+      if (value > uintMax) throw this.error(at, 'invalid uint literal');
       return new Uint(value);
     }
     return value;
