@@ -43,11 +43,7 @@ test.each([
     'services: {web: {image: a, deploy: [1]}}',
     'services.web.deploy: expected a map, got a list',
   ],
-  [
-    'a service without an image',
-    'services: {web: {ports: ["80:80"]}}',
-    'services.web: expected image or build',
-  ],
+  ['a service without an image', 'services: {web: {ports: ["80:80"]}}', 'services.web: expected image or build'],
   ['no services', 'volumes: {data: }', 'expected at least one service, got none'],
   [
     'a volume that is not declared',

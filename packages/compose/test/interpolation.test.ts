@@ -38,7 +38,10 @@ test.each([
   ['${NONE:?set it in .env}', 'the variable NONE is not set: set it in .env'],
   ['${EMPTY:?needed by $NAME}', 'the variable EMPTY is empty: needed by web'],
   ['${NONE?}', 'the variable NONE is not set'],
-  ['${NAME', 'expected a variable such as ${NAME} or ${NAME:-default}, got "${NAME"; write $$ for a literal dollar sign'],
+  [
+    '${NAME',
+    'expected a variable such as ${NAME} or ${NAME:-default}, got "${NAME"; write $$ for a literal dollar sign',
+  ],
   [
     '${NAME/a/b}',
     'expected a variable such as ${NAME} or ${NAME:-default}, got "${NAME/a/b}"; write $$ for a literal dollar sign',
