@@ -33,14 +33,14 @@ const pending = (reason: string) => ({
 
 test.each([
   {
-    what: 'wants more, and the node has not heard of it',
+    what: 'requests more, before the node has seen the change',
     wants: '2',
     has: '1',
     more: { observedGeneration: 1 },
     counts: '2',
   },
   {
-    what: 'wants less, and the node has not heard of it',
+    what: 'requests less, before the node has seen the change',
     wants: '1',
     has: '2',
     more: { observedGeneration: 1 },

@@ -120,7 +120,7 @@ test.each<PodCase>([
     shown: '1/2 NotReady 0',
   },
   {
-    title: 'the first of several troubled containers is shown',
+    title: 'the first of several failing containers is shown',
     containers: ['a', 'b'],
     status: { phase: 'Pending', containerStatuses: [waiting('a', 'ErrImagePull'), waiting('b', 'CrashLoopBackOff')] },
     shown: '0/2 ErrImagePull 0',

@@ -74,7 +74,7 @@ test.each<[string, unknown]>([
 test.each<[string, string, readonly unknown[]]>([
   ['a quoted string that ends at the indentation of its key', "rules: '[\n  1\n]'\n", [{ rules: '[ 1 ]' }]],
   [
-    'brackets that go on at the beginning of a line',
+    'brackets that continue at the beginning of a line',
     'a: [\n1,\n{b: 2}\n]\nc: {\n"d": 3\n}\n',
     [{ a: [1, { b: 2 }], c: { d: 3 } }],
   ],

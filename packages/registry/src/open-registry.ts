@@ -172,12 +172,7 @@ function builtInSteps(options: RegistryOptions): readonly AdmissionStep[] {
 }
 
 /** Reads the stored bytes of one object. */
-export async function readBytes(
-  store: Store,
-  kind: Kind,
-  name: ObjectName,
-  consistency: Consistency,
-): Promise<StoredBytes> {
+async function readBytes(store: Store, kind: Kind, name: ObjectName, consistency: Consistency): Promise<StoredBytes> {
   try {
     const { kvs } = await store.range({ from: storageKey(kind, name), consistency });
     const [kv] = kvs;

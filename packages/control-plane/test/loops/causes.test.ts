@@ -27,7 +27,10 @@ test('the cause chain of a replacement pod leads to the lost node', async () => 
   await cluster.world.pass(4_000);
   const [replacement] = cluster.pods.filter(({ spec }) => spec.nodeName === undefined);
   const { by, origin } = await causesOf(cluster, replacement?.metadata.name ?? '');
-  expect(origin).toMatchObject({ kind: 'fault', message: expect.stringMatching(/^node n1 is lost, and pod web-/) });
+  expect(origin).toMatchObject({
+    kind: 'fault',
+    message: expect.stringMatching(/^node n1 was lost while it ran pod web-/),
+  });
   expect(by[0]).toBe('replica-set');
 });
 

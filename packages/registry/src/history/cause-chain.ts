@@ -101,7 +101,7 @@ async function lastChange(store: Store, key: string, at: Revision): Promise<Past
 }
 
 /** Describes the failure that a change reports, if any: a terminated container, a failed pod or a lost node. */
-export function failureOf(event: StoreEvent): string | undefined {
+function failureOf(event: StoreEvent): string | undefined {
   if (event.kind !== 'put' || event.previous === undefined) return undefined;
   const resource = parseStorageKey(event.kv.key)?.resource;
   if (resource === 'pods') return podFailure(decodeStored<Pod>(event.previous), decodeStored<Pod>(event.kv));

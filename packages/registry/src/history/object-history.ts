@@ -53,7 +53,7 @@ const stepsMax = 200;
  * Reads one key at a past revision by following its versions backwards. An object that rarely changes is found quickly,
  * regardless of the revision's age and of other writes since.
  */
-export async function valueAt(store: Store, key: string, at: Revision): Promise<KeyValue | undefined> {
+async function valueAt(store: Store, key: string, at: Revision): Promise<KeyValue | undefined> {
   const consistency = { kind: 'atLeast', revision: at } as const;
   let [version] = (await store.range({ from: key, consistency })).kvs;
   for (let steps = 0; version !== undefined && steps < stepsMax; steps++) {
