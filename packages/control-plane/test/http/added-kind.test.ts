@@ -46,5 +46,5 @@ test('a removed kind is no longer served, and its objects still exist when it is
 });
 
 test('a path that already has a kind cannot be registered again', () => {
-  expect(() => server.registry.typed.kinds.add(resources.pods)).toThrow('v1 has a kind with the plural pods already');
+  expect(() => server.registry.typed.kinds.add(resources.pods)).toThrow('v1 already has a kind with the plural pods');
 });

@@ -101,7 +101,7 @@ test.each([
     says: 'the name on the URL (bad)',
   },
   { what: 'another kind', more: { kind: 'Secret' }, code: 400, says: 'does not match the expected kind' },
-  { what: 'no kind', more: { kind: undefined }, code: 400, says: 'must say its kind' },
+  { what: 'no kind', more: { kind: undefined }, code: 400, says: 'must specify its kind' },
   {
     what: 'managers of its own',
     more: { metadata: { name: 'bad', managedFields: [] } },

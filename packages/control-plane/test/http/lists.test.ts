@@ -173,7 +173,7 @@ describe('the version of a list', () => {
   });
 
   test.each([
-    ['limit=x', 400, 'limit: must be a whole number, got "x"'],
+    ['limit=x', 400, 'limit: must be an integer, got "x"'],
     ['resourceVersion=abc', 400, 'resourceVersion: Invalid value: "abc"'],
     ['resourceVersionMatch=Exact', 422, 'resourceVersionMatch is forbidden unless resourceVersion is provided'],
     [

@@ -178,7 +178,7 @@ describe('patch', () => {
       types.json,
       [{ op: 'test', path: '/spec/replicas', value: 1 }],
       422,
-      'the patch does not fit the object',
+      'the patch cannot be applied to the object',
     ],
     ['a stale version', types.merge, { metadata: { resourceVersion: '1' } }, 409, 'the object has been modified'],
     ['broken JSON', types.merge, '{"a":', 400, 'error decoding patch: json parse error'],

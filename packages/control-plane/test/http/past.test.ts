@@ -82,14 +82,18 @@ test('a moment can be a revision, and the response gives its revision and time',
 });
 
 test.each([
-  ['at=yesterday', 400, 'at: wanted a revision or a time such as 2026-03-29T02:13:00Z, got "yesterday"'],
-  ['at=2026-02-30T02:13:00Z', 400, 'at: wanted a revision or a time such as'],
-  ['at=2026-03-29T03:00:00Z', 400, 'at: 2026-03-29T03:00:00Z is still to come, it is 2026-03-29T02:00:00.000Z'],
-  ['at=99999', 400, 'at: revision 99999 is still to come, the present one is '],
+  ['at=yesterday', 400, 'at: expected a revision or a time such as 2026-03-29T02:13:00Z, got "yesterday"'],
+  ['at=2026-02-30T02:13:00Z', 400, 'at: expected a revision or a time such as'],
+  [
+    'at=2026-03-29T03:00:00Z',
+    400,
+    'at: 2026-03-29T03:00:00Z is in the future; the current time is 2026-03-29T02:00:00.000Z',
+  ],
+  ['at=99999', 400, 'at: revision 99999 is in the future; the current revision is '],
   [
     'at=2026-03-28T00:00:00Z',
     410,
-    'is before the kept history: the oldest moment that can be seen is 2026-03-29T02:00:00.000Z',
+    'is before the retained history: the oldest available time is 2026-03-29T02:00:00.000Z',
   ],
   ['at=2&resourceVersion=2', 400, 'at: cannot be combined with resourceVersion'],
   ['history=true&limit=0', 400, 'limit: must be between 1 and 500, got 0'],

@@ -84,7 +84,7 @@ describe('where a watch begins', () => {
     ],
     ['sendInitialEvents=true', 422, 'sendInitialEvents requires setting resourceVersionMatch to NotOlderThan'],
     ['resourceVersion=x', 400, 'resourceVersion: Invalid value: "x"'],
-    ['timeoutSeconds=x', 400, 'timeoutSeconds: must be a whole number'],
+    ['timeoutSeconds=x', 400, 'timeoutSeconds: must be an integer'],
     ['fieldSelector=a.b=c', 400, 'field label not supported: a.b'],
   ])('?%s is rejected', async (query, code, message) => {
     const answer = await server.call('GET', watching(query));
