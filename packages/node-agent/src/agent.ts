@@ -8,7 +8,7 @@ import { IdentityFiles, type KnownServer, type NodeIdentity } from './identity/n
 import type { Log } from './logging/log.ts';
 import { processLog } from './logging/process-log.ts';
 import { type Machine, openMachine } from './machine.ts';
-import { agentMetrics } from './metrics/agent-metrics.ts';
+import { agentInstruments, agentMetrics } from './metrics/agent-metrics.ts';
 import { KubeletPort } from './metrics/kubelet-port.ts';
 import { agentEndpoints, MetricsServer } from './metrics/metrics-server.ts';
 import { bridgeName } from './network/interface-names.ts';
@@ -18,114 +18,110 @@ import { describeNode } from './node/node-facts.ts';
 import type { NodeFacts } from './node/node-status.ts';
 import { nodeEndpoints } from './node-endpoints.ts';
 import { writeNodeRecord } from './node-record.ts';
-import { type NodeWork, openNodeWork } from './node-work.ts';
+import { openNodeWork } from './node-work.ts';
 import type { NodeScope } from './pod/container-identity.ts';
 import { ensureSandboxImage } from './sandbox/sandbox-image.ts';
-import { openServerLink, type ServerLink } from './server-link.ts';
+import { openServerLink } from './server-link.ts';
 import { KnownServers } from './session/known-servers.ts';
+import { ReportQueue } from './session/report-queue.ts';
 import { ServerDiscovery } from './session/server-discovery.ts';
-import type { RequestCertificate } from './volume/pod-certificate-manager.ts';
-import type { RequestToken } from './volume/token-manager.ts';
+import { SessionClient } from './session/session-client.ts';
 
-/** A running agent. Disposing of it stops the agent alone: containers and services of the node go on. */
+/** A running agent. Disposing of it stops only the agent: the node's containers and services keep running. */
 export interface Agent extends AsyncDisposable {
   readonly nodeName: string;
   readonly clusterId: string;
-  /** Of the metrics listener; undefined without one. */
+  /** The port of the metrics listener; undefined if it is disabled. */
   readonly metricsPort: number | undefined;
-  /** What keeps the agent from being ready, one sentence each; empty when it is. */
+  /** The reasons why the agent is not ready, one sentence each; empty when it is ready. */
   notReady(): readonly string[];
 }
 
-/** Starts the agent of a node; resolves when it works, which includes having joined. Rejects when it cannot, with nothing left running. */
+/**
+ * Starts the agent of a node. Resolves when it has joined the cluster and is running. If startup fails, it stops what it
+ * has started and rejects.
+ */
 export async function startAgent(options: AgentOptions): Promise<Agent> {
   const world = options.world ?? realWorld;
   const log = processLog({ level: options.logLevel, nodeName: options.name });
-  await using starting = new AsyncDisposableStack();
+  await using stack = new AsyncDisposableStack();
   const stop = new AbortController();
-  starting.defer(() => stop.abort());
+  stack.defer(() => stop.abort());
 
   const files = new IdentityFiles(options.dataDir);
-  // A directory of another node is the more exact complaint, also while that node's agent runs.
+  // Check before locking: if the directory belongs to another node, that error is more specific than a held lock.
   await loadOwnIdentity(options, files);
-  starting.use(await lockDataDirectory(options.dataDir));
-  const member: Member = { current: await findIdentity(options, { files, world, log, signal: stop.signal }) };
-  const servers = starting.use(await KnownServers.open(files, member.current.servers, log));
+  stack.use(await lockDataDirectory(options.dataDir));
+  const identityRef: IdentityRef = { current: await findIdentity(options, { files, world, log, signal: stop.signal }) };
+  const servers = stack.use(await KnownServers.open(files, identityRef.current.servers, log));
   const machine = await openMachine(options, world, log, stop.signal);
-  const { nodeName, clusterId } = member.current;
+  const { nodeName, clusterId } = identityRef.current;
   const scope = { clusterId, nodeName };
-  const facts = await settleIn(options, machine, scope, member.current);
+  const facts = await prepareNode(options, machine, scope, identityRef.current);
   const sandboxImage = await ensureSandboxImage(machine.engine, machine.engineInfo.architecture);
 
-  const late: { work?: NodeWork; link?: ServerLink } = {};
-  const metrics = agentMetrics({
-    pods: () => late.work?.gauges.pods() ?? 0,
-    containers: () => late.work?.gauges.containers() ?? 0,
-    engineAnswers: () => late.work?.gauges.engineAnswers() ?? false,
-    connected: () => late.link?.connected ?? false,
-    reportsWaiting: () => late.work?.reports.depth ?? 0,
-  });
-  const identity = member.current;
-  const linked = (): ServerLink => {
-    if (late.link === undefined) throw new Error('no server can be reached');
-    return late.link;
-  };
-  const askToken: RequestToken = async (request) => await linked().issueToken(request);
-  const askCertificate: RequestCertificate = async (proof) => await linked().requestCertificate(proof);
+  // The session is constructed first, because the node's components send requests through it. The link starts it.
+  const reports = new ReportQueue(() => session.flush());
+  const session: SessionClient = new SessionClient({ identity: () => identityRef.current, servers, reports, world, log });
+  const instruments = agentInstruments();
   const [nodeIp = ''] = facts.addresses;
   const kubeletAddresses = options.kubeletPort === undefined ? [] : [{ ip: nodeIp, port: options.kubeletPort }];
-  const work = starting.use(
+  const work = stack.use(
     await openNodeWork({
       options,
       machine,
-      identity,
+      identity: identityRef.current,
       scope,
       facts,
       sandboxImage,
-      metrics,
+      metrics: instruments,
+      reports,
       reservedAddresses: () => [...serverAddresses(servers.list.current), ...kubeletAddresses],
-      askToken,
-      askCertificate,
+      requestToken: (request) => session.issueToken(request),
+      requestCertificate: (proof) => session.requestCertificate(proof),
       world,
       log,
     }),
   );
-  const keeper = starting.use(keepIdentity(options, { member, files, servers, world, log }));
-  const onUnreachable = () => keeper.search.begin();
+  const metrics = agentMetrics(
+    { ...work.gauges, connected: () => session.connected, reportsWaiting: () => reports.depth },
+    instruments,
+  );
+  const identityManager = stack.use(startIdentityManager(options, { identityRef, files, servers, world, log }));
+  const onUnreachable = () => identityManager.discovery.begin();
   const onRemoved = () =>
     void files
       .saveRemoval(removalWith(options.token))
-      .catch((error: unknown) => log.error({ error: messageOf(error) }, 'the removal could not be written down'));
-  const notReady = () => [...work.notReady(), ...(late.link?.notReady() ?? [])];
+      .catch((error: unknown) => log.error({ error: messageOf(error) }, 'cannot record that this node was removed from the cluster'));
+  const notReady = () => [...work.notReady(), ...(session.connected ? [] : [session.rejection ?? 'no server can be reached'])];
   const images = { engine: machine.engine, provide: work.images.provide.bind(work.images) };
-  const kubelet = nodeEndpoints({ options, work, metrics, identity: () => member.current, world });
-  const pages = agentEndpoints({ registry: metrics.registry, kubelet, notReady, images });
-  const link = starting.use(
+  const kubelet = nodeEndpoints({ options, work, metrics, identity: () => identityRef.current, world });
+  const endpoints = agentEndpoints({ registry: metrics.registry, kubelet, notReady, images });
+  stack.use(
     openServerLink({
-      identity: () => member.current,
-      servers,
-      onCaBundle(authorities) {
-        if (keeper.trust(authorities)) work.tokens.renewAll();
+      identity: () => identityRef.current,
+      session,
+      onCaBundle(caBundle) {
+        if (identityManager.updateCaBundle(caBundle)) work.tokens.renewAll();
       },
       onRemoved,
       onUnreachable,
       facts,
       work,
-      pages,
+      endpoints,
       world,
       log,
     }),
   );
-  Object.assign(late, { work, link });
   for (const { ip: host, port } of kubeletAddresses) {
-    starting.use(
+    stack.use(
       new KubeletPort({
         host,
         port,
         pages: kubelet,
-        identity: () => member.current,
-        askCertificate: link.issueServingCertificate,
-        askReview: link.reviewKubeletRequest,
+        identity: () => identityRef.current,
+        askCertificate: (request) => session.issueServingCertificate(request),
+        askReview: (request) => session.reviewKubeletRequest(request),
         onListening: (listening) => work.watch.listensAt(listening),
         world,
         log,
@@ -135,9 +131,9 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   const metricsServer =
     options.metricsListen === undefined
       ? undefined
-      : starting.use(await MetricsServer.open({ listen: options.metricsListen, registry: metrics.registry, notReady }));
+      : stack.use(await MetricsServer.open({ listen: options.metricsListen, registry: metrics.registry, notReady }));
 
-  const running = starting.move();
+  const running = stack.move();
   log.info({ cluster: clusterId, nodeIp }, 'agent started');
   const dispose = async () => {
     stop.abort();
@@ -146,79 +142,82 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   return { nodeName, clusterId, metricsPort: metricsServer?.port, notReady, [Symbol.asyncDispose]: dispose };
 }
 
-/** Who this node is; replaced when its certificate is renewed. */
-interface Member {
+/** Holds the node's identity, which is replaced when its certificate or the CA bundle changes. */
+interface IdentityRef {
   current: NodeIdentity;
 }
 
-/** Leaves a note for the clean-up, takes the node's address, and looks at the machine. */
-async function settleIn(
+/** Writes the node record for a later cleanup, assigns the node's address if requested, and inspects the host. */
+async function prepareNode(
   options: AgentOptions,
   machine: Machine,
   scope: NodeScope,
   identity: NodeIdentity,
 ): Promise<NodeFacts> {
   const { containerLogDir, dataDir, runtimeDir, engineSocket, machinePid, nodeIp } = options;
-  const seenThrough = machinePid === undefined ? {} : { machinePid };
-  await writeNodeRecord(dataDir, { ...scope, runtimeDir, engineSocket, containerLogDir, ...seenThrough });
+  const hostProcess = machinePid === undefined ? {} : { machinePid };
+  await writeNodeRecord(dataDir, { ...scope, runtimeDir, engineSocket, containerLogDir, ...hostProcess });
   if (options.createNodeIp && nodeIp !== undefined) await addNodeAddress(machine.commands, bridgeName(scope), nodeIp);
   return describeNode(options, machine, nodeIp ?? (await addressTowards(serverHost(identity))));
 }
 
-interface IdentityMeans {
-  readonly member: Member;
+interface IdentityDependencies {
+  readonly identityRef: IdentityRef;
   readonly files: IdentityFiles;
   readonly servers: KnownServers;
   readonly world: World;
   readonly log: Log;
 }
 
-interface KeptIdentity extends AsyncDisposable {
-  readonly search: ServerDiscovery;
-  /** Takes over whom the servers say is to be trusted; false when it is so already. */
-  readonly trust: (authorities: string) => boolean;
+interface IdentityManager extends AsyncDisposable {
+  readonly discovery: ServerDiscovery;
+  /** Adopts and saves the CA bundle that a server sent. Returns false if it is unchanged. */
+  readonly updateCaBundle: (caBundle: string) => boolean;
 }
 
-/** Keeps the certificate fresh; with the same request it asks the command line's servers when no other one answers. */
-function keepIdentity(options: AgentOptions, { member, files, servers, world, log }: IdentityMeans): KeptIdentity {
+/**
+ * Renews the node's certificate. When no known server responds, it sends the same renewal request to the servers given
+ * on the command line, to discover the current ones.
+ */
+function startIdentityManager(options: AgentOptions, { identityRef, files, servers, world, log }: IdentityDependencies): IdentityManager {
   const stop = new AbortController();
-  let changed = Promise.withResolvers<void>();
+  let caBundleChange = Promise.withResolvers<void>();
   const dependencies = {
-    identity: () => member.current,
+    identity: () => identityRef.current,
     onRenewed: (renewed: NodeIdentity) => {
-      member.current = renewed;
+      identityRef.current = renewed;
     },
     onServers: (known: readonly KnownServer[]) => servers.learn(known),
-    caBundleChanged: () => changed.promise,
+    caBundleChanged: () => caBundleChange.promise,
     files,
     world,
     log,
     signal: stop.signal,
   };
-  const known = () => {
+  const serverUrls = () => {
     const { current, former } = servers.list;
     return [...[...current, ...former].map(({ apiAddress }) => `https://${apiAddress}`), ...options.servers];
   };
-  const keeping = keepCertificateFresh({ ...dependencies, servers: known, token: options.token });
+  const renewing = keepCertificateFresh({ ...dependencies, servers: serverUrls, token: options.token });
   const ask = (urls: readonly string[]) => renew(dependencies, urls);
-  const search = new ServerDiscovery({ urls: options.servers, knownServers: servers, ask, world, log });
+  const discovery = new ServerDiscovery({ urls: options.servers, knownServers: servers, ask, world, log });
   return {
-    search,
-    trust(authorities) {
-      if (authorities === member.current.caCertificate) return false;
-      member.current = { ...member.current, caCertificate: authorities };
+    discovery,
+    updateCaBundle(caBundle) {
+      if (caBundle === identityRef.current.caCertificate) return false;
+      identityRef.current = { ...identityRef.current, caCertificate: caBundle };
       void files
-        .save(member.current)
+        .save(identityRef.current)
         .catch((error: unknown) =>
-          log.error({ error: messageOf(error) }, 'the CA of the cluster could not be written down'),
+          log.error({ error: messageOf(error) }, 'cannot save the cluster's CA bundle in the data directory'),
         );
-      changed.resolve();
-      changed = Promise.withResolvers();
+      caBundleChange.resolve();
+      caBundleChange = Promise.withResolvers();
       return true;
     },
     async [Symbol.asyncDispose]() {
       stop.abort();
-      await Promise.all([keeping, search[Symbol.asyncDispose]()]);
+      await Promise.all([renewing, discovery[Symbol.asyncDispose]()]);
     },
   };
 }

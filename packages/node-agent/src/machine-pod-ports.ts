@@ -1,15 +1,22 @@
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
+import type { World } from '@berth/world';
+import type { AgentOptions } from './agent-options.ts';
 import type { ConfigStore } from './container/config-store.ts';
 import { ContainerSpecBuilder } from './container/container-spec-builder.ts';
 import { DeviceAllocator, type DeviceHolder } from './device/device-allocator.ts';
 import { ContainerProcesses } from './host/container-processes.ts';
 import { HostPodCgroups } from './host/pod-cgroups.ts';
+import type { NodeIdentity } from './identity/node-identity.ts';
 import { ownerOfPod } from './image/image-ownership.ts';
+import type { Log } from './logging/log.ts';
+import type { Machine } from './machine.ts';
+import type { AgentInstruments } from './metrics/agent-metrics.ts';
 import { defaultPodPidsMax } from './node/node-resources.ts';
+import type { NodeFacts } from './node/node-status.ts';
 import type { NodeNetwork } from './node-network.ts';
 import type { NodeStorage } from './node-storage.ts';
-import type { NodeWorkOptions } from './node-work.ts';
+import type { NodeScope } from './pod/container-identity.ts';
 import type { ContainerTable } from './pod/container-table.ts';
 import type { EventSink, ImageProvider, PodPorts } from './pod/pod-ports.ts';
 import { StartLimiter } from './pod/start-limiter.ts';
@@ -22,7 +29,20 @@ import { handOver } from './volume/volume-seeds.ts';
 /** More concurrent starts per core only slow each other down. */
 const startsPerCore = 2;
 
-export interface OpenedParts {
+/** What is known about the node before its components are created. */
+export interface NodeContext {
+  readonly options: AgentOptions;
+  readonly machine: Machine;
+  readonly identity: NodeIdentity;
+  readonly scope: NodeScope;
+  readonly facts: NodeFacts;
+  readonly sandboxImage: string;
+  readonly metrics: AgentInstruments;
+  readonly world: World;
+  readonly log: Log;
+}
+
+export interface PodComponents {
   readonly containers: ContainerTable;
   readonly config: ConfigStore;
   readonly network: NodeNetwork;
@@ -35,7 +55,7 @@ export interface OpenedParts {
   readonly podOf: (uid: string) => DeviceHolder['pod'];
 }
 
-function devicesOfOthers({ containers, podOf }: OpenedParts, uid: string): readonly DeviceHolder[] {
+function devicesOfOthers({ containers, podOf }: PodComponents, uid: string): readonly DeviceHolder[] {
   return containers
     .existing()
     .flatMap(({ identity }) =>
@@ -46,10 +66,10 @@ function devicesOfOthers({ containers, podOf }: OpenedParts, uid: string): reado
 }
 
 /** The implementations of the pod workers' ports on a real host. */
-export function machinePodPorts(parts: NodeWorkOptions, opened: OpenedParts): PodPorts {
-  const { machine, identity, scope, facts, sandboxImage, metrics, world, log } = parts;
+export function machinePodPorts(context: NodeContext, components: PodComponents): PodPorts {
+  const { machine, identity, scope, facts, sandboxImage, metrics, world, log } = context;
   const { engine, directories, mounts, engineInfo, devices } = machine;
-  const { containers, config, network, files, events, checker } = opened;
+  const { containers, config, network, files, events, checker } = components;
   const { name: nodeName, addresses: hostIps, allocatable } = facts;
   return {
     engine,
@@ -62,9 +82,9 @@ export function machinePodPorts(parts: NodeWorkOptions, opened: OpenedParts): Po
     network: network.pods,
     processes: new ContainerProcesses(machine.commands),
     groups: new HostPodCgroups(machine.commands, engineInfo.cgroupDriver),
-    devices: new DeviceAllocator({ inventory: devices, given: (uid) => devicesOfOthers(opened, uid) }),
+    devices: new DeviceAllocator({ inventory: devices, given: (uid) => devicesOfOthers(components, uid) }),
     served: network.cluster,
-    images: opened.images,
+    images: components.images,
     handOver: (pod, container) => handOver(engine, pod, container, ownerOfPod(pod, config)),
     hooks: new LifecycleHooks({ checker, world, hostIps: () => hostIps }),
     composer: new ContainerSpecBuilder({
@@ -73,23 +93,23 @@ export function machinePodPorts(parts: NodeWorkOptions, opened: OpenedParts): Po
       sandboxImage,
       directories,
       mounts,
-      access: opened.storage.access,
-      imageVolumes: opened.storage.imageVolumes,
+      access: components.storage.access,
+      imageVolumes: components.storage.imageVolumes,
       config,
       cgroupDriver: engineInfo.cgroupDriver,
       inventory: devices,
       profiles: {
-        seccompDirectory: directories.own(join(parts.options.kubeletDir, 'seccomp')),
+        seccompDirectory: directories.own(join(context.options.kubeletDir, 'seccomp')),
         features: engineInfo.securityFeatures,
       },
-      podPidsMax: parts.options.podPidsMax ?? defaultPodPidsMax(machine.pidsMax),
+      podPidsMax: context.options.podPidsMax ?? defaultPodPidsMax(machine.pidsMax),
       nodeMemoryBytes: engineInfo.memoryBytes,
       clusterDomain: () => identity.settings.clusterDomain,
       services: () => network.cluster.current?.services ?? [],
       facts: () => ({ nodeName, hostIps, allocatable }),
     }),
     events,
-    holdLog: opened.holdLog,
+    holdLog: components.holdLog,
     countRestart: () => metrics.containerRestarts.inc(),
     starts: new StartLimiter(startsPerCore * availableParallelism()),
     world,

@@ -36,9 +36,11 @@ export interface NodeStorage extends Disposable {
   readonly localVolumes: LocalVolumes;
   readonly drivers: DriverMounter;
   readonly mounter: VolumeMounter;
+  /** Starts discovering CSI drivers. Never rejects. */
+  start(): Promise<void>;
 }
 
-export async function openNodeStorage(options: NodeStorageOptions): Promise<NodeStorage> {
+export function createNodeStorage(options: NodeStorageOptions): NodeStorage {
   const { config, events, kubeletDir, log, machine, onDrivers, onDue, reports, tokens, world } = options;
   const { directories, mounts } = machine;
   const access = new VolumeWorker({ world });
@@ -62,7 +64,6 @@ export async function openNodeStorage(options: NodeStorageOptions): Promise<Node
       onDrivers();
     },
   });
-  await registry.open();
   const drivers = new DriverMounter({
     volumes: new DriverVolumes({ directories, mounts, drivers: registry, kubeletDir }),
     config,
@@ -78,6 +79,7 @@ export async function openNodeStorage(options: NodeStorageOptions): Promise<Node
     localVolumes,
     drivers,
     mounter: new VolumeMounter({ directories, mounts, access, config, localVolumes, drivers, events }),
+    start: () => registry.open(),
     [Symbol.dispose]() {
       localVolumes[Symbol.dispose]();
       drivers[Symbol.dispose]();

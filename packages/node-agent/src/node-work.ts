@@ -1,28 +1,24 @@
 import { cpus, loadavg } from 'node:os';
 import { join } from 'node:path';
 import { isFinalPhase, type Pod } from '@berth/api';
-import type { World } from '@berth/world';
-import type { AgentOptions } from './agent-options.ts';
 import { ConfigStore } from './container/config-store.ts';
 import { openContainerLogs } from './container-logs/open-container-logs.ts';
 import { hostResolver } from './dns/host-resolver.ts';
 import { killOrphans } from './host/orphan-processes.ts';
-import type { NodeIdentity } from './identity/node-identity.ts';
 import { ImageCleaner } from './image/image-cleaner.ts';
 import { EngineImageProvider } from './image/image-provider.ts';
 import { ImageUse } from './image/image-use.ts';
 import { PrivateImages } from './image/private-images.ts';
-import type { Log } from './logging/log.ts';
 import type { Machine } from './machine.ts';
-import { machinePodPorts, type OpenedParts } from './machine-pod-ports.ts';
-import type { AgentGauges, AgentMetrics } from './metrics/agent-metrics.ts';
+import { machinePodPorts, type NodeContext, type PodComponents } from './machine-pod-ports.ts';
+import type { AgentGauges } from './metrics/agent-metrics.ts';
 import { diskSpace } from './node/machine-facts.ts';
-import { type NodeFacts, nodeStatus } from './node/node-status.ts';
+import { nodeStatus } from './node/node-status.ts';
 import type { NodeWatch } from './node/node-watch.ts';
 import { openNodeWatch } from './node-health.ts';
 import { NodeNetwork, type NodeNetworkOptions } from './node-network.ts';
-import { type NodeStorage, openNodeStorage } from './node-storage.ts';
-import { type NodeScope, scopeLabels } from './pod/container-identity.ts';
+import { createNodeStorage, type NodeStorage } from './node-storage.ts';
+import { scopeLabels } from './pod/container-identity.ts';
 import { ContainerTable } from './pod/container-table.ts';
 import { isMember, type ObservedContainer } from './pod/observed-container.ts';
 import { PodManager } from './pod/pod-manager.ts';
@@ -30,7 +26,7 @@ import { specifiedContainers } from './pod/pod-situation.ts';
 import { MachineHealthChecker } from './probe/health-check.ts';
 import { NodeProber } from './probe/node-prober.ts';
 import { EventReports } from './session/event-reports.ts';
-import { ReportQueue } from './session/report-queue.ts';
+import type { ReportQueue } from './session/report-queue.ts';
 import { StatusReports } from './session/status-reports.ts';
 import { DiskGuard } from './usage/disk-guard.ts';
 import { diskUse } from './usage/disk-use.ts';
@@ -42,25 +38,17 @@ import { PodCertificateManager, type RequestCertificate } from './volume/pod-cer
 import { MachinePodFiles } from './volume/pod-files.ts';
 import { type RequestToken, TokenManager } from './volume/token-manager.ts';
 
-export interface NodeWorkOptions {
-  readonly options: AgentOptions;
-  readonly machine: Machine;
-  readonly identity: NodeIdentity;
-  readonly scope: NodeScope;
-  readonly facts: NodeFacts;
-  readonly sandboxImage: string;
-  readonly metrics: Omit<AgentMetrics, 'registry'>;
+export interface NodeWorkOptions extends NodeContext {
+  readonly reports: ReportQueue;
   readonly reservedAddresses: NodeNetworkOptions['reservedAddresses'];
-  readonly askToken: RequestToken;
-  readonly askCertificate: RequestCertificate;
-  readonly world: World;
-  readonly log: Log;
+  readonly requestToken: RequestToken;
+  readonly requestCertificate: RequestCertificate;
 }
 
-/** Everything that works on the machine, servers or no servers. */
+/** The components that run pods on this node. They keep working while no server is reachable. */
 export interface NodeWork extends AsyncDisposable {
   readonly machine: Machine;
-  /** As the agent sees it. */
+  /** The runtime directory, as a path in the agent's mount namespace. */
   readonly runtimeDir: string;
   readonly config: ConfigStore;
   readonly reports: ReportQueue;
@@ -74,49 +62,37 @@ export interface NodeWork extends AsyncDisposable {
   readonly watch: NodeWatch;
   readonly usage: { readonly groups: CgroupUsage; readonly meter: UsageMeter };
   readonly gauges: Pick<AgentGauges, 'pods' | 'containers' | 'engineAnswers'>;
-  /** What keeps the node from being of use, one sentence each. */
+  /** The reasons why the node is not ready, one sentence each. */
   notReady(): readonly string[];
-  /** Calls `wake` whenever there is something to report. */
-  onReport(wake: () => void): void;
 }
 
-/** Resolves when the engine's containers are known. */
-export async function openNodeWork(parts: NodeWorkOptions): Promise<NodeWork> {
-  const { options, machine, scope, world, log } = parts;
-  // The table is opened first, and tells of changes before the rest stands.
-  const late: { work?: NodeWork } = {};
+/**
+ * Starts in three phases: load the existing state, construct the components, then subscribe and start. Resolves when the
+ * engine's containers are known. No pod is assigned before that, because the caller connects to a server afterwards.
+ */
+export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> {
+  const { options, machine, scope, reports, world, log } = context;
+  await using stack = new AsyncDisposableStack();
+
   const imageUse = await ImageUse.open(join(options.dataDir, 'images.json'), world, log);
   const privateImages = await PrivateImages.open(join(options.dataDir, 'private-images.json'), machine.engine, log);
-  const logs = await openContainerLogs({ ...options, machine, onGap: () => parts.metrics.logGaps.inc(), world, log });
-  const containers = await ContainerTable.open({
-    engine: machine.engine,
-    world,
-    scope,
-    log,
-    onChange: (uid) => {
-      for (const imageId of imagesOf(late.work?.containers.ofPod(uid) ?? [])) imageUse.record(imageId);
-      if (late.work !== undefined) logs?.update(late.work.containers.existing());
-      late.work?.podManager.containersChanged(uid);
-      late.work?.network.pods.containersChanged();
-    },
-    onHealth: (answers) => {
-      late.work?.watch.engineAnswers(answers);
-      if (answers) late.work?.podManager.retryAll();
-    },
-    onLost: (containerIds) => void killOrphans(containerIds, log),
-  });
-  let wake = () => {};
-  const reports = new ReportQueue(() => wake());
+  const logs = await openContainerLogs({ ...options, machine, onGap: () => context.metrics.logGaps.inc(), world, log });
+  stack.use(logs);
+  const onLost = (containerIds: readonly string[]) => void killOrphans(containerIds, log);
+  const containers = stack.use(await ContainerTable.open({ engine: machine.engine, world, scope, log, onLost }));
+
+  // Do not await between here and `subscribe`: the callbacks may run only once all components exist.
+  const onDue = (uid: string): void => podManager.filesDue(uid);
   const config = new ConfigStore();
-  const network = openNetwork(parts, containers, reports, () => late.work?.podManager.networkChanged());
-  const tokens = new TokenManager({ ask: parts.askToken, world, onDue: (uid) => late.work?.podManager.filesDue(uid) });
+  const network = stack.use(createNetwork(context, containers, () => podManager.networkChanged()));
+  const tokens = new TokenManager({ ask: context.requestToken, world, onDue });
   const certificates = new PodCertificateManager({
-    ask: parts.askCertificate,
+    ask: context.requestCertificate,
     config,
     world,
-    onDue: (uid) => late.work?.podManager.filesDue(uid),
+    onDue,
   });
-  const storage = await openNodeStorage({
+  const storage = createNodeStorage({
     machine,
     labels: scopeLabels(scope),
     kubeletDir: options.kubeletDir,
@@ -124,12 +100,12 @@ export async function openNodeWork(parts: NodeWorkOptions): Promise<NodeWork> {
     reports,
     events: new EventReports(reports),
     tokens,
-    onDue: (uid) => late.work?.podManager.filesDue(uid),
-    onDrivers: () => late.work?.podManager.retryAll(),
+    onDue,
+    onDrivers: () => podManager.retryAll(),
     world,
     log,
   });
-  const files = openFiles(parts, network, config, { storage, tokens, certificates });
+  const files = createPodFiles(context, network, config, { storage, tokens, certificates });
   const images = new EngineImageProvider({
     engine: machine.engine,
     defaultRegistry: machine.engineInfo.defaultRegistry,
@@ -141,20 +117,19 @@ export async function openNodeWork(parts: NodeWorkOptions): Promise<NodeWork> {
     onUse: (imageId) => imageUse.record(imageId),
   });
   const holdLog = logs && ((containerId: string) => logs.hold(containerId));
-  const { podManager, prober } = openPods(parts, {
+  const { podManager, prober } = createPodManager(context, {
     containers,
     config,
     network,
     files,
-    reports,
     storage,
     images,
     holdLog,
   });
-  const watch = openNodeWatch(parts, storage, (health) =>
-    reports.nodeStatus({ status: Buffer.from(JSON.stringify(nodeStatus(parts.facts, health))) }),
+  const watch = openNodeWatch(context, storage, (health) =>
+    reports.nodeStatus({ status: Buffer.from(JSON.stringify(nodeStatus(context.facts, health))) }),
   );
-  const cleaner = new ImageCleaner({
+  const imageCleaner = new ImageCleaner({
     ...options.imageCleaning,
     engine: machine.engine,
     use: imageUse,
@@ -163,22 +138,22 @@ export async function openNodeWork(parts: NodeWorkOptions): Promise<NodeWork> {
     disk: () => diskSpace(machine.directories.own(machine.imageDirectory)),
     world,
     log,
-    onRemoved: () => parts.metrics.imagesRemoved.inc(),
+    onRemoved: () => context.metrics.imagesRemoved.inc(),
   });
-  const measured = { ...machine, engineDirectory: machine.engineInfo.rootDirectory };
-  const guard = new DiskGuard({
+  const diskContext = { ...machine, engineDirectory: machine.engineInfo.rootDirectory };
+  const diskGuard = new DiskGuard({
     pods: () => podManager.reported(),
-    measure: (pod) => diskUse(measured, pod, containers.ofPod(pod.metadata.uid ?? '')),
+    measure: (pod) => diskUse(diskContext, pod, containers.ofPod(pod.metadata.uid ?? '')),
     evict: (pod, message) => podManager.evict(pod.metadata.uid ?? '', message),
     world,
     log,
   });
-  const reader = new SeriesReader({ pods: () => runningPods(podManager), fetchText, clock: world.clock });
+  const seriesReader = new SeriesReader({ pods: () => runningPods(podManager), fetchText, clock: world.clock });
   const groups = new CgroupUsage(machine.commands);
   const meter = new UsageMeter({
     source: groups,
     containers: () => containers.existing(),
-    series: () => reader.read(),
+    series: () => seriesReader.read(),
     probes: new ProbeTiming({
       timingsOf: (uid, containerId) => prober.timingsOf(uid, containerId),
       cpus: cpus().length,
@@ -189,7 +164,33 @@ export async function openNodeWork(parts: NodeWorkOptions): Promise<NodeWork> {
     log,
     onUsage: (usage) => reports.usage(usage),
   });
-  const work: NodeWork = {
+  stack.use(imageCleaner);
+  // Disposed of in reverse order and in one tick, so that none of them calls another that has already stopped.
+  const synchronous = stack.use(new DisposableStack());
+  for (const component of [storage, certificates, tokens, podManager, prober, watch, diskGuard, meter]) {
+    synchronous.use(component);
+  }
+
+  containers.subscribe({
+    onChange(uid) {
+      for (const imageId of imagesOf(containers.ofPod(uid))) imageUse.record(imageId);
+      logs?.update(containers.existing());
+      podManager.containersChanged(uid);
+      network.pods.containersChanged();
+    },
+    onHealth(isHealthy) {
+      watch.engineAnswers(isHealthy);
+      if (isHealthy) podManager.retryAll();
+    },
+  });
+  // The subscription reports only later changes, so pass on the current state.
+  logs?.update(containers.existing());
+  if (!containers.isHealthy) watch.engineAnswers(false);
+  await storage.start();
+  await watch.refresh();
+
+  const running = stack.move();
+  return {
     machine,
     runtimeDir: machine.directories.own(options.runtimeDir),
     config,
@@ -209,31 +210,11 @@ export async function openNodeWork(parts: NodeWorkOptions): Promise<NodeWork> {
       engineAnswers: () => watch.health.engineAnswers,
     },
     notReady: () => [
-      ...(watch.health.engineAnswers ? [] : ['the container engine does not answer']),
+      ...(watch.health.engineAnswers ? [] : ['the container engine is not responding']),
       ...(network.isOpen ? [] : ["the node's network is not set up yet"]),
     ],
-    onReport: (next) => {
-      wake = next;
-    },
-    async [Symbol.asyncDispose]() {
-      meter[Symbol.dispose]();
-      guard[Symbol.dispose]();
-      watch[Symbol.dispose]();
-      prober[Symbol.dispose]();
-      podManager[Symbol.dispose]();
-      tokens[Symbol.dispose]();
-      certificates[Symbol.dispose]();
-      storage[Symbol.dispose]();
-      await cleaner[Symbol.asyncDispose]();
-      await network[Symbol.asyncDispose]();
-      await containers[Symbol.asyncDispose]();
-      await logs?.[Symbol.asyncDispose]();
-    },
+    [Symbol.asyncDispose]: () => running.disposeAsync(),
   };
-  late.work = work;
-  logs?.update(containers.existing());
-  await watch.refresh();
-  return work;
 }
 
 function runningPods(podManager: PodManager): readonly AddressedPod[] {
@@ -244,19 +225,18 @@ function runningPods(podManager: PodManager): readonly AddressedPod[] {
 
 function imageReferences(pod: Pod): readonly string[] {
   if (isFinalPhase(pod.status?.phase)) return [];
-  const ofVolumes = (pod.spec.volumes ?? []).flatMap(({ image }) => image?.reference ?? []);
-  return [...specifiedContainers(pod).flatMap(({ spec }) => spec.image ?? []), ...ofVolumes];
+  const volumeImages = (pod.spec.volumes ?? []).flatMap(({ image }) => image?.reference ?? []);
+  return [...specifiedContainers(pod).flatMap(({ spec }) => spec.image ?? []), ...volumeImages];
 }
 
-/** Without those of sandboxes: their image is made when it is missing. */
+/** Excludes the sandbox image, which the agent rebuilds when it is missing. */
 function imagesOf(containers: readonly ObservedContainer[]): readonly string[] {
   return containers.filter(isMember).map(({ imageId }) => imageId);
 }
 
-function openNetwork(
-  { machine, identity, scope, facts, metrics, reservedAddresses, world, log }: NodeWorkOptions,
+function createNetwork(
+  { machine, identity, scope, facts, metrics, reports, reservedAddresses, world, log }: NodeWorkOptions,
   containers: ContainerTable,
-  reports: ReportQueue,
   onChange: () => void,
 ): NodeNetwork {
   const [nodeIp = ''] = facts.addresses;
@@ -278,7 +258,7 @@ function openNetwork(
   });
 }
 
-function openFiles(
+function createPodFiles(
   { machine, facts }: NodeWorkOptions,
   network: NodeNetwork,
   config: ConfigStore,
@@ -299,23 +279,18 @@ function openFiles(
     imageVolumes: storage.imageVolumes,
     mounter: storage.mounter,
     drivers: storage.drivers,
-    // No file of a volume may tell the pod's address (core/v1 DownwardAPIVolumeFile).
+    // A downward API volume cannot expose the pod's IP address (core/v1 DownwardAPIVolumeFile).
     sources: { config, facts: { nodeName, hostIps, allocatable, podIp: '' } },
     cluster: () => network.resolver(),
     hostResolver: () => hostResolver(commands.filePrefix),
   });
 }
 
-interface PodParts extends Omit<OpenedParts, 'checker' | 'events' | 'podOf'> {
-  readonly reports: ReportQueue;
-}
-
-function openPods(
-  parts: NodeWorkOptions,
-  opened: PodParts,
+function createPodManager(
+  context: NodeWorkOptions,
+  components: Omit<PodComponents, 'checker' | 'events' | 'podOf'>,
 ): { readonly podManager: PodManager; readonly prober: NodeProber } {
-  const { machine, facts, metrics, world } = parts;
-  const { reports } = opened;
+  const { machine, facts, metrics, reports, world } = context;
   const hostIps = () => facts.addresses;
   const events = new EventReports(reports);
   const checker = new MachineHealthChecker(machine.engine, world);
@@ -333,13 +308,13 @@ function openPods(
     events,
     hostIps,
     onReport: (uid, containerId, report) => podManager.probed(uid, containerId, report),
-    onOutcome(probed) {
-      metrics.probes.inc({ kind: probed.kind, outcome: probed.ok ? 'success' : 'failure' });
-      metrics.probesOfPods.record(probed);
+    onOutcome(result) {
+      metrics.probes.inc({ kind: result.kind, outcome: result.ok ? 'success' : 'failure' });
+      metrics.probesOfPods.record(result);
     },
   });
   const podManager: PodManager = new PodManager({
-    ports: machinePodPorts(parts, { ...opened, events, checker, podOf: (uid) => podManager.find(uid)?.pod }),
+    ports: machinePodPorts(context, { ...components, events, checker, podOf: (uid) => podManager.find(uid)?.pod }),
     hostIps,
     allocatable: facts.allocatable,
     onStatus: (pod, status) => statuses.status(pod, status),

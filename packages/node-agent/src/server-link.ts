@@ -2,53 +2,42 @@ import type { Server } from 'node:http';
 import type { World } from '@berth/world';
 import type { NodeIdentity } from './identity/node-identity.ts';
 import type { Log } from './logging/log.ts';
-import type { AskReview } from './metrics/kubelet-access.ts';
 import { nodeVersion } from './node/machine-facts.ts';
 import { describedNode, type NodeFacts } from './node/node-status.ts';
 import type { NodeWork } from './node-work.ts';
 import { isMember, isSandbox } from './pod/observed-container.ts';
 import { Checkpoint } from './session/checkpoint.ts';
-import type { KnownServers } from './session/known-servers.ts';
 import { NodeAssignment } from './session/node-assignment.ts';
-import { SessionClient } from './session/session-client.ts';
+import type { ServerPayload, ServerSession } from './session/server-session.ts';
+import type { SessionClient } from './session/session-client.ts';
 import { NetworkDialer } from './tunnel/network-dialer.ts';
 import { TunnelHandler } from './tunnel/tunnel-handler.ts';
-import type { RequestCertificate } from './volume/pod-certificate-manager.ts';
-import type { RequestToken } from './volume/token-manager.ts';
 
 const protocolVersion = 1;
-/** Servers get this long to tell what this node has to do; then it goes on with what they said last. */
-const patienceMs = 2000;
+/** If no server has sent this node's state within this time, the agent restores it from the checkpoint. */
+const syncTimeoutMs = 2000;
 
 export interface ServerLinkOptions {
   readonly identity: () => NodeIdentity;
-  readonly servers: KnownServers;
-  /** Every known server was asked in vain. */
+  /** Not started yet. The link starts it and disposes of it. */
+  readonly session: SessionClient;
+  /** Called when every known server has failed. */
   readonly onUnreachable: () => void;
-  /** Whom to trust from now on, PEM. */
-  readonly onCaBundle: (authorities: string) => void;
-  /** This node was removed from the cluster. */
+  /** Called with the cluster's current CA bundle in PEM. */
+  readonly onCaBundle: (caBundle: string) => void;
+  /** Called when this node was removed from the cluster. */
   readonly onRemoved: () => void;
   readonly facts: NodeFacts;
   readonly work: NodeWork;
-  /** What clients are shown who ask for the node itself. */
-  readonly pages: Server;
+  /** Serves the HTTP requests that a server proxies to the node itself. */
+  readonly endpoints: Server;
   readonly world: World;
   readonly log: Log;
 }
 
-export interface ServerLink extends AsyncDisposable {
-  readonly connected: boolean;
-  notReady(): readonly string[];
-  readonly issueToken: RequestToken;
-  readonly requestCertificate: RequestCertificate;
-  readonly issueServingCertificate: (request: string) => Promise<string>;
-  readonly reviewKubeletRequest: AskReview;
-}
-
-/** Ties the node's work to the servers: what they say goes to the pods, what happens to the pods goes to them. */
-export function openServerLink(options: ServerLinkOptions): ServerLink {
-  const { identity, servers, facts, work, pages, world, log, onCaBundle, onRemoved, onUnreachable } = options;
+/** Connects the node to the control plane: applies the servers' messages and sends the node's reports. */
+export function openServerLink(options: ServerLinkOptions): AsyncDisposable {
+  const { identity, session, facts, work, endpoints, world, log, onCaBundle, onRemoved, onUnreachable } = options;
   const { machine, podManager, containers, config, network, files, reports, watch, storage } = work;
   const processId = world.random.uuid();
   const checkpoint = new Checkpoint(work.runtimeDir);
@@ -68,7 +57,7 @@ export function openServerLink(options: ServerLinkOptions): ServerLink {
   const tunnels = new TunnelHandler({
     engine: machine.engine,
     dialer,
-    pages,
+    pages: endpoints,
     identity,
     world,
     log,
@@ -86,9 +75,44 @@ export function openServerLink(options: ServerLinkOptions): ServerLink {
       return sandbox?.state.kind === 'running' ? { containerId: sandbox.id, pid: sandbox.state.pid } : undefined;
     },
   });
-  const session = new SessionClient({
-    identity,
-    servers,
+  const dispatch = (message: ServerPayload, from: ServerSession): void => {
+    switch (message.$case) {
+      case 'openTunnel':
+        tunnels.open(message.value, from.client);
+        return;
+      case 'reportPod':
+        reports.repeatPod(message.value.uid);
+        return;
+      case 'podGone':
+        reports.forgetPod(message.value.uid);
+        assignment.take(message);
+        return;
+      case 'pod':
+      case 'config':
+      case 'configGone':
+      case 'node':
+      case 'network':
+      case 'volumes':
+      case 'removeFolder':
+      case 'synced':
+        assignment.take(message);
+        return;
+      case 'welcome':
+      case 'heartbeatAck':
+      case 'servers':
+      case 'impairment':
+      case 'goodbye':
+        // These messages control the session itself, and the session client has handled them.
+        return;
+      default:
+        message satisfies never;
+    }
+  };
+
+  const stack = new AsyncDisposableStack();
+  stack.defer(() => checkpoint.idle());
+  stack.use(dialer);
+  stack.use(session).start({
     onUnreachable,
     onCaBundle,
     onRemoved() {
@@ -105,35 +129,13 @@ export function openServerLink(options: ServerLinkOptions): ServerLink {
       streamsLogs: true,
       node: Buffer.from(JSON.stringify(describedNode(facts, watch.health))),
     }),
-    world,
-    log,
-    reports,
     onWelcome: () => assignment.begin(),
-    onMessage: (payload, from) => {
-      if (payload.$case === 'openTunnel') tunnels.open(payload.value, from.client);
-      if (payload.$case === 'reportPod') reports.repeatPod(payload.value.uid);
-      if (payload.$case === 'podGone') reports.forgetPod(payload.value.uid);
-      assignment.take(payload);
-    },
+    onMessage: dispatch,
   });
-  work.onReport(() => session.flush());
-  const timeout = world.timers.after(patienceMs, () => {
-    if (!assignment.wasSynced) void assignment.restore();
-  });
-  return {
-    get connected() {
-      return session.connected;
-    },
-    notReady: () => (session.connected ? [] : [session.rejection ?? 'no server can be reached']),
-    issueToken: (request) => session.issueToken(request),
-    requestCertificate: (proof) => session.requestCertificate(proof),
-    issueServingCertificate: (request) => session.issueServingCertificate(request),
-    reviewKubeletRequest: (request) => session.reviewKubeletRequest(request),
-    async [Symbol.asyncDispose]() {
-      timeout[Symbol.dispose]();
-      await session[Symbol.asyncDispose]();
-      dialer[Symbol.dispose]();
-      await checkpoint.idle();
-    },
-  };
+  stack.use(
+    world.timers.after(syncTimeoutMs, () => {
+      if (!assignment.wasSynced) void assignment.restore();
+    }),
+  );
+  return stack;
 }

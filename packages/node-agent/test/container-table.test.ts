@@ -33,13 +33,15 @@ const labels = {
 async function openTable() {
   const world = new FakeWorld();
   const engine = new SlowListing({ world, images: { web: {} } });
-  const health: boolean[] = [];
   const changed: string[] = [];
   const table = await ContainerTable.open({
     engine,
     world,
     scope,
     log: silentLog,
+  });
+  const health = [table.isHealthy];
+  table.subscribe({
     onChange: (uid) => changed.push(uid),
     onHealth: (healthy) => health.push(healthy),
   });

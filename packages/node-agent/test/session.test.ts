@@ -29,10 +29,12 @@ async function clientFor(
   const client: SessionClient = new SessionClient({
     identity: () => identity,
     servers,
-    hello: () => ({ nodeName: 'n1', processId: 'p', protocolVersion: 1, agentVersion: 'v', node: json({}) }),
     world,
     log: silentLog,
     reports,
+  });
+  client.start({
+    hello: () => ({ nodeName: 'n1', processId: 'p', protocolVersion: 1, agentVersion: 'v', node: json({}) }),
     onWelcome: ({ serverName }) => welcomes.push(serverName),
     onMessage: (payload) => heard.push(payload),
     onUnreachable: () => {

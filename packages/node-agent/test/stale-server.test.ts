@@ -5,8 +5,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { ConfigStore } from '../src/container/config-store.ts';
 import { silentLog } from '../src/logging/log.ts';
 import { Checkpoint } from '../src/session/checkpoint.ts';
-import { NodeAssignment } from '../src/session/node-assignment.ts';
-import type { ServerPayload } from '../src/session/server-session.ts';
+import { type AssignmentMessage, NodeAssignment } from '../src/session/node-assignment.ts';
 import { aPod, FakeNode } from './support/fake-node.ts';
 import { json } from './support/scripted-server.ts';
 
@@ -42,16 +41,16 @@ afterEach(async () => {
   rmSync(directory, { recursive: true, force: true });
 });
 
-const pod: ServerPayload = { $case: 'pod', value: { pod: json(aPod()) } };
-const gone: ServerPayload = { $case: 'podGone', value: { uid: 'u1' } };
-const synced: ServerPayload = { $case: 'synced', value: { revision: 1 } };
+const pod: AssignmentMessage = { $case: 'pod', value: { pod: json(aPod()) } };
+const gone: AssignmentMessage = { $case: 'podGone', value: { uid: 'u1' } };
+const synced: AssignmentMessage = { $case: 'synced', value: { revision: 1 } };
 
-function settings(value: string): ServerPayload {
+function settings(value: string): AssignmentMessage {
   const metadata = { name: 'settings', namespace: 'default' };
   return { $case: 'config', value: { kind: 'ConfigMap', object: json({ metadata, data: { value } }) } };
 }
 
-async function receive(...payloads: readonly ServerPayload[]): Promise<void> {
+async function receive(...payloads: readonly AssignmentMessage[]): Promise<void> {
   for (const payload of payloads) assignment.take(payload);
   await node.world.advance(2000);
 }

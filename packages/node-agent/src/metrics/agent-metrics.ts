@@ -10,8 +10,8 @@ export interface AgentGauges {
   readonly engineAnswers: () => boolean;
 }
 
-export interface AgentMetrics {
-  readonly registry: Registry;
+/** Metrics that the agent's components update. */
+export interface AgentInstruments {
   readonly podStartSeconds: Histogram;
   /** The same times under the kubelet's name. */
   readonly kubeletPodStartSeconds: Histogram;
@@ -23,8 +23,12 @@ export interface AgentMetrics {
   readonly probesOfPods: ProbeMetrics;
 }
 
+export interface AgentMetrics extends AgentInstruments {
+  readonly registry: Registry;
+}
+
 /** The agent's metrics; names and meanings are listed in `docs/metrics.md`. */
-export function agentMetrics(gauges: AgentGauges): AgentMetrics {
+export function agentMetrics(gauges: AgentGauges, instruments: AgentInstruments = agentInstruments()): AgentMetrics {
   const registry = new Registry();
   const registers = [registry];
   collectDefaultMetrics({ register: registry });
@@ -42,8 +46,17 @@ export function agentMetrics(gauges: AgentGauges): AgentMetrics {
   read('berth_agent_connected', '1 while the agent has a session with a server.', () => Number(gauges.connected()));
   read('berth_agent_reports_waiting', 'Reports that no server has acknowledged yet.', gauges.reportsWaiting);
   read('berth_agent_engine_up', '1 while the container engine responds.', () => Number(gauges.engineAnswers()));
+  for (const metric of Object.values(instruments)) {
+    // Probe metrics have their own registry and endpoint.
+    if (!(metric instanceof ProbeMetrics)) registry.registerMetric(metric);
+  }
+  return { ...instruments, registry };
+}
+
+/** Created before the components that update them. `agentMetrics` registers them. */
+export function agentInstruments(): AgentInstruments {
+  const registers: Registry[] = [];
   return {
-    registry,
     podStartSeconds: new Histogram({
       name: 'berth_agent_pod_start_seconds',
       help: 'Time from when the agent first sees a pod until all its containers run.',

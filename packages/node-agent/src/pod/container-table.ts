@@ -18,12 +18,15 @@ export interface ContainerTableOptions {
   readonly world: World;
   readonly scope: NodeScope;
   readonly log: Log;
+  /** Called for containers that the engine reports as not running, but whose processes may have survived. */
+  readonly onLost?: (containerIds: readonly string[]) => void;
+}
+
+export interface ContainerTableListener {
   /** Called when a container of this pod changes. */
   readonly onChange: (uid: string) => void;
   /** Called when the engine becomes reachable or unreachable. */
   readonly onHealth: (healthy: boolean) => void;
-  /** Called for containers that the engine reports as not running, but whose processes may have survived. */
-  readonly onLost?: (containerIds: readonly string[]) => void;
 }
 
 /**
@@ -38,6 +41,7 @@ export class ContainerTable implements AsyncDisposable {
   readonly #lastQueries = new Map<string, number>();
   /** Exit codes from events that no inspect has confirmed yet. The container may be removed before that happens. */
   readonly #exitCodes = new Map<string, number>();
+  readonly #listeners: ContainerTableListener[] = [];
   #queryCount = 0;
   readonly #stop = new AbortController();
   readonly #listed = Promise.withResolvers<void>();
@@ -59,6 +63,16 @@ export class ContainerTable implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.#stop.abort();
     await this.#watching;
+  }
+
+  /** Reports changes from now on. Read the current state with `existing` and `isHealthy` in the same tick. */
+  subscribe(listener: ContainerTableListener): void {
+    this.#listeners.push(listener);
+  }
+
+  /** Whether the engine is reachable. */
+  get isHealthy(): boolean {
+    return this.#healthy === true;
   }
 
   /** All containers of a pod, in no order. */
@@ -130,7 +144,7 @@ export class ContainerTable implements AsyncDisposable {
     const siblings = this.#byUid.get(known.identity.uid);
     siblings?.delete(containerId);
     if (siblings?.size === 0) this.#byUid.delete(known.identity.uid);
-    this.#options.onChange(known.identity.uid);
+    this.#emitChange(known.identity.uid);
   }
 
   #put(container: ObservedContainer, query: number): void {
@@ -144,8 +158,7 @@ export class ContainerTable implements AsyncDisposable {
     const siblings = this.#byUid.get(uid) ?? new Set();
     this.#byUid.set(uid, siblings.add(container.id));
     if (known === undefined) this.#forgetReplaced(container);
-    if (known === undefined || known.removed || runOf(known.state) !== runOf(container.state))
-      this.#options.onChange(uid);
+    if (known === undefined || known.removed || runOf(known.state) !== runOf(container.state)) this.#emitChange(uid);
   }
 
   /**
@@ -173,7 +186,7 @@ export class ContainerTable implements AsyncDisposable {
     this.#noteUnstarted(known, undefined);
     const exitCode = this.#exitCodes.get(containerId);
     this.#byId.set(containerId, vanished(known, this.#options.world.clock.wallMs(), exitCode));
-    this.#options.onChange(known.identity.uid);
+    this.#emitChange(known.identity.uid);
   }
 
   async #watch(): Promise<void> {
@@ -206,7 +219,11 @@ export class ContainerTable implements AsyncDisposable {
   #setHealthy(healthy: boolean): void {
     if (healthy === this.#healthy) return;
     this.#healthy = healthy;
-    this.#options.onHealth(healthy);
+    for (const listener of this.#listeners) listener.onHealth(healthy);
+  }
+
+  #emitChange(uid: string): void {
+    for (const listener of this.#listeners) listener.onChange(uid);
   }
 
   async #onEvent(event: EngineEvent): Promise<void> {

@@ -8,6 +8,12 @@ import { affectedClaims } from '../volume/affected-claims.ts';
 import type { Checkpoint } from './checkpoint.ts';
 import type { ServerPayload } from './server-session.ts';
 
+/** The server messages that describe the desired state of this node. */
+export type AssignmentMessage = Extract<
+  ServerPayload,
+  { $case: 'pod' | 'podGone' | 'config' | 'configGone' | 'node' | 'network' | 'synced' | 'removeFolder' | 'volumes' }
+>;
+
 export interface NodeAssignmentOptions {
   readonly podManager: PodManager;
   readonly config: ConfigStore;
@@ -31,7 +37,7 @@ export class NodeAssignment {
   #configs = new Set<string>();
   #wasSynced = false;
   /** The messages of a session until its server says `synced`: before that, the server may be behind. */
-  #held: ServerPayload[] | undefined;
+  #held: AssignmentMessage[] | undefined;
 
   constructor(options: NodeAssignmentOptions) {
     this.#options = options;
@@ -65,7 +71,7 @@ export class NodeAssignment {
     if (hasStartedPods || (await this.#options.checkpoint.load('pods')).length > 0) this.end();
   }
 
-  take(payload: ServerPayload): void {
+  take(payload: AssignmentMessage): void {
     if (this.#held !== undefined && payload.$case !== 'synced') {
       this.#held.push(payload);
       return;
@@ -98,7 +104,7 @@ export class NodeAssignment {
     for (const { bytes } of pods) this.#pod(bytes);
   }
 
-  #take(payload: ServerPayload): void {
+  #take(payload: AssignmentMessage): void {
     const { checkpoint, podManager, config } = this.#options;
     switch (payload.$case) {
       case 'pod':
@@ -137,15 +143,6 @@ export class NodeAssignment {
         return;
       case 'volumes':
         this.#options.onVolumes?.(payload.value);
-        return;
-      case 'welcome':
-      case 'servers':
-      case 'reportPod':
-      case 'openTunnel':
-      case 'impairment':
-      case 'heartbeatAck':
-      case 'goodbye':
-        // Handled elsewhere.
         return;
     }
   }

@@ -44,10 +44,13 @@ const noServer: SessionEnd = { kind: 'lost', reason: 'no other server is known' 
 export interface SessionClientOptions {
   readonly identity: () => NodeIdentity;
   readonly servers: Pick<KnownServers, 'list' | 'learn'>;
-  readonly hello: () => agentV1.Hello;
   readonly world: World;
   readonly log: Log;
   readonly reports: ReportQueue;
+}
+
+export interface SessionHandlers {
+  readonly hello: () => agentV1.Hello;
   /** Called when a session begins. The messages from here to `synced` are the full state. */
   readonly onWelcome: (welcome: agentV1.Welcome) => void;
   readonly onMessage: (payload: ServerPayload, session: ServerSession) => void;
@@ -72,7 +75,7 @@ export interface SessionClientOptions {
 export class SessionClient implements AsyncDisposable {
   readonly #options: SessionClientOptions;
   readonly #stop = new AbortController();
-  readonly #running: Promise<void>;
+  #running: Promise<void> = Promise.resolve();
   readonly #rotation: ServerRotation;
   #current: CurrentSession | undefined;
   /** The latest session that is still waiting for `welcome`. */
@@ -87,15 +90,19 @@ export class SessionClient implements AsyncDisposable {
   #rejection: string | undefined;
   /** The addresses of servers for which an expired or not yet valid certificate was already logged. */
   readonly #outOfDate = new Set<string>();
-  readonly #startedMs: number;
+  #startedMs = 0;
 
   constructor(options: SessionClientOptions) {
     this.#options = options;
     const { servers, world } = options;
-    this.#startedMs = world.clock.monotonicMs();
     const start = world.random.integer(Math.max(1, servers.list.current.length));
     this.#rotation = new ServerRotation(() => servers.list, start);
-    this.#running = this.#run();
+  }
+
+  /** Starts connecting. Call it once. Until a session is open, requests reject and reports stay queued. */
+  start(handlers: SessionHandlers): void {
+    this.#startedMs = this.#options.world.clock.monotonicMs();
+    this.#running = this.#run(handlers);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -178,7 +185,7 @@ export class SessionClient implements AsyncDisposable {
     return promise;
   }
 
-  async #run(): Promise<void> {
+  async #run(handlers: SessionHandlers): Promise<void> {
     let pauseMs = pauseMsMin;
     while (!this.#stop.signal.aborted) {
       if (this.#current?.state === 'healthy') {
@@ -189,7 +196,7 @@ export class SessionClient implements AsyncDisposable {
         const backoffMs = this.#backoffMs;
         this.#backoffMs = 0;
         await this.#pause(backoffMs);
-      } else if (await this.#attempt()) {
+      } else if (await this.#attempt(handlers)) {
         await this.#pause(pauseMs);
         pauseMs = Math.min(pauseMs * 2, pauseMsMax);
       }
@@ -204,31 +211,31 @@ export class SessionClient implements AsyncDisposable {
   }
 
   /** Tries to open a session with the next server. Resolves to true if every server has now failed. */
-  async #attempt(): Promise<boolean> {
-    const { log, onUnreachable } = this.#options;
+  async #attempt(handlers: SessionHandlers): Promise<boolean> {
+    const { log } = this.#options;
     const impaired = this.#current?.state === 'impaired' ? this.#current.session : undefined;
     const address = this.#rotation.next(impaired?.address);
-    const end = address === undefined ? noServer : await this.#open(address, impaired !== undefined);
+    const end = address === undefined ? noServer : await this.#open(address, impaired !== undefined, handlers);
     if (end === undefined || this.#stop.signal.aborted || this.#current?.state === 'healthy') return false;
     log.debug({ server: address, reason: end.reason }, 'no session with this server');
     if (end.kind === 'refused') log.error({ server: address, reason: end.reason }, 'the server rejected this node');
-    if (end.kind === 'removed') this.#removed(end.reason);
-    if (end.kind === 'duplicate') this.#rejected(end.reason);
+    if (end.kind === 'removed') this.#removed(end.reason, handlers);
+    if (end.kind === 'duplicate') this.#rejected(end.reason, handlers);
     if (address !== undefined) this.#reportDates(address, end.reason);
     if (end.kind !== 'lost') this.#backoffMs = rejectedPauseMs;
     if (!this.#rotation.roundEnded) return false;
-    if (impaired === undefined || this.#rotation.rounds > impairedRoundsMax) onUnreachable();
+    if (impaired === undefined || this.#rotation.rounds > impairedRoundsMax) handlers.onUnreachable();
     return end.kind === 'lost';
   }
 
   /** Resolves to undefined once the server has sent `welcome`, or to the reason for the failure. */
-  async #open(address: string, hasSession: boolean): Promise<SessionEnd | undefined> {
-    const { identity, hello, world } = this.#options;
+  async #open(address: string, hasSession: boolean, handlers: SessionHandlers): Promise<SessionEnd | undefined> {
+    const { identity, world } = this.#options;
     const session = new ServerSession({
       address,
       identity: identity(),
       hello: {
-        ...hello(),
+        ...handlers.hello(),
         hasSession,
         processAgeMs: Math.round(world.clock.monotonicMs() - this.#startedMs),
         wasWelcomed: this.#wasWelcomed,
@@ -236,10 +243,10 @@ export class SessionClient implements AsyncDisposable {
       },
       connectMs: Math.min(connectMsMin * 2 ** (this.#rotation.rounds - 1), connectMsMax),
       world,
-      onWelcome: (welcome, from) => this.#begin(welcome, from),
+      onWelcome: (welcome, from) => this.#begin(welcome, from, handlers),
       onMessage: (payload, from) => {
         // Ignore messages from the previous server once a new session is established.
-        if (from === this.#current?.session) this.#take(payload, this.#current);
+        if (from === this.#current?.session) this.#take(payload, this.#current, handlers);
       },
       onDrain: () => this.flush(),
     });
@@ -260,28 +267,28 @@ export class SessionClient implements AsyncDisposable {
     );
   }
 
-  #rejected(reason: string): void {
+  #rejected(reason: string, handlers: SessionHandlers): void {
     if (this.#rejection !== undefined) return;
     this.#rejection = reason;
     this.#options.log.error({}, reason);
-    this.#options.onDuplicate?.();
+    handlers.onDuplicate?.();
   }
 
-  #removed(reason: string): void {
+  #removed(reason: string, handlers: SessionHandlers): void {
     if (this.#isRemoved) return;
     this.#isRemoved = true;
     this.#options.log.error({}, reason);
-    this.#options.onRemoved(reason);
+    handlers.onRemoved(reason);
   }
 
-  #begin(welcome: agentV1.Welcome, session: ServerSession): void {
+  #begin(welcome: agentV1.Welcome, session: ServerSession, handlers: SessionHandlers): void {
     // A server of an earlier version does not know that this process was rejected.
     if (this.#rejection !== undefined) {
       this.#backoffMs = rejectedPauseMs;
       session.close();
       return;
     }
-    const { log, onWelcome, reports, world } = this.#options;
+    const { log, reports, world } = this.#options;
     this.#isRemoved = false;
     this.#wasWelcomed = true;
     this.#outOfDate.clear();
@@ -289,25 +296,25 @@ export class SessionClient implements AsyncDisposable {
     this.#current?.session.close();
     const current: CurrentSession = { session, sinceMs: world.clock.monotonicMs(), state: 'healthy' };
     this.#current = current;
-    void session.ended.then((end) => this.#ended(current, end));
+    void session.ended.then((end) => this.#ended(current, end, handlers));
     this.#rotation.succeeded();
     log.info({ server: welcome.serverName, address: session.address }, 'session opened');
-    onWelcome(welcome);
+    handlers.onWelcome(welcome);
     reports.restart();
   }
 
-  #take(payload: ServerPayload, current: CurrentSession): void {
-    const { log, onCaBundle, onMessage, servers } = this.#options;
+  #take(payload: ServerPayload, current: CurrentSession, handlers: SessionHandlers): void {
+    const { log, servers } = this.#options;
     const { address } = current.session;
     if (payload.$case === 'servers') {
       servers.learn(payload.value.servers);
-      if (payload.value.authorities !== '') onCaBundle(payload.value.authorities);
+      if (payload.value.authorities !== '') handlers.onCaBundle(payload.value.authorities);
     } else if (payload.$case === 'goodbye') {
       log.info({ address, reason: payload.value.reason }, 'the server is closing the session');
       current.state = 'leaving';
       this.#changed();
     } else if (payload.$case === 'impairment') this.#impaired(current, payload.value.reason);
-    else onMessage(payload, current.session);
+    else handlers.onMessage(payload, current.session);
   }
 
   /** An empty `reason` means that the server has recovered. */
@@ -323,7 +330,7 @@ export class SessionClient implements AsyncDisposable {
     this.#changed();
   }
 
-  #ended(current: CurrentSession, { kind, reason }: SessionEnd): void {
+  #ended(current: CurrentSession, { kind, reason }: SessionEnd, handlers: SessionHandlers): void {
     if (this.#current !== current) return;
     this.#current = undefined;
     if (this.#stop.signal.aborted) return;
@@ -331,8 +338,8 @@ export class SessionClient implements AsyncDisposable {
     if (current.state !== 'leaving') log.warn({ address: current.session.address, reason }, 'session ended');
     this.#shortSessions = world.clock.monotonicMs() - current.sinceMs < shortMs ? this.#shortSessions + 1 : 0;
     if (this.#shortSessions > 1) this.#backoffMs = Math.min(pauseMsMin * 2 ** (this.#shortSessions - 2), pauseMsMax);
-    if (kind === 'removed') this.#removed(reason);
-    if (kind === 'duplicate') this.#rejected(reason);
+    if (kind === 'removed') this.#removed(reason, handlers);
+    if (kind === 'duplicate') this.#rejected(reason, handlers);
     if (kind !== 'lost') this.#backoffMs = rejectedPauseMs;
     this.#changed();
   }

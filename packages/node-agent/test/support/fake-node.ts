@@ -60,13 +60,9 @@ export class FakeNode implements AsyncDisposable {
       world,
       scope,
       log: silentLog,
-      onChange: (uid) => this.#podManager?.containersChanged(uid),
       onLost: (containerIds) => this.lost.push(...containerIds),
-      onHealth: (isResponding) => {
-        if (isResponding) this.#podManager?.retryAll();
-      },
     });
-    this.#podManager = new PodManager({
+    const podManager = new PodManager({
       ports: { ...this.#ports(this.#table), ...ports },
       hostIps: () => ['192.0.2.1'],
       allocatable: { cpu: '4', memory: '8Gi' },
@@ -74,6 +70,13 @@ export class FakeNode implements AsyncDisposable {
       onGone: (uid) => this.gone.push(uid),
       onPass: (situation) => {
         this.lastPass = situation;
+      },
+    });
+    this.#podManager = podManager;
+    this.#table.subscribe({
+      onChange: (uid) => podManager.containersChanged(uid),
+      onHealth: (isResponding) => {
+        if (isResponding) podManager.retryAll();
       },
     });
   }

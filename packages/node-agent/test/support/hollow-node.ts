@@ -30,6 +30,11 @@ export async function openHollowNode(options: HollowNodeOptions): Promise<AsyncD
   const client: SessionClient = new SessionClient({
     identity: () => identity,
     servers,
+    world: realWorld,
+    log: silentLog,
+    reports,
+  });
+  client.start({
     hello: () => ({
       nodeName: identity.nodeName,
       processId: 'hollow',
@@ -37,9 +42,6 @@ export async function openHollowNode(options: HollowNodeOptions): Promise<AsyncD
       agentVersion: '0.1.0',
       node: Buffer.from(JSON.stringify(node)),
     }),
-    world: realWorld,
-    log: silentLog,
-    reports,
     onWelcome() {
       pods.begin();
       welcomed.resolve();
