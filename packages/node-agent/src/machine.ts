@@ -1,4 +1,4 @@
-import { mkdir } from 'node:fs/promises';
+import { chmod, mkdir, statfs } from 'node:fs/promises';
 import type { World } from '@berth/world';
 import type { AgentOptions } from './agent-options.ts';
 import { type DeviceInventory, deviceInventory } from './device/device-inventory.ts';
@@ -6,7 +6,6 @@ import { DockerEngine, snapIncompatibility } from './engine/docker-engine.ts';
 import type { Engine, EngineInfo } from './engine/engine.ts';
 import { messageOf } from './engine/engine-error.ts';
 import { HostCommands } from './host/host-commands.ts';
-import { ensureRuntimeDirectory } from './host/runtime-directory.ts';
 import type { Log } from './logging/log.ts';
 import { NftTool } from './network/nft-tool.ts';
 import { imageDirectoryOf, machinePidsMax } from './node/machine-facts.ts';
@@ -29,6 +28,8 @@ export interface Machine {
 }
 
 const pollIntervalMs = 1000;
+const tmpfsMagic = 0x01021994;
+const ramfsMagic = 0x858458f6;
 
 /** Creates the agent's directories and waits until the container engine responds. */
 export async function openMachine(
@@ -86,4 +87,18 @@ async function waitForEngine(engine: Engine, world: World, log: Log, signal: Abo
       await world.timers.sleep(pollIntervalMs, signal);
     }
   }
+}
+
+
+/** Ensures that `path` is a private tmpfs. Secrets must not reach a disk or be readable by other users. */
+async function ensureRuntimeDirectory(
+  directories: PodDirectories,
+  mounts: MountTool,
+  path: string,
+): Promise<void> {
+  const own = directories.own(path);
+  await mkdir(own, { recursive: true });
+  const { type } = await statfs(own);
+  if (type !== tmpfsMagic && type !== ramfsMagic) await mounts.mountMemory(path, undefined);
+  await chmod(own, 0o700);
 }

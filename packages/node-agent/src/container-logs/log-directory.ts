@@ -4,8 +4,7 @@ import { makeDirectory, removeIfEmpty } from '../volume/files/agent-files.ts';
 import { ignoring, OpenPath } from '../volume/files/open-path.ts';
 import { logFileMode } from './rotated-file.ts';
 
-/** Where log shippers look: the parent of `pods` and `containers`. */
-export const defaultLogDir = '/var/log';
+export { defaultLogDir } from '../volume/pod-directories.ts';
 
 /** One run of a container. */
 export interface LoggedContainer extends Pick<MemberIdentity, 'attempt' | 'container' | 'namespace' | 'pod' | 'uid'> {

@@ -1,11 +1,11 @@
 import { messageOf } from '../engine/engine-error.ts';
-import type { Machine } from '../machine.ts';
+import type { PodDirectories } from '../volume/pod-directories.ts';
 import { ContainerLogs, type ContainerLogsOptions } from './container-logs.ts';
 import { LogDirectory } from './log-directory.ts';
 import { LogRecords } from './log-records.ts';
 
 export interface NodeLogsOptions extends Pick<ContainerLogsOptions, 'log' | 'onGap' | 'world'> {
-  readonly machine: Pick<Machine, 'engine' | 'directories'>;
+  readonly machine: { readonly engine: ContainerLogsOptions['engine']; readonly directories: PodDirectories };
   readonly dataDir: string;
   readonly containerLogDir?: string | undefined;
 }

@@ -32,7 +32,6 @@ import type {
 import { EngineError, isNotFound } from './engine-error.ts';
 import { ImageDigests } from './image-digest.ts';
 import type { EngineLogFile } from './log-format.ts';
-import { registryHost } from './registry-host.ts';
 
 export interface DockerEngineOptions {
   /** Path of the engine's socket, e.g. `/var/run/docker.sock`. */
@@ -353,4 +352,9 @@ function securityFeaturesOf(securityOptions: readonly string[]): readonly string
 
 function labelFilter(labels: Readonly<Record<string, string>>): string[] {
   return Object.entries(labels).map(([key, value]) => `${key}=${value}`);
+}
+
+/** `host[:port]` of a registry's address, which may be a URL. */
+function registryHost(address: string): string {
+  return address.replace(/^https?:\/\//, '').split('/')[0] ?? '';
 }

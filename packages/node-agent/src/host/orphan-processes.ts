@@ -1,5 +1,5 @@
 import { readdir } from 'node:fs/promises';
-import { messageOf } from '../engine/engine-error.ts';
+import { messageOf } from '@berth/world';
 import type { Log } from '../logging/log.ts';
 import { belongsToContainer } from './process-owner.ts';
 

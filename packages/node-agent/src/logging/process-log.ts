@@ -1,12 +1,11 @@
-import { type DestinationStream, pino } from 'pino';
-import type { LogLevel } from '../agent-options.ts';
+import { type DestinationStream, type LevelWithSilent, pino } from 'pino';
 import type { Log } from './log.ts';
 
 /** Fields that could leak a credential into the log. */
 const secretPaths = ['token', 'authorization', 'privateKey', '*.token', '*.authorization', '*.privateKey'];
 
 export interface ProcessLogOptions {
-  readonly level: LogLevel;
+  readonly level: LevelWithSilent;
   readonly nodeName: string;
   /** Default: standard output, written at once, so that no line is lost when the process dies. */
   readonly destination?: DestinationStream;

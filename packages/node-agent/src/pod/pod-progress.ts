@@ -1,7 +1,7 @@
 import type { Pod } from '@berth/api';
 import { parseTime } from '@berth/api';
 import { alwaysRestarts, type ContainerProgress, containerProgress } from './container-progress.ts';
-import { forbiddenSysctl } from './forbidden-sysctl.ts';
+import { isSafeSysctl } from '@berth/api';
 import { currentMember, type PodSituation, type SpecifiedContainer, specifiedContainers } from './pod-situation.ts';
 
 export interface TrackedContainer extends SpecifiedContainer {
@@ -111,4 +111,11 @@ export function deadlineMs(pod: Pod): number | undefined {
 function isOverDeadline(situation: PodSituation, pod: Pod): boolean {
   const deadline = deadlineMs(pod);
   return deadline !== undefined && situation.wallMs >= deadline;
+}
+
+/** The first sysctl that this node does not allow, if any. */
+function forbiddenSysctl(pod: Pod): string | undefined {
+  return pod.spec.securityContext?.sysctls
+    ?.map(({ name }) => name.replaceAll('/', '.'))
+    .find((name) => !isSafeSysctl(name));
 }

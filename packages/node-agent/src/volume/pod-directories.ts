@@ -1,5 +1,7 @@
 import { join } from 'node:path';
-import { defaultLogDir } from '../container-logs/log-directory.ts';
+
+/** Where log shippers look: the parent of `pods` and `containers`. */
+export const defaultLogDir = '/var/log';
 
 /**
  * The host paths of pod files, as the engine sees them. An agent in a container reaches them through `root`
