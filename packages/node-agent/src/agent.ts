@@ -1,9 +1,9 @@
 import { realWorld, type World } from '@berth/world';
 import type { AgentOptions } from './agent-options.ts';
 import { messageOf } from './engine/engine-error.ts';
+import { findIdentity, loadOwnIdentity, removalWith } from './find-identity.ts';
 import { keepCertificateFresh, renew } from './identity/certificate-renewal.ts';
 import { lockDataDirectory } from './identity/directory-lock.ts';
-import { findIdentity, loadOwnIdentity, removalWith } from './identity/find-identity.ts';
 import { IdentityFiles, type KnownServer, type NodeIdentity } from './identity/node-identity.ts';
 import type { Log } from './logging/log.ts';
 import { processLog } from './logging/process-log.ts';
@@ -14,12 +14,12 @@ import { agentEndpoints, MetricsServer } from './metrics/metrics-server.ts';
 import { bridgeName } from './network/interface-names.ts';
 import { addNodeAddress } from './network/node-bridge.ts';
 import { addressTowards } from './network/own-address.ts';
-import { describeNode } from './node/node-facts.ts';
 import type { NodeFacts } from './node/node-status.ts';
 import { nodeEndpoints } from './node-endpoints.ts';
+import { describeNode } from './node-facts.ts';
 import { writeNodeRecord } from './node-record.ts';
 import { openNodeWork } from './node-work.ts';
-import type { NodeScope } from './pod/container-identity.ts';
+import type { NodeScope } from './pod-model/container-identity.ts';
 import { ensureSandboxImage } from './sandbox/sandbox-image.ts';
 import { openServerLink } from './server-link.ts';
 import { KnownServers } from './session/known-servers.ts';
@@ -62,7 +62,13 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
 
   // The session is constructed first, because the node's components send requests through it. The link starts it.
   const reports = new ReportQueue(() => session.flush());
-  const session: SessionClient = new SessionClient({ identity: () => identityRef.current, servers, reports, world, log });
+  const session: SessionClient = new SessionClient({
+    identity: () => identityRef.current,
+    servers,
+    reports,
+    world,
+    log,
+  });
   const instruments = agentInstruments();
   const [nodeIp = ''] = facts.addresses;
   const kubeletAddresses = options.kubeletPort === undefined ? [] : [{ ip: nodeIp, port: options.kubeletPort }];
@@ -92,8 +98,13 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   const onRemoved = () =>
     void files
       .saveRemoval(removalWith(options.token))
-      .catch((error: unknown) => log.error({ error: messageOf(error) }, 'cannot record that this node was removed from the cluster'));
-  const notReady = () => [...work.notReady(), ...(session.connected ? [] : [session.rejection ?? 'no server can be reached'])];
+      .catch((error: unknown) =>
+        log.error({ error: messageOf(error) }, 'cannot record that this node was removed from the cluster'),
+      );
+  const notReady = () => [
+    ...work.notReady(),
+    ...(session.connected ? [] : [session.rejection ?? 'no server can be reached']),
+  ];
   const images = { engine: machine.engine, provide: work.images.provide.bind(work.images) };
   const kubelet = nodeEndpoints({ options, work, metrics, identity: () => identityRef.current, world });
   const endpoints = agentEndpoints({ registry: metrics.registry, kubelet, notReady, images });
@@ -179,7 +190,10 @@ interface IdentityManager extends AsyncDisposable {
  * Renews the node's certificate. When no known server responds, it sends the same renewal request to the servers given
  * on the command line, to discover the current ones.
  */
-function startIdentityManager(options: AgentOptions, { identityRef, files, servers, world, log }: IdentityDependencies): IdentityManager {
+function startIdentityManager(
+  options: AgentOptions,
+  { identityRef, files, servers, world, log }: IdentityDependencies,
+): IdentityManager {
   const stop = new AbortController();
   let caBundleChange = Promise.withResolvers<void>();
   const dependencies = {
@@ -209,7 +223,7 @@ function startIdentityManager(options: AgentOptions, { identityRef, files, serve
       void files
         .save(identityRef.current)
         .catch((error: unknown) =>
-          log.error({ error: messageOf(error) }, 'cannot save the cluster's CA bundle in the data directory'),
+          log.error({ error: messageOf(error) }, 'cannot save the CA bundle in the data directory'),
         );
       caBundleChange.resolve();
       caBundleChange = Promise.withResolvers();

@@ -14,7 +14,7 @@ import { NftTool } from './network/nft-tool.ts';
 import { closeLoopback } from './network/node-routes.ts';
 import { SharedDirectory } from './network/shared-directory.ts';
 import { readNodeRecord } from './node-record.ts';
-import { type NodeScope, scopeLabels } from './pod/container-identity.ts';
+import { type NodeScope, scopeLabels } from './pod-model/container-identity.ts';
 import { listNames, removeFile } from './volume/files/agent-files.ts';
 import { removeTree } from './volume/files/remove-tree.ts';
 import { MountTool } from './volume/mount-tool.ts';

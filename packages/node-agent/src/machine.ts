@@ -89,13 +89,8 @@ async function waitForEngine(engine: Engine, world: World, log: Log, signal: Abo
   }
 }
 
-
 /** Ensures that `path` is a private tmpfs. Secrets must not reach a disk or be readable by other users. */
-async function ensureRuntimeDirectory(
-  directories: PodDirectories,
-  mounts: MountTool,
-  path: string,
-): Promise<void> {
+async function ensureRuntimeDirectory(directories: PodDirectories, mounts: MountTool, path: string): Promise<void> {
   const own = directories.own(path);
   await mkdir(own, { recursive: true });
   const { type } = await statfs(own);

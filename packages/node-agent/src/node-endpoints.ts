@@ -17,7 +17,7 @@ import { MetricText } from './metrics/metric-text.ts';
 import { statsSummary } from './metrics/stats-summary.ts';
 import { nodeVersion } from './node/machine-facts.ts';
 import type { NodeWork } from './node-work.ts';
-import { isMember, isSandbox } from './pod/observed-container.ts';
+import { isMember, isSandbox } from './pod-model/observed-container.ts';
 import { NodeStatsReader } from './usage/node-stats.ts';
 import { type FileSystemStats, StorageStats } from './usage/storage-stats.ts';
 

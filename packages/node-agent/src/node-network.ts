@@ -15,9 +15,9 @@ import { HealthCheckPorts } from './network/health-check-ports.ts';
 import { type Cidr, parseCidr } from './network/ipv4.ts';
 import { machineAddresses } from './network/machine-addresses.ts';
 import { MachinePodNetwork } from './network/machine-pod-network.ts';
-import type { NodeScope } from './pod/container-identity.ts';
-import type { ObservedContainer } from './pod/observed-container.ts';
-import type { EventSink } from './pod/pod-ports.ts';
+import type { NodeScope } from './pod-model/container-identity.ts';
+import type { ObservedContainer } from './pod-model/observed-container.ts';
+import type { EventSink } from './pod-model/pod-ports.ts';
 
 const retryMs = 1000;
 /** How often to verify our rules and routes, which other programs may remove. */

@@ -1,12 +1,12 @@
 import type { World } from '@berth/world';
-import type { ConfigView } from './container/config-store.ts';
-import { DriverMounter, type DriverMounterOptions } from './csi/driver-mounter.ts';
-import { DriverRegistry } from './csi/driver-registry.ts';
-import { DriverVolumes } from './csi/driver-volumes.ts';
 import type { Log } from './logging/log.ts';
 import type { Machine } from './machine.ts';
-import type { EventSink } from './pod/pod-ports.ts';
+import type { EventSink } from './pod-model/pod-ports.ts';
+import type { ConfigView } from './pod-spec/config-store.ts';
 import type { ReportQueue } from './session/report-queue.ts';
+import { DriverMounter, type DriverMounterOptions } from './volume/csi/driver-mounter.ts';
+import { DriverRegistry } from './volume/csi/driver-registry.ts';
+import { DriverVolumes } from './volume/csi/driver-volumes.ts';
 import { DirectoryQuota } from './volume/directory-quota.ts';
 import { VolumeWorker } from './volume/files/volume-worker.ts';
 import { ImageVolumes } from './volume/image-volumes.ts';

@@ -5,7 +5,7 @@ import type { Log } from './logging/log.ts';
 import { nodeVersion } from './node/machine-facts.ts';
 import { describedNode, type NodeFacts } from './node/node-status.ts';
 import type { NodeWork } from './node-work.ts';
-import { isMember, isSandbox } from './pod/observed-container.ts';
+import { isMember, isSandbox } from './pod-model/observed-container.ts';
 import { Checkpoint } from './session/checkpoint.ts';
 import { NodeAssignment } from './session/node-assignment.ts';
 import type { ServerPayload, ServerSession } from './session/server-session.ts';

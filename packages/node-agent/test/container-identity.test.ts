@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { containerName, identityLabels, label, parseIdentity } from '../src/pod/container-identity.ts';
+import { containerName, identityLabels, label, parseIdentity } from '../src/pod-model/container-identity.ts';
 
 const scope = { clusterId: 'c', nodeName: 'n' };
 const sandbox = {

@@ -1,10 +1,10 @@
 import type { Container, PodSpec, ResourceRequirements } from '@berth/api';
 import { expect, test } from 'vitest';
-import { ConfigStore } from '../src/container/config-store.ts';
-import { resourceSettings } from '../src/container/resource-settings.ts';
 import { securitySettings } from '../src/container/security-settings.ts';
 import { registryCredentials, repositoryOf } from '../src/image/registry-credentials.ts';
 import { nodeAllocatable, nodeCapacity } from '../src/node/node-resources.ts';
+import { ConfigStore } from '../src/pod-spec/config-store.ts';
+import { resourceSettings } from '../src/pod-spec/resource-settings.ts';
 import { aPod } from './support/fake-node.ts';
 
 const gib = 2 ** 30;

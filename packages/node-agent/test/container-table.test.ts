@@ -3,7 +3,7 @@ import type { ContainerRecord } from '../src/engine/container-record.ts';
 import { EngineError } from '../src/engine/engine-error.ts';
 import { FakeEngine } from '../src/engine/fake-engine.ts';
 import { silentLog } from '../src/logging/log.ts';
-import { ContainerTable } from '../src/pod/container-table.ts';
+import { ContainerTable } from '../src/pod-model/container-table.ts';
 import { aPod, FakeNode } from './support/fake-node.ts';
 import { FakeWorld } from './support/fake-world.ts';
 

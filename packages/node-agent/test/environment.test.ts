@@ -1,10 +1,10 @@
 import type { Container, Pod } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import { expect, test } from 'vitest';
-import { ConfigStore } from '../src/container/config-store.ts';
-import { binaryVariables, environmentOf } from '../src/container/environment.ts';
-import { serviceEnvironment } from '../src/container/service-environment.ts';
-import { expandVariables } from '../src/container/variable-expansion.ts';
+import { ConfigStore } from '../src/pod-spec/config-store.ts';
+import { binaryVariables, environmentOf } from '../src/pod-spec/environment.ts';
+import { serviceEnvironment } from '../src/pod-spec/service-environment.ts';
+import { expandVariables } from '../src/pod-spec/variable-expansion.ts';
 import { aPod } from './support/fake-node.ts';
 
 const facts = {

@@ -2,7 +2,6 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { ConfigStore } from '../src/container/config-store.ts';
 import type { RegistryCredentials } from '../src/engine/engine.ts';
 import { EngineError } from '../src/engine/engine-error.ts';
 import { FakeEngine } from '../src/engine/fake-engine.ts';
@@ -10,6 +9,7 @@ import { ImageCleaner, type ImageCleanerOptions } from '../src/image/image-clean
 import { EngineImageProvider } from '../src/image/image-provider.ts';
 import { ImageUse } from '../src/image/image-use.ts';
 import { silentLog } from '../src/logging/log.ts';
+import { ConfigStore } from '../src/pod-spec/config-store.ts';
 import { aPod, bareSpec } from './support/fake-node.ts';
 import { FakeWorld } from './support/fake-world.ts';
 

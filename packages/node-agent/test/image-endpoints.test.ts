@@ -3,10 +3,10 @@ import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { realWorld } from '@berth/world';
 import { Registry } from 'prom-client';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { ConfigStore } from '../src/container/config-store.ts';
 import { EngineError } from '../src/engine/engine-error.ts';
 import { EngineImageProvider } from '../src/image/image-provider.ts';
 import { agentEndpoints } from '../src/metrics/metrics-server.ts';
+import { ConfigStore } from '../src/pod-spec/config-store.ts';
 import { aPod } from './support/fake-node.ts';
 import { type ArchiveFiles, archiveOf, digestOf, ImageStore, savedImage } from './support/image-store.ts';
 

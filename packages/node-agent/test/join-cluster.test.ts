@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { realWorld } from '@berth/world';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { findIdentity, removalWith } from '../src/find-identity.ts';
 import {
   keepCertificateFresh,
   type RenewalOptions,
@@ -14,7 +15,6 @@ import {
 } from '../src/identity/certificate-renewal.ts';
 import { certificateRequest, newPrivateKey } from '../src/identity/certificate-request.ts';
 import { lockDataDirectory } from '../src/identity/directory-lock.ts';
-import { findIdentity, removalWith } from '../src/identity/find-identity.ts';
 import { joinCluster } from '../src/identity/join-cluster.ts';
 import { IdentityFiles } from '../src/identity/node-identity.ts';
 import { silentLog } from '../src/logging/log.ts';

@@ -1,7 +1,7 @@
 import type { PodStatus } from '@berth/api';
 import { expect, test } from 'vitest';
 import type { ContainerRunState } from '../src/engine/container-record.ts';
-import type { ObservedMember } from '../src/pod/observed-container.ts';
+import type { ObservedMember } from '../src/pod-model/observed-container.ts';
 import { logSource } from '../src/tunnel/log-source.ts';
 import { aPod } from './support/fake-node.ts';
 

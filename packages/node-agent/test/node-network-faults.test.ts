@@ -5,7 +5,7 @@ import { nodeTableName, vethName } from '../src/network/interface-names.ts';
 import { parseCidr } from '../src/network/ipv4.ts';
 import { MachinePodNetwork } from '../src/network/machine-pod-network.ts';
 import type { NftTool } from '../src/network/nft-tool.ts';
-import type { ObservedContainer } from '../src/pod/observed-container.ts';
+import type { ObservedContainer } from '../src/pod-model/observed-container.ts';
 import { aPod } from './support/fake-node.ts';
 import { FakeWorld } from './support/fake-world.ts';
 import { intercept } from './support/file-faults.ts';

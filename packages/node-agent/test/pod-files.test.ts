@@ -3,7 +3,7 @@ import { mkdtempDisposable, readFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { ConfigStore } from '../src/container/config-store.ts';
+import { ConfigStore } from '../src/pod-spec/config-store.ts';
 import { PodDirectories } from '../src/volume/pod-directories.ts';
 import { MachinePodFiles, type MachinePodFilesOptions } from '../src/volume/pod-files.ts';
 import { aPod } from './support/fake-node.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { EngineError } from '../src/engine/engine-error.ts';
-import { PodStepError } from '../src/pod/pod-ports.ts';
+import { PodStepError } from '../src/pod-model/pod-ports.ts';
 import { aPod, FakeNode } from './support/fake-node.ts';
 import { conditionsOf, container, deleted } from './support/pod-status-helpers.ts';
 
@@ -124,7 +124,7 @@ test('a failed pull reports the registry error, then a backoff, and is then retr
     images: {
       ensure: async () => {
         pulls.push(node.world.clock.wallMs());
-        const { PodStepError } = await import('../src/pod/pod-ports.ts');
+        const { PodStepError } = await import('../src/pod-model/pod-ports.ts');
         throw new PodStepError('ErrImagePull', 'manifest unknown');
       },
     },

@@ -1,12 +1,12 @@
 import type { Pod } from '@berth/api';
 import { expect, test } from 'vitest';
 import type { ContainerRunState } from '../src/engine/container-record.ts';
-import { configHash } from '../src/pod/config-hash.ts';
-import type { ContainerIdentity } from '../src/pod/container-identity.ts';
-import type { ObservedContainer } from '../src/pod/observed-container.ts';
-import { planPod } from '../src/pod/pod-plan.ts';
-import { type PodGoal, podSituation } from '../src/pod/pod-situation.ts';
 import { PodWorkerState } from '../src/pod/pod-worker-state.ts';
+import { configHash } from '../src/pod-model/config-hash.ts';
+import type { ContainerIdentity } from '../src/pod-model/container-identity.ts';
+import type { ObservedContainer } from '../src/pod-model/observed-container.ts';
+import { type PodGoal, podSituation } from '../src/pod-model/pod-situation.ts';
+import { planPod } from '../src/pod-plan/pod-plan.ts';
 import { aPod } from './support/fake-node.ts';
 
 const nowMs = 1_700_000_000_000;

@@ -2,13 +2,13 @@ import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { ConfigStore } from '../src/container/config-store.ts';
 import type { PullWatcher, RegistryCredentials } from '../src/engine/engine.ts';
 import { EngineError } from '../src/engine/engine-error.ts';
 import { FakeEngine } from '../src/engine/fake-engine.ts';
 import { EngineImageProvider, type EngineImageProviderOptions } from '../src/image/image-provider.ts';
 import { PrivateImages } from '../src/image/private-images.ts';
 import { silentLog } from '../src/logging/log.ts';
+import { ConfigStore } from '../src/pod-spec/config-store.ts';
 import { aPod, FakeNode } from './support/fake-node.ts';
 import { FakeWorld } from './support/fake-world.ts';
 

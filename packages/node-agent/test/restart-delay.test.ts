@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { afterCrash, retryDelayMs } from '../src/pod/restart-delay.ts';
+import { afterCrash, retryDelayMs } from '../src/pod-plan/restart-delay.ts';
 
 test('delays double from 10 s to 5 minutes and stay there', () => {
   const series = [0];

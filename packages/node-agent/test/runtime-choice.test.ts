@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { ConfigStore } from '../src/container/config-store.ts';
 import { chosenRuntime } from '../src/container/runtime-choice.ts';
 import { FakeEngine } from '../src/engine/fake-engine.ts';
+import { ConfigStore } from '../src/pod-spec/config-store.ts';
 import { aPod } from './support/fake-node.ts';
 import { FakeWorld } from './support/fake-world.ts';
 

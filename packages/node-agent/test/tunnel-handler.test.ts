@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import type { LogChunk, LogRequest } from '../src/engine/engine.ts';
 import { FakeEngine } from '../src/engine/fake-engine.ts';
 import { silentLog } from '../src/logging/log.ts';
-import type { ObservedMember } from '../src/pod/observed-container.ts';
+import type { ObservedMember } from '../src/pod-model/observed-container.ts';
 import { ServerSession } from '../src/session/server-session.ts';
 import { TunnelHandler, tunnelsMax } from '../src/tunnel/tunnel-handler.ts';
 import { aPod } from './support/fake-node.ts';

@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import type { agentV1 } from '@berth/wire';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { CgroupUsage, machineReading, type UsageReading, type UsageSource } from '../src/cgroup/usage-source.ts';
 import { silentLog } from '../src/logging/log.ts';
-import type { ObservedContainer } from '../src/pod/observed-container.ts';
+import type { ObservedContainer } from '../src/pod-model/observed-container.ts';
 import { ProbeTiming } from '../src/usage/probe-timing.ts';
 import { UsageMeter } from '../src/usage/usage-meter.ts';
-import { CgroupUsage, machineReading, type UsageReading, type UsageSource } from '../src/usage/usage-source.ts';
 import { FakeWorld } from './support/fake-world.ts';
 import { runningContainer } from './support/running-container.ts';
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { KeyToPath, Volume } from '@berth/api';
 import { describe, expect, test } from 'vitest';
-import { ConfigStore } from '../src/container/config-store.ts';
+import { ConfigStore } from '../src/pod-spec/config-store.ts';
 import { directAccess } from '../src/volume/files/volume-operations.ts';
 import { prepareHostPath } from '../src/volume/host-path.ts';
 import { PodDirectories } from '../src/volume/pod-directories.ts';

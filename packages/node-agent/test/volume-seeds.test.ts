@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import type { Volume, VolumeSeed } from '@berth/api';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { handOver, seedVolumes } from '../src/container/volume-seeds.ts';
 import { directAccess } from '../src/volume/files/volume-operations.ts';
 import { PodDirectories } from '../src/volume/pod-directories.ts';
 import { volumePath } from '../src/volume/pod-files.ts';
-import { handOver, seedVolumes } from '../src/volume/volume-seeds.ts';
 import { aPod, FakeNode } from './support/fake-node.ts';
 import { archiveOf, ImageStore } from './support/image-store.ts';
 

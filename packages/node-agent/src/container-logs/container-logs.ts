@@ -1,9 +1,9 @@
 import type { World } from '@berth/world';
+import { StartLimiter } from '../concurrency/start-limiter.ts';
 import type { Engine } from '../engine/engine.ts';
 import { messageOf } from '../engine/engine-error.ts';
 import type { Log } from '../logging/log.ts';
-import { isMember, type ObservedContainer, type ObservedMember } from '../pod/observed-container.ts';
-import { StartLimiter } from '../pod/start-limiter.ts';
+import { isMember, type ObservedContainer, type ObservedMember } from '../pod-model/observed-container.ts';
 import { type LogDirectory, type LoggedContainer, logFileName } from './log-directory.ts';
 import { LogFollower } from './log-follower.ts';
 import type { LogRecord, LogRecords } from './log-records.ts';

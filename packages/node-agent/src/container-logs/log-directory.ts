@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import type { MemberIdentity } from '../pod/container-identity.ts';
+import type { MemberIdentity } from '../pod-model/container-identity.ts';
 import { makeDirectory, removeIfEmpty } from '../volume/files/agent-files.ts';
 import { ignoring, OpenPath } from '../volume/files/open-path.ts';
 import { logFileMode } from './rotated-file.ts';

@@ -1,11 +1,11 @@
 import { type FSWatcher, watch } from 'node:fs';
 import { dirname } from 'node:path';
 import type { World } from '@berth/world';
+import type { StartLimiter } from '../concurrency/start-limiter.ts';
 import { isNotFound, messageOf } from '../engine/engine-error.ts';
 import { LogFiles } from '../engine/log-files.ts';
 import type { EngineLogFile } from '../engine/log-format.ts';
 import type { Log } from '../logging/log.ts';
-import type { StartLimiter } from '../pod/start-limiter.ts';
 import { LogCopy, type LogCopyParts } from './log-copy.ts';
 import type { LogCheckpoint } from './log-records.ts';
 import type { RotatedFile } from './rotated-file.ts';

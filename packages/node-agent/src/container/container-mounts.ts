@@ -10,15 +10,15 @@ import {
 } from '@berth/api';
 import type { BindMount, DeviceMapping } from '../engine/container-spec.ts';
 import { messageOf } from '../engine/engine-error.ts';
-import { PodStepError } from '../pod/pod-ports.ts';
+import { PodStepError } from '../pod-model/pod-ports.ts';
+import type { ConfigView } from '../pod-spec/config-store.ts';
+import { expandVariables } from '../pod-spec/variable-expansion.ts';
 import { bindMount, type VolumeTools } from '../volume/bind-mount.ts';
 import { ensureFile } from '../volume/files/agent-files.ts';
 import { removeTree } from '../volume/files/remove-tree.ts';
 import type { PodDirectories } from '../volume/pod-directories.ts';
 import { isMadeFromObjects, volumePath } from '../volume/pod-files.ts';
 import { isMounted } from '../volume/volume-mounter.ts';
-import type { ConfigView } from './config-store.ts';
-import { expandVariables } from './variable-expansion.ts';
 
 const propagations: Readonly<Record<string, BindMount['propagation']>> = {
   None: 'rprivate',

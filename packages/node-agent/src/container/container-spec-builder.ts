@@ -1,14 +1,14 @@
 import { type Container, type EngineSettings, engineSettingsOf, type Pod } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
+import { podCgroupName } from '../cgroup/pod-cgroups.ts';
 import { containerDevices } from '../device/device-allocator.ts';
 import type { Device, DeviceInventory } from '../device/device-inventory.ts';
 import type { BindMount, ContainerSpec, DeviceMapping, NamespaceChoice } from '../engine/container-spec.ts';
 import type { Engine } from '../engine/engine.ts';
 import { messageOf } from '../engine/engine-error.ts';
-import { podCgroupName } from '../host/pod-cgroups.ts';
 import { ownerOfPod } from '../image/image-ownership.ts';
 import { formatHostPorts, hostPortsOf } from '../network/host-ports.ts';
-import { configHash } from '../pod/config-hash.ts';
+import { configHash } from '../pod-model/config-hash.ts';
 import {
   containerName,
   identityLabels,
@@ -16,27 +16,27 @@ import {
   type NodeScope,
   type SandboxIdentity,
   scopeLabels,
-} from '../pod/container-identity.ts';
-import { type ContainerComposer, type ContainerPlacement, PodStepError } from '../pod/pod-ports.ts';
-import type { SpecifiedContainer } from '../pod/pod-situation.ts';
-import { podGraceMs } from '../pod/teardown-plan.ts';
+} from '../pod-model/container-identity.ts';
+import { type ContainerComposer, type ContainerPlacement, PodStepError } from '../pod-model/pod-ports.ts';
+import type { SpecifiedContainer } from '../pod-model/pod-situation.ts';
+import { podGraceMs } from '../pod-plan/teardown-plan.ts';
+import type { ConfigView } from '../pod-spec/config-store.ts';
+import type { DownwardApiValues } from '../pod-spec/downward-value.ts';
+import { binaryVariables, environmentOf } from '../pod-spec/environment.ts';
+import { containerPidsMax, podCgroupLimits, resourceSettings } from '../pod-spec/resource-settings.ts';
+import { serviceEnvironment } from '../pod-spec/service-environment.ts';
+import { expandVariables } from '../pod-spec/variable-expansion.ts';
 import { hostNetworkArguments } from '../sandbox/sandbox-program.ts';
 import type { VolumeTools } from '../volume/bind-mount.ts';
 import { podHostname } from '../volume/identity-files.ts';
 import { fillFromImage } from '../volume/image-files.ts';
 import { type ImageVolumes, imageVolumesOf } from '../volume/image-volumes.ts';
-import { seedVolumes } from '../volume/volume-seeds.ts';
 import { binaryStart } from './binary-start.ts';
-import type { ConfigView } from './config-store.ts';
 import { blockDevices, checkDeviceVolumes, containerMounts, isAgentOwned } from './container-mounts.ts';
-import type { DownwardApiValues } from './downward-value.ts';
-import { binaryVariables, environmentOf } from './environment.ts';
-import { containerPidsMax, podCgroupLimits, resourceSettings } from './resource-settings.ts';
 import { chosenRuntime } from './runtime-choice.ts';
 import { type NodeProfiles, securityProfiles } from './security-profiles.ts';
 import { securitySettings } from './security-settings.ts';
-import { serviceEnvironment } from './service-environment.ts';
-import { expandVariables } from './variable-expansion.ts';
+import { seedVolumes } from './volume-seeds.ts';
 
 /** Log retention per container: five files of 10 MiB, the kubelet's defaults. */
 const log = { kind: 'file', maxBytes: 10 * 2 ** 20, maxFiles: 5 } as const;

@@ -1,7 +1,7 @@
 import type { Pod } from '@berth/api';
 import type { Engine } from '../engine/engine.ts';
-import { PodStepError } from '../pod/pod-ports.ts';
-import type { ConfigView } from './config-store.ts';
+import { PodStepError } from '../pod-model/pod-ports.ts';
+import type { ConfigView } from '../pod-spec/config-store.ts';
 
 /**
  * The engine runtime that the pod's RuntimeClass selects. Empty for the engine's default. The engine is queried every

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { annotatedAppArmorProfile, type Container, type Pod } from '@berth/api';
 import type { ContainerSecurity } from '../engine/container-spec.ts';
 import { messageOf } from '../engine/engine-error.ts';
-import { PodStepError } from '../pod/pod-ports.ts';
+import { PodStepError } from '../pod-model/pod-ports.ts';
 import { readText } from '../volume/files/agent-files.ts';
 
 /** The node's support for profiles of type `Localhost`. */

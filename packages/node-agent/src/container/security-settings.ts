@@ -1,6 +1,6 @@
 import type { Container, EngineSettings, Pod, SELinuxOptions } from '@berth/api';
 import type { ContainerSecurity } from '../engine/container-spec.ts';
-import { PodStepError } from '../pod/pod-ports.ts';
+import { PodStepError } from '../pod-model/pod-ports.ts';
 
 /** Maps the pod's and the container's security contexts to engine settings. The container's takes precedence. */
 export function securitySettings(

@@ -1,5 +1,5 @@
 import { type Container, type Pod, podAmounts, wholeAmount } from '@berth/api';
-import { type DeviceReservation, type PodDevices, PodStepError } from '../pod/pod-ports.ts';
+import { type DeviceReservation, type PodDevices, PodStepError } from '../pod-model/pod-ports.ts';
 import type { Device, DeviceInventory } from './device-inventory.ts';
 
 /** The annotation in which the scheduler records the devices that it chose. */

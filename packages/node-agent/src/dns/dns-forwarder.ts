@@ -1,7 +1,7 @@
 import { createSocket } from 'node:dgram';
 import { connect } from 'node:net';
 import type { World } from '@berth/world';
-import { SharedSlots } from '../usage/shared-slots.ts';
+import { SharedSlots } from '../concurrency/shared-slots.ts';
 import { framed, readFramed } from './dns-framing.ts';
 import { type NameServer, parseNameServer } from './upstream-servers.ts';
 

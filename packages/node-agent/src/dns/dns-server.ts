@@ -1,8 +1,8 @@
 import { createSocket, type Socket as UdpSocket } from 'node:dgram';
 import { createServer, type Server, type Socket } from 'node:net';
 import type { World } from '@berth/world';
+import { SharedSlots } from '../concurrency/shared-slots.ts';
 import type { Log } from '../logging/log.ts';
-import { SharedSlots } from '../usage/shared-slots.ts';
 import { framed, readFramed } from './dns-framing.ts';
 import type { DnsResponder } from './dns-responder.ts';
 

@@ -1,6 +1,6 @@
 import { imageNamespace, ownerTagPrefix, type Pod } from '@berth/api';
-import type { ConfigView } from '../container/config-store.ts';
 import type { Engine, ImageRecord } from '../engine/engine.ts';
+import type { ConfigView } from '../pod-spec/config-store.ts';
 
 /** A namespace, with the UID that distinguishes it from an earlier one of the same name. */
 export interface ImageOwner {

@@ -1,10 +1,10 @@
 import { type ImageInspection, imageNamespace, type Pod } from '@berth/api';
 import type { World } from '@berth/world';
-import type { ConfigView } from '../container/config-store.ts';
 import type { Engine, ImageRecord, RegistryCredentials } from '../engine/engine.ts';
 import { EngineError } from '../engine/engine-error.ts';
-import { type EventSink, type ImageProvider, PodStepError } from '../pod/pod-ports.ts';
-import type { SpecifiedContainer } from '../pod/pod-situation.ts';
+import { type EventSink, type ImageProvider, PodStepError } from '../pod-model/pod-ports.ts';
+import type { SpecifiedContainer } from '../pod-model/pod-situation.ts';
+import type { ConfigView } from '../pod-spec/config-store.ts';
 import { imageVolumesOf } from '../volume/image-volumes.ts';
 import { findImageFor, type ImageOwner, ownerOfPod } from './image-ownership.ts';
 import { ImagePulls } from './image-pulls.ts';

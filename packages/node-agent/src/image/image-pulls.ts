@@ -1,7 +1,7 @@
 import type { World } from '@berth/world';
+import { StartLimiter } from '../concurrency/start-limiter.ts';
 import type { Engine, RegistryCredentials } from '../engine/engine.ts';
 import { EngineError } from '../engine/engine-error.ts';
-import { StartLimiter } from '../pod/start-limiter.ts';
 import type { PrivateImages } from './private-images.ts';
 
 /** A pull that has made no progress for this long is cancelled and tried again later, as in containerd. */

@@ -1,6 +1,6 @@
 import type { Pod } from '@berth/api';
-import type { ConfigView } from '../container/config-store.ts';
 import type { RegistryCredentials } from '../engine/engine.ts';
+import type { ConfigView } from '../pod-spec/config-store.ts';
 
 interface RegistryEntry {
   readonly username?: string;

@@ -1,5 +1,5 @@
 import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom-client';
-import { ProbeMetrics } from './probe-metrics.ts';
+import { ProbeMetrics } from '../probe/probe-metrics.ts';
 
 /** Values that are read at scrape time. */
 export interface AgentGauges {

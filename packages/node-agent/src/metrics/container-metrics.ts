@@ -1,5 +1,5 @@
+import type { CgroupStats, InterfaceStats } from '../cgroup/cgroup-stats.ts';
 import type { EngineInfo } from '../engine/engine.ts';
-import type { CgroupStats, InterfaceStats } from '../usage/cgroup-stats.ts';
 import { type ContainerStats, type NodeStats, type PodStats, podTotal } from '../usage/node-stats.ts';
 import { type Labels, MetricText } from './metric-text.ts';
 

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import type { agentV1 } from '@berth/wire';
 import type { Clock } from '@berth/world';
-import { SharedSlots } from '../usage/shared-slots.ts';
+import { SharedSlots } from '../concurrency/shared-slots.ts';
 
 /** A revoked permission or credential keeps working for this long. */
 const allowedTtlMs = 30_000;

@@ -6,11 +6,11 @@ import type { AddressInfo, Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { aeadCipherSuites } from '@berth/wire';
 import type { World } from '@berth/world';
+import { SharedSlots } from '../concurrency/shared-slots.ts';
 import { messageOf } from '../engine/engine-error.ts';
 import { certificateRequest, newPrivateKey } from '../identity/certificate-request.ts';
 import type { NodeIdentity } from '../identity/node-identity.ts';
 import type { Log } from '../logging/log.ts';
-import { SharedSlots } from '../usage/shared-slots.ts';
 import { type AskReview, KubeletAccess } from './kubelet-access.ts';
 import { endpointOf, type KubeletEndpoints, respondText, serveEndpoint } from './kubelet-endpoints.ts';
 

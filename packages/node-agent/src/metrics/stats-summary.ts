@@ -1,6 +1,6 @@
 import { formatTime, type Pod } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
-import type { CgroupStats, InterfaceStats } from '../usage/cgroup-stats.ts';
+import type { CgroupStats, InterfaceStats } from '../cgroup/cgroup-stats.ts';
 import { type ContainerStats, type NodeStats, type PodStats, podTotal } from '../usage/node-stats.ts';
 import type { FileSystemStats, StorageStats } from '../usage/storage-stats.ts';
 

@@ -2,7 +2,7 @@ import { agentV1 } from '@berth/wire';
 import type { World } from '@berth/world';
 import type { HostCommands } from '../host/host-commands.ts';
 import type { Log } from '../logging/log.ts';
-import type { NodeScope } from '../pod/container-identity.ts';
+import type { NodeScope } from '../pod-model/container-identity.ts';
 import type { PortPredicate } from './address-owners.ts';
 import { dropFlows, staleFlows } from './connection-tracking.ts';
 import { serviceTableName } from './interface-names.ts';

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import type { NodeScope } from '../pod/container-identity.ts';
+import type { NodeScope } from '../pod-model/container-identity.ts';
 
 /** Interface names are limited to 15 characters, so they contain hashes. */
 function short(...parts: readonly string[]): string {

@@ -1,6 +1,6 @@
 import type { HostCommands } from '../host/host-commands.ts';
-import type { NodeScope } from '../pod/container-identity.ts';
-import type { ObservedContainer } from '../pod/observed-container.ts';
+import type { NodeScope } from '../pod-model/container-identity.ts';
+import type { ObservedContainer } from '../pod-model/observed-container.ts';
 import { dropFlows } from './connection-tracking.ts';
 import { parseHostPorts } from './host-ports.ts';
 import { bridgeName, nodeTableName } from './interface-names.ts';

@@ -1,5 +1,5 @@
 import type { Timers } from '@berth/world';
-import { boundedCall } from '../host/bounded-call.ts';
+import { boundedCall } from '../concurrency/bounded-call.ts';
 import type { DiskSpace } from './machine-facts.ts';
 import { type DiskFindings, diskFreeShareMin } from './node-watch.ts';
 

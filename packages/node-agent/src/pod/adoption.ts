@@ -1,6 +1,6 @@
 import { type ContainerStatus, formatTime, type Pod } from '@berth/api';
+import { isMember, type ObservedContainer } from '../pod-model/observed-container.ts';
 import { engineId } from '../status/container-status.ts';
-import { isMember, type ObservedContainer } from './observed-container.ts';
 import type { PodWorkerState } from './pod-worker-state.ts';
 
 /**

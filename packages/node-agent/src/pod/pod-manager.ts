@@ -1,9 +1,9 @@
 import { type ConfigKind, isFinalPhase, mayConcern, type Pod, type PodStatus } from '@berth/api';
 import { hostPortsOf, takenHostPort } from '../network/host-ports.ts';
-import type { PodPorts } from './pod-ports.ts';
-import type { PodSituation } from './pod-situation.ts';
+import type { PodPorts } from '../pod-model/pod-ports.ts';
+import type { PodSituation } from '../pod-model/pod-situation.ts';
+import { resizeRejection } from '../pod-model/resize-admission.ts';
 import { PodWorker } from './pod-worker.ts';
-import { resizeRejection } from './resize-admission.ts';
 
 export interface PodManagerOptions {
   readonly ports: PodPorts;

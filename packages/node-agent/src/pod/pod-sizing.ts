@@ -1,5 +1,5 @@
 import { type Pod, type PodSizes, podSizes, sameSizes, sizesInForce, withSizes } from '@berth/api';
-import type { ResizeRejection } from './resize-admission.ts';
+import type { ResizeRejection } from '../pod-model/resize-admission.ts';
 
 /** Checks whether a resize fits on the node. Returns undefined if it does. */
 export type AdmitResize = (wanted: Pod, granted: PodSizes) => ResizeRejection | undefined;

@@ -7,7 +7,7 @@ import {
   type Preparation,
   type RunState,
   type StopProgress,
-} from './pod-worker-state-view.ts';
+} from '../pod-model/pod-worker-state-view.ts';
 
 /** The in-memory state of one pod worker, written by its steps. */
 export class PodWorkerState implements PodWorkerStateView {

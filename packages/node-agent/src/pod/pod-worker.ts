@@ -1,17 +1,23 @@
 import type { Pod, PodStatus } from '@berth/api';
+import { isMember } from '../pod-model/observed-container.ts';
+import type { PodPorts } from '../pod-model/pod-ports.ts';
+import {
+  isBeingDeleted,
+  liveSandbox,
+  type PodGoal,
+  type PodSituation,
+  podSituation,
+} from '../pod-model/pod-situation.ts';
+import { actionKey, type PodAction } from '../pod-plan/pod-action.ts';
+import { isTerminating, planPod, unreadTerminationMessages } from '../pod-plan/pod-plan.ts';
+import { podProgress } from '../pod-plan/pod-progress.ts';
+import { evicted } from '../pod-plan/teardown-plan.ts';
 import { podStatus } from '../status/pod-status.ts';
 import { adoptPod } from './adoption.ts';
-import { isMember } from './observed-container.ts';
-import { actionKey, type PodAction } from './pod-action.ts';
-import { isTerminating, planPod, unreadTerminationMessages } from './pod-plan.ts';
-import type { PodPorts } from './pod-ports.ts';
-import { podProgress } from './pod-progress.ts';
-import { isBeingDeleted, liveSandbox, type PodGoal, type PodSituation, podSituation } from './pod-situation.ts';
 import { type AdmitResize, PodSizing } from './pod-sizing.ts';
 import { PodWorkerState } from './pod-worker-state.ts';
 import { recordRuns } from './run-tracking.ts';
 import { runStep } from './steps/run-step.ts';
-import { evicted } from './teardown-plan.ts';
 
 /** The delay after a step failed with an unexpected error. */
 const errorRetryMs = 1000;

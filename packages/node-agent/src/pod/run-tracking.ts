@@ -1,4 +1,4 @@
-import { isMember, type ObservedContainer, type ObservedMember } from './observed-container.ts';
+import { isMember, type ObservedContainer, type ObservedMember } from '../pod-model/observed-container.ts';
 import type { PodWorkerState } from './pod-worker-state.ts';
 
 /**

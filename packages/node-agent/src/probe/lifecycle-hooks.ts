@@ -1,6 +1,6 @@
 import type { LifecycleHandler } from '@berth/api';
 import type { World } from '@berth/world';
-import type { HookRunner, HookTarget } from '../pod/pod-ports.ts';
+import type { HookRunner, HookTarget } from '../pod-model/pod-ports.ts';
 import type { CheckTarget, HealthChecker, HealthResult } from './health-check.ts';
 
 /** Node's TLS errors for a server that speaks plain HTTP. */

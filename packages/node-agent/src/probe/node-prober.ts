@@ -1,16 +1,16 @@
 import type { Pod } from '@berth/api';
 import type { World } from '@berth/world';
-import type { ProbeOutcome } from '../metrics/probe-metrics.ts';
-import type { EventSink } from '../pod/pod-ports.ts';
+import type { EventSink } from '../pod-model/pod-ports.ts';
 import {
   currentMember,
   isBeingDeleted,
   type PodSituation,
   type SpecifiedContainer,
   specifiedContainers,
-} from '../pod/pod-situation.ts';
+} from '../pod-model/pod-situation.ts';
 import { ContainerProber, type ProbeReport, type ProbeSample } from './container-prober.ts';
 import type { HealthChecker } from './health-check.ts';
+import type { ProbeOutcome } from './probe-metrics.ts';
 import { probesOf } from './probe-settings.ts';
 
 export interface NodeProberOptions {

@@ -1,5 +1,5 @@
 import type { Pod } from '@berth/api';
-import type { EventSink, PodEvent } from '../pod/pod-ports.ts';
+import type { EventSink, PodEvent } from '../pod-model/pod-ports.ts';
 import type { ReportQueue } from './report-queue.ts';
 
 const lists = { init: 'initContainers', container: 'containers', debug: 'ephemeralContainers' } as const;

@@ -1,9 +1,9 @@
 import type { Node, Pod } from '@berth/api';
 import { agentV1 } from '@berth/wire';
-import { type ConfigObject, type ConfigStore, configKey, isConfigKind } from '../container/config-store.ts';
 import { messageOf } from '../engine/engine-error.ts';
 import type { Log } from '../logging/log.ts';
 import type { PodManager } from '../pod/pod-manager.ts';
+import { type ConfigObject, type ConfigStore, configKey, isConfigKind } from '../pod-spec/config-store.ts';
 import { affectedClaims } from '../volume/affected-claims.ts';
 import type { Checkpoint } from './checkpoint.ts';
 import type { ServerPayload } from './server-session.ts';

@@ -6,13 +6,18 @@ import {
   isFinalPhase,
   type Pod,
 } from '@berth/api';
-import { isReady } from '../pod/container-progress.ts';
-import { type ExitedMember, isExitedMember, type ObservedMember } from '../pod/observed-container.ts';
-import type { TrackedContainer } from '../pod/pod-progress.ts';
-import { currentMember, isBeingDeleted, type PodSituation } from '../pod/pod-situation.ts';
-import { type ContainerSyncState, type Failure, freshContainer, type RunState } from '../pod/pod-worker-state-view.ts';
-import { hasSize } from '../pod/resize-plan.ts';
-import { freshFailureMs } from '../pod/run-plan.ts';
+import { type ExitedMember, isExitedMember, type ObservedMember } from '../pod-model/observed-container.ts';
+import { currentMember, isBeingDeleted, type PodSituation } from '../pod-model/pod-situation.ts';
+import {
+  type ContainerSyncState,
+  type Failure,
+  freshContainer,
+  type RunState,
+} from '../pod-model/pod-worker-state-view.ts';
+import { isReady } from '../pod-plan/container-progress.ts';
+import type { TrackedContainer } from '../pod-plan/pod-progress.ts';
+import { hasSize } from '../pod-plan/resize-plan.ts';
+import { freshFailureMs } from '../pod-plan/run-plan.ts';
 
 /**
  * One entry of `status.containerStatuses` or `status.initContainerStatuses`, with the kubelet's reasons and messages.

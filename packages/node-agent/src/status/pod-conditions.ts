@@ -6,9 +6,9 @@ import {
   type PodCondition,
   volumesUnmountedCondition,
 } from '@berth/api';
-import type { PodProgress } from '../pod/pod-progress.ts';
-import type { PodWorkerStateView } from '../pod/pod-worker-state-view.ts';
-import { evicted } from '../pod/teardown-plan.ts';
+import type { PodWorkerStateView } from '../pod-model/pod-worker-state-view.ts';
+import type { PodProgress } from '../pod-plan/pod-progress.ts';
+import { evicted } from '../pod-plan/teardown-plan.ts';
 import type { PodPhase } from './pod-phase.ts';
 
 interface Verdict {

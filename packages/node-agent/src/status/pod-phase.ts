@@ -1,5 +1,5 @@
 import type { ContainerStatus } from '@berth/api';
-import type { PodProgress } from '../pod/pod-progress.ts';
+import type { PodProgress } from '../pod-plan/pod-progress.ts';
 
 /** Kubernetes' five phases without `Unknown`, which no node reports of itself. */
 export type PodPhase = 'Pending' | 'Running' | 'Succeeded' | 'Failed';

@@ -1,7 +1,7 @@
 import { type ContainerStatus, formatTime, type Pod, type PodStatus, qosClass } from '@berth/api';
-import { type PodProgress, podProgress } from '../pod/pod-progress.ts';
-import { isBeingDeleted, liveSandbox, type PodSituation, type SpecifiedContainer } from '../pod/pod-situation.ts';
-import { isSized } from '../pod/resize-plan.ts';
+import { isBeingDeleted, liveSandbox, type PodSituation, type SpecifiedContainer } from '../pod-model/pod-situation.ts';
+import { type PodProgress, podProgress } from '../pod-plan/pod-progress.ts';
+import { isSized } from '../pod-plan/resize-plan.ts';
 import { containerStatus } from './container-status.ts';
 import { podConditions } from './pod-conditions.ts';
 import { podPhase } from './pod-phase.ts';

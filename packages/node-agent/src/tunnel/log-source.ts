@@ -1,7 +1,7 @@
 import { ApiError, badRequest, type Pod, type PodStatus } from '@berth/api';
 import { messageOf } from '@berth/world';
-import type { ObservedMember } from '../pod/observed-container.ts';
-import { specifiedContainers } from '../pod/pod-situation.ts';
+import type { ObservedMember } from '../pod-model/observed-container.ts';
+import { specifiedContainers } from '../pod-model/pod-situation.ts';
 
 export interface LogSelector {
   readonly container: string;

@@ -5,7 +5,7 @@ import type { ClientDuplexStream } from '@grpc/grpc-js';
 import type { Engine, LogChunk, LogRequest } from '../engine/engine.ts';
 import { messageOf } from '../engine/engine-error.ts';
 import type { Log } from '../logging/log.ts';
-import type { ObservedMember } from '../pod/observed-container.ts';
+import type { ObservedMember } from '../pod-model/observed-container.ts';
 import { logSource, statusBytes } from './log-source.ts';
 
 /** Well below gRPC's message size limit. */

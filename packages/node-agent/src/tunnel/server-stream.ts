@@ -1,9 +1,9 @@
 import { request } from 'node:https';
 import type { Duplex } from 'node:stream';
 import { ChannelSocket } from '@berth/wire';
+import { StartLimiter } from '../concurrency/start-limiter.ts';
 import type { NodeIdentity } from '../identity/node-identity.ts';
 import { checkServerCertificate } from '../identity/server-certificate.ts';
-import { StartLimiter } from '../pod/start-limiter.ts';
 
 const connectMs = 30_000;
 /** The limit of concurrent connection attempts per server. Without a queue, a burst would make all of them time out. */

@@ -6,7 +6,7 @@ import type { World } from '@berth/world';
 import type { LogChunk } from '../engine/engine.ts';
 import { messageOf } from '../engine/engine-error.ts';
 import type { NodeIdentity } from '../identity/node-identity.ts';
-import { isRunningMember } from '../pod/observed-container.ts';
+import { isRunningMember } from '../pod-model/observed-container.ts';
 import { serveConnection } from './connection-stream.ts';
 import { statusBytes } from './log-source.ts';
 import { type LogTunnelOptions, openLog } from './log-tunnel.ts';

@@ -1,6 +1,6 @@
 import { ApiError } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
-import { SharedSlots } from '../usage/shared-slots.ts';
+import { SharedSlots } from '../concurrency/shared-slots.ts';
 import { rejectTunnel, serveLogs } from './log-tunnel.ts';
 import { ServerStreams } from './server-stream.ts';
 import { type StreamRequest, type StreamRequestOptions, serveStream } from './stream-request.ts';

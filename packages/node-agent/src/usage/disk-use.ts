@@ -1,7 +1,7 @@
 import type { Pod } from '@berth/api';
 import type { Engine } from '../engine/engine.ts';
 import type { HostCommands } from '../host/host-commands.ts';
-import { isMember, type ObservedContainer } from '../pod/observed-container.ts';
+import { isMember, type ObservedContainer } from '../pod-model/observed-container.ts';
 import type { PodDirectories } from '../volume/pod-directories.ts';
 import { type DiskUse, diskVolumes, hasContainerLimit } from './disk-limits.ts';
 

@@ -1,21 +1,21 @@
 import { readFile } from 'node:fs/promises';
 import type { Clock } from '@berth/world';
 import {
-  isMember,
-  isRunningMember,
-  isSandbox,
-  type ObservedContainer,
-  type RunningMember,
-} from '../pod/observed-container.ts';
-import {
   type CgroupStats,
   containerStats,
   deviceNamesOf,
   type InterfaceStats,
   interfaceStats,
   machineStats,
-} from './cgroup-stats.ts';
-import type { CgroupUsage } from './usage-source.ts';
+} from '../cgroup/cgroup-stats.ts';
+import type { CgroupUsage } from '../cgroup/usage-source.ts';
+import {
+  isMember,
+  isRunningMember,
+  isSandbox,
+  type ObservedContainer,
+  type RunningMember,
+} from '../pod-model/observed-container.ts';
 
 /** Scrapes within this time share one reading, which bounds the work that clients can cause. */
 const reuseMs = 1_000;

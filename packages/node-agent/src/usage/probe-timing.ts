@@ -1,6 +1,6 @@
 import type { agentV1 } from '@berth/wire';
 import type { Clock } from '@berth/world';
-import type { ObservedContainer } from '../pod/observed-container.ts';
+import type { ObservedContainer } from '../pod-model/observed-container.ts';
 import type { ProbeSample } from '../probe/container-prober.ts';
 
 export interface ProbeTimingOptions {

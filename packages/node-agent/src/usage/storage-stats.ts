@@ -1,9 +1,9 @@
 import { type Pod, podClaims, volumeFolder, wholeAmount } from '@berth/api';
 import type { World } from '@berth/world';
-import type { ConfigView } from '../container/config-store.ts';
+import { StartLimiter } from '../concurrency/start-limiter.ts';
 import type { Engine } from '../engine/engine.ts';
 import type { HostCommands } from '../host/host-commands.ts';
-import { StartLimiter } from '../pod/start-limiter.ts';
+import type { ConfigView } from '../pod-spec/config-store.ts';
 import type { PodDirectories } from '../volume/pod-directories.ts';
 import { volumePath } from '../volume/pod-files.ts';
 

@@ -1,9 +1,9 @@
 import type { agentV1 } from '@berth/wire';
 import type { World } from '@berth/world';
+import type { UsageReading, UsageSource } from '../cgroup/usage-source.ts';
 import type { Log } from '../logging/log.ts';
-import { isMember, isRunningMember, type ObservedContainer } from '../pod/observed-container.ts';
+import { isMember, isRunningMember, type ObservedContainer } from '../pod-model/observed-container.ts';
 import type { ProbeTiming } from './probe-timing.ts';
-import type { UsageReading, UsageSource } from './usage-source.ts';
 
 /** The measurement interval, and so the age of `kubectl top` data. A load increase shows fully after two intervals. */
 const usageEveryMs = 5_000;

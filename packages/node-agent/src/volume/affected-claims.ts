@@ -1,5 +1,5 @@
 import type { ConfigKind, ObjectReference, PersistentVolume, VolumeAttachment } from '@berth/api';
-import type { ConfigObject, ConfigView } from '../container/config-store.ts';
+import type { ConfigObject, ConfigView } from '../pod-spec/config-store.ts';
 
 /**
  * The claims affected by a change to a PersistentVolume, VolumeAttachment or CSIDriver, which pods reach only via

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
+import { KeyedMutex } from '../concurrency/keyed-mutex.ts';
 import type { BindMount } from '../engine/container-spec.ts';
 import type { Engine } from '../engine/engine.ts';
 import { messageOf } from '../engine/engine-error.ts';
-import { KeyedMutex } from '../host/keyed-mutex.ts';
-import { PodStepError } from '../pod/pod-ports.ts';
+import { PodStepError } from '../pod-model/pod-ports.ts';
 import type { VolumeAccess } from './files/volume-operations.ts';
 import type { PodDirectories } from './pod-directories.ts';
 

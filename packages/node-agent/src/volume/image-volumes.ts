@@ -1,10 +1,10 @@
 import { basename, dirname, join, relative } from 'node:path';
 import type { Container, Pod } from '@berth/api';
+import { KeyedMutex } from '../concurrency/keyed-mutex.ts';
 import type { Engine } from '../engine/engine.ts';
 import { EngineError, messageOf } from '../engine/engine-error.ts';
 import type { HostCommands } from '../host/host-commands.ts';
-import { KeyedMutex } from '../host/keyed-mutex.ts';
-import { PodStepError } from '../pod/pod-ports.ts';
+import { PodStepError } from '../pod-model/pod-ports.ts';
 import { listNames, makeDirectory } from './files/agent-files.ts';
 import { ignoring, OpenPath } from './files/open-path.ts';
 import { removeEntry } from './files/remove-tree.ts';

@@ -1,9 +1,9 @@
 import type { Pod, PodCertificateProjection, Volume } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import type { World } from '@berth/world';
-import type { ConfigView } from '../container/config-store.ts';
 import { messageOf } from '../engine/engine-error.ts';
 import { newPodKey, podKeyProof } from '../identity/pod-key.ts';
+import type { ConfigView } from '../pod-spec/config-store.ts';
 import { type Credential, type IssuedCertificate, lostMs, needsRequest, nextCredential } from './certificate-plan.ts';
 import { mountError } from './volume-payload.ts';
 

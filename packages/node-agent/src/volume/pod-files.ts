@@ -1,9 +1,9 @@
 import type { Pod, Volume } from '@berth/api';
-import type { DriverMounter } from '../csi/driver-mounter.ts';
 import { formatResolverSettings, podResolverSettings, type ResolverSettings } from '../dns/resolver-settings.ts';
 import { messageOf } from '../engine/engine-error.ts';
-import { type PodFiles, PodStepError } from '../pod/pod-ports.ts';
+import { type PodFiles, PodStepError } from '../pod-model/pod-ports.ts';
 import { hasFiles, writeAtomically } from './atomic-writer.ts';
+import type { DriverMounter } from './csi/driver-mounter.ts';
 import { makeEmptyDir } from './empty-dir.ts';
 import { listNames, readStart, readText, writeInPlace } from './files/agent-files.ts';
 import { removeTree } from './files/remove-tree.ts';

@@ -10,9 +10,9 @@ import {
   type Volume,
   type VolumeProjection,
 } from '@berth/api';
-import type { ConfigView } from '../container/config-store.ts';
-import { type DownwardApiValues, fieldValue, resourceFieldValue } from '../container/downward-value.ts';
-import { namedContainer } from '../container/environment.ts';
+import type { ConfigView } from '../pod-spec/config-store.ts';
+import { type DownwardApiValues, fieldValue, resourceFieldValue } from '../pod-spec/downward-value.ts';
+import { namedContainer } from '../pod-spec/environment.ts';
 import type { VolumeCertificates } from './pod-certificate-manager.ts';
 import type { VolumeTokens } from './token-manager.ts';
 import { keyedPayload, mountError, type Payload, type PayloadFile, safePath } from './volume-payload.ts';

@@ -9,10 +9,10 @@ import {
   type Volume,
   volumeFolder,
 } from '@berth/api';
-import type { ConfigView } from '../container/config-store.ts';
-import type { Claimed, DriverMounter, VolumeUse } from '../csi/driver-mounter.ts';
-import type { EventSink } from '../pod/pod-ports.ts';
+import type { EventSink } from '../pod-model/pod-ports.ts';
+import type { ConfigView } from '../pod-spec/config-store.ts';
 import { bindMount } from './bind-mount.ts';
+import type { Claimed, DriverMounter, VolumeUse } from './csi/driver-mounter.ts';
 import { makeDirectory } from './files/agent-files.ts';
 import type { VolumeAccess } from './files/volume-operations.ts';
 import { prepareHostPath } from './host-path.ts';

@@ -1,5 +1,5 @@
 import type { KeyToPath } from '@berth/api';
-import { PodStepError } from '../pod/pod-ports.ts';
+import { PodStepError } from '../pod-model/pod-ports.ts';
 
 /** One file of a volume made from objects. */
 export interface PayloadFile {

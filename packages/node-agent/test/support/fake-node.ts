@@ -1,15 +1,15 @@
 import type { Container, Pod, PodSpec, PodStatus } from '@berth/api';
-import { resourceSettings } from '../../src/container/resource-settings.ts';
+import { StartLimiter } from '../../src/concurrency/start-limiter.ts';
 import type { ContainerSpec } from '../../src/engine/container-spec.ts';
 import type { FakeEngineOptions } from '../../src/engine/fake-engine.ts';
 import { silentLog } from '../../src/logging/log.ts';
-import { configHash } from '../../src/pod/config-hash.ts';
-import { containerName, identityLabels, type NodeScope } from '../../src/pod/container-identity.ts';
-import { ContainerTable } from '../../src/pod/container-table.ts';
 import { PodManager } from '../../src/pod/pod-manager.ts';
-import type { PodEvent, PodPorts } from '../../src/pod/pod-ports.ts';
-import type { PodSituation } from '../../src/pod/pod-situation.ts';
-import { StartLimiter } from '../../src/pod/start-limiter.ts';
+import { configHash } from '../../src/pod-model/config-hash.ts';
+import { containerName, identityLabels, type NodeScope } from '../../src/pod-model/container-identity.ts';
+import { ContainerTable } from '../../src/pod-model/container-table.ts';
+import type { PodEvent, PodPorts } from '../../src/pod-model/pod-ports.ts';
+import type { PodSituation } from '../../src/pod-model/pod-situation.ts';
+import { resourceSettings } from '../../src/pod-spec/resource-settings.ts';
 import { FakeWorld } from './fake-world.ts';
 import { RestartableEngine } from './restartable-engine.ts';
 

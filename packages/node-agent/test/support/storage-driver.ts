@@ -2,7 +2,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { csiV1, registrationV1 } from '@berth/wire';
 import { Server, ServerCredentials, status } from '@grpc/grpc-js';
-import type { DriverMount } from '../../src/csi/driver-volumes.ts';
+import type { DriverMount } from '../../src/volume/csi/driver-volumes.ts';
 
 export const driverName = 'disk.example.com';
 

@@ -1,5 +1,5 @@
 import type { PersistentVolume, PersistentVolumeClaim } from '@berth/api';
-import type { VolumeUse } from '../../src/csi/driver-mounter.ts';
+import type { VolumeUse } from '../../src/volume/csi/driver-mounter.ts';
 import { driverName } from './storage-driver.ts';
 
 /** A CSI inline volume. */

@@ -1,7 +1,7 @@
 import { EngineError, isNotFound, isUnreachable } from '../../engine/engine-error.ts';
-import { isMember } from '../observed-container.ts';
-import type { PodAction } from '../pod-action.ts';
-import { PodStepError } from '../pod-ports.ts';
+import { isMember } from '../../pod-model/observed-container.ts';
+import { PodStepError } from '../../pod-model/pod-ports.ts';
+import type { PodAction } from '../../pod-plan/pod-action.ts';
 import { emitContainerEvent, failureOf, knownPod, type StepContext } from './step-context.ts';
 
 type Step<K extends PodAction['kind']> = Extract<PodAction, { kind: K }>;

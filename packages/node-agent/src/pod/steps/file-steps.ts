@@ -1,7 +1,7 @@
-import { podCgroupLimits } from '../../container/resource-settings.ts';
 import { messageOf } from '../../engine/engine-error.ts';
-import type { PodAction } from '../pod-action.ts';
-import { PodStepError } from '../pod-ports.ts';
+import { PodStepError } from '../../pod-model/pod-ports.ts';
+import type { PodAction } from '../../pod-plan/pod-action.ts';
+import { podCgroupLimits } from '../../pod-spec/resource-settings.ts';
 import { emitPodEvent, failureOf, knownPod, type StepContext } from './step-context.ts';
 
 type Step<K extends PodAction['kind']> = Extract<PodAction, { kind: K }>;

@@ -1,5 +1,5 @@
 import { isUnreachable } from '../../engine/engine-error.ts';
-import type { PodAction } from '../pod-action.ts';
+import type { PodAction } from '../../pod-plan/pod-action.ts';
 import { emitContainerEvent, emitPodEvent, failureOf, type StepContext } from './step-context.ts';
 
 type Step<K extends PodAction['kind']> = Extract<PodAction, { kind: K }>;

@@ -1,4 +1,4 @@
-import type { PodAction } from '../pod-action.ts';
+import type { PodAction } from '../../pod-plan/pod-action.ts';
 import { createContainer, ensureImage, runPostStart, startContainer } from './container-steps.ts';
 import { collectTermination, prepareFiles, releasePod, unmountVolumes } from './file-steps.ts';
 import { limitPod, resizeContainer } from './resize-steps.ts';

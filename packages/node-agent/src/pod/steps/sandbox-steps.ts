@@ -1,6 +1,6 @@
 import { EngineError, isNotFound, isUnreachable } from '../../engine/engine-error.ts';
-import { isSandbox } from '../observed-container.ts';
-import type { PodAction } from '../pod-action.ts';
+import { isSandbox } from '../../pod-model/observed-container.ts';
+import type { PodAction } from '../../pod-plan/pod-action.ts';
 import { emitPodEvent, failureOf, knownPod, type StepContext } from './step-context.ts';
 
 type Step<K extends PodAction['kind']> = Extract<PodAction, { kind: K }>;

@@ -1,9 +1,9 @@
 import type { Pod } from '@berth/api';
 import { messageOf } from '../../engine/engine-error.ts';
-import { type PodEvent, type PodPorts, PodStepError } from '../pod-ports.ts';
-import type { SpecifiedContainer } from '../pod-situation.ts';
+import { type PodEvent, type PodPorts, PodStepError } from '../../pod-model/pod-ports.ts';
+import type { SpecifiedContainer } from '../../pod-model/pod-situation.ts';
+import type { Failure } from '../../pod-model/pod-worker-state-view.ts';
 import type { PodWorkerState } from '../pod-worker-state.ts';
-import type { Failure } from '../pod-worker-state-view.ts';
 
 /** The context of the steps of one pod worker. */
 export interface StepContext {

@@ -1,7 +1,7 @@
 import { volumeHandoversOf } from '@berth/api';
 import { messageOf } from '../../engine/engine-error.ts';
-import type { PodAction } from '../pod-action.ts';
-import { isBeingDeleted, specifiedContainers } from '../pod-situation.ts';
+import { isBeingDeleted, specifiedContainers } from '../../pod-model/pod-situation.ts';
+import type { PodAction } from '../../pod-plan/pod-action.ts';
 import { emitContainerEvent, emitPodEvent, failureOf, type StepContext } from './step-context.ts';
 
 type Step<K extends PodAction['kind']> = Extract<PodAction, { kind: K }>;

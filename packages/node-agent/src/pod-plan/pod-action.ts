@@ -1,6 +1,6 @@
 import type { LifecycleHandler } from '@berth/api';
 import type { ContainerLimits } from '../engine/container-spec.ts';
-import type { SpecifiedContainer } from './pod-situation.ts';
+import type { SpecifiedContainer } from '../pod-model/pod-situation.ts';
 
 /** A step that the planner wants executed now. */
 export type PodAction =

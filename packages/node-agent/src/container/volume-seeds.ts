@@ -3,10 +3,10 @@ import { imageNamespace, isNamespaceImage, type Pod, type VolumeSeed, volumeHand
 import type { Engine } from '../engine/engine.ts';
 import { filesImage } from '../image/image-endpoints.ts';
 import { findImageFor, type ImageOwner, markOwner } from '../image/image-ownership.ts';
-import { parseIdentity } from '../pod/container-identity.ts';
-import { PodStepError } from '../pod/pod-ports.ts';
-import { type FillRequest, fillFromImage } from './image-files.ts';
-import { volumePath } from './pod-files.ts';
+import { parseIdentity } from '../pod-model/container-identity.ts';
+import { PodStepError } from '../pod-model/pod-ports.ts';
+import { type FillRequest, fillFromImage } from '../volume/image-files.ts';
+import { volumePath } from '../volume/pod-files.ts';
 
 type SeedRequest = Omit<FillRequest, 'image' | 'engine'> & { readonly engine: Engine; readonly owner: ImageOwner };
 

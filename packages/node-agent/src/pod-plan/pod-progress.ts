@@ -1,8 +1,12 @@
 import type { Pod } from '@berth/api';
-import { parseTime } from '@berth/api';
+import { isSafeSysctl, parseTime } from '@berth/api';
+import {
+  currentMember,
+  type PodSituation,
+  type SpecifiedContainer,
+  specifiedContainers,
+} from '../pod-model/pod-situation.ts';
 import { alwaysRestarts, type ContainerProgress, containerProgress } from './container-progress.ts';
-import { isSafeSysctl } from '@berth/api';
-import { currentMember, type PodSituation, type SpecifiedContainer, specifiedContainers } from './pod-situation.ts';
 
 export interface TrackedContainer extends SpecifiedContainer {
   readonly progress: ContainerProgress;

@@ -1,6 +1,6 @@
 import { access, readlink } from 'node:fs/promises';
-import type { ProcessView } from '../pod/pod-ports.ts';
-import type { HostCommands } from './host-commands.ts';
+import type { HostCommands } from '../host/host-commands.ts';
+import type { ProcessView } from '../pod-model/pod-ports.ts';
 
 /** This file exists only with the unified hierarchy of cgroup v2. */
 const unifiedMark = '/sys/fs/cgroup/cgroup.controllers';

@@ -1,14 +1,14 @@
 import { type Pod, secondsToMs } from '@berth/api';
-import { isMounted } from '../volume/volume-mounter.ts';
-import { isRunningMember, type ObservedMember, type RunningMember } from './observed-container.ts';
-import type { PlanDraft } from './pod-action.ts';
+import { isRunningMember, type ObservedMember, type RunningMember } from '../pod-model/observed-container.ts';
 import {
   abandonedMembers,
   isBeingDeleted,
   type PodSituation,
   type SpecifiedContainer,
   specifiedContainers,
-} from './pod-situation.ts';
+} from '../pod-model/pod-situation.ts';
+import { isMounted } from '../volume/volume-mounter.ts';
+import type { PlanDraft } from './pod-action.ts';
 import { graceMsMin, planStop } from './stop-plan.ts';
 
 /** The short grace period for containers whose pod object no longer exists. */

@@ -1,7 +1,7 @@
 import type { LifecycleHandler } from '@berth/api';
-import type { ObservedContainer } from './observed-container.ts';
+import type { ObservedContainer } from '../pod-model/observed-container.ts';
+import type { PodWorkerStateView, StopProgress } from '../pod-model/pod-worker-state-view.ts';
 import type { PlanDraft } from './pod-action.ts';
-import type { PodWorkerStateView, StopProgress } from './pod-worker-state-view.ts';
 
 /**
  * As in Kubernetes, a container gets at least this long, even if a hook or other containers used up the grace period.

@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import type { Container, EnvVarSource, Pod } from '@berth/api';
-import { PodStepError } from '../pod/pod-ports.ts';
+import { PodStepError } from '../pod-model/pod-ports.ts';
 import type { ConfigView } from './config-store.ts';
 import { type DownwardApiValues, fieldValue, resourceFieldValue } from './downward-value.ts';
 import { expandVariables } from './variable-expansion.ts';

@@ -1,10 +1,10 @@
 import type { Container, Pod } from '@berth/api';
-import { containerLimits, podCgroupLimits } from '../container/resource-settings.ts';
 import type { ContainerLimits } from '../engine/container-spec.ts';
-import type { RunningMember } from './observed-container.ts';
+import type { RunningMember } from '../pod-model/observed-container.ts';
+import { liveSandbox, type PodSituation } from '../pod-model/pod-situation.ts';
+import { containerLimits, podCgroupLimits } from '../pod-spec/resource-settings.ts';
 import type { PlanDraft } from './pod-action.ts';
 import type { PodProgress, TrackedContainer } from './pod-progress.ts';
-import { liveSandbox, type PodSituation } from './pod-situation.ts';
 
 const retryMs = 10_000;
 

@@ -5,9 +5,9 @@ import {
   isRunningMember,
   type ObservedMember,
   type RunningMember,
-} from './observed-container.ts';
-import { currentMember, type PodSituation, type SpecifiedContainer } from './pod-situation.ts';
-import { freshRun, type RunState } from './pod-worker-state-view.ts';
+} from '../pod-model/observed-container.ts';
+import { currentMember, type PodSituation, type SpecifiedContainer } from '../pod-model/pod-situation.ts';
+import { freshRun, type RunState } from '../pod-model/pod-worker-state-view.ts';
 import { afterCrash, afterLostSandbox } from './restart-delay.ts';
 
 /** After an external stop, wait this long, because `docker restart` is about to start the container itself. */

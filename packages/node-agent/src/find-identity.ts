@@ -1,7 +1,7 @@
-import type { AgentOptions } from '../agent-options.ts';
-import { type JoinOptions, joinCluster } from './join-cluster.ts';
-import { parseJoinToken } from './join-token.ts';
-import type { NodeIdentity, Removal } from './node-identity.ts';
+import type { AgentOptions } from './agent-options.ts';
+import { type JoinOptions, joinCluster } from './identity/join-cluster.ts';
+import { parseJoinToken } from './identity/join-token.ts';
+import type { NodeIdentity, Removal } from './identity/node-identity.ts';
 
 /**
  * Loads the node's identity, or joins the cluster to get one. A removed node rejoins only with a different token than

@@ -8,10 +8,10 @@ import {
 } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import type { World } from '@berth/world';
-import type { ConfigView } from '../container/config-store.ts';
-import { messageOf } from '../engine/engine-error.ts';
-import { PodStepError } from '../pod/pod-ports.ts';
-import type { TokenManager } from '../volume/token-manager.ts';
+import { messageOf } from '../../engine/engine-error.ts';
+import { PodStepError } from '../../pod-model/pod-ports.ts';
+import type { ConfigView } from '../../pod-spec/config-store.ts';
+import type { TokenManager } from '../token-manager.ts';
 import { isInfeasible } from './driver-call.ts';
 import { claimedMount, inlineMount, isOwnable, secretTexts } from './driver-mount.ts';
 import type { DriverMount, DriverVolumes } from './driver-volumes.ts';

@@ -1,12 +1,12 @@
 import { type Pod, secondsToMs } from '@berth/api';
-import { podCgroupLimits } from '../container/resource-settings.ts';
-import { matchesSpec } from './config-hash.ts';
-import type { ObservedMember } from './observed-container.ts';
-import { isRunningMember, type ObservedSandbox } from './observed-container.ts';
+import { matchesSpec } from '../pod-model/config-hash.ts';
+import type { ObservedMember } from '../pod-model/observed-container.ts';
+import { isRunningMember, type ObservedSandbox } from '../pod-model/observed-container.ts';
+import { abandonedMembers, liveSandbox, type PodSituation } from '../pod-model/pod-situation.ts';
+import { freshContainer } from '../pod-model/pod-worker-state-view.ts';
+import { podCgroupLimits } from '../pod-spec/resource-settings.ts';
 import type { PlanDraft } from './pod-action.ts';
 import type { PodProgress, TrackedContainer } from './pod-progress.ts';
-import { abandonedMembers, liveSandbox, type PodSituation } from './pod-situation.ts';
-import { freshContainer } from './pod-worker-state-view.ts';
 import { planResize, restartsForSize } from './resize-plan.ts';
 import { retryDelayMs } from './restart-delay.ts';
 import { planStopOf, podGraceMs } from './teardown-plan.ts';

@@ -1,10 +1,10 @@
 import { hostnameLabel } from '@berth/api';
-import type { AgentOptions } from '../agent-options.ts';
-import { deviceCapacity } from '../device/device-inventory.ts';
-import type { Machine } from '../machine.ts';
-import { diskSpace, nodeSystemInfo } from './machine-facts.ts';
-import { nodeAllocatable, nodeCapacity } from './node-resources.ts';
-import type { NodeFacts } from './node-status.ts';
+import type { AgentOptions } from './agent-options.ts';
+import { deviceCapacity } from './device/device-inventory.ts';
+import type { Machine } from './machine.ts';
+import { diskSpace, nodeSystemInfo } from './node/machine-facts.ts';
+import { nodeAllocatable, nodeCapacity } from './node/node-resources.ts';
+import type { NodeFacts } from './node/node-status.ts';
 
 /** Collects the static properties of the Node. */
 export async function describeNode(options: AgentOptions, machine: Machine, nodeIp: string): Promise<NodeFacts> {

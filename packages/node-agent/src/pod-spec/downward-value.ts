@@ -6,7 +6,7 @@ import {
   type ResourceFieldSelector,
   wholeAmount,
 } from '@berth/api';
-import { PodStepError } from '../pod/pod-ports.ts';
+import { PodStepError } from '../pod-model/pod-ports.ts';
 
 /** Downward API values that do not come from the pod object. */
 export interface DownwardApiValues {

@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto';
 import { dirname, join } from 'node:path';
 import { csiV1 } from '@berth/wire';
-import { unfinishedSuffix, writeFileAtomically } from '../host/atomic-file.ts';
-import { KeyedMutex } from '../host/keyed-mutex.ts';
-import { listNames, makeDirectory, readText, removeFile, removeIfEmpty } from '../volume/files/agent-files.ts';
-import type { MountTool } from '../volume/mount-tool.ts';
-import type { PodDirectories } from '../volume/pod-directories.ts';
+import { KeyedMutex } from '../../concurrency/keyed-mutex.ts';
+import { unfinishedSuffix, writeFileAtomically } from '../../host/atomic-file.ts';
+import { listNames, makeDirectory, readText, removeFile, removeIfEmpty } from '../files/agent-files.ts';
+import type { MountTool } from '../mount-tool.ts';
+import type { PodDirectories } from '../pod-directories.ts';
 import { callDriver, ignoreVolumeNotFound } from './driver-call.ts';
 import type { DriverRegistry, StorageDriver } from './driver-registry.ts';
 

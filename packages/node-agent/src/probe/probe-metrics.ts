@@ -1,6 +1,6 @@
 import type { Pod } from '@berth/api';
 import { Counter, Histogram, Registry } from 'prom-client';
-import type { ProbeKind } from '../probe/probe-settings.ts';
+import type { ProbeKind } from './probe-settings.ts';
 
 export interface ProbeOutcome {
   readonly pod: Pod;

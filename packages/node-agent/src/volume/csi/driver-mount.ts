@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { attachmentName, type PersistentVolume, type Pod, podClaims, type Volume } from '@berth/api';
-import type { ConfigView } from '../container/config-store.ts';
+import type { ConfigView } from '../../pod-spec/config-store.ts';
 import type { DriverMount } from './driver-volumes.ts';
 
 type Texts = Readonly<Record<string, string>>;

@@ -1,10 +1,10 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import type { ContainerLimits } from '../engine/container-spec.ts';
-import type { PodCgroups } from '../pod/pod-ports.ts';
-import { type CgroupController, type CgroupDirectory, cgroupDirectory, cgroupMounts } from '../usage/cgroups.ts';
-import { cgroupMemoryBytes } from '../usage/usage-source.ts';
-import type { HostCommands } from './host-commands.ts';
+import type { HostCommands } from '../host/host-commands.ts';
+import type { PodCgroups } from '../pod-model/pod-ports.ts';
+import { type CgroupController, type CgroupDirectory, cgroupDirectory, cgroupMounts } from './cgroups.ts';
+import { cgroupMemoryBytes } from './usage-source.ts';
 
 const periodMicros = 100_000;
 

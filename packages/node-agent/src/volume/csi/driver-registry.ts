@@ -3,9 +3,9 @@ import { mkdir, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type agentV1, csiV1, registrationV1 } from '@berth/wire';
 import type { World } from '@berth/world';
-import { messageOf } from '../engine/engine-error.ts';
-import { undefinedIfMissing } from '../host/atomic-file.ts';
-import type { Log } from '../logging/log.ts';
+import { messageOf } from '../../engine/engine-error.ts';
+import { undefinedIfMissing } from '../../host/atomic-file.ts';
+import type { Log } from '../../logging/log.ts';
 import { callDriver, clientAt } from './driver-call.ts';
 
 /** The retry delay for an unresponsive driver or an unreadable directory. */

@@ -1,7 +1,12 @@
-import { type ExitedMember, isExitedMember } from './observed-container.ts';
+import { type ExitedMember, isExitedMember } from '../pod-model/observed-container.ts';
+import {
+  isBeingDeleted,
+  type PodSituation,
+  type SpecifiedContainer,
+  specifiedContainers,
+} from '../pod-model/pod-situation.ts';
 import { PlanDraft, type PodPlan } from './pod-action.ts';
 import { deadlineMs, podProgress } from './pod-progress.ts';
-import { isBeingDeleted, type PodSituation, type SpecifiedContainer, specifiedContainers } from './pod-situation.ts';
 import { planRun } from './run-plan.ts';
 import { planTeardown } from './teardown-plan.ts';
 

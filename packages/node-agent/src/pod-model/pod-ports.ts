@@ -1,12 +1,12 @@
 import type { LifecycleHandler, Pod } from '@berth/api';
 import type { World } from '@berth/world';
+import type { StartLimiter } from '../concurrency/start-limiter.ts';
 import type { ContainerLimits, ContainerSpec } from '../engine/container-spec.ts';
 import type { Engine } from '../engine/engine.ts';
 import type { Log } from '../logging/log.ts';
 import type { NodeScope, SandboxIdentity } from './container-identity.ts';
 import type { ContainerTable } from './container-table.ts';
 import type { SpecifiedContainer } from './pod-situation.ts';
-import type { StartLimiter } from './start-limiter.ts';
 
 /** The dependencies of a pod worker. The simulation uses the fake engine and no-op versions of the rest. */
 export interface PodPorts {
