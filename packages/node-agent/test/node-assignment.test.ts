@@ -7,8 +7,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { silentLog } from '../src/logging/log.ts';
 import { ConfigStore } from '../src/pod-spec/config-store.ts';
 import { Checkpoint } from '../src/session/checkpoint.ts';
-import { NodeAssignment } from '../src/session/node-assignment.ts';
-import type { ServerPayload } from '../src/session/server-session.ts';
+import { type AssignmentMessage, NodeAssignment } from '../src/session/node-assignment.ts';
 import { aPod, FakeNode } from './support/fake-node.ts';
 import { json } from './support/scripted-server.ts';
 
@@ -46,9 +45,9 @@ function assignmentFor(node: FakeNode, config: ConfigStore = new ConfigStore()) 
 }
 
 const say = {
-  pod: (pod: Pod): ServerPayload => ({ $case: 'pod', value: { pod: json(pod) } }),
-  gone: (uid: string): ServerPayload => ({ $case: 'podGone', value: { uid } }),
-  config: (name: string, value: string): ServerPayload => ({
+  pod: (pod: Pod): AssignmentMessage => ({ $case: 'pod', value: { pod: json(pod) } }),
+  gone: (uid: string): AssignmentMessage => ({ $case: 'podGone', value: { uid } }),
+  config: (name: string, value: string): AssignmentMessage => ({
     $case: 'config',
     value: {
       kind: 'ConfigMap',

@@ -2,9 +2,10 @@ import { join } from 'node:path';
 import type { MemberIdentity } from '../pod-model/container-identity.ts';
 import { makeDirectory, removeIfEmpty } from '../volume/files/agent-files.ts';
 import { ignoring, OpenPath } from '../volume/files/open-path.ts';
+import { defaultLogDir } from '../volume/pod-directories.ts';
 import { logFileMode } from './rotated-file.ts';
 
-export { defaultLogDir } from '../volume/pod-directories.ts';
+export { defaultLogDir };
 
 /** One run of a container. */
 export interface LoggedContainer extends Pick<MemberIdentity, 'attempt' | 'container' | 'namespace' | 'pod' | 'uid'> {
