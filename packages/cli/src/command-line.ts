@@ -30,17 +30,17 @@ interface ClusterFlags {
   readonly context?: string;
 }
 
-/** Where the local development cluster lives. */
+/** The directory of the local development cluster. */
 const devFolderPath: string = resolve(process.env['BERTH_DEV_DIR'] || usualDevFolder);
 
-/** The `berth` command. Sets the exit code: 0 done, 1 failed with a sentence on stderr. */
+/** Runs the `berth` command. Sets exit code 0 on success, or 1 with a message on stderr. */
 export async function runCommandLine(args: readonly string[]): Promise<void> {
   const terminal = processTerminal();
-  // `berth get pods | head` ends when head has seen enough.
+  // Exit quietly when the reader closes the pipe, as in `berth get pods | head`.
   process.stdout.on('error', (error: NodeJS.ErrnoException) => process.exit(error.code === 'EPIPE' ? 0 : 1));
   try {
     const [role, verb] = args;
-    // These have flags of their own; what makes them services is a command like others.
+    // `server` and `agent` parse their own flags. Their `install` subcommands are ordinary commands.
     if (role === 'server' && verb !== 'install')
       return await (await import('@berth/control-plane')).runServer(args.slice(1));
     if (role === 'agent' && verb !== 'install')
@@ -52,7 +52,7 @@ export async function runCommandLine(args: readonly string[]): Promise<void> {
   }
 }
 
-/** In a container, the local cluster may have been started from another one. */
+/** Fetches the kubeconfig when the CLI runs in a container and the local cluster was started from another container. */
 async function bringLocalKubeconfig(flag: string | undefined): Promise<void> {
   const folder = devFolder(devFolderPath);
   if (ownContainerId() === undefined || hasKubeconfig(flag, folder.kubeconfig)) return;
@@ -63,18 +63,18 @@ function sentence(error: unknown): string {
   return messageOf(error);
 }
 
-/** All commands but `server` and `agent`, which have a usage of their own. */
+/** Builds the command tree. `server` and `agent` are placeholders that print their own help. */
 export async function berthCommand(terminal: Terminal): Promise<Command> {
   const berth = new Command('berth')
-    .description('a container orchestrator that speaks the Kubernetes API')
+    .description('a container orchestrator that implements the Kubernetes API')
     .usage('[command] [options]')
     .version(version(), '--version', 'print the version')
-    .option('--kubeconfig <file>', 'whom to talk to; default: KUBECONFIG, the local cluster, ~/.kube/config')
-    .option('--context <name>', 'context of the kubeconfig')
+    .option('--kubeconfig <file>', 'kubeconfig file to use; default: KUBECONFIG, the local cluster, ~/.kube/config')
+    .option('--context <name>', 'kubeconfig context to use')
     .enablePositionalOptions()
     .configureHelp({ optionDescription: flagMeaning })
     .configureOutput({ outputError: (text, write) => write(text.replace(/^error: /, 'berth: ')) })
-    .showHelpAfterError('(`--help` tells how it is used)');
+    .showHelpAfterError('(run with `--help` for usage)');
   const kubeconfig = (): string => {
     const flags = berth.opts<ClusterFlags>();
     return findKubeconfig(flags.kubeconfig, `${devFolderPath}/kubeconfig`);
@@ -89,8 +89,8 @@ export async function berthCommand(terminal: Terminal): Promise<Command> {
       process.exitCode = await work(client);
     },
   };
-  const server = berth.command('server').description('run a server of the control plane (`berth server --help`)');
-  const agent = berth.command('agent').description('run the agent of a node (`berth agent --help`)');
+  const server = berth.command('server').description('run a control plane server (see `berth server --help`)');
+  const agent = berth.command('agent').description('run a node agent (see `berth agent --help`)');
   serviceCommands({ berth, server, agent }, terminal, realWorld);
   const { addDevCommands } = await import('./commands/dev.ts');
   addDevCommands(berth.command('dev'), terminal, devFolderPath);
@@ -101,8 +101,8 @@ export async function berthCommand(terminal: Terminal): Promise<Command> {
   berth
     .command('kubeconfig')
     .description('print the kubeconfig in use, for kubectl and other clients')
-    .option('--data-dir <dir>', "a server's data directory: print its administrator's kubeconfig")
-    .option('--server <url>', 'put this address in, e.g. https://127.0.0.1:6443')
+    .option('--data-dir <dir>', 'print the admin kubeconfig from this server data directory')
+    .option('--server <url>', 'server address to write into the kubeconfig, e.g. https://127.0.0.1:6443')
     .action(async (flags: { dataDir?: string; server?: string }) => {
       const { kubeconfigText } = await import('./commands/kubeconfig.ts');
       await bringLocalKubeconfig(berth.opts<ClusterFlags>().kubeconfig);
@@ -119,15 +119,15 @@ export async function berthCommand(terminal: Terminal): Promise<Command> {
   recoverCommand(berth.command('recover'), commands);
   berth
     .command('cleanup')
-    .description('remove what a stopped agent has left on this machine: containers, networks, rules, mounts (root)')
-    .requiredOption('--name <name>', 'of its node')
-    .requiredOption('--data-dir <dir>', 'of the agent; its identity stays in there')
-    .option('--machine-pid <pid>', 'a process that sees the files of the machine, from within a container', wholeNumber)
+    .description('remove the containers, networks, firewall rules and mounts of a stopped agent (requires root)')
+    .requiredOption('--name <name>', 'name of the node')
+    .requiredOption('--data-dir <dir>', "data directory of the agent; the node's identity is kept")
+    .option('--machine-pid <pid>', "when run in a container: PID of a process in the host's mount namespace", wholeNumber)
     .action(async (flags: CleanupFlags) => (await import('./commands/cleanup.ts')).cleanUpAfterAgent(flags));
   return berth;
 }
 
-/** Without what commander adds to switches and to texts that tell their default themselves. */
+/** Appends the default value, except for boolean flags and descriptions that already state it. */
 function flagMeaning({ defaultValue, description }: Option): string {
   const isTold = defaultValue === undefined || typeof defaultValue === 'boolean' || description.includes('default');
   return isTold ? description : `${description} (default ${defaultValue})`;

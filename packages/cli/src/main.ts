@@ -1,6 +1,6 @@
 import { enableCompileCache } from 'node:module';
 
-// Before anything else is loaded: later starts skip most of the parsing. Worker threads and child processes look into the environment.
+// Enable the compile cache before loading anything else. Worker threads and child processes inherit the variable.
 process.env['NODE_COMPILE_CACHE'] ??= new URL('../../../node_modules/.cache/berth', import.meta.url).pathname;
 enableCompileCache(process.env['NODE_COMPILE_CACHE']);
 

@@ -12,7 +12,7 @@ import { status } from '../src/commands/status.ts';
 import { createToken, listTokens, revokeToken } from '../src/commands/token.ts';
 import { type ClusterFixture, openCluster, paper } from './cluster-fixture.ts';
 
-// Processes and sockets, on a machine that may be busy.
+// These tests use processes and sockets, and the machine may be busy.
 
 let cluster: ClusterFixture;
 beforeAll(async () => {
@@ -37,7 +37,7 @@ test('a token is shown once, listed without its secret, and gone when revoked', 
   await expect(revokeToken(cluster.client, terminal, id)).rejects.toThrow(`there is no join token "${id}"`);
 });
 
-test('a link lets one browser into the dashboard, and says how to know the cluster', async () => {
+test('a dashboard link signs in one browser and prints the certificate fingerprint', async () => {
   const terminal = paper();
   await dashboard(cluster.client, terminal);
   const { err, out } = terminal.take();
@@ -47,7 +47,7 @@ test('a link lets one browser into the dashboard, and says how to know the clust
   expect(err.join('\n')).toMatch(/^Good once, until 20.*Z\.[\s\S]*SHA-256[\s\S]*\n(?:[0-9A-F]{2}:){31}[0-9A-F]{2}$/);
 });
 
-test('an administrator has a kubeconfig that is shown once and good until it is revoked', async () => {
+test("an administrator's kubeconfig is shown once and is valid until it is revoked", async () => {
   const terminal = paper();
   await addPerson(
     cluster.client,
@@ -81,11 +81,11 @@ test.each([
   ['berth-admin', {}, 'choose the name of a person'],
   ['jane', { ttl: 1 }, 'ttlSeconds: must be a whole number from 60 to 31536000, got 1'],
   ['jane', { server: '10.0.0.1' }, '--server must look like https://10.0.0.1:6443, got "10.0.0.1"'],
-])('admin add %s with %j says what is wrong', async (name, flags, message) => {
+])('admin add %s with %j reports the error', async (name, flags, message) => {
   await expect(addPerson(cluster.client, paper(), { name, rank: 'admin' }, flags)).rejects.toThrow(message);
 });
 
-test('kubeconfig prints the one in use, or that of a data directory, with another address when asked', () => {
+test('kubeconfig prints the one in use or the one in a data directory, optionally with another address', () => {
   const own = readFileSync(cluster.kubeconfig, 'utf8');
   expect(kubeconfigText(() => cluster.kubeconfig, {})).toBe(own);
   expect(kubeconfigText(() => '', { dataDir: cluster.dataDir })).toBe(own);
@@ -98,11 +98,11 @@ test.each([
   [{ dataDir: '/nowhere' }, '/nowhere/admin.kubeconfig is not there: it is made when a server'],
   [{ server: '127.0.0.1:1' }, '--server must look like https://127.0.0.1:6443, got "127.0.0.1:1"'],
   [{ server: 'http://127.0.0.1' }, '--server must look like'],
-])('kubeconfig with %j says what is wrong', (options, message) => {
+])('kubeconfig with %j reports the error', (options, message) => {
   expect(() => kubeconfigText(() => cluster.kubeconfig, options)).toThrow(message);
 });
 
-test('status tells of servers, nodes and pods, and that the cluster is healthy', async () => {
+test('status reports servers, nodes and pods, and that the cluster is healthy', async () => {
   const terminal = paper();
   expect(await status(cluster.client, terminal)).toBe(0);
   const { out } = terminal.take();
@@ -113,7 +113,7 @@ test('status tells of servers, nodes and pods, and that the cluster is healthy',
   expect(out.at(-1)).toBe('The cluster is healthy.');
 });
 
-test('status ends with 1 and a sentence for a pod that finds no node and a node that is silent', async () => {
+test('status exits with 1 and reports an unschedulable pod and a node without heartbeats', async () => {
   await cluster.client.json({
     method: 'POST',
     path: '/api/v1/nodes',
@@ -138,14 +138,14 @@ test('status ends with 1 and a sentence for a pod that finds no node and a node 
   );
 });
 
-/** The scheduler says so soon after the pod is there. */
+/** The scheduler reports this shortly after the pod is created. */
 async function untilRefused(): Promise<void> {
   const path = '/api/v1/namespaces/default/pods';
   const stream = await cluster.client.open({ path, query: { watch: true, fieldSelector: 'metadata.name=homeless' } });
   for await (const chunk of stream) if (String(chunk).includes('"PodScheduled"')) break;
 }
 
-test('a node is drained, removed for good, and told of with the tokens that still admit machines', async () => {
+test('node remove drains and removes a node, and lists the join tokens that are still valid', async () => {
   const { client } = cluster;
   await client.json({ method: 'POST', path: '/api/v1/nodes', body: { metadata: { name: 'old' } } });
   const pods = '/api/v1/namespaces/default/pods';
@@ -163,7 +163,7 @@ test('a node is drained, removed for good, and told of with the tokens that stil
   );
 });
 
-test('a server that does not answer is named', async () => {
+test('an unreachable server is named in the error', async () => {
   using client = new ApiClient({ ...loadKubeconfig(cluster.kubeconfig), server: 'https://127.0.0.1:1' });
   await expect(status(client, paper())).rejects.toThrow(/^https:\/\/127\.0\.0\.1:1 does not answer: .*ECONNREFUSED/);
 });
@@ -171,7 +171,7 @@ test('a server that does not answer is named', async () => {
 const kubeconfig = (user: string): string =>
   `{current-context: c, contexts: [{name: c, context: {cluster: k, user: u, namespace: n}}], clusters: [{name: k, cluster: {server: "https://a:1/"}}], users: [{name: u, user: ${user}}]}`;
 
-test('a kubeconfig is read with inline data, files beside it, or a token', async () => {
+test('a kubeconfig is read with inline data, relative file paths or a token', async () => {
   const file = await cluster.file('k', kubeconfig('{client-certificate: cert.pem, client-key-data: a2V5}'));
   await cluster.file('cert.pem', 'certificate');
   expect(loadKubeconfig(file)).toMatchObject({
@@ -188,17 +188,17 @@ test.each([
   ['not a map', 'hello', /is not a kubeconfig/],
   ['no such context', '{current-context: x, contexts: []}', /no context called "x" among contexts/],
   ['a plug-in', kubeconfig('{exec: {command: x}}'), /needs a plug-in/],
-])('a kubeconfig with %s is refused with its path', async (_title, content, message) => {
+])('a kubeconfig with %s is rejected with its path', async (_title, content, message) => {
   const file = await cluster.file('broken', content);
   expect(() => loadKubeconfig(file)).toThrow(message);
   expect(() => loadKubeconfig(file)).toThrow(file);
 });
 
-test('the kubeconfig that a flag names must be there', () => {
+test('the file given with --kubeconfig must exist', () => {
   expect(() => findKubeconfig('/nowhere/k', '/nowhere/dev')).toThrow('--kubeconfig: there is no file /nowhere/k');
 });
 
-test('a node that holds the only copy of a volume is removed only after the claim was named and agreed to', async () => {
+test('removing a node that holds the only copy of a volume lists the claim and requires confirmation', async () => {
   const { client } = cluster;
   await client.json({ method: 'POST', path: '/api/v1/nodes', body: { metadata: { name: 'holder' } } });
   const onNode = { key: 'kubernetes.io/hostname', operator: 'In', values: ['holder'] };

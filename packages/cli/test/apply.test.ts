@@ -5,7 +5,7 @@ import { loadKubeconfig } from '../src/client/kubeconfig.ts';
 import { apply } from '../src/commands/apply.ts';
 import { type ClusterFixture, openCluster, paper } from './cluster-fixture.ts';
 
-// Processes and sockets, on a machine that may be busy.
+// These tests use processes and sockets, and the machine may be busy.
 
 let cluster: ClusterFixture;
 beforeAll(async () => {
@@ -39,7 +39,7 @@ interface Live {
     readonly annotations?: Readonly<Record<string, string>>;
     readonly resourceVersion: string;
   };
-  // biome-ignore lint/suspicious/noExplicitAny: looked into by path.
+  // biome-ignore lint/suspicious/noExplicitAny: the tests read arbitrary paths.
   readonly spec: any;
   readonly data?: Readonly<Record<string, string>>;
 }
@@ -72,7 +72,7 @@ test('created, unchanged, configured, and unchanged again', async () => {
   expect((await applied('web.yaml', web('web:2'))).out).toEqual(['deployment.apps/web unchanged']);
 });
 
-test('what others have set stays, what the file has dropped goes', async () => {
+test('fields set by others are kept, and fields removed from the file are deleted', async () => {
   const settings = (lines: string): string =>
     `{apiVersion: v1, kind: ConfigMap, metadata: {name: settings, labels: {a: "1"}}, data: {${lines}}}`;
   await applied('settings.yaml', settings('mine: x, dropped: w'));
@@ -86,7 +86,7 @@ test('what others have set stays, what the file has dropped goes', async () => {
   expect((await live('/api/v1/namespaces/default/configmaps/settings')).data).toEqual({ mine: 'x', others: 'z' });
 });
 
-test('an environment variable that the file has dropped goes, another container stays', async () => {
+test('an environment variable removed from the file is deleted, and another container is kept', async () => {
   const two = (env: string): string =>
     deployment(
       'two',
@@ -99,7 +99,7 @@ test('an environment variable that the file has dropped goes, another container 
   expect(containers[0].env).toHaveLength(1);
 });
 
-test('a strategy that is a union changes sides', async () => {
+test('a union field such as the strategy switches to another member', async () => {
   const recreated = (strategy: string): string =>
     deployment('union', `  strategy: ${strategy}\n${template('union', '        - { name: a, image: "a:1" }')}`);
   await applied('union.yaml', recreated('{ type: RollingUpdate, rollingUpdate: { maxSurge: 2 } }'));
@@ -109,7 +109,7 @@ test('a strategy that is a union changes sides', async () => {
   expect((await live(`${deployments}/union`)).spec.strategy).toEqual({ type: 'Recreate' });
 });
 
-test('a list is re-sent whole where its elements cannot be told apart, and is unchanged when nothing moves', async () => {
+test('a list without a merge key is replaced whole, and is unchanged if it is equal', async () => {
   const dns = `
 apiVersion: v1
 kind: Service
@@ -125,7 +125,7 @@ spec:
   expect(ports.map(({ protocol }: { protocol: string }) => protocol)).toEqual(['UDP', 'TCP']);
 });
 
-test('a dry run says what would happen and stores nothing', async () => {
+test('a dry run prints what would happen and stores nothing', async () => {
   const dry = (value: string): string =>
     `{apiVersion: v1, kind: ConfigMap, metadata: {name: dry}, data: {a: "${value}"}}`;
   expect((await applied('dry.yaml', dry('1'), { dryRun: true })).out).toEqual([
@@ -142,7 +142,7 @@ test('a dry run says what would happen and stores nothing', async () => {
   expect((await live('/api/v1/namespaces/default/configmaps/dry')).data).toEqual({ a: '1' });
 });
 
-test('an object that was made otherwise is taken over with a warning, once', async () => {
+test('an object that was not created by apply is adopted with a one-time warning', async () => {
   await cluster.client.json({
     method: 'POST',
     path: '/api/v1/namespaces/default/configmaps',
@@ -156,7 +156,7 @@ test('an object that was made otherwise is taken over with a warning, once', asy
   expect((await live('/api/v1/namespaces/default/configmaps/found')).data).toEqual({ kept: '1', added: '2' });
 });
 
-test('a refusal names the places in the file, and does not stop the other objects', async () => {
+test('a rejection names the positions in the file and does not stop the other objects', async () => {
   const file = `apiVersion: v1
 kind: Pod
 metadata:
@@ -190,7 +190,7 @@ dada: { a: b }
   ]);
 });
 
-test('what the server warns of is told, once', async () => {
+test('each server warning is printed once', async () => {
   const warnings: string[] = [];
   using client = new ApiClient(loadKubeconfig(cluster.kubeconfig), { warn: (message) => warnings.push(message) });
   const pod = (name: string): string =>
@@ -207,7 +207,7 @@ test('a namespace on the command line must not contradict the file', async () =>
   expect(code).toBe(1);
 });
 
-test('a kind that is not served and a broken file hold up nobody, and the last line counts them', async () => {
+test('an unknown kind and a broken file do not stop other objects, and the summary counts them', async () => {
   const kinds = `
 apiVersion: v1
 kind: ConfigMap
@@ -233,12 +233,12 @@ metadata: { name: after }
   ]);
 });
 
-test('a version that Kubernetes has dropped is refused with the one to use', async () => {
+test('an API version that Kubernetes removed is rejected with the version to use', async () => {
   const { err } = await applied('old.yaml', '{apiVersion: extensions/v1beta1, kind: Deployment, metadata: {name: a}}');
   expect(err).toEqual(['old.yaml:1:1: the server has no kind "Deployment" in "extensions/v1beta1"; use "apps/v1"']);
 });
 
-test('the record of what was applied is the text that kubectl would leave', async () => {
+test('the last-applied annotation is the same as kubectl writes', async () => {
   const file = '{kind: ConfigMap, apiVersion: v1, metadata: {name: record}, data: {b: "<&>", a: "1"}}';
   await applied('record.yaml', file);
   const { annotations } = (await live('/api/v1/namespaces/default/configmaps/record')).metadata;
@@ -247,7 +247,7 @@ test('the record of what was applied is the text that kubectl would leave', asyn
   );
 });
 
-test('two who apply at once both succeed: a lost race is read again', async () => {
+test('two concurrent applies both succeed by retrying on conflict', async () => {
   const file = (key: string): string =>
     `{apiVersion: v1, kind: ConfigMap, metadata: {name: race, labels: {${key}: "1"}}}`;
   await applied('race.yaml', file('a'));

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { cgroupTree } from '../src/dev/isolated/cgroup-tree.ts';
 
-test('beside other programs of a busy machine each isolated host weighs as much as one of them, not all hosts together', () => {
+test('each isolated host gets the CPU weight of one process, instead of all hosts sharing it', () => {
   const root = mkdtempSync(join(tmpdir(), 'berth-cgroups-'));
   onTestFinished(() => rmSync(root, { recursive: true }));
   mkdirSync(join(root, 'cpu'));

@@ -4,7 +4,10 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 
-/** Like npm, it empties node_modules before it fetches anything. The Node that it brings says which packages run. */
+/**
+ * Like npm, it empties node_modules before it fetches anything. The Node that it installs prints which packages are in
+ * use.
+ */
 const npmStandIn = `#!/bin/sh
 if [ "$1" = ping ]; then [ -z "$PING_FAULT" ] && exit; echo "npm error code $PING_FAULT" >&2; exit 1; fi
 rm -rf node_modules
@@ -55,7 +58,7 @@ test.each<[string, Network, string]>([
   expect(npmRun('down', network)).toMatchObject({ status: 0, stdout: 'old packages: down\n' });
 });
 
-test('up installs once per lock file, also from a mirror that knows no ping', () => {
+test('up installs once per lock file, also from a mirror that does not support ping', () => {
   expect(npmRun('up', { PING_FAULT: 'E404', REGISTRY_HAS: 'all' }).stdout).toContain('new packages: up');
   expect(npmRun('up', offline).stdout).toBe('new packages: up\n');
 });

@@ -10,9 +10,9 @@ import { ApiClient } from '../src/client/api-client.ts';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';
 import { streamTerminal, type Terminal } from '../src/terminal/terminal.ts';
 
-/** A terminal whose lines are kept. */
+/** A terminal that records its output. */
 export interface Paper extends Terminal {
-  /** Lines of standard output and of standard error since the last look. */
+  /** The lines of stdout and stderr since the last call. */
   take(): { readonly out: readonly string[]; readonly err: readonly string[] };
   /** Resolves when standard output has this many lines. */
   until(count: number): Promise<readonly string[]>;
@@ -52,14 +52,14 @@ export function paper(): Paper {
   };
 }
 
-/** One server over a store in memory, on free loopback ports, and a client of its administrator. */
+/** One server with an in-memory store on free loopback ports, and an admin client. */
 export interface ClusterFixture extends AsyncDisposable {
   readonly server: Server;
   readonly store: MemoryStore;
   readonly client: ApiClient;
   readonly kubeconfig: string;
   readonly dataDir: string;
-  /** Writes a file into the fixture's folder; its path. */
+  /** Writes a file into the fixture's directory and returns its path. */
   file(name: string, content: string): Promise<string>;
 }
 
@@ -121,7 +121,7 @@ export async function openCluster({
   };
 }
 
-/** The leader makes it soon after it starts. */
+/** The leader creates it shortly after it starts. */
 async function untilDefaultNamespace(client: ApiClient): Promise<void> {
   const path = '/api/v1/namespaces/default';
   while (

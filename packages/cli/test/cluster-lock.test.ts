@@ -26,7 +26,7 @@ beforeAll(async () => {
 });
 afterAll(() => rm(path, { recursive: true, force: true }));
 
-test('who comes second waits, says so, and has its turn', async () => {
+test('a second command reports that it is waiting, then acquires the lock', async () => {
   const context = contextOf('second');
   const order: string[] = [];
   const first = await clusterLock(context);
@@ -42,12 +42,12 @@ test('who comes second waits, says so, and has its turn', async () => {
   expect(titles).toEqual(['waiting for another command of `berth dev`']);
 });
 
-test('clusters in other folders are not held up', async () => {
+test('clusters in other directories are not blocked', async () => {
   await using _one = await clusterLock(contextOf('one'));
   await using _other = await clusterLock(contextOf('other'));
 });
 
-test('changes of the state that come at the same time are all kept', async () => {
+test('concurrent state changes are all kept', async () => {
   const context = contextOf('state');
   const self = processOf(process.pid);
   if (self === undefined) throw new Error('this process has no entry in /proc');
@@ -65,7 +65,7 @@ test('changes of the state that come at the same time are all kept', async () =>
   expect(Object.keys(readState(context.folder)?.processes ?? {}).sort()).toEqual(hosts);
 });
 
-test('a process that is killed lets go of it', async () => {
+test('the lock is released when its holder is killed', async () => {
   const context = contextOf('killed');
   const source = new URL('../src/dev/cluster-lock.ts', import.meta.url).href;
   const program = `

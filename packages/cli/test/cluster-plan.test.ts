@@ -6,7 +6,7 @@ import { processArguments } from '../src/dev/process-arguments.ts';
 
 const networks = { hosts: '10.89', podCidr: '10.244.0.0/16', serviceCidr: '10.96.0.0/16' };
 
-test('the usual cluster: three servers and four nodes in two data centers', () => {
+test('the default cluster: three servers and four nodes in two data centers', () => {
   const { hosts } = planCluster(usualShape, networks);
   expect(hosts.map(({ address, dataCenter, name }) => `${name} dc-${dataCenter} ${address}`)).toEqual([
     'server-1 dc-1 10.89.1.11',
@@ -23,7 +23,7 @@ test.each([
   [{ servers: 3, dataCenters: 3 }, [1, 2, 3]],
   [{ servers: 5, dataCenters: 3 }, [1, 2, 3, 1, 2]],
   [{ servers: 1, dataCenters: 2 }, [1]],
-])('%j: servers go round the data centers', (shape, dataCenters) => {
+])('%j: servers are spread round-robin over the data centers', (shape, dataCenters) => {
   const { hosts } = planCluster({ ...usualShape, ...shape }, networks);
   expect(hosts.filter(({ role }) => role === 'server').map(({ dataCenter }) => dataCenter)).toEqual(dataCenters);
 });
@@ -38,11 +38,11 @@ test.each([
   [{ dataCenters: 0 }, '--dcs must be a whole number from 1 to 24, got 0'],
   [{ nodesPerDataCenter: 101 }, '--nodes must be a whole number from 1 to 100, got 101'],
   [{ servers: 8 }, '--servers must be a whole number from 1 to 7, got 8'],
-])('%j is refused', (shape, message) => {
+])('%j is rejected', (shape, message) => {
   expect(() => planCluster({ ...usualShape, ...shape }, networks)).toThrow(message);
 });
 
-test('a plan knows the shape that it was made from, and refuses another', () => {
+test('a plan reports its topology and rejects a different one', () => {
   const plan = planCluster(usualShape, networks);
   expect(shapeOf(plan)).toEqual(usualShape);
   expect(() => expectShape(plan, {})).not.toThrow();
@@ -51,7 +51,7 @@ test('a plan knows the shape that it was made from, and refuses another', () => 
   expect(() => expectShape(plan, { isolated: true })).toThrow('has no isolated hosts');
 });
 
-test('the profiles of the scheduler are handed to every server, after a restart too, and to no agent', () => {
+test('the scheduler profiles are passed to every server, also after a restart, and to no agent', () => {
   const shape = { ...usualShape, schedulerConfig: '/etc/profiles.yaml' };
   const plan = planCluster(shape, networks);
   expect(shapeOf(plan)).toEqual(shape);
@@ -67,7 +67,7 @@ test('the profiles of the scheduler are handed to every server, after a restart 
   expect(() => expectShape(plan, { schedulerConfig: '/etc/other.yaml' })).toThrow('with another --scheduler-config');
 });
 
-test('a host that is not there is named with those that are', () => {
+test('the error for an unknown host lists the existing hosts', () => {
   expect(() => hostNamed(planCluster(usualShape, networks), 'node-9')).toThrow(
     'no host is called "node-9"; there are server-1,',
   );
@@ -85,7 +85,7 @@ test('routes are read from the kernel: hexadecimal, least significant byte first
   ]);
 });
 
-test('networks are the usual ones, unless a route leads into them', () => {
+test('the default networks are used unless a route overlaps them', () => {
   expect(freeNetworks([])).toEqual(networks);
   const hosts = routedBlocks(routes(route('0005590A', '00FFFFFF')));
   expect(freeNetworks(hosts).hosts).toBe('10.90');
@@ -95,7 +95,7 @@ test('networks are the usual ones, unless a route leads into them', () => {
   expect(freeNetworks(services).serviceCidr).toBe('10.100.0.0/16');
 });
 
-test('addresses of this machine are taken, also where no route leads to them', () => {
+test('addresses of this machine count as in use even without a route', () => {
   const own = networkInterfaces()['lo']?.find(({ family }) => family === 'IPv4')?.address ?? '';
   expect(blocksInUse()).toContainEqual(parseBlock(`${own}/32`));
   expect(freeNetworks([parseBlock('10.89.1.101/32')]).hosts).toBe('10.90');

@@ -33,14 +33,14 @@ beforeEach(async () => {
 });
 afterEach(() => rm(join(folder.path, '..'), { recursive: true, force: true }));
 
-test('what was written is read again; nothing is there before', () => {
+test('the state is undefined at first and is read back after a write', () => {
   expect(readState(folder)).toBeUndefined();
   const state = { ...emptyState(plan), processes: { 'node-1': living } };
   writeState(folder, state);
   expect(readState(folder)).toEqual(state);
 });
 
-test('a file of another version, or a damaged one, is refused with its path', () => {
+test('a corrupt file or one from another version is rejected with its path', () => {
   writeState(folder, emptyState(plan));
   writeFileSync(join(folder.path, 'cluster.json'), '{"version": 2}');
   expect(() => readState(folder)).toThrow(`${folder.path}/cluster.json was written by another version`);
@@ -62,7 +62,7 @@ test('removing leaves nothing; keeping data leaves data and plan', () => {
   expect(existsSync(folder.path)).toBe(false);
 });
 
-test('what people keep in the folder that they chose stays, and is no place for a new cluster where it would go', () => {
+test("the user's files in the directory are kept, and a new cluster is rejected if it would delete them", () => {
   mkdirSync(join(folder.path, 'data'), { recursive: true });
   expect(() => expectRoom(folder)).not.toThrow();
   writeState(folder, emptyState(plan));
@@ -78,7 +78,7 @@ test('what people keep in the folder that they chose stays, and is no place for 
   expect(() => expectRoom(folder)).toThrow(`${folder.path}/data holds files of no local cluster`);
 });
 
-test('complete is only a cluster whose every process lives, front door included', () => {
+test('a cluster is complete only if all its processes are running, including the API proxy', () => {
   const complete: ClusterState = {
     ...emptyState(plan),
     frontDoor: { port: 6443, process: living },
@@ -92,7 +92,7 @@ test('complete is only a cluster whose every process lives, front door included'
   expect([isComplete(emptyState(plan)), isRunning(emptyState(plan))]).toEqual([false, false]);
 });
 
-test('a directory alone makes no member: only what is written last when joining', () => {
+test('a host is a member only once the last file of the join is written', () => {
   const dataDir = folder.dataOf('server-1');
   mkdirSync(join(dataDir, 'identity'), { recursive: true });
   expect([isMember('server', dataDir), isMember('node', dataDir)]).toEqual([false, false]);
@@ -101,11 +101,11 @@ test('a directory alone makes no member: only what is written last when joining'
   expect([isMember('server', dataDir), isMember('node', dataDir)]).toEqual([true, true]);
 });
 
-test("the administrator's kubeconfig lies where the server writes it", () => {
+test('the admin kubeconfig path matches the one that the server writes', () => {
   expect(adminKubeconfig('/data')).toBe(adminKubeconfigPath('/data'));
 });
 
-test('no secret stands on a command line: tokens are named by their files', () => {
+test('tokens are passed in files, never on the command line', () => {
   const [server, node] = plan.hosts;
   if (server === undefined || node === undefined) throw new Error('the plan has two hosts');
   const files = { dataDir: '/data', engineSocket: '/var/run/docker.sock' };

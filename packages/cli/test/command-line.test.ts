@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import { dataCenter, milliseconds, oneOf, percent, seconds, wholeNumber } from '../src/commands/flag-values.ts';
 
-// Processes and sockets, on a machine that may be busy.
+// These tests use processes and sockets, and the machine may be busy.
 
 const main = fileURLToPath(new URL('../src/main.ts', import.meta.url));
 
@@ -31,7 +31,7 @@ test.each([
   [['get', 'pods'], 'berth: no kubeconfig found: start a local cluster with `berth dev up`'],
   [['dev', 'status'], 'berth: there is no local cluster; `berth dev up` starts one'],
   [['kubeconfig', '--data-dir', '/nowhere'], 'berth: /nowhere/admin.kubeconfig is not there'],
-])('berth %j ends with a sentence', (args, sentence) => {
+])('berth %j fails with a message', (args, sentence) => {
   const { code, err, out } = berth(...args);
   expect(err).toContain(sentence);
   expect([code, out]).toEqual([1, '']);
@@ -71,6 +71,6 @@ test.each<[(text: string) => unknown, string, string]>([
   [percent, '101%', 'a share such as 1%, got "101%"'],
   [seconds, '90', 'a time such as 90m, 24h or 7d, got "90"'],
   [dataCenter, 'here', 'a data center such as dc-2 or 2, got "here"'],
-])('%o refuses %j', (read, text, message) => {
+])('%o rejects %j', (read, text, message) => {
   expect(() => read(text)).toThrow(message);
 });

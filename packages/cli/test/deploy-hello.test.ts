@@ -7,7 +7,7 @@ import type { ApiClient } from '../src/client/api-client.ts';
 import { deployHello } from '../src/dev/demo/deploy-hello.ts';
 import type { Steps } from '../src/terminal/steps.ts';
 
-test("the demo of another cluster on the machine does not count as this one's answer", async () => {
+test("a response from another cluster's demo on this machine does not count", async () => {
   await using other = createServer((_, response) => response.end()).listen(0, '127.0.0.1');
   await once(other, 'listening');
   const url = `http://127.0.0.1:${(other.address() as AddressInfo).port}/`;

@@ -43,7 +43,7 @@ test.each<[Architecture, number, number]>([
   expect([view.getBigUint64(96, true), view.getBigUint64(104, true)]).toEqual([BigInt(size), BigInt(size)]);
 });
 
-test('it becomes the program that it is given, with arguments and environment, where it may change namespaces', async () => {
+test('it execs the given program with its arguments and environment, if it may change namespaces', async () => {
   const ended = await run(['/proc/self/ns/mnt', '/bin/sh', '-c', 'echo "$0 $1 $WORD"', 'zero', 'one'], {
     WORD: 'kept',
   });
@@ -70,7 +70,7 @@ test('the capabilities of root are read from the kernel, in its order', () => {
   expect(() => boundingSet('Name:\tinit\n')).toThrow('CapBnd');
 });
 
-test('control groups are found in either version of the interface, and in the mixed one', () => {
+test('cgroups are found with v1, v2 and the hybrid layout', () => {
   const root = join(folder, 'cgroup');
   mkdirSync(root);
   expect(groupFiles('0::/user.slice/user-1000.slice/session-3.scope\n', root)).toEqual([
@@ -84,7 +84,7 @@ test('control groups are found in either version of the interface, and in the mi
   ]);
 });
 
-test('the user gets what he reads, and not what servers and nodes keep', () => {
+test('the user gets ownership of the kubeconfig and logs, but not of server and node data', () => {
   const dev = join(folder, 'dev');
   mkdirSync(join(dev, 'logs'), { recursive: true });
   mkdirSync(join(dev, 'data/server-1'), { recursive: true });

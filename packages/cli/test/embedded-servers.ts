@@ -7,7 +7,7 @@ import { freePorts } from '../../store/test/free-port.ts';
 import { ApiClient } from '../src/client/api-client.ts';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';
 
-/** Real servers with disks, on free loopback ports, in one folder that goes with them. */
+/** Real servers with disks on free loopback ports, in one temporary directory. */
 export class EmbeddedServers implements AsyncDisposable {
   readonly folder: string;
   readonly #ports = new Map<string, readonly number[]>();
@@ -50,13 +50,13 @@ export class EmbeddedServers implements AsyncDisposable {
     await server?.[Symbol.asyncDispose]();
   }
 
-  /** An administrator's client of that server. Whoever asks for it closes it. */
+  /** An admin client for that server. The caller closes it. */
   client(name: string): ApiClient {
     return new ApiClient(loadKubeconfig(join(this.dataDir(name), 'admin.kubeconfig')));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    // Not all at once: the leader would wait in vain for another one to take over.
+    // Stop one at a time, or the leader would wait for a successor that is also stopping.
     for (const name of [...this.#running.keys()]) await this.stop(name);
     await rm(this.folder, { recursive: true, force: true });
   }

@@ -6,7 +6,7 @@ import { deleteObjects } from '../src/commands/delete.ts';
 import { get } from '../src/commands/get.ts';
 import { paper, serverTls } from './cluster-fixture.ts';
 
-/** What the scripted server is asked, and the lines that it answers; it ends every answer, watches too. */
+/** The expected requests and their response lines. The server closes every response, including watches. */
 type Script = readonly (readonly [request: string, ...answer: readonly object[]])[];
 
 let tls: Awaited<ReturnType<typeof serverTls>>;
@@ -22,7 +22,7 @@ afterAll(async () => {
   }
 });
 
-/** A client of a server that knows ConfigMaps and nothing but its script; anything else is refused by it. */
+/** A client of a server that serves ConfigMaps from its script and rejects all other requests. */
 async function scripted(script: Script): Promise<{ readonly client: ApiClient; readonly left: () => number }> {
   const remaining = [...script];
   const resource = { resource: 'configmaps', singularResource: 'configmap', responseKind: { kind: 'ConfigMap' } };
@@ -57,7 +57,7 @@ const listed = (resourceVersion: string, ...uids: readonly string[]): object => 
   items: uids.map((uid) => ({ metadata: { name: 'a', uid } })),
 });
 
-test('delete looks again when its watch ends, and is done once the name belongs to another object', async () => {
+test('delete lists again when its watch closes, and finishes once the name belongs to another object', async () => {
   const { client, left } = await scripted([
     ['DELETE', { metadata: { name: 'a', uid: 'old' } }],
     ['GET', listed('5', 'old')],
@@ -75,7 +75,7 @@ const table = (resourceVersion: string, ...names: readonly string[]): object => 
   rows: names.map((name) => ({ cells: [name], object: { metadata: { name } } })),
 });
 
-test('get -w goes on where a watch has ended, and prints nothing twice', async () => {
+test('get -w resumes after a watch closes, and prints nothing twice', async () => {
   const { client, left } = await scripted([
     ['GET', table('5', 'a')],
     ['WATCH from 5', { type: 'ADDED', object: table('6', 'b') }, { type: 'BOOKMARK', object: table('9') }],

@@ -14,11 +14,11 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { packFiles, unpackFiles } from '../src/commands/file-archive.ts';
 
-test('a folder arrives as it was: bytes, what may be run, links, and what is empty', async () => {
+test('a directory is copied with its contents, executable bits, symlinks and empty entries', async () => {
   await using temporary = await mkdtempDisposable(join(tmpdir(), 'file-archive-'));
   const [from, to] = [join(temporary.path, 'from'), join(temporary.path, 'to')];
   await mkdir(join(from, 'deep/empty'), { recursive: true });
-  // Rights of the owner alone, which no usual umask takes away.
+  // Owner-only permissions, which no common umask removes.
   const files = [
     ['deep/run', '#!/bin/sh', 0o700],
     ['key', 'x'.repeat(300_000), 0o400],
@@ -38,7 +38,7 @@ test('a folder arrives as it was: bytes, what may be run, links, and what is emp
   expect(await readlink(join(to, 'link'))).toBe('deep/run');
 });
 
-test('nothing is written outside of the target, neither by its name nor through a link that is there', async () => {
+test('nothing is written outside the target, by path or through an existing symlink', async () => {
   await using temporary = await mkdtempDisposable(join(tmpdir(), 'file-archive-'));
   const at = (name: string): string => join(temporary.path, name);
   for (const folder of ['to', 'outside']) await mkdir(at(folder));

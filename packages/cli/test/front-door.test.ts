@@ -14,11 +14,11 @@ interface Backend extends AsyncDisposable {
   readonly address: string;
   readonly port: number;
   ready: boolean;
-  /** How often it was asked whether it is ready. */
+  /** The number of readiness probes received. */
   questions: number;
 }
 
-/** A server that says on `/readyz` what the test wants, and its name elsewhere. */
+/** A server with a configurable `/readyz` that returns its name on other paths. */
 async function openBackend(name: string, port = 0): Promise<Backend> {
   const sockets = new Set<Duplex>();
   const server: TlsServer = createTlsServer({ cert: tls.cert, key: tls.key }, (request, response) => {
@@ -59,7 +59,7 @@ async function openDoor(servers: readonly string[], world = realWorld): Promise<
   return opening.use(await openFrontDoor(options)).port;
 }
 
-/** The name of the server that answers behind the door; undefined when the door shuts the connection. */
+/** The name of the server behind the proxy; undefined if the proxy closes the connection. */
 async function ask(port: number): Promise<string | undefined> {
   const { request } = await import('node:https');
   const { promise, resolve } = Promise.withResolvers<string | undefined>();
@@ -71,7 +71,7 @@ async function ask(port: number): Promise<string | undefined> {
   return promise;
 }
 
-/** Until a server was asked so many times more whether it is ready. */
+/** Waits for this many more readiness probes. */
 async function asked(backend: Backend, times: number): Promise<void> {
   const enough = backend.questions + times;
   while (backend.questions < enough) await realWorld.timers.sleep(5);
@@ -91,7 +91,7 @@ test('a connection goes to the first server that is ready, and to another while 
   await until(port, 'one');
 });
 
-test('when none is ready, the first that accepts may tell why', async () => {
+test('if no server is ready, the first that accepts the connection can report why', async () => {
   const [gone] = await freePorts(1);
   const unready = await openBackend('unready');
   unready.ready = false;
@@ -99,7 +99,7 @@ test('when none is ready, the first that accepts may tell why', async () => {
   expect(await ask(port)).toBe('unready');
 });
 
-test('a server that dies while connections are opened costs none of them', async () => {
+test('no connection fails when a server dies while connections are being opened', async () => {
   const [one, two] = [await openBackend('one'), await openBackend('two')];
   const port = await openDoor([one.address, two.address]);
   await until(port, 'one');
@@ -111,12 +111,12 @@ test('a server that dies while connections are opened costs none of them', async
   expect(new Set(answers.slice(6))).toEqual(new Set(['two']));
 });
 
-test('with no server at all the door shuts the connection', async () => {
+test('the proxy closes the connection if no server is running', async () => {
   const [gone] = await freePorts(1);
   expect(await ask(await openDoor([`127.0.0.1:${gone}`]))).toBeUndefined();
 });
 
-/** A client with an open connection; `closed` resolves with that word once it is shut. */
+/** A client with an open connection. `closed` resolves when the connection is closed. */
 async function enter(port: number): Promise<{ readonly client: Socket; readonly closed: Promise<string> }> {
   const client = connect({ host: '127.0.0.1', port });
   const closed = new Promise<string>((resolve) => client.once('close', () => resolve('closed')));
@@ -125,7 +125,7 @@ async function enter(port: number): Promise<{ readonly client: Socket; readonly 
   return { client, closed };
 }
 
-test('clients of a server that is lost are sent away once another is ready; they are not while none is', async () => {
+test('connections to a failed server are closed only once another server is ready', async () => {
   const [one, two] = [await openBackend('one'), await openBackend('two')];
   two.ready = false;
   const port = await openDoor([one.address, two.address]);
@@ -137,9 +137,9 @@ test('clients of a server that is lost are sent away once another is ready; they
   expect(await closed).toBe('closed');
 });
 
-test('a server that is not ready for a moment, as while a leader is elected, keeps its clients', async () => {
+test('a server that is briefly not ready, as during a leader election, keeps its clients', async () => {
   const [one, two] = [await openBackend('one'), await openBackend('two')];
-  // A moment is ten questions, however long the steps of this test take.
+  // "Briefly" means ten probes, however long the steps of this test take.
   let questionsMax = 0;
   const every: typeof realWorld.timers.every = (intervalMs, probe) =>
     realWorld.timers.every(intervalMs, () => {
@@ -158,7 +158,7 @@ test('a server that is not ready for a moment, as while a leader is elected, kee
   client.destroy();
 });
 
-test('a door that is closed leaves nothing open', async () => {
+test('closing the proxy closes all connections', async () => {
   const backend = await openBackend('one');
   const options = { port: 0, servers: [backend.address], ca: tls.ca, world: realWorld, probeIntervalMs: 10 };
   const door = await openFrontDoor(options);

@@ -15,7 +15,7 @@ interface Named {
 }
 
 let cluster: ClusterFixture;
-/** The revision at which `web` had its first form. */
+/** The revision of the first version of `web`. */
 let first: string;
 beforeAll(async () => {
   cluster = await openCluster();
@@ -74,7 +74,7 @@ test('get and describe show objects as they were', async () => {
   await expect(get(client, paper(), ['pods'], { at: first, watch: true })).rejects.toThrow('leave --at away');
 });
 
-test('history tells each version: when, who, and what changed in a line', async () => {
+test('history lists each version with its time, author and changes', async () => {
   const { code, out } = await told(['deployment/web']);
   expect(code).toBe(0);
   expect(out[0]).toMatch(/^REVISION +WHEN +WHO +WHAT$/);
@@ -83,7 +83,7 @@ test('history tells each version: when, who, and what changed in a line', async 
   expect(out.some((line) => /deployment controller +\S/.test(line))).toBe(true);
 });
 
-test('history of everything names the objects; nothing known is said with where the history begins', async () => {
+test('history without arguments names the objects; an empty result says where the history starts', async () => {
   const everything = await told([], { limit: 500 });
   expect(everything.out[0]).toMatch(/^REVISION +WHEN +OBJECT +WHO +WHAT$/);
   expect(everything.out.some((line) => /pod\/web-\S+ +replica-set controller +created$/.test(line))).toBe(true);
@@ -95,7 +95,7 @@ test('history of everything names the objects; nothing known is said with where 
   expect((await told(['deploy/web'], { limit: 1 })).err[0]).toMatch(/^There is more: --limit 2, or --until \d+\.$/);
 });
 
-test('the wish to delete is told as such, before what it waits for has let go', async () => {
+test('a deletion that waits for finalizers is shown as marked for deletion', async () => {
   const path = '/api/v1/namespaces/default/configmaps';
   const body = { metadata: { name: 'held', finalizers: ['example.com/held'] } };
   await cluster.client.json({ method: 'POST', path, body });
@@ -104,7 +104,7 @@ test('the wish to delete is told as such, before what it waits for has let go', 
   expect(out[1]).toMatch(/berth-admin\S* +is to be deleted$/);
 });
 
-test('why leads from a pod back to the person who wanted it', async () => {
+test('why traces a pod back to the user who caused it', async () => {
   for (const { metadata } of await pods(2)) {
     const { out } = await printed((terminal) => why(cluster.client, terminal, [`pod/${metadata.name}`], { all: true }));
     expect(out.at(-1)).toMatch(/^Origin: berth-admin/);
@@ -114,10 +114,10 @@ test('why leads from a pod back to the person who wanted it', async () => {
   }
 });
 
-test('where a timer had the last word, why tells also what somebody asked for', async () => {
+test('if the last change came from a timer, why also shows the last change by a user', async () => {
   const selector = { matchLabels: { app: 'slow' } };
   const template = { metadata: { labels: { app: 'slow' } }, spec: { containers: [{ name: 'web', image: 'web:1' }] } };
-  // Long enough for everything else to have been written before, also on a busy machine: the timer comes last.
+  // Long enough that the timer's write comes last, even on a busy machine.
   const body = { metadata: { name: 'slow' }, spec: { progressDeadlineSeconds: 5, selector, template } };
   const path = '/apis/apps/v1/namespaces/default/deployments';
   await cluster.client.json({ method: 'POST', path, body });
@@ -134,7 +134,7 @@ test('where a timer had the last word, why tells also what somebody asked for', 
     ]);
 });
 
-test('diff shows what is different since a moment, and says so with its exit code', async () => {
+test('diff shows the changes since a given time and reports them in its exit code', async () => {
   const since = await printed((terminal) => diff(cluster.client, terminal, ['deploy/web'], { at: first }));
   expect(since.code).toBe(1);
   expect(since.out).toContain('-  replicas: 1');
@@ -143,7 +143,7 @@ test('diff shows what is different since a moment, and says so with its exit cod
   expect(same).toEqual({ code: 0, out: [], err: [] });
 });
 
-test('restore brings back what was changed and what was deleted, and shows the difference first', async () => {
+test('restore reverts changes and deletions, and shows the diff first', async () => {
   const { client } = cluster;
   const path = '/api/v1/namespaces/default/configmaps';
   const body = { metadata: { name: 'settings', labels: { tier: 'web' } }, data: { colour: 'red' } };
@@ -162,7 +162,7 @@ test('restore brings back what was changed and what was deleted, and shows the d
   expect(await client.json({ path: `${path}/settings` })).toMatchObject(body);
 });
 
-test('what a control loop makes is not restored behind its back', async () => {
+test('an object that a controller manages is not restored', async () => {
   const [pod] = await pods(2);
   const at = pod?.metadata.resourceVersion ?? '';
   await expect(restore(cluster.client, paper(), [`pod/${pod?.metadata.name}`], { at, yes: true })).rejects.toThrow(
@@ -184,7 +184,7 @@ test('a Secret shows which keys differ, not what is in them', async () => {
   expect([...out, line].join()).not.toMatch(/b2xk|bmV3ZXI/);
 });
 
-test('a namespace that was deleted comes back with what people had put into it', async () => {
+test('a deleted namespace is restored with the objects that users created in it', async () => {
   const { client } = cluster;
   const create = (path: string, body: object) => client.json<Named>({ method: 'POST', path, body });
   const shop = '/namespaces/shop';

@@ -25,7 +25,7 @@ function machineFolder(): string {
   return folder;
 }
 
-/** A host without an engine; disposing of it cuts its power. */
+/** A host without an engine. Disposing of it kills it. */
 async function boot(folder: string) {
   const run = mkdtempSync(join(folder, 'run-'));
   const watcher = watch(run);
@@ -63,7 +63,7 @@ describe('an isolated host', () => {
     expect(host.mountsOfMachine()).not.toContain('of-a-driver');
   });
 
-  test("keeps what it makes in /var/lib on its own disk, and sees the machine's files there but for the kubelet's", async () => {
+  test("stores its own /var/lib files on its disk, and sees the machine's except for the kubelet's", async () => {
     const folder = machineFolder();
     {
       await using host = await boot(folder);

@@ -12,7 +12,9 @@ function hostFolders(): HostFolders {
   return { run, disk: '' };
 }
 
-/** Starts a process with this argument and one child, and notes it as the one that has booted the host; the pid of the child. */
+/**
+ * Starts a process with this argument and one child, and records it as the host's launcher. Returns the child's PID.
+ */
 async function noteProcess({ run }: HostFolders, argument: string): Promise<number> {
   const outer = spawn('sh', ['-c', `sh -c 'echo $$; read line'; true`, 'outer', argument]);
   onTestFinished(() => void outer.stdin.end());
@@ -21,14 +23,14 @@ async function noteProcess({ run }: HostFolders, argument: string): Promise<numb
   return Number(said);
 }
 
-test('the first process of a host is the child of the one that has booted it', async () => {
+test('the init process of a host is the child of the process that booted it', async () => {
   const folders = hostFolders();
   expect(initPid(folders)).toBeUndefined();
   const child = await noteProcess(folders, folders.run);
   expect(initPid(folders)).toBe(child);
 });
 
-test('a host is down when its pid was given away again, even to another host', async () => {
+test('a host is down if its PID was reused, even by another host', async () => {
   const folders = hostFolders();
   await noteProcess(folders, `${folders.run}0`);
   expect(initPid(folders)).toBeUndefined();

@@ -32,7 +32,7 @@ function load(fields: object, context?: string) {
   return loadKubeconfig(join(folder, 'config'), context);
 }
 
-test('the current context counts unless another is named', () => {
+test('the current context is used unless another is given', () => {
   expect(load({})).toEqual({ server: 'https://b.example', namespace: 'default' });
   expect(load({}, 'a')).toEqual({ server: 'https://a.example', namespace: 'shop', token: 'of a' });
   expect(() => load({}, 'c')).toThrow('no context called "c"');
@@ -48,6 +48,6 @@ test.each([
   expect(load({ [name]: 'beside.pem', [`${name}-data`]: btoa('inline') })[field]).toBe('inline');
 });
 
-test.each(['exec', 'auth-provider'])('a user who needs %s is told so, not sent without a name', (plugIn) => {
+test.each(['exec', 'auth-provider'])('a user that requires %s causes an error instead of an anonymous request', (plugIn) => {
   expect(() => load({ [plugIn]: {} })).toThrow('needs a plug-in');
 });

@@ -20,7 +20,7 @@ const script = (name: string, text: string) => ({
 });
 const graceMs = 10_000;
 
-/** Until the process has printed something: then its script runs. */
+/** Waits until the process has printed something, which shows that its script is running. */
 const printed = (name: string): Promise<string> =>
   waitFor(
     realWorld,
@@ -28,7 +28,7 @@ const printed = (name: string): Promise<string> =>
     async () => readFileSync(join(folder, `${name}.log`), 'utf8') || undefined,
   );
 
-test('a launched process stands in the root folder, and what it prints is in its log', async () => {
+test('a launched process runs in the root directory and writes to its log', async () => {
   const launched = launch(script('stands', 'pwd; exec sleep 1000'));
   expect(await printed('stands')).toBe('/\n');
   expect(isAlive(launched)).toBe(true);
@@ -38,14 +38,14 @@ test('a launched process stands in the root folder, and what it prints is in its
   expect(processOf(launched.pid)).toBeUndefined();
 });
 
-test('one that does not heed SIGTERM is killed', async () => {
+test('a process that ignores SIGTERM is killed', async () => {
   const launched = launch(script('deaf', 'trap "" TERM; echo up; while :; do sleep 1000; done'));
   await printed('deaf');
   await terminate(launched, 50, realWorld);
   expect(isAlive(launched)).toBe(false);
 });
 
-test('one that is stopped is woken up to end', async () => {
+test('a stopped process is resumed so that it can exit', async () => {
   const launched = launch(script('stopped', 'trap "echo ended; exit" TERM; echo up; while :; do sleep 0.01; done'));
   await printed('stopped');
   signal(launched, 'SIGSTOP');
@@ -53,7 +53,7 @@ test('one that is stopped is woken up to end', async () => {
   expect(readFileSync(join(folder, 'stopped.log'), 'utf8')).toContain('ended');
 });
 
-test('a pid that was given away again, or of an earlier boot, is nobody of ours', async () => {
+test('a reused PID or a PID from an earlier boot is not treated as our process', async () => {
   const launched = launch(script('other', 'exec sleep 1000'));
   for (const stale of [
     { ...launched, startTicks: launched.startTicks - 1 },
@@ -72,7 +72,7 @@ test('a program that does not exist is named', () => {
   );
 });
 
-test('waiting ends with the log of a process that has ended', async () => {
+test('waitFor fails with the log of a process that has exited', async () => {
   const go = join(folder, 'go');
   const command = script('ends', `until [ -e ${go} ]; do sleep 0.01; done; echo no such port >&2; exit 1`);
   const launched = launch(command);
@@ -82,7 +82,7 @@ test('waiting ends with the log of a process that has ended', async () => {
   await expect(waiting).rejects.toThrow(`it answers: the process ended; the end of ${command.logFile}:\nno such port`);
 });
 
-test('waiting ends with the last failure when the time is over, and with the reason of a signal', async () => {
+test("waitFor fails with the last error on timeout, and with the signal's reason on abort", async () => {
   const refuse = async (): Promise<undefined> => {
     throw new Error('refused');
   };

@@ -4,7 +4,7 @@ import { tmpdir, totalmem } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 
-// A copy of the launcher, beside a stand-in for Node.js that prints its arguments.
+// A copy of the launcher, next to a fake Node.js that prints its arguments.
 const root = mkdtempSync(join(tmpdir(), 'berth-launcher-'));
 mkdirSync(join(root, 'node_modules/.bin'), { recursive: true });
 writeFileSync(join(root, 'node_modules/.bin/node'), '#!/bin/sh\necho "$@"\n', { mode: 0o755 });
@@ -29,7 +29,7 @@ test.each(['server', 'agent'])('the heap of a %s is three quarters of the memory
   expect(heapMib).toBeLessThanOrEqual((bytes / 2 ** 20) * 0.75);
 });
 
-test('the size of the heap can be set, and a wrong value is refused', () => {
+test('the size of the heap can be set, and a wrong value is rejected', () => {
   expect(launch('server', { BERTH_HEAP_MIB: '6000' }).heapMib).toBe(6000);
   expect(launch('server', { NODE_OPTIONS: '--max-old-space-size=300' }).heapMib).toBeUndefined();
   expect(launch('server', { BERTH_HEAP_MIB: '6G' })).toMatchObject({

@@ -23,7 +23,7 @@ beforeAll(async () => {
 });
 afterAll(() => rm(folder, { recursive: true, force: true }));
 
-test('a second cluster shares no name with the first, which has the names of a cluster that is alone', () => {
+test('a second cluster shares no name with the first, which keeps the default names', () => {
   const [first, second] = [footprintOf({ number: 0 }), footprintOf({ number: 1 })];
   expect(first).toEqual(footprintOf({}));
   expect(Object.values(first)).toContain('/run/berth-dev');
@@ -38,7 +38,7 @@ test('a new cluster gets the lowest number that is free', () => {
   expect(freeNumber(numbered(1))).toBe(0);
 });
 
-test('and not that of an isolated cluster of which only the disks are seen', async () => {
+test('a new cluster does not reuse the number of an isolated cluster of which only the disks are visible', async () => {
   const [runs, disks] = [join(folder, 'run'), join(folder, 'lib')];
   await mkdir(join(runs, 'berth-dev1'), { recursive: true });
   await writeFile(join(runs, 'berth-dev1', 'owner'), '/srv/ann');
@@ -52,7 +52,7 @@ test('and not that of an isolated cluster of which only the disks are seen', asy
   expect(isolatedClusters(join(folder, 'none'), join(folder, 'none'))).toEqual([]);
 });
 
-test('and networks that none of the others has, those of its services included', () => {
+test('a new cluster gets networks that no other cluster uses, including Service CIDRs', () => {
   writeState(devFolder(folder), emptyState(planCluster(usualShape, usual)));
   const taken = networksOf([
     { number: 0, folder },
@@ -62,7 +62,7 @@ test('and networks that none of the others has, those of its services included',
   expect(freeNetworks(taken)).toEqual({ hosts: '10.90', podCidr: '10.245.0.0/16', serviceCidr: '10.97.0.0/16' });
 });
 
-test('a cluster that was kept does not come back into networks that another has been given meanwhile', () => {
+test('a stopped cluster does not restart if another cluster has taken its networks', () => {
   const kept = planCluster(usualShape, usual);
   const free = { hosts: '10.90', podCidr: '10.245.0.0/16', serviceCidr: '10.97.0.0/16' };
   const beside = (networks: typeof usual) => () => {

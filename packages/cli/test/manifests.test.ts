@@ -8,7 +8,7 @@ import { expect, test } from 'vitest';
 import { loadManifests, type ManifestChoice } from '../src/client/manifest-files.ts';
 import { parseManifests } from '../src/client/manifests.ts';
 
-test('several documents, empty ones among them, and Lists taken apart, in order', () => {
+test('multiple documents are read in order, skipping empty ones and flattening Lists', () => {
   const content = `---
 apiVersion: v1
 kind: ConfigMap
@@ -60,11 +60,11 @@ test.each([
     'apiVersion: v1\nkind: List\nitems:\n  - apiVersion: v1\n',
     'f.yaml:4:5: the object needs',
   ],
-])('%s is refused with file, line and column', (_title, content, message) => {
+])('%s is rejected with file, line and column', (_title, content, message) => {
   expect(() => parseManifests('f.yaml', content)).toThrow(message);
 });
 
-test('lists of one kind are taken apart like List, and their items need not say the kind', () => {
+test('typed lists are flattened like List, and their items may omit the kind', () => {
   const content = `apiVersion: v1
 kind: ConfigMapList
 items:
@@ -87,7 +87,7 @@ test.each([
   ['metadata.labels[app.kubernetes.io/name]', 'f.yaml:6:5'],
   ['metadata.namespace', 'f.yaml:3:1'],
   ['', 'f.yaml:1:1'],
-])('%s stands at %s', (field, place) => {
+])('%s is located at %s', (field, place) => {
   const content = `apiVersion: v1
 kind: Pod
 metadata:
@@ -111,7 +111,7 @@ interface Loaded {
   readonly warnings: readonly string[];
 }
 
-/** Loads from a folder that is filled with `files` first; names below it are written without it. */
+/** Loads from a directory that is first filled with `files`. Paths are relative to it. */
 async function loaded(
   files: Readonly<Record<string, string | Uint8Array>>,
   choose: (folder: string) => ManifestChoice,
@@ -144,19 +144,19 @@ const folders = {
   'below/3.yml': object('third'),
 };
 
-test('a folder stands for its manifests in order of their names, with -R also for those below', async () => {
+test('a directory expands to its manifests in name order, and with -R includes subdirectories', async () => {
   const names = async (choice: ManifestChoice): Promise<readonly string[]> =>
     (await loaded(folders, (folder) => ({ filename: [folder], ...choice }))).names;
   expect(await names({})).toEqual(['first', 'second']);
   expect(await names({ recursive: true })).toEqual(['first', 'second', 'third']);
 });
 
-test('standard input is -, and a pattern that the shell has left alone means what it finds', async () => {
+test('- reads standard input, and a glob pattern is expanded', async () => {
   const { names } = await loaded(folders, (folder) => ({ filename: [`${folder}/*.yaml`, '-'] }), object('typed'));
   expect(names).toEqual(['second', 'typed']);
 });
 
-test('a file that cannot be read is told and holds up no other', async () => {
+test('an unreadable file is reported and does not stop the others', async () => {
   const files = {
     '1.yaml': 'apiVersion: v1\nkind: [\n',
     '2.yaml': object('good'),
@@ -175,7 +175,7 @@ test('a file that cannot be read is told and holds up no other', async () => {
   });
 });
 
-test('a file of Windows, and a key that stands twice', async () => {
+test('a file from Windows is read, and a duplicate key causes a warning', async () => {
   const text = 'apiVersion: v1\r\nkind: ConfigMap\r\nmetadata:\r\n  name: windows\r\n  name: windows\r\n';
   const bytes = Buffer.concat([Buffer.from([0xff, 0xfe]), Buffer.from(text, 'utf16le')]);
   expect(await loaded({ 'w.yaml': bytes }, (folder) => ({ filename: [folder] }))).toEqual({
@@ -185,7 +185,7 @@ test('a file of Windows, and a key that stands twice', async () => {
   });
 });
 
-test('a URL is read as a file is; its refusal is told', async () => {
+test('a URL is read like a file, and an HTTP error is reported', async () => {
   const server = createServer((request, response) => {
     response.statusCode = request.url === '/app.yaml' ? 200 : 404;
     response.end(object('far'));
@@ -204,7 +204,7 @@ test('a URL is read as a file is; its refusal is told', async () => {
   }
 });
 
-test('a kustomization is put together by kubectl, whose refusal is told', async () => {
+test('a kustomization is built by kubectl, and its errors are reported', async () => {
   const files = {
     'kustomization.yaml': 'namePrefix: my-\nresources: [settings.yaml]\n',
     'settings.yaml': object('settings'),
@@ -215,7 +215,7 @@ test('a kustomization is put together by kubectl, whose refusal is told', async 
   expect(faults).toEqual([expect.stringMatching(/^broken: .*none\.yaml/)]);
 });
 
-test('files without objects are a mistake, and so are both ways to name them at once', async () => {
+test('files without objects are an error, and so is combining -f and -k', async () => {
   await expect(loaded({}, () => ({ filename: ['-'] }), '# nothing\n')).rejects.toThrow('-: no objects');
   await expect(loaded({}, (folder) => ({ filename: ['-'], kustomize: folder }))).rejects.toThrow('not both');
 });
@@ -225,6 +225,6 @@ test.each([
   ['the same behind a later key', 'apiVersion: v1\nkind:\u00a0Pod\n', /line 2 has a no-break space/],
   ['a comment in JSON', '// a pod\n{\n  "kind": "Pod"\n}', /line 1 is no comment/],
   ['neither of them within a value', 'a: http://b\u00a0c\n  d: 1\n', /and the quotes$/],
-])('a refusal points to %s', (_title, text, message) => {
+])('an error points to %s', (_title, text, message) => {
   expect(() => parseManifests('f.yaml', text)).toThrow(message);
 });

@@ -8,7 +8,7 @@ import { openCluster, paper } from './cluster-fixture.ts';
 
 const manifests = fileURLToPath(new URL('../../../deploy/monitoring/monitoring.yaml', import.meta.url));
 
-test('what is shipped for Prometheus and Grafana is accepted, and its account may read metrics and find what to scrape', async () => {
+test('the Prometheus and Grafana manifests are accepted, and their account can read metrics and discover targets', async () => {
   await using cluster = await openCluster();
   const terminal = paper();
   const options = { filename: [manifests], namespace: 'monitoring', dryRun: false };

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { localTime, namedMoment } from '../src/client/named-moment.ts';
 
-/** By the clock of whatever machine runs this. */
+/** In the local time zone. */
 const now = new Date(2026, 2, 29, 14, 30, 0);
 const local = (day: number, hour: number, minute: number, second = 0): string =>
   new Date(2026, 2, day, hour, minute, second).toISOString();
@@ -22,24 +22,24 @@ test.each([
   expect(namedMoment(text, now.getTime())).toBe(meant);
 });
 
-test('a time of day with a zone is the last one there', () => {
+test('a time of day with a zone means its most recent occurrence in that zone', () => {
   const nowMs = Date.UTC(2026, 2, 29, 1, 0);
   expect(namedMoment('00:30Z', nowMs)).toBe('2026-03-29T00:30:00.000Z');
   expect(namedMoment('02:00Z', nowMs)).toBe('2026-03-28T02:00:00.000Z');
   expect(namedMoment('02:30+02:00', nowMs)).toBe('2026-03-29T00:30:00.000Z');
 });
 
-test.each(['yesterday', '25:00', '2026-02-30 12:00', '10m', ''])('"%s" is refused with what is understood', (text) => {
+test.each(['yesterday', '25:00', '2026-02-30 12:00', '10m', ''])('"%s" is rejected with the accepted formats', (text) => {
   expect(() => namedMoment(text, now.getTime())).toThrow(
     `wanted a time such as 02:13, "2026-03-29 02:13" or -10m, or a revision, got "${text}"`,
   );
 });
 
-test('what is still to come cannot be seen', () => {
+test('a time in the future is rejected', () => {
   expect(() => namedMoment('2026-03-30 12:00', now.getTime())).toThrow('still to come');
 });
 
-test('a time that was printed is understood again', () => {
+test('a printed time can be parsed again', () => {
   const printed = localTime(now.getTime());
   expect(printed).toBe('2026-03-29 14:30:00');
   expect(namedMoment(printed, now.getTime())).toBe(now.toISOString());

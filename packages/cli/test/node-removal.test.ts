@@ -9,7 +9,7 @@ const daemon = {
   metadata: { namespace: 'shop', name: 'daemon', ownerReferences: [{ kind: 'DaemonSet', controller: true }] },
 };
 
-/** Drains and removes a node with two pods within 5 s; evictions are answered with these codes, the last one for good. */
+/** Drains and removes a node with two pods within 5 s. Evictions return these codes, and the last one repeats. */
 async function removal(codes: readonly number[]) {
   const [written, said]: [string[], string[]] = [[], []];
   let [nowMs, evictions, pods] = [0, 0, [web, daemon]];
@@ -38,7 +38,7 @@ async function removal(codes: readonly number[]) {
 }
 
 test.each([[[201]], [[404]], [[429, 429, 201]]])(
-  'a node is cordoned, emptied of all but daemons, and only then removed: evictions answer %j',
+  'a node is cordoned, drained except for DaemonSet pods, and only then removed: evictions return %j',
   async (codes) => {
     const { failure, written } = await removal(codes);
     expect(failure).toBeUndefined();
@@ -50,13 +50,13 @@ test.each([
   [403, 'refused with 403'],
   [500, 'refused with 500'],
   [429, 'n1 is cordoned, but not empty after 5 s, and was not removed: shop/web: refused with 429'],
-])('a node whose pod stays with %i is not removed, and the reason is told', async (code, why) => {
+])('a node is not removed if an eviction keeps returning %i, and the reason is reported', async (code, why) => {
   const { failure, said, written } = await removal([code]);
   expect([failure, said]).toEqual([why, []]);
   expect(written).not.toContain('n1/remove');
 });
 
-test('a pod that had to wait for its budget is told of when it goes', async () => {
+test('a pod that was blocked by its disruption budget is reported when it is evicted', async () => {
   const { said } = await removal([429, 201]);
   expect(said).toEqual(['shop/web evicted', expect.stringContaining('n1 is shut out')]);
 });

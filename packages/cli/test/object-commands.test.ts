@@ -9,7 +9,7 @@ import { logs } from '../src/commands/logs.ts';
 import { scale } from '../src/commands/scale.ts';
 import { type ClusterFixture, openCluster, paper } from './cluster-fixture.ts';
 
-// Processes and sockets, on a machine that may be busy.
+// These tests use processes and sockets, and the machine may be busy.
 
 let cluster: ClusterFixture;
 beforeAll(async () => {
@@ -77,12 +77,12 @@ test('names, selectors, TYPE/NAME', async () => {
   ]);
 });
 
-test('several types stand below each other, their names with the type; empty ones are left out', async () => {
+test('several types are printed as separate tables with qualified names, omitting empty ones', async () => {
   const { out } = await got(['cm,pods,deploy'], { selector: 'colour=red' });
   expect(firstCells(out)).toEqual(['NAME', 'configmap/red']);
 });
 
-test('a name that is not there is reported, the others are printed, and the exit code is 1', async () => {
+test('a missing name is reported, the others are printed, and the exit code is 1', async () => {
   expect(await got(['cm', 'red', 'green'], { output: 'name' })).toEqual({
     code: 1,
     out: ['configmap/red'],
@@ -90,13 +90,13 @@ test('a name that is not there is reported, the others are printed, and the exit
   });
 });
 
-test('nothing found is no error, and says where was looked', async () => {
+test('an empty result is not an error and names the namespace', async () => {
   expect(await got(['pods'])).toEqual({ code: 0, out: [], err: ['No resources found in default namespace.'] });
   expect((await got(['pods'], { namespace: 'other' })).err).toEqual(['No resources found in other namespace.']);
   expect((await got(['pods'], { allNamespaces: true })).err).toEqual(['No resources found.']);
 });
 
-test('all namespaces put the namespace first, also where the resource has none', async () => {
+test('-A adds a first namespace column, unless the resource is cluster-scoped', async () => {
   const { out } = await got(['cm'], { allNamespaces: true });
   expect(out[0]).toMatch(/^NAMESPACE +NAME/);
   expect(firstCells(out)).toContain('default');
@@ -108,7 +108,7 @@ test('wide has more columns', async () => {
   expect((await got(['deploy'], { output: 'wide' })).out[0]).toContain('IMAGES');
 });
 
-test('yaml and json of one name are the object, of more a List whose items say their kind', async () => {
+test('yaml and json print the object for one name, and a List with kinds for several', async () => {
   const one = parse((await got(['cm', 'red'], { output: 'yaml' })).out.join('\n'));
   expect(one).toMatchObject({ kind: 'ConfigMap', metadata: { name: 'red', labels: { colour: 'red' } } });
   const list = JSON.parse((await got(['cm,secrets'], { output: 'json', selector: 'colour' })).out.join('\n'));
@@ -116,12 +116,12 @@ test('yaml and json of one name are the object, of more a List whose items say t
   expect((await got(['cm', 'green'], { output: 'yaml' })).out).toEqual([]);
 });
 
-test('an unknown type is refused with what there is', async () => {
+test('an unknown type is rejected with the available types', async () => {
   await expect(got(['podz'])).rejects.toThrow(/doesn't have a resource type "podz"; it has .*pods, .*deployments/);
   await expect(got(['pods/a', 'b'])).rejects.toThrow('all must be, got "b"');
 });
 
-test('get -w prints what is there, then every change', async () => {
+test('get -w prints the current objects, then every change', async () => {
   const terminal = paper();
   const watching = get(cluster.client, terminal, ['cm'], { watch: true, selector: 'watched' }).catch(() => undefined);
   expect(firstCells(await terminal.until(1))).toEqual(['NAME']);
@@ -139,7 +139,7 @@ async function described(...words: string[]): Promise<Printed> {
   return { code, ...terminal.take() };
 }
 
-test('describe prints what an object says, and its events', async () => {
+test("describe prints an object's fields and events", async () => {
   const { metadata } = await cluster.client.json<{ metadata: { uid: string } }>({
     path: '/api/v1/namespaces/default/configmaps/red',
   });
@@ -161,7 +161,7 @@ test('describe prints what an object says, and its events', async () => {
   );
 });
 
-test('describe tells events in the order of their time, and shows what would command the terminal', async () => {
+test('describe sorts events by time and escapes control characters', async () => {
   const { metadata } = await cluster.client.json<{ metadata: { uid: string } }>({
     path: '/api/v1/namespaces/default/configmaps/blue',
   });
@@ -187,18 +187,18 @@ test('describe tells events in the order of their time, and shows what would com
   }
 });
 
-test('describe tells of a secret only the sizes, also where a tool has noted its text', async () => {
+test('describe shows only the sizes of Secret values, even if an annotation contains them', async () => {
   const text = (await described('secret', 'key')).out.join('\n');
   expect(text).toContain('password: 6 bytes');
   expect(text).not.toContain('Z2VoZWlt');
 });
 
-test('describe goes on after a name that is not there', async () => {
+test('describe continues after a missing name', async () => {
   const { code, err, out } = await described('cm', 'green', 'blue');
   expect([code, err.length, out[0]]).toEqual([1, 1, 'Name: blue']);
 });
 
-test('scale changes what is wanted', async () => {
+test('scale changes the desired replicas', async () => {
   const terminal = paper();
   expect(await scale(cluster.client, terminal, ['deploy/web'], { replicas: 3 })).toBe(0);
   expect(terminal.take().out).toEqual(['deployment.apps/web scaled']);
@@ -243,7 +243,7 @@ async function deleted(
 
 const path = '/api/v1/namespaces/default/configmaps';
 
-test('delete by name, by selector, by file; what is gone already is reported', async () => {
+test('delete by name, selector and file; missing objects are reported', async () => {
   for (const name of ['d1', 'd2', 'd3', 'd4']) await create(path, { metadata: { name, labels: { doomed: name } } });
   expect(await deleted(['cm', 'd1', 'd9'], {})).toEqual({
     code: 1,

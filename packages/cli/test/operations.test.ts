@@ -10,7 +10,7 @@ import { inspect, restore, save, verify } from '../src/commands/snapshot.ts';
 import { paper } from './cluster-fixture.ts';
 import { EmbeddedServers } from './embedded-servers.ts';
 
-// Whole servers with threads of their own, one story in the order of the tests.
+// Complete servers with their own threads. The tests form one scenario and depend on their order.
 
 let servers: EmbeddedServers;
 beforeAll(async () => {
@@ -28,7 +28,7 @@ async function put(client: ApiClient, name: string): Promise<void> {
   await until(async () => client.json({ method: 'POST', path: configMaps, body: { metadata: { name } } }));
 }
 
-/** Until it does not fail any more: a cluster that starts refuses for a moment. */
+/** Retries until it succeeds, because a starting cluster rejects requests briefly. */
 async function until<T>(attempt: () => Promise<T>): Promise<T> {
   for (;;) {
     const outcome = await attempt().then(
@@ -47,7 +47,7 @@ async function untilVoters(client: ApiClient, count: number): Promise<void> {
   });
 }
 
-test('member add prints the command with which the new member starts, and it becomes a voter by itself', async () => {
+test('member add prints the start command, and the new member becomes a voter automatically', async () => {
   using client = servers.client('s1');
   const terminal = paper();
   await addMember(client, terminal, 's2', 600);
@@ -62,7 +62,7 @@ test('member add prints the command with which the new member starts, and it bec
   await expect(addMember(client, terminal, 's2')).rejects.toThrow('there is a member s2 already (127.0.0.1:');
 });
 
-test('member list shows roles, places and who lags', async () => {
+test('member list shows roles, zones and replication lag', async () => {
   using client = servers.client('s1');
   const terminal = paper();
   await listMembers(client, terminal);
@@ -72,7 +72,7 @@ test('member list shows roles, places and who lags', async () => {
   expect(out[2]).toMatch(/^s2 +2 +voter +127\.0\.0\.1:\d+ +(-|\d+ entries)? +connected$/);
 });
 
-test('members change their office, and what cannot be is refused with a sentence', async () => {
+test('members change roles, and invalid changes are rejected with a message', async () => {
   using client = servers.client('s1');
   const terminal = paper();
   await changeMember(client, terminal, 'transfer', 's2');
@@ -81,7 +81,7 @@ test('members change their office, and what cannot be is refused with a sentence
   await expect(changeMember(client, terminal, 'demote', 's7')).rejects.toThrow('there is no member "s7"');
 });
 
-test('a snapshot is saved, looked at and verified; a damaged one is told from a whole one', async () => {
+test('a snapshot is saved, inspected and verified, and a corrupt one is detected', async () => {
   using client = servers.client('s1');
   await put(client, 'kept');
   await client.json({
@@ -104,7 +104,7 @@ test('a snapshot is saved, looked at and verified; a damaged one is told from a 
   await expect(verify(terminal, join(servers.folder, 'b.snapshot'))).rejects.toThrow(/snapshot/);
 });
 
-test('a snapshot becomes a cluster of one, whom everybody trusts who trusted the old one', async () => {
+test('a snapshot is restored as a single-server cluster that existing clients still trust', async () => {
   const terminal = paper();
   const dataDir = servers.dataDir('s3');
   await mkdir(join(dataDir, 'pki'), { recursive: true });
@@ -127,7 +127,7 @@ test('a snapshot becomes a cluster of one, whom everybody trusts who trusted the
   await servers.stop('s3');
 });
 
-test('without the key of its Secrets a restore says what is missing; they can be given up', async () => {
+test('a restore without the Secret encryption key reports the missing key, and can discard the Secrets', async () => {
   const terminal = paper();
   const dataDir = servers.dataDir('s3');
   await rm(join(dataDir, 'pki', 'secret-keys.json'));
@@ -163,7 +163,7 @@ test('restore --replace sets the old store aside', async () => {
   expect(existsSync(aside)).toBe(true);
 });
 
-test('without a quorum recover asks those that run and says what to do, and changes nothing', async () => {
+test('without a quorum, recover queries the running servers, prints the steps and changes nothing', async () => {
   using client = servers.client('s1');
   const terminal = paper();
   expect(await lookForSurvivors(client, terminal)).toBe(0);
@@ -181,7 +181,7 @@ test('without a quorum recover asks those that run and says what to do, and chan
   expect(text).toContain(`On the machine of s1: berth recover --data-dir ${servers.dataDir('s1')}`);
 });
 
-test('a running server cannot be recovered, and nothing happens without a yes', async () => {
+test('a running server cannot be recovered, and nothing happens without confirmation', async () => {
   const terminal = paper();
   const flags = { dataDir: [servers.dataDir('s1')] };
   await expect(recover(terminal, realWorld, { ...flags, yes: true })).rejects.toThrow(
@@ -191,7 +191,7 @@ test('a running server cannot be recovered, and nothing happens without a yes', 
   await expect(recover(terminal, realWorld, flags)).rejects.toThrow('nothing was changed: say --yes');
 });
 
-test('recover makes the survivor with the latest entry a cluster of its own, with all that was acknowledged', async () => {
+test('recover makes the most up-to-date survivor a single-server cluster with all acknowledged writes', async () => {
   const terminal = paper();
   const dataDir = [servers.dataDir('s2'), servers.dataDir('s1')];
   expect(await recover(terminal, realWorld, { dataDir, yes: true })).toBe(0);

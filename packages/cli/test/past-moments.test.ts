@@ -7,7 +7,7 @@ import { get } from '../src/commands/get.ts';
 import { paper } from './cluster-fixture.ts';
 import { EmbeddedServers } from './embedded-servers.ts';
 
-// A real server keeps the newest 16 MiB of its history in memory. These moments reach back to what lies on its disk.
+// A real server keeps the newest 16 MiB of its history in memory. These reads reach back to the history on disk.
 
 const path = '/api/v1/namespaces/default/configmaps';
 const textLength = 80_000;
@@ -19,7 +19,7 @@ interface Versioned {
 }
 
 interface Copy {
-  /** Told as a user would: by its time, or by its revision. */
+  /** The point in time as a user would give it: a time or a revision. */
   readonly at: string;
   readonly list: string;
   readonly printed: readonly string[];
@@ -45,7 +45,7 @@ async function changeSomething(client: ApiClient): Promise<void> {
   else await client.json({ method: 'PUT', path: `${path}/${name}`, body });
 }
 
-/** Of a write that changes no ConfigMap. */
+/** The revision of a write that changes no ConfigMap. */
 async function nextRevision(client: ApiClient): Promise<number> {
   const body = { metadata: { generateName: 'mark-' } };
   const made = await client.json<Versioned>({ method: 'POST', path: '/api/v1/namespaces/default/secrets', body });
@@ -57,13 +57,13 @@ async function nextMillisecond(): Promise<void> {
   while (Date.now() === nowMs) await realWorld.timers.sleep(1);
 }
 
-test('100 random moments of a real server equal copies taken then, byte for byte, also after it was started anew', async () => {
+test('100 random point-in-time reads equal the output recorded at that time, also after a server restart', async () => {
   await using servers = await EmbeddedServers.open();
   await (await servers.start('server-1')).ready();
   const copies: Copy[] = [];
   {
     using client = servers.client('server-1');
-    // The leader makes the namespace and this ConfigMap soon after it starts.
+    // The leader creates the namespace and this ConfigMap shortly after it starts.
     await expect.poll(() => client.json({ path: `${path}/kube-root-ca.crt` })).toBeDefined();
     while (copies.length < momentCount) {
       for (let changes = roll(4); changes >= 0; changes--) await changeSomething(client);
@@ -72,7 +72,7 @@ test('100 random moments of a real server equal copies taken then, byte for byte
       copies.push({ at: resourceVersion, list, printed: await printed(client) });
       const at = new Date().toISOString();
       await nextMillisecond();
-      // A read would not show a write of the server that has its time already and is still on its way to the disk.
+      // A read would miss a server write that already has its timestamp but has not reached the disk.
       if (copies.length % 2 === 0 && (await nextRevision(client)) === Number(resourceVersion) + 1)
         copies.push({ at, list, printed: await printed(client) });
     }

@@ -27,7 +27,7 @@ afterAll(async () => {
   await cluster[Symbol.asyncDispose]();
 });
 
-test('explain says what stands in the way on every node, and what would make the pod fit', async () => {
+test('explain lists why each node was rejected, and what would make the pod fit', async () => {
   const terminal = paper();
   expect(await explain(cluster.client, terminal, 'pod', 'wide', {})).toBe(0);
   const { out } = terminal.take();

@@ -2,10 +2,10 @@ import { type Pod, waitsForWorkloads } from '@berth/api';
 import { realWorld } from '@berth/world';
 import type { ApiClient } from '../src/client/api-client.ts';
 
-/** `done`: of a Job; `over`: of a Deployment whose container may end. */
-export type PodState = 'well' | 'unwell' | 'done' | 'over' | 'crashing';
+/** `done`: a Job's pod has succeeded. `exited`: a Deployment's container has exited and is allowed to. */
+export type PodState = 'healthy' | 'unhealthy' | 'done' | 'exited' | 'crashing';
 
-/** Stands in for the nodes: as soon as a pod may be scheduled, its containers are as `stateOf` says. */
+/** Simulates the nodes: once a pod is schedulable, its status is set according to `stateOf`. */
 export function playNodes(
   client: ApiClient,
   namespace: string,
@@ -16,7 +16,7 @@ export function playNodes(
     const path = `/api/v1/namespaces/${namespace}/pods`;
     const { items } = await client.json<{ items: Pod[] }>({ path });
     for (const pod of items) {
-      // The scheduler, which knows of no node, may have had the last word.
+      // The scheduler, which knows no nodes, may have overwritten the status.
       const isPlaced = pod.status?.conditions?.some(({ status, type }) => type === 'PodScheduled' && status === 'True');
       if (isPlaced === true || waitsForWorkloads(pod)) continue;
       const body = { status: statusOf(pod, stateOf(pod), idOf) };
@@ -28,7 +28,7 @@ export function playNodes(
 }
 
 function statusOf(pod: Pod, state: PodState, idOf: (image: string) => string): Pod['status'] {
-  const isReady = state === 'well' || state === 'over';
+  const isReady = state === 'healthy' || state === 'exited';
   const status = isReady ? 'True' : 'False';
   const ended = { exitCode: state === 'crashing' ? 3 : 0, reason: 'Error' };
   const containers = pod.spec.containers.map(({ image = '', name }) => ({
@@ -38,10 +38,10 @@ function statusOf(pod: Pod, state: PodState, idOf: (image: string) => string): P
     ready: isReady,
     restartCount: state === 'crashing' ? 9 : 0,
     state: {
-      well: { running: {} },
-      unwell: { running: {} },
+      healthy: { running: {} },
+      unhealthy: { running: {} },
       done: { terminated: ended },
-      over: { terminated: ended },
+      exited: { terminated: ended },
       crashing: { waiting: { reason: 'CrashLoopBackOff' } },
     }[state],
     ...(state === 'crashing' && { lastState: { terminated: ended } }),

@@ -27,7 +27,7 @@ test.each([
   expect(said).toEqual(given.said);
 });
 
-test('of a workload the first pod that runs is meant, or else the first one', async () => {
+test('a workload resolves to its first running pod, or else its first pod', async () => {
   const deployments = {
     resource: 'deployments',
     singularResource: 'deployment',
@@ -58,7 +58,7 @@ test.each<[object, string]>([
   [{ matchExpressions: [{ key: 'a', operator: 'DoesNotExist' }] }, '!a'],
   [{ matchExpressions: [{ key: 'a', operator: 'In', values: ['1', '2'] }] }, 'a in (1,2)'],
   [{ matchExpressions: [{ key: 'a', operator: 'NotIn', values: ['1'] }] }, 'a notin (1)'],
-])('the pods of what selects by %j are those with %s', async (selector, wanted) => {
+])('the selector %j selects the pods with %s', async (selector, wanted) => {
   const resources = [
     { resource: 'owners', singularResource: 'owner', responseKind: { kind: 'Owner' }, scope: 'Namespaced' },
   ];
@@ -67,7 +67,7 @@ test.each<[object, string]>([
     '/apis': { items: [{ metadata: { name: 'apps' }, versions: [{ version: 'v1', resources }] }] },
     '/apis/apps/v1/namespaces/default/owners/web': { spec: { selector } },
   };
-  // The one pod is named after what it was asked for by.
+  // The only pod is named after the selector in the request.
   const json = async ({
     path,
     query,

@@ -11,7 +11,7 @@ function message(channel: number, text: string): Buffer {
   return Buffer.from([0x82, text.length + 1, channel, ...Buffer.from(text)]);
 }
 
-test('what a command has said before its client is told that it runs is not lost', async () => {
+test('output that arrives together with the upgrade response is not lost', async () => {
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
   server.on('upgrade', ({ headers }, socket) => {

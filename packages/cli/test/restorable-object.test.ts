@@ -3,7 +3,7 @@ import { forCreation, withoutAllocations } from '../src/restore/restorable-objec
 
 const metadata = { name: 'web', labels: { app: 'web' }, annotations: { note: 'mine' } };
 
-test('an object is made again with what was wanted of it, and nothing of its former life', () => {
+test('an object is recreated with its desired state and without server-managed fields', () => {
   const life = {
     uid: 'u',
     resourceVersion: '7',
@@ -23,7 +23,7 @@ test('an object is made again with what was wanted of it, and nothing of its for
   expect(forCreation(past)).toEqual({ kind: 'Pod', metadata, spec: { hostname: 'box' } });
 });
 
-test('a Job gets the labels by which it finds its pods anew, unless they were chosen by hand', () => {
+test("a Job's generated selector labels are removed, unless it has a manual selector", () => {
   const made = ['controller-uid', 'job-name'].flatMap((name) => [name, `batch.kubernetes.io/${name}`]);
   const labels = { app: 'web', ...Object.fromEntries(made.map((name) => [name, 'old'])) };
   const spec = { selector: { matchLabels: labels }, template: { metadata: { labels }, spec: {} } };
@@ -44,6 +44,6 @@ test.each<[object, object]>([
     { type: 'LoadBalancer', healthCheckNodePort: 30_001, ports: [{ port: 80, nodePort: 30_002 }] },
     { type: 'LoadBalancer', ports: [{ port: 80 }] },
   ],
-])('a service with %j gives up what the server gave it, and keeps what it asked for', (spec, wanted) => {
+])('a Service with %j drops server-allocated values and keeps requested ones', (spec, wanted) => {
   expect(withoutAllocations({ metadata, spec })['spec']).toEqual(wanted);
 });

@@ -63,7 +63,7 @@ test.each([
   ['before', {}, 0],
   ['after', {}, 0],
   ['before', { rerunJobs: true }, 1],
-])('a Job that finished %s the chosen moment, restored with %j, starts %i pods', async (when, flags, podCount) => {
+])('a Job that finished %s the chosen time, restored with %j, starts %i pods', async (when, flags, podCount) => {
   const name = `jobs-${when}-${podCount}`;
   const namespace = await newNamespace(name);
   const jobs = `/apis/batch/v1/namespaces/${name}/jobs`;
@@ -87,7 +87,7 @@ test.each([
   await expect.poll(() => started('reset')).toBe(podCount);
 });
 
-test('objects that no controller would create again come back, and the others are listed', async () => {
+test('objects that no controller would recreate are restored, and the others are listed', async () => {
   const namespace = await newNamespace('content');
   await patch(`${namespace}/serviceaccounts/default`, { imagePullSecrets: [{ name: 'registry' }] });
   const owner = await create(`${namespace}/services`, { metadata: { name: 'db' }, spec: { ports: [{ port: 5432 }] } });

@@ -9,7 +9,7 @@ import { restore, save } from '../src/commands/snapshot.ts';
 import { paper } from './cluster-fixture.ts';
 import { EmbeddedServers } from './embedded-servers.ts';
 
-// One story in the order of the tests: the cluster of s1 is restored on the new machine s2.
+// The tests form one ordered scenario: the cluster of s1 is restored on the new machine s2.
 
 let servers: EmbeddedServers;
 let snapshot: string;
@@ -47,7 +47,7 @@ async function settingsOfJoin(name: string): Promise<object> {
   return joined.settings;
 }
 
-test('a restored server takes the networks and the domain of the snapshot, and refuses others', async () => {
+test('a restored server takes the networks and the domain of the snapshot, and rejects others', async () => {
   await expect(servers.start('s2', ['--service-cidr', '10.96.0.0/16'])).rejects.toThrow(
     'serviceCidr is 10.60.0.0/16 since the cluster was made and cannot become 10.96.0.0/16',
   );
@@ -67,13 +67,13 @@ test('a restore replaces the settings of another cluster in the data directory',
   expect(await settingsOfJoin('n2')).toEqual(settings);
 });
 
-test('damaged settings and a damaged certificate and key are made anew', async () => {
+test('corrupt settings and a corrupt certificate and key are regenerated', async () => {
   for (const name of ['server.json', 'pki/server.crt', 'pki/server.key', 'admin.kubeconfig'])
     await writeFile(fileOf(name), '');
   expect(await settingsOfJoin('n3')).toEqual(settings);
 });
 
-test('the damaged keys of the only server are named and left as they are', async () => {
+test('corrupt keys of the only server are reported and left unchanged', async () => {
   await writeFile(fileOf('pki/secret-keys.json'), '{"vers');
   await expect(servers.start('s2')).rejects.toThrow(`${fileOf('pki/secret-keys.json')} is damaged`);
   expect(await readFile(fileOf('pki/secret-keys.json'), 'utf8')).toBe('{"vers');

@@ -7,7 +7,7 @@ import type { ServiceMachine } from '../src/service/install.ts';
 import { ServiceFiles } from '../src/service/service-files.ts';
 import { ServiceManager } from '../src/service/service-manager.ts';
 
-/** A machine with folders of its own, and with programs that stand in for those of a real one. */
+/** A fake machine with its own directories and fake system programs. */
 export class TestMachine implements AsyncDisposable {
   readonly folder: string = mkdtempSync(join(tmpdir(), 'berth-service-'));
   readonly units: string = join(this.folder, 'units');
@@ -22,13 +22,13 @@ export class TestMachine implements AsyncDisposable {
     copyFileSync(fileURLToPath(new URL('systemctl-stand-in.sh', import.meta.url)), join(programs, 'systemctl'));
   }
 
-  /** From now on `systemctl` means that of this machine. */
+  /** Points the fake `systemctl` at this machine. */
   enter(): void {
     process.env['UNIT_FOLDER'] = this.units;
     process.env['UNIT_STATE'] = join(this.folder, 'running');
   }
 
-  /** A program of the machine that always says the same. */
+  /** Installs a fake program that always prints `text`. */
   answers(program: string, text: string): void {
     const path = join(this.folder, 'bin', program);
     writeFileSync(path, `#!/bin/sh\ncat <<'END'\n${text}\nEND\n`);

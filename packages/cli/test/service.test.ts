@@ -15,7 +15,7 @@ import { uninstall } from '../src/service/uninstall.ts';
 import { paper } from './cluster-fixture.ts';
 import { TestMachine } from './service-machine.ts';
 
-/** Flags of a server on ports of its own. */
+/** Flags for a server on free ports. */
 async function serverFlags(machine: TestMachine, name: string): Promise<readonly string[]> {
   const [api, gateway, peer] = await freePorts(3);
   const listen = [
@@ -38,7 +38,7 @@ async function installed(
   return { code, out: out.join('\n'), err: err.join('\n') };
 }
 
-test('a server becomes a service, says the next step, lets another one join, and leaves nothing', async () => {
+test('a server is installed, prints the next steps, lets another server join, and uninstalls cleanly', async () => {
   await using machine = new TestMachine();
   await using second = new TestMachine();
   machine.enter();
@@ -65,7 +65,7 @@ test('a server becomes a service, says the next step, lets another one join, and
   expect((await installed(second, 'server', joining)).out).toContain('It has joined the cluster');
   const { items } = await client.json<{ items: readonly { name: string }[] }>({ path: '/berth/v1/members' });
   expect(items.map(({ name }) => name).sort()).toEqual(['server-1', 'server-2']);
-  // Everybody may read flags, nobody but root the token.
+  // The flags are world-readable, but only root can read the token.
   expect(readFileSync(join(second.settings, 'server.env'), 'utf8')).not.toContain(token);
   expect(statSync(join(second.settings, 'server.token')).mode & 0o777).toBe(0o600);
 
@@ -79,7 +79,7 @@ test('a server becomes a service, says the next step, lets another one join, and
   expect(await uninstall(second.view(), terminal, realWorld, {})).toBe(1);
 });
 
-test('what is in the way is told with its remedy, and nothing is installed', async () => {
+test('a failed check is reported with its fix, and nothing is installed', async () => {
   await using machine = new TestMachine();
   const flags = await serverFlags(machine, 'server-1');
   const port = Number(flags[4]?.split(':')[1]);
@@ -93,7 +93,7 @@ test('what is in the way is told with its remedy, and nothing is installed', asy
   expect(readdirSync(machine.units)).toEqual([]);
 });
 
-test('without systemd the command to run is told', async () => {
+test('without systemd, the command to run is printed', async () => {
   await using machine = new TestMachine();
   const flags = await serverFlags(machine, 'server-1');
   const { code, err } = await installed(machine, 'server', flags, { hasSystemd: false });
@@ -101,7 +101,7 @@ test('without systemd the command to run is told', async () => {
   expect(err).toContain(`berth server ${flags.join(' ')}`);
 });
 
-test('a machine without an engine is not fit for an agent; a wrong flag is refused like by the agent itself', async () => {
+test('an agent requires a container engine, and an invalid flag is rejected as the agent would reject it', async () => {
   await using machine = new TestMachine();
   const socket = join(machine.folder, 'no.sock');
   const { code, out } = await installed(machine, 'agent', ['--engine-socket', socket], { check: true });
@@ -110,7 +110,7 @@ test('a machine without an engine is not fit for an agent; a wrong flag is refus
   await expect(installed(machine, 'agent', ['--max-pods', 'many'])).rejects.toThrow('--max-pods');
 });
 
-test('a firewall that keeps out what has to come in is told, with the command that opens it', async () => {
+test('a firewall that blocks required ports is reported with the command that opens them', async () => {
   await using machine = new TestMachine();
   machine.answers('ufw', 'Status: active\n\nTo    Action    From\n6443/tcp    ALLOW    Anywhere');
   expect(await checkFirewall([6443, 6444, 6445], '10.244.0.0/16')).toEqual({

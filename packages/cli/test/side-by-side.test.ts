@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { allOrAbort } from '../src/dev/all-or-abort.ts';
 import { inLimitedParallel } from '../src/dev/limited-parallel.ts';
 
-test('when one part fails the others hear of it, are waited for, and the first failure is thrown', async () => {
+test('when one task fails, the others are aborted and awaited, and the first error is thrown', async () => {
   const ended: string[] = [];
   const working = allOrAbort((signal) => [
     Promise.reject(new Error('first')),
@@ -22,7 +22,7 @@ test('nothing is thrown when nothing fails', async () => {
   await expect(allOrAbort(() => [Promise.resolve(1), Promise.resolve(2)])).resolves.toBeUndefined();
 });
 
-test('no more than the limit work at once, all are worked on, and a failure is thrown at the end', async () => {
+test('concurrency stays within the limit, all items are processed, and an error is thrown at the end', async () => {
   let working = 0;
   let most = 0;
   const done: number[] = [];

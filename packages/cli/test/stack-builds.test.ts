@@ -14,7 +14,7 @@ import type { StackPlace } from '../src/stack/stack-objects.ts';
 import { paper } from './cluster-fixture.ts';
 
 const digest = `sha256:${'d'.repeat(64)}`;
-/** Answers as Docker with the containerd image store does: an attestation gives every build another id. */
+/** Behaves like Docker with the containerd image store, where an attestation gives every build a new ID. */
 const dockerScript = `#!/bin/sh
 cd "$(dirname "$0")"
 case $1 in
@@ -75,7 +75,7 @@ async function sent(name: string): Promise<readonly string[]> {
   return received.sort();
 }
 
-test('an image goes to the nodes that have another or none, cordoned or not, and those that are not ready are named', async () => {
+test('an image is sent to the nodes that lack it, cordoned or not, and nodes that are not ready are reported', async () => {
   expect(await sent('web:1')).toEqual(['new archive', 'older archive']);
   const { err, out } = terminal.take();
   expect(out).toContainEqual(expect.stringMatching(/^✓ web:1 to new 0\.0 MB/));

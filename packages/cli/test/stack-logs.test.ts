@@ -7,7 +7,9 @@ import { type StackLogsOptions, stackLogs } from '../src/stack/stack-logs.ts';
 const labels = { 'berth.dev/stack': 'shop', 'berth.dev/service': 'web' };
 const at = (second: number, text: string): string => `2026-01-01T00:00:0${second}Z ${text}\n`;
 
-/** What `berth stack logs` prints while the only container of a stack was started so often at each look, and its log is as given. */
+/**
+ * The output of `berth stack logs` for a stack with one container, given its restart count at each poll and its logs.
+ */
 async function printed(
   restarts: readonly number[],
   logs: readonly (() => Readable)[],
@@ -41,13 +43,13 @@ async function printed(
   return { lines, asked };
 }
 
-test('who follows hears what a container writes once it was started again', async () => {
+test('--follow prints the output of a container after it restarts', async () => {
   const logs = [() => Readable.from([at(1, 'first')]), () => Readable.from([at(2, 'second')])];
   const { lines } = await printed([0, 0, 1, 1], logs, { follow: true });
   expect(lines).toEqual(['web-1 | first', 'web-1 | second']);
 });
 
-test('who follows goes on where he was when the connection is lost', async () => {
+test('--follow resumes where it stopped when the connection is lost', async () => {
   const breaking = async function* () {
     yield at(1, 'first');
     throw new Error('aborted');

@@ -23,7 +23,7 @@ const statuses = {
 } as const;
 
 interface Script {
-  /** What the cluster says of the service from each second on. */
+  /** The service's state from each second on. */
   readonly from: Readonly<Record<number, keyof typeof statuses>>;
   readonly kind?: 'Job';
   readonly waitsFor?: readonly Dependency[];
@@ -59,7 +59,7 @@ function listedOf(name: string, script: Script, second: number): Readonly<Record
   };
 }
 
-/** Follows a stack on a scripted cluster with a clock of its own. Its time is over after 60 s. */
+/** Follows a stack on a scripted cluster with a fake clock. The timeout is 60 s. */
 async function rolledOut(scripts: Readonly<Record<string, Script>>) {
   let second = 0;
   const lines: string[] = [];
@@ -88,7 +88,7 @@ const healthy = (service: string): Dependency => ({ service, condition: 'service
 const failing: Script = { from: { 1: 'failed' } };
 const undone: Script = { from: { 1: 'failed', 3: 'rolling back', 4: 'rolled back' }, hasRollback: true };
 
-test('a service that waits says for whom, and not for one without a pod of its own', async () => {
+test('a waiting service names its dependencies, except those without their own pod', async () => {
   const web: Script = { from: { 0: 'gated', 4: 'ready' }, waitsFor: ['db', 'cache', 'sidecar'].map(healthy) };
   const { lines } = await rolledOut({ web, db: { from: { 1: 'ready' } }, cache: { from: { 3: 'ready' } } });
   expect(lines.filter((line) => line.includes('waits'))).toEqual([
@@ -99,9 +99,9 @@ test('a service that waits says for whom, and not for one without a pod of its o
 
 test.each([
   ['failed', failing],
-  ['undone', undone],
+  ['rolledBack', undone],
 ])(
-  'a service that is %s blocks all that need it, through others too, but none that can do without',
+  'a service that is %s blocks its direct and indirect dependents, but not optional ones',
   async (ending, db) => {
     const result = await rolledOut({
       db,
@@ -126,9 +126,9 @@ test.each<[string, Script, string, number]>([
     9,
   ],
   ['a job that fails within them fails the stack', { kind: 'Job', from: { 1: 'ready', 5: 'failed' } }, 'failed', 5],
-  ['who never gets ready is late', { from: { 1: 'running' } }, 'late', 60.5],
+  ['who never gets ready is late', { from: { 1: 'running' } }, 'timedOut', 60.5],
   ['who is ready at the last look is not', { from: { 60.5: 'ready' } }, 'ready', 60.5],
-  ['an update is rolled back when the earlier revision is ready again', undone, 'undone', 4],
+  ['an update is rolled back when the earlier revision is ready again', undone, 'rolledBack', 4],
   ['no rollback is awaited unless the file asks for it', { ...undone, hasRollback: false }, 'failed', 1],
   ['a first start has nothing to go back to', { ...undone, generation: 1 }, 'failed', 1],
   ['a rollback that does not begin is not awaited for ever', { ...undone, ...failing }, 'failed', 36.5],
@@ -145,7 +145,7 @@ test.each<[string, Script, Script, string]>([
     { from: { 9: 'ready' } },
     'failed',
   ],
-  ['what was undone stays so while others start', undone, { from: { 9: 'ready' } }, 'undone'],
+  ['what was undone stays so while others start', undone, { from: { 9: 'ready' } }, 'rolledBack'],
   [
     'who was ready and is no more is waited for again',
     { from: { 1: 'ready', 2: 'running', 5: 'failed' } },

@@ -16,7 +16,7 @@ import { scaleStack } from '../src/stack/stack-scaling.ts';
 import { type ClusterFixture, openCluster, paper } from './cluster-fixture.ts';
 import { type PodState, playNodes } from './played-nodes.ts';
 
-/** Answers for the agent of one node, n1, on which every pod is said to run. */
+/** Responds in place of the agent of node n1, on which every pod appears to run. */
 class ClientWithImages extends ApiClient {
   readonly images = new Map<string, InspectedImage>();
   readonly inspections: ImageInspection[] = [];
@@ -55,7 +55,7 @@ const placeOf = (stack: string): StackPlace => ({ client, terminal, world: realW
 const waiting = { wait: true, timeoutSeconds: 60 };
 const atOnce = { ...waiting, wait: false };
 const check = 'healthcheck: {test: "true"}';
-const nodes = (namespace: string, stateOf: (pod: Pod) => PodState = () => 'well') =>
+const nodes = (namespace: string, stateOf: (pod: Pod) => PodState = () => 'healthy') =>
   playNodes(cluster.client, namespace, stateOf, (image) => client.images.get(image)?.id ?? image);
 
 async function read(stack: string, content: string, profile: readonly string[] = []) {
@@ -82,7 +82,7 @@ const names = async (namespace: string, plural: string) =>
 const uids = async (namespace: string, plural: string) =>
   (await listed<Pod>(namespace, plural)).map(({ metadata }) => metadata.uid);
 
-test('what has become external survives deploy and rm --volumes', async () => {
+test('objects that have become external survive deploy and rm --volumes', async () => {
   const file = (volume: string, content: string) => `
 services: {db: {image: a, volumes: ["rows:/data"], secrets: [word]}}
 volumes: {rows: ${volume}}
@@ -110,7 +110,7 @@ configs: {plan: {content: daily}}`;
   expect([await names('profiles', 'services'), await plans()]).toEqual([['web'], []]);
 });
 
-test('the controllers keep the start order when nobody waits', async () => {
+test('the controllers keep the start order with --no-wait', async () => {
   let isMigrated = false;
   const file =
     'services: {web: {image: web, depends_on: {migrate: {condition: service_completed_successfully}}}, migrate: {image: migrate}}';
@@ -120,14 +120,14 @@ test('the controllers keep the start order when nobody waits', async () => {
     .poll(async () => JSON.stringify((await web())?.status), { timeout: 30_000 })
     .toContain('job/migrate is not complete');
   using _nodes = nodes('order', ({ metadata }) => {
-    if (metadata.name?.startsWith('web')) return isMigrated ? 'well' : 'crashing';
+    if (metadata.name?.startsWith('web')) return isMigrated ? 'healthy' : 'crashing';
     isMigrated = true;
     return 'done';
   });
   await expect.poll(async () => (await web())?.status?.containerStatuses?.[0]?.ready, { timeout: 30_000 }).toBe(true);
 });
 
-test('a rollback brings configs and secrets back, also when nobody waits for it', async () => {
+test('a rollback restores configs and secrets, also with --no-wait', async () => {
   const file = `
 services: {web: {image: a, ${check}, configs: [app], secrets: [key], deploy: {update_config: {failure_action: rollback}}}}
 configs: {app: {content: "\${CONTENT}"}}
@@ -135,7 +135,7 @@ secrets: {key: {environment: CONTENT}}`;
   let good: string | undefined;
   using _nodes = nodes('back', ({ spec }) => {
     good ??= JSON.stringify(spec.volumes);
-    return JSON.stringify(spec.volumes) === good ? 'well' : 'crashing';
+    return JSON.stringify(spec.volumes) === good ? 'healthy' : 'crashing';
   });
   const mounted = async () => {
     const pods = await listed<Pod>('back', 'pods');
@@ -163,7 +163,7 @@ secrets: {key: {environment: CONTENT}}`;
   await expect.poll(mounted, { timeout: 30_000 }).toEqual(working);
 });
 
-test('the same deploy runs a failed Job again, and a server that has exited, but no Job that is done', async () => {
+test('repeating a deploy reruns a failed Job and an exited service, but not a completed Job', async () => {
   const file =
     'services: {migrate: {image: migrate, restart: "no"}, seed: {image: seed, restart: "no"}, api: {image: api, restart: "no", expose: [80]}}';
   let isDatabaseUp = false;
@@ -178,7 +178,7 @@ test('the same deploy runs a failed Job again, and a server that has exited, but
   expect(kept.map(({ metadata }) => metadata.name)).toEqual(['seed']);
 });
 
-test('pods are replaced when their tag has come to name another image, and only then', async () => {
+test('pods are replaced only when their tag points to a different image', async () => {
   const file = `services: {web: {image: "moving:latest", ${check}}}`;
   using _nodes = nodes('tag');
   const running = async (id: string) => {
@@ -241,7 +241,7 @@ test("private images get the user's docker login for their registries only, and 
 
 test('restart replaces pods and runs a named Job again; a deploy afterwards changes nothing', async () => {
   const file = `services: {my_web: {image: web, ${check}}, seed: {image: seed, restart: "no"}}`;
-  using _nodes = nodes('restart', ({ spec }) => (spec.containers[0]?.image === 'seed' ? 'done' : 'well'));
+  using _nodes = nodes('restart', ({ spec }) => (spec.containers[0]?.image === 'seed' ? 'done' : 'healthy'));
   await deployed('restart', file);
   const replaced = async (services: readonly string[]) => {
     const before = await uids('restart', 'pods');

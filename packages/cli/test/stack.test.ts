@@ -42,14 +42,14 @@ async function deployed(stack: string, content: string, options: Partial<typeof 
 
 const nodes = (namespace: string, stateOf: (pod: Pod) => PodState) => playNodes(cluster.client, namespace, stateOf);
 
-/** Resolves when a line of standard output begins so. */
+/** Resolves when a line of stdout starts with the given text. */
 async function said(beginning: string): Promise<void> {
   for (let count = 1; ; count += 1) {
     if ((await terminal.until(count)).some((line) => line.startsWith(beginning))) return;
   }
 }
 
-/** A way to the server that can be shut. */
+/** A proxy to the server that can be closed. */
 async function openDoor({ hostname, port: serverPort }: URL) {
   const clients = new Set<Socket>();
   const server = createServer((client) => {
@@ -78,8 +78,8 @@ services:
   db: {image: "db:1", ${check}}
 `;
 
-test('services start in the order that they need, and the stack is ready when all are', async () => {
-  using _nodes = nodes('shop', ({ metadata }) => (metadata.name?.startsWith('seed') ? 'done' : 'well'));
+test('services start in dependency order, and the stack is ready when all are', async () => {
+  using _nodes = nodes('shop', ({ metadata }) => (metadata.name?.startsWith('seed') ? 'done' : 'healthy'));
   const { code, out } = await deployed('shop', shop);
   expect(code).toBe(0);
   const steps = out.filter((line) => line.startsWith('✓')).map((line) => line.replace(/:.*/, ''));
@@ -101,7 +101,7 @@ test('services start in the order that they need, and the stack is ready when al
   expect(terminal.take().out[1]).toMatch(/^shop +shop +3\/3$/);
 });
 
-test('the difference is shown, and what is no longer in the file goes', async () => {
+test('the diff is shown, and objects that are no longer in the file are deleted', async () => {
   const smaller = `services: {web: {image: "web:2", ${check}, ports: ["8080:80"]}}`;
   const project = await read('shop', smaller);
   if (project === undefined) throw new Error('refused');
@@ -111,17 +111,17 @@ test('the difference is shown, and what is no longer in the file goes', async ()
   expect(out).toContain('+          image: web:2');
   expect(out).toContain('deployment.apps/db goes: it is not in the file');
 
-  using _nodes = nodes('shop', () => 'well');
+  using _nodes = nodes('shop', () => 'healthy');
   const result = await deployed('shop', smaller);
   expect(result.code).toBe(0);
   expect(result.out).toContain('deployment.apps/db deleted: it is no longer in the file');
   expect(await showChanges(placeOf('shop'), project)).toBe(0);
 });
 
-test('an image that was built counts as the same until it is built anew', async () => {
-  using _nodes = nodes('built', () => 'well');
+test('a built image counts as unchanged until it is rebuilt', async () => {
+  using _nodes = nodes('built', () => 'healthy');
   const file = (more: string): string => `services: {web: {build: ., image: "example/web:dev", ${check}${more}}}`;
-  // As deploy names it, by its content.
+  // The content-addressed name that deploy uses.
   expect((await deployed('built', file('').replace('build: ., ', '').replace(':dev', ':0123456789ab'))).code).toBe(0);
   const changesOf = async (more: string): Promise<readonly string[]> => {
     const project = await read('built', file(more));
@@ -133,10 +133,10 @@ test('an image that was built counts as the same until it is built anew', async 
   expect(await changesOf(', read_only: true')).toContain('+            readOnlyRootFilesystem: true');
 });
 
-test('an update that fails is rolled back where the file says so, and the exit code tells', async () => {
+test('a failed update is rolled back if the file says so, and the exit code reports it', async () => {
   const file = (image: string): string =>
     `services: {web: {image: "${image}", ${check}, deploy: {update_config: {failure_action: rollback}}}}`;
-  using _nodes = nodes('careful', (pod) => (pod.spec.containers[0]?.image === 'bad' ? 'crashing' : 'well'));
+  using _nodes = nodes('careful', (pod) => (pod.spec.containers[0]?.image === 'bad' ? 'crashing' : 'healthy'));
   expect((await deployed('careful', file('good'))).code).toBe(0);
   const { code, err } = await deployed('careful', file('bad'));
   expect([code, err.at(-1)]).toEqual([3, 'berth: the update failed and was rolled back']);
@@ -144,7 +144,7 @@ test('an update that fails is rolled back where the file says so, and the exit c
   expect(items.map(({ spec }) => spec.containers[0]?.image)).toEqual(['good']);
 });
 
-test('a service that cannot start fails the stack, and nobody who needs it is started', async () => {
+test('a service that cannot start fails the stack, and its dependents are not started', async () => {
   using _nodes = nodes('broken', () => 'crashing');
   const { code, out } = await deployed(
     'broken',
@@ -155,9 +155,9 @@ test('a service that cannot start fails the stack, and nobody who needs it is st
   expect(out).toContain('✗ web: not started: db failed');
 });
 
-test('a service that nobody said to start again is done when it ends well', async () => {
+test('a service without a restart policy is done when it exits successfully', async () => {
   using _nodes = nodes('once', ({ metadata }) =>
-    metadata.annotations?.['restart.berth.dev/setup'] === 'OnFailure' ? 'over' : 'well',
+    metadata.annotations?.['restart.berth.dev/setup'] === 'OnFailure' ? 'exited' : 'healthy',
   );
   const { code, out } = await deployed('once', `services: {setup: {image: a}, web: {image: b, ${check}}}`);
   expect(code).toBe(0);
@@ -165,16 +165,16 @@ test('a service that nobody said to start again is done when it ends well', asyn
   expect(out).toContain('✓ web: 1/1 ready');
 });
 
-test('without nodes the time is over', async () => {
-  const { code, err } = await deployed('late', 'services: {web: {image: a}}', { timeoutSeconds: 1 });
+test('without nodes, the deploy times out', async () => {
+  const { code, err } = await deployed('timedOut', 'services: {web: {image: a}}', { timeoutSeconds: 1 });
   expect([code, err.at(-1)]).toEqual([
     4,
     'berth: not ready within 1 s; it goes on by itself, see `berth stack ps late`',
   ]);
 });
 
-test('who is late tells what its health check said', async () => {
-  const complain = ({ metadata: { name = '', namespace = '' } }: Pod): 'unwell' => {
+test('on timeout, the last health check failure is printed', async () => {
+  const complain = ({ metadata: { name = '', namespace = '' } }: Pod): 'unhealthy' => {
     const involvedObject = { apiVersion: 'v1', kind: 'Pod', name, namespace };
     const event = {
       reason: 'Unhealthy',
@@ -184,10 +184,10 @@ test('who is late tells what its health check said', async () => {
     };
     const body = { metadata: { name: 'complaint' }, ...event };
     void cluster.client.json({ method: 'POST', path: `/api/v1/namespaces/${namespace}/events`, body }).catch(() => 0);
-    return 'unwell';
+    return 'unhealthy';
   };
-  using _nodes = nodes('unwell', complain);
-  // The time is over when the pod runs and has complained, not before.
+  using _nodes = nodes('unhealthy', complain);
+  // The timeout expires only after the pod is running and its probe has failed.
   let nowMs = 0;
   const listed = (plural: string) => cluster.client.text({ path: `/api/v1/namespaces/unwell/${plural}` });
   const sleep = async (delayMs: number): Promise<void> => {
@@ -197,12 +197,12 @@ test('who is late tells what its health check said', async () => {
   };
   const clock = { ...realWorld.clock, monotonicMs: () => nowMs };
   const world = { ...realWorld, clock, timers: { ...realWorld.timers, sleep } };
-  const { code, err } = await deployed('unwell', `services: {web: {image: a, ${check}}}`, {}, world);
+  const { code, err } = await deployed('unhealthy', `services: {web: {image: a, ${check}}}`, {}, world);
   expect(code).toBe(4);
   expect(err).toContain('web | Startup probe failed: no database');
 });
 
-test('a server that goes away for a while ends no deployment and no removal', async () => {
+test('a temporary server outage does not abort a deploy or a removal', async () => {
   await using door = await openDoor(new URL(cluster.client.server));
   const project = await read('patient', `services: {web: {image: a, ${check}}}`);
   if (project === undefined) throw new Error('refused');
@@ -213,7 +213,7 @@ test('a server that goes away for a while ends no deployment and no removal', as
   await door.shut();
   await said('… the cluster: ');
   await door.open();
-  using _nodes = nodes('patient', () => 'well');
+  using _nodes = nodes('patient', () => 'healthy');
   expect(await code).toBe(0);
   expect(terminal.take().out).toContain('✓ web: 1/1 ready');
   await door.shut();
@@ -223,7 +223,7 @@ test('a server that goes away for a while ends no deployment and no removal', as
 });
 
 test('a dry run changes nothing', async () => {
-  const { code, out } = await deployed('late', 'services: {web: {image: b}, other: {image: c}}', { dryRun: true });
+  const { code, out } = await deployed('timedOut', 'services: {web: {image: b}, other: {image: c}}', { dryRun: true });
   expect(code).toBe(0);
   expect(out).toEqual([
     'service/web unchanged (dry run)',
@@ -231,12 +231,12 @@ test('a dry run changes nothing', async () => {
     'deployment.apps/web configured (dry run)',
     'deployment.apps/other created (dry run)',
   ]);
-  expect((await deployed('late', 'services: {web: {image: a}}', { dryRun: true })).out).toContain(
+  expect((await deployed('timedOut', 'services: {web: {image: a}}', { dryRun: true })).out).toContain(
     'deployment.apps/web unchanged (dry run)',
   );
 });
 
-test('what is external must be there, and the way to make it is told', async () => {
+test('external objects must exist, and the error shows how to create them', async () => {
   const file = 'services: {web: {image: a, secrets: [db_key]}}\nsecrets: {db_key: {external: true}}';
   const { code, err } = await deployed('outside', file, { wait: false });
   expect(code).toBe(1);
@@ -245,7 +245,7 @@ test('what is external must be there, and the way to make it is told', async () 
   ]);
 });
 
-test('what others have made under the same name is not touched', async () => {
+test('an object with the same name that does not belong to the stack is not changed', async () => {
   const metadata = { name: 'web', namespace: 'default' };
   const spec = { ports: [{ port: 80 }] };
   await cluster.client.json({
@@ -260,7 +260,7 @@ test('what others have made under the same name is not touched', async () => {
   );
 });
 
-test('a stack goes with its namespace, and a second time there is none', async () => {
+test('removing a stack deletes its namespace, and a second removal finds no stack', async () => {
   expect(await removeStack(placeOf('shop'), { volumes: false })).toBe(0);
   expect(terminal.take().out).toContain('namespace/shop deleted');
   await expect(removeStack(placeOf('none'), { volumes: false })).rejects.toThrow('there is no stack none');
@@ -283,14 +283,14 @@ test.each([
   },
 );
 
-test('a refused file is told with its places, and a file can be converted without a cluster', async () => {
+test('an invalid file is reported with positions, and a file can be converted without a cluster', async () => {
   expect((await deployed('wrong', 'services: {web: {imag: a}}')).code).toBe('refused');
   const good = await cluster.file('good.yaml', 'services: {web: {image: a}}');
   expect(await convertStack('good', { composeFile: [good] }, terminal)).toBe(0);
   expect(terminal.take().out.filter((line) => line.startsWith('kind:'))).toEqual(['kind: Service', 'kind: Deployment']);
 });
 
-test('what keeps a container from starting is told in the words of the engine', async () => {
+test("a container start failure is reported with the engine's message", async () => {
   const terminated = { exitCode: 128, reason: 'StartError', message: 'exec: "serve": not found' };
   const container = { name: 'web', image: 'a', imageID: 'a', ready: false, restartCount: 1, state: { terminated } };
   const workload = { apiVersion: 'apps/v1', kind: 'Deployment', metadata: {}, spec: { template: {} } } as const;
@@ -299,7 +299,7 @@ test('what keeps a container from starting is told in the words of the engine', 
   expect(state.note).toBe('0/1 ready: web cannot be started: exec: "serve": not found, 2 times');
 });
 
-/** Of a Deployment in its second generation. */
+/** A Deployment in its second generation. */
 function stateOfWeb(replicas: number, status: object, ...containerStatuses: readonly object[]) {
   const workload = {
     kind: 'Deployment',
@@ -319,32 +319,32 @@ test.each([
     'a service is not ready while the copy that serves may be an old one',
     1,
     { ...oneReady, replicas: 2 },
-    'on its way',
+    'progressing',
   ],
   ['a service that wants no copy is ready without one', 0, {}, 'ready'],
   ['a service that makes no progress has failed', 1, stuck, 'failed'],
-  ['but not when that was said of the update before', 1, { ...stuck, observedGeneration: 1 }, 'on its way'],
+  ['but not when that was said of the update before', 1, { ...stuck, observedGeneration: 1 }, 'progressing'],
 ])('%s', (_, replicas, status, phase) => {
   expect(stateOfWeb(replicas, status).phase).toBe(phase);
 });
 
 test.each([
-  [3, false, 'on its way'],
+  [3, false, 'progressing'],
   [4, false, 'failed'],
-  [4, true, 'on its way'],
-])('with a copy that was restarted %i times (ready: %s) a service is %s', (restartCount, ready, phase) => {
+  [4, true, 'progressing'],
+])('with a replica that was restarted %i times (ready: %s) a service is %s', (restartCount, ready, phase) => {
   const web = { name: 'web', ready, restartCount, lastState: { terminated: { exitCode: 1 } } };
   expect(stateOfWeb(2, oneReady, web).phase).toBe(phase);
 });
 
-test('a service is done when all its containers have ended well, not the first', () => {
+test('a service is done only when all its containers have exited successfully', () => {
   const ended = { ready: true, state: { terminated: { exitCode: 0 } } };
   const running = { ready: true, state: { running: {} } };
   expect(stateOfWeb(1, oneReady, ended, running)).toMatchObject({ isCompleted: false, note: '1/1 ready' });
   expect(stateOfWeb(1, oneReady, ended, ended)).toMatchObject({ isCompleted: true, note: 'done' });
 });
 
-test('names of stacks are those of namespaces', () => {
+test('stack names must be valid namespace names', () => {
   expect(() => checkStackName('My_Shop')).toThrow(
     'a stack is called by small letters, digits and hyphens, e.g. my-shop; got "My_Shop"',
   );

@@ -6,7 +6,7 @@ import { streamCommands } from '../src/commands/stream-commands.ts';
 
 const stop = new Error('asked');
 
-/** What `berth ARGS` asks the server to run, or the sentence with which it ends. */
+/** The command that `berth ARGS` asks the server to run, or its error message. */
 async function asked(args: readonly string[], phase = 'Running'): Promise<unknown> {
   const queries: WebSocketRequest['query'][] = [];
   const pod = { metadata: {}, spec: { containers: [{ name: 'first' }] }, status: { phase } };
@@ -43,7 +43,7 @@ test.each([
     ['exec', 'web', 'sh', '-c', 'exit 7'],
     ['sh', '-c', 'exit 7'],
   ],
-])('berth %j takes nothing from the command', async (args, command) => {
+])("berth %j passes the command's flags through", async (args, command) => {
   expect(await asked(args)).toMatchObject({ container: 'first', command });
 });
 
@@ -51,10 +51,10 @@ test.each([
   [['exec', 'web', '--colour', '--', 'ls'], 'unknown option --colour: the command begins behind "--"'],
   [['exec', 'web', '-c', 'other'], 'which command? It begins behind "--"'],
   [['cp', '/nowhere', 'web:/tmp'], 'there is no file or folder /nowhere here'],
-])('berth %j ends with a sentence', async (args, sentence) => {
+])('berth %j fails with a message', async (args, sentence) => {
   expect(await asked(args)).toBe(sentence);
 });
 
-test('a port of a pod that does not run is not forwarded', async () => {
+test('port-forward fails for a pod that is not running', async () => {
   expect(await asked(['port-forward', 'web', ':80'], 'Pending')).toBe('pod web does not run: it is Pending');
 });

@@ -1,6 +1,6 @@
 #!/bin/bash
-# Does for tests what systemctl does with the units of berth: keeps the program of ExecStart running, with the flags of its file.
-# UNIT_FOLDER is where the units lie, UNIT_STATE a folder for what runs.
+# A fake systemctl for tests: keeps the ExecStart program of a Berth unit running, with the flags from its file.
+# UNIT_FOLDER is the directory of the units, and UNIT_STATE a directory for runtime state.
 set -eu
 verb=$1
 shift
@@ -45,5 +45,5 @@ case $verb in
     disown
     ;;
   disable) [ -z "$now" ] || stop ;;
-  *) echo "the stand-in does not know: $verb" >&2 && exit 1 ;;
+  *) echo "unsupported by the fake systemctl: $verb" >&2 && exit 1 ;;
 esac

@@ -29,7 +29,7 @@ test('columns align, three spaces apart, colours not counted, no spaces at the e
   ).toEqual(['NAME          STATE   NOTE', 'a             \u001b[32mready\u001b[39m', 'longer-name   x       y']);
 });
 
-test('of a difference only what goes is red, and only what comes green', () => {
+test('in a diff, only removed lines are red and only added lines are green', () => {
   const { terminal, text } = screen({ isTTY: true });
   const side = (replicas: number) => ({ label: 'then', object: { metadata: { name: 'web' }, spec: { replicas } } });
   printDiff(terminal, objectDiff('deployment/web', side(3), side(5)));
@@ -45,7 +45,7 @@ test('a later row keeps the widths of its table', () => {
   expect(formatRow(['longer', '1s'], widths)).toBe('longer   1s');
 });
 
-test('on a terminal running steps stand in one line that changes; the end of each is a line', async () => {
+test('on a terminal, running steps share one status line and each finished step gets its own line', async () => {
   const { terminal, text } = screen({ isTTY: true, env: { NO_COLOR: '1' } });
   const steps = terminalSteps(terminal, { monotonicMs: () => 0, wallMs: () => 0 });
   const first = Promise.withResolvers<void>();
@@ -58,7 +58,7 @@ test('on a terminal running steps stand in one line that changes; the end of eac
   expect(text()).toBe('\r\u001b[2K✓ one 0.0 s\n');
 });
 
-test('elsewhere only ended steps are printed, without colours and control characters', async () => {
+test('without a terminal, only finished steps are printed, without colours or control characters', async () => {
   const { terminal, text } = screen({ isTTY: false });
   const steps = terminalSteps(terminal, { monotonicMs: () => 0, wallMs: () => 0 });
   await steps.run('one', async (progress) => progress('4 of 4'));
@@ -66,20 +66,20 @@ test('elsewhere only ended steps are printed, without colours and control charac
   expect(text()).toBe('✓ one 4 of 4 0.0 s\n✗ two 0.0 s\n');
 });
 
-test('a status line is cut to the width of the terminal, since a wrapped one could not be taken back', () => {
+test('a status line is cut to the terminal width, because a wrapped line cannot be erased', () => {
   const { terminal, text } = screen({ isTTY: true, columns: 10, env: { NO_COLOR: '1' } });
   terminal.status('0123456789abcdef');
   expect(text()).toBe('01234567…');
 });
 
-test('colours only on a terminal, and not against the will of the user', () => {
+test('colours are used only on a terminal and without NO_COLOR', () => {
   expect(screen({ isTTY: true }).terminal.style('red', 'x')).toBe('\u001b[31mx\u001b[39m');
   expect(screen({ isTTY: true, env: { NO_COLOR: '1' } }).terminal.style('red', 'x')).toBe('x');
   expect(screen({ isTTY: false }).terminal.style('red', 'x')).toBe('x');
   expect(screen({ isTTY: true, env: { TERM: 'dumb' } }).terminal.isInteractive).toBe(false);
 });
 
-test('an outline: fields, lists by name, long texts with their lines, nothing for nothing', () => {
+test('an outline shows fields, named list items and multi-line text, and omits empty values', () => {
   const value = {
     containers: [{ name: 'web', args: ['a', 'b'], ports: [{ containerPort: 80 }] }],
     script: 'line 1\nline 2\n',
@@ -105,7 +105,7 @@ test('an outline: fields, lists by name, long texts with their lines, nothing fo
 
 const clearing = 'well\u001b[2J\u001b[31m\r\u0007\u009b2Jdone';
 
-test('control characters of others never reach the terminal, whichever way a text takes', () => {
+test('untrusted control characters never reach the terminal through any output method', () => {
   const { terminal, text } = screen({ isTTY: true });
   terminal.line(clearing);
   terminal.line(terminal.style('green', clearing));
@@ -121,11 +121,11 @@ test('a message of several lines takes one row', () => {
   expect(cellText('Started\nAll is well')).toBe('Started...');
 });
 
-test('things side by side have a line each that changes in place', () => {
+test('concurrent tasks each have a line that is updated in place', () => {
   const { terminal, text } = screen({ isTTY: true, columns: 20, env: { NO_COLOR: '1' } });
   const board = terminalBoard(terminal);
   board.show([
-    { name: 'db', note: 'starts', mark: 'going' },
+    { name: 'db', note: 'starts', mark: 'running' },
     { name: 'cache', note: 'ready', mark: 'done' },
   ]);
   expect(text()).toBe('… db     starts\n✓ cache  ready');
@@ -135,10 +135,10 @@ test('things side by side have a line each that changes in place', () => {
   expect(text()).toBe('\r\u001b[2K✓ db  has been ready for long\n');
 });
 
-test('elsewhere each change is a line of its own', () => {
+test('without a terminal, each change is printed on its own line', () => {
   const { terminal, text } = screen({ isTTY: false });
   const board = terminalBoard(terminal);
-  for (const note of ['starts', 'starts', 'ready']) board.show([{ name: 'db', note, mark: 'going' }]);
+  for (const note of ['starts', 'starts', 'ready']) board.show([{ name: 'db', note, mark: 'running' }]);
   board.end();
   expect(text()).toBe('… db: starts\n… db: ready\n');
 });

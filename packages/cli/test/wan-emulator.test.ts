@@ -9,7 +9,7 @@ const sites = [
 ];
 const delays: WanDelays = { sites, links: [{ from: 1, to: 2, latencyMs: 40 }] };
 
-/** The head of an IPv4 packet, with a byte behind it to tell packets apart. */
+/** An IPv4 header followed by one byte that identifies the packet. */
 function packet(from: string, to: string, mark: number): Buffer {
   const bytes = Buffer.alloc(21);
   bytes[0] = 0x45;
@@ -57,12 +57,12 @@ afterEach(async () => {
 
 const send = (bytes: Buffer): void => kernel.send(bytes, emulator.port, '127.0.0.1');
 
-/** Until the kernel has got so many packets back. */
+/** Waits until the kernel has received this many packets. */
 async function until(count: number): Promise<void> {
   while (marks.length < count) await arrived.promise;
 }
 
-test('a packet between data centers is held for the time of its way, in both directions, pods included', async () => {
+test('a packet between data centers is delayed by the link latency in both directions, including pod traffic', async () => {
   send(packet('10.89.1.101', '10.89.2.101', 1));
   send(packet('10.89.2.101', '10.244.0.7', 2));
   send(packet('10.89.1.101', '10.89.1.102', 3));
@@ -75,7 +75,7 @@ test('a packet between data centers is held for the time of its way, in both dir
   expect(marks).toEqual([3, 1, 2]);
 });
 
-test('a timer that fires early lets nothing out early', async () => {
+test('a timer that fires early does not release a packet early', async () => {
   send(packet('10.89.1.101', '10.89.2.101', 1));
   send(packet('10.89.1.101', '10.89.1.102', 2));
   await until(1);
@@ -88,7 +88,7 @@ test('a timer that fires early lets nothing out early', async () => {
   expect(marks).toEqual([2, 1]);
 });
 
-test('what is no IPv4 passes at once, and so does everything once the link is healed', async () => {
+test('non-IPv4 packets pass immediately, and so do all packets once the link is healed', async () => {
   send(Buffer.from([0x60, ...new Array<number>(19).fill(0), 9]));
   await until(1);
   emulator.replace({ sites, links: [] });

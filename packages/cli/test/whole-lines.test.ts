@@ -15,6 +15,6 @@ test('several logs share an output line by line, however their bytes arrive', as
   expect(await pieces(['no end'])).toEqual(['no end']);
 });
 
-test('every line stands behind its label, an empty one too', async () => {
+test('every line is prefixed with its label, including empty lines', async () => {
   expect((await pieces(['a\n\nb', 'c'], '[pod/web/c] ')).join('')).toBe('[pod/web/c] a\n[pod/web/c] \n[pod/web/c] bc');
 });

@@ -3,15 +3,15 @@ import { dirname, join } from 'node:path';
 import { build } from 'vite';
 import { builtFolder, sourceFolder, sourcesHash, stampName } from './built-page.ts';
 
-// Builds what browsers load. Run by itself: by a checkout's server when somebody opens the dashboard, and when a package or an image is made.
-// Whatever its caller runs as: React has a second, larger form for whoever develops with it.
+// Builds the browser bundle. It runs as a separate program: on the first dashboard request in a checkout, and when a
+// package or image is built. Always use React's smaller production build, whatever the caller's NODE_ENV is.
 process.env['NODE_ENV'] = 'production';
-/** Of what others made and the page carries. */
+/** The licences of the third-party code and fonts in the bundle. */
 const licencesName = 'licences.md';
 
 const stamp = await sourcesHash();
 await mkdir(dirname(builtFolder), { recursive: true });
-// Several servers may build at once: whoever is ready puts a whole folder in place.
+// Several servers may build at once, so each builds in a temporary directory and renames it into place.
 const fresh = await mkdtemp(join(dirname(builtFolder), 'page-'));
 await build({
   root: sourceFolder,
@@ -26,7 +26,7 @@ await build({
     modulePreload: false,
     reportCompressedSize: false,
     license: { fileName: licencesName },
-    // Of the vocabulary of Kubernetes the page needs a few functions: what it does not name is left out.
+    // The page needs only a few functions of the API package, so tree-shake the rest.
     rolldownOptions: { treeshake: { moduleSideEffects: (id) => !id.includes('/packages/api/') } },
   },
 });
@@ -42,6 +42,6 @@ await writeFile(join(fresh, stampName), stamp);
 await rm(builtFolder, { recursive: true, force: true });
 await rename(fresh, builtFolder).catch(async (error: NodeJS.ErrnoException) => {
   await rm(fresh, { recursive: true, force: true });
-  // Another one was quicker.
+  // Another process finished first.
   if (error.code !== 'ENOTEMPTY' && error.code !== 'EEXIST') throw error;
 });

@@ -7,21 +7,21 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
 const folder = fileURLToPath(new URL('..', import.meta.url));
-/** What browsers load. An installed package and an image carry it, a checkout makes it when it is first asked for. */
+/** The browser bundle. Installed packages and images include it; a checkout builds it on the first request. */
 export const builtFolder: string = join(folder, 'lib/page');
 export const sourceFolder: string = join(folder, 'src/page');
-/** Beside the built files: of which sources they are. */
+/** The file in the bundle that holds the hash of its sources. */
 export const stampName = 'sources.sha256';
 
 const buildMsMax = 120_000;
 
-/** The folder with the built page, built anew if its sources have changed since. */
+/** Returns the directory of the bundle, rebuilding it if the sources have changed. */
 export async function builtPage(): Promise<string> {
   const program = fileURLToPath(new URL('build-page.ts', import.meta.url));
   if (!existsSync(sourceFolder) || !existsSync(program)) return builtFolder;
   const stamp = await readFile(join(builtFolder, stampName), 'utf8').catch(() => '');
   if (stamp === (await sourcesHash())) return builtFolder;
-  // In a process of its own: a server has others to answer meanwhile.
+  // Build in a separate process, so that the server keeps serving requests.
   await promisify(execFile)(process.execPath, [program], { timeout: buildMsMax });
   return builtFolder;
 }

@@ -7,9 +7,9 @@ import { builtPage } from './built-page.ts';
 export interface PageFile {
   readonly contentType: string;
   readonly bytes: Buffer;
-  /** The same with gzip. */
+  /** The gzip-compressed bytes. */
   readonly zipped: Buffer;
-  /** Its name changes with what is in it. */
+  /** Whether the file name contains a content hash. */
   readonly isNamedByContent: boolean;
 }
 
@@ -22,11 +22,11 @@ const contentTypes: Readonly<Record<string, string>> = {
   '.woff2': 'font/woff2',
 };
 
-/** The dashboard as browsers load it: few and small files, kept in memory from the first request on. */
+/** The dashboard's static files. They are few and small, so they are cached in memory on the first request. */
 export class PageFiles {
   #files: Promise<ReadonlyMap<string, PageFile>> | undefined;
 
-  /** `name` as in the address, without a slash before it. Rejects when a checkout cannot build the page. */
+  /** `name` is the URL path without a leading slash. Throws if a checkout cannot build the page. */
   async find(name: string): Promise<PageFile | undefined> {
     this.#files ??= readPage().catch((error: unknown) => {
       this.#files = undefined;

@@ -32,7 +32,7 @@ function service(name: string, labels: Readonly<Record<string, string>> | undefi
   return { apiVersion: 'v1', kind: 'Service', metadata: metadata(name), spec } as Stored<Service>;
 }
 
-test('pods belong to what somebody asked for, however many loops lie between', () => {
+test('pods belong to their top-level owner, however many controllers are in between', () => {
   const pods = [pod('web-1-b', { owner: set }), pod('web-1-a', { owner: set }), pod('alone')];
   const found = applicationsOf({ ...none, deployments: [web], replicasets: [set], pods }, []);
   expect(found.map(({ copies, name, word }) => [word, name, copies.map((copy) => copy.name)])).toEqual([
@@ -41,13 +41,13 @@ test('pods belong to what somebody asked for, however many loops lie between', (
   ]);
 });
 
-test('a service reaches an application when it selects its pods; one that selects nothing reaches none', () => {
+test('a Service belongs to an application if it selects its pods; one without a selector belongs to none', () => {
   const services = [service('front', { app: 'web' }), service('other', { app: 'shop' }), service('by-hand', undefined)];
   const [found] = applicationsOf({ ...none, deployments: [web] }, services);
   expect(found?.services.map(({ metadata: { name } }) => name)).toEqual(['front']);
 });
 
-test('an application is as well as its worst copy, and on its way while copies are missing', () => {
+test('an application has the health of its worst replica, and is progressing while replicas are missing', () => {
   const health = (pods: Makers['pods']) =>
     applicationsOf({ ...none, deployments: [web], replicasets: [set], pods }, [])[0]?.health;
   const good = () => pod('good', { owner: set });
@@ -57,7 +57,7 @@ test('an application is as well as its worst copy, and on its way while copies a
   expect(health([good(), pod('bad', { owner: set, waits: { reason: 'CrashLoopBackOff', message: '' } })])).toBe('bad');
 });
 
-test('what has done its work is done, not ready', () => {
+test('a completed workload is shown as done, not ready', () => {
   const ready = { pod: pod('a'), name: 'a', word: 'Completed', health: 'ended', isReady: true } as const;
   expect(readyText({ copies: [ready], wanted: 1 })).toBe('done');
   expect(readyText({ copies: [{ ...ready, health: 'good' }, ready], wanted: 2 })).toBe('2 of 2 ready');

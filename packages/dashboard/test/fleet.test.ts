@@ -41,7 +41,7 @@ function pod(name: string, nodeName: string | undefined, cpu: string, phase = 'R
   } as Stored<Pod>;
 }
 
-test('nodes stand in the racks and zones that their labels name, numbers in names in their order', () => {
+test('nodes are grouped by their rack and zone labels, in natural order', () => {
   const place = (zone: string, rack: string) => ({ 'topology.kubernetes.io/zone': zone, 'berth.dev/rack': rack });
   const nodes = [node('n10', place('b', '1')), node('n9', place('b', '1')), node('n1', place('a', '2')), node('alone')];
   const { sites } = fleetOf(nodes, []);
@@ -54,7 +54,7 @@ test('nodes stand in the racks and zones that their labels name, numbers in name
   ]);
 });
 
-test('a node is as full as its pods ask for; those that have ended ask for nothing', () => {
+test("a node's utilization is the sum of its pods' requests, excluding terminated pods", () => {
   const pods = [
     pod('a', 'n1', '1'),
     pod('b', 'n1', '500m'),
@@ -68,7 +68,7 @@ test('a node is as full as its pods ask for; those that have ended ask for nothi
   expect(podHealth).toEqual({ good: 2, ended: 1, waiting: 1, bad: 0, unknown: 0 });
 });
 
-test('glances show the same fleet as whole objects', () => {
+test('summaries produce the same fleet as whole objects', () => {
   const labels = {
     'topology.kubernetes.io/region': 'north',
     'topology.kubernetes.io/zone': 'a',
@@ -82,7 +82,7 @@ test('glances show the same fleet as whole objects', () => {
   expect(fleetOf(glances('Node', nodes), glances('Pod', pods))).toEqual(fleetOf(nodes, pods));
 });
 
-test('a node that nobody hears of is unknown, not bad', () => {
+test('a node without heartbeats is unknown, not failing', () => {
   const { nodes } = fleetOf([node('n1', {}, 'Unknown'), node('n2', {}, 'False')], []);
   expect(nodes.map(({ health, word }) => [health, word])).toEqual([
     ['unknown', 'Unknown'],

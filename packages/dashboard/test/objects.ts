@@ -32,7 +32,7 @@ export function template(image: string, labels: Readonly<Record<string, string>>
 interface PodState extends Meta {
   readonly image?: string;
   readonly node?: string;
-  /** Why its container waits; absent: it runs and is ready. */
+  /** Why its container is waiting; if absent, it is running and ready. */
   readonly waits?: { readonly reason: string; readonly message: string };
 }
 
@@ -52,7 +52,7 @@ export function pod(name: string, { image = 'web:1', node = 'n1', waits, ...meta
   };
 }
 
-/** A pod that no node takes. */
+/** An unschedulable pod. */
 export function unplaced(name: string, message: string, meta: Meta = {}): Stored<Pod> {
   const condition = { type: 'PodScheduled', status: 'False', reason: 'Unschedulable', message } as const;
   return {

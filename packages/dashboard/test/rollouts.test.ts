@@ -36,7 +36,7 @@ function rollout(
   return found;
 }
 
-test('a rollout shows old and new copies, what changed, and what it waits for', () => {
+test('a rollout shows old and new replicas, what changed, and what it waits for', () => {
   const web = deployment({ replicas: 4, updatedReplicas: 2, availableReplicas: 3 });
   const [old, fresh] = [set(web, 1, 'web:1'), set(web, 2, 'web:2')];
   const waits = { reason: 'ImagePullBackOff', message: 'no such image' };
@@ -61,7 +61,7 @@ test('a rollout shows old and new copies, what changed, and what it waits for', 
   ]);
 });
 
-test('what no node takes is told in the words of the scheduler', () => {
+test("an unschedulable replica is reported with the scheduler's message", () => {
   const web = deployment({ replicas: 3, updatedReplicas: 3, availableReplicas: 0 });
   const only = set(web, 1, 'web:2');
   const message = '0/4 nodes are available: 4 Insufficient cpu.';
@@ -69,13 +69,13 @@ test('what no node takes is told in the words of the scheduler', () => {
   expect(rollout(web, [only], pods).waitsFor).toEqual([`3 new copies not ready: ${message}`]);
 });
 
-test('what the control loop says itself comes first', () => {
+test("the controller's own message comes first", () => {
   const message = 'for 1 new copy to be made, since 10:00; if not by 10:10, it goes back';
   const web = deployment({ conditions: [{ type: 'Waiting', status: 'True', reason: 'CopiesStarting', message }] });
   expect(rollout(web, [set(web, 1, 'web:2')], []).waitsFor[0]).toBe(`It waits ${message}.`);
 });
 
-test('the way back is the template as the Deployment had it', () => {
+test('the rollback patch has the template as the Deployment had it', () => {
   const web = deployment({ replicas: 3, updatedReplicas: 3, availableReplicas: 3 });
   const { earlier, state } = rollout(web, [set(web, 1, 'web:1'), set(web, 2, 'web:2')], []);
   expect(state).toBe('done');

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { parseRoute, printRoute } from '../src/page/model/route.ts';
 
-test('what is chosen stands in the address and is found there again, whatever its name', () => {
+test('the selection survives a round trip through the URL, whatever its name', () => {
   const route = { view: 'why', chosen: ['shop', 'a/b?c&d=e %'], namespace: 'shop', at: '12@34' } as const;
   expect(parseRoute(printRoute(route))).toEqual(route);
 });

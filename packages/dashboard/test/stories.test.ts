@@ -17,7 +17,7 @@ function change(revision: number, name: string, follows?: number): ToldChange {
 
 const namesOf = (changes: readonly ToldChange[]) => changes.map(({ object }) => object.name);
 
-test('a story begins with a wish, and tells in order what followed', () => {
+test("a group starts with a user's change and lists its effects in order", () => {
   const wish = { ...change(2, 'deployment'), by: { kind: 'user', name: 'jane' } };
   const report = { ...change(6, 'pod-1'), by: { kind: 'node', name: 'n1' } };
   const changes = [report, change(5, 'pod-2', 3), change(4, 'pod-1', 3), change(3, 'set', 2), wish];
@@ -27,7 +27,7 @@ test('a story begins with a wish, and tells in order what followed', () => {
   ]);
 });
 
-test('what is said of an object much later is news of its own', () => {
+test('a much later change to the same object starts a new group', () => {
   const lost = {
     ...change(9, 'node'),
     time: '2026-05-02T11:00:00Z',
@@ -36,6 +36,6 @@ test('what is said of an object much later is news of its own', () => {
   expect(storiesOf([lost, change(4, 'node')])).toHaveLength(2);
 });
 
-test('a change whose cause is not on the page yet stands for itself', () => {
+test('a change whose cause is not loaded yet forms its own group', () => {
   expect(namesOf(storiesOf([change(5, 'b', 1), change(4, 'a')]).map((story) => story.change))).toEqual(['b', 'a']);
 });

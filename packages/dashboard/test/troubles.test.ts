@@ -4,7 +4,7 @@ import { troubleOf } from '../src/page/model/pod-trouble.ts';
 import { pastProblems, problemTarget } from '../src/page/model/problems.ts';
 import { pod, unplaced } from './objects.ts';
 
-test('at a past moment, pods of one controller with the same problem are one entry that leads to the first pod', () => {
+test('at a past time, pods of one controller with the same problem are one entry that leads to the first pod', () => {
   const owner = pod('maker');
   const message = '0/2 nodes are available: 2 Insufficient memory.';
   const pods = [unplaced('b', message, { owner }), unplaced('a', message, { owner }), pod('healthy')];
@@ -15,7 +15,7 @@ test('at a past moment, pods of one controller with the same problem are one ent
   expect(problems.map(problemTarget)).toEqual([{ view: 'why', chosen: ['shop', 'b'] }]);
 });
 
-test('a container that ends again and again is told by its end', () => {
+test('a crash-looping container is described by its last termination', () => {
   const message = 'back-off 20s restarting failed container=main pod=web_shop(uid-1)';
   const crashing = pod('web', { waits: { reason: 'CrashLoopBackOff', message } });
   const containerStatuses = (crashing.status?.containerStatuses ?? []).map((each) => ({
@@ -27,7 +27,7 @@ test('a container that ends again and again is told by its end', () => {
   );
 });
 
-test('nodes of which every rule says the same are one row, the nearest misses first', () => {
+test('nodes with the same rule results share one row, with the fewest rejections first', () => {
   const cpu = { rule: 'NodeResourcesFit', reasons: ['Insufficient cpu'] };
   const taint = { rule: 'TaintToleration', reasons: ['node had untolerated taint'] };
   const { groups, rules } = verdictTable([

@@ -9,9 +9,9 @@ import {
   type TLSSocket,
 } from 'node:tls';
 
-/** PEM texts. */
+/** All values are PEM. */
 export interface TrustSettings {
-  /** The certificates to trust. Absent: the authorities of the operating system and of Node.js. */
+  /** The certificates to trust. If absent, the CAs of the operating system and of Node.js are used. */
   readonly ca?: string | undefined;
   /** The client certificate and its key. */
   readonly cert?: string | undefined;
@@ -23,7 +23,7 @@ export interface TrustSettings {
  * server's own. OpenSSL alone accepts only chains that end in a self-signed certificate.
  */
 export class CertificateTrust {
-  /** For libraries that connect by themselves. They miss the case of an authority that has the same subject as its server. */
+  /** For libraries that open their own connections. They cannot verify a server whose CA has the same subject. */
   readonly secureContext: SecureContext;
   readonly #bundle: readonly X509Certificate[] | undefined;
 
@@ -88,8 +88,9 @@ function certificatesIn(bundle: string): readonly X509Certificate[] {
 }
 
 /**
- * Knative's webhook library gives the authority and the server the same subject. OpenSSL takes such a server certificate for a self-signed one and does
- * not look for its issuer. Name constraints are not evaluated here, so an authority that has them does not count.
+ * Knative's webhook library gives the CA and the server the same subject. OpenSSL treats such a server certificate as
+ * self-signed and does not look for its issuer. Name constraints are not evaluated here, so a CA that has them is not
+ * accepted.
  */
 function isIssuedByNamesake(shown: X509Certificate, authority: X509Certificate): boolean {
   return (

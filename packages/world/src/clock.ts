@@ -1,7 +1,7 @@
-/** Time enters the program here and nowhere else. */
+/** The program's only source of time. */
 export interface Clock {
-  /** Milliseconds that never go back; only differences mean something. */
+  /** Monotonic milliseconds. Only differences are meaningful. */
   monotonicMs(): number;
-  /** Milliseconds since the Unix epoch. May jump; travels as data only, never decides a timeout. */
+  /** Milliseconds since the Unix epoch. May jump, so use it for timestamps and never for timeouts. */
   wallMs(): number;
 }

@@ -1,8 +1,8 @@
 import type { Timers } from './timers.ts';
 
-/** Timers that tell which of them are still to run: whoever closes must leave none. */
+/** Timers that track which of them are pending, to detect leaks at shutdown. */
 export interface CountedTimers extends Timers {
-  /** Where each was started: the line of the caller. */
+  /** The call site that started each pending timer. */
   readonly open: readonly string[];
 }
 

@@ -1,4 +1,4 @@
-/** Randomness enters the program here and nowhere else. */
+/** The program's only source of randomness. */
 export interface Random {
   /** `count` unpredictable bytes (predictable under a seed in the simulation). */
   bytes(count: number): Uint8Array;

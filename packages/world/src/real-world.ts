@@ -6,7 +6,7 @@ import type { World } from './world.ts';
 /** The longest delay that Node.js supports, about 24.8 days. A longer one would fire after 1 ms. */
 export const timerMsMax: number = 2 ** 31 - 1;
 
-/** The world of this process: its clock, its event loop, the kernel's random numbers. */
+/** The production implementation: the system clock, the event loop and the kernel's random numbers. */
 export const realWorld: World = {
   clock: {
     monotonicMs: () => performance.now(),

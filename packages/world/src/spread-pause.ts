@@ -1,6 +1,6 @@
 import type { Random } from './random.ts';
 
-/** At least `leastMs`, at most twice as long: those who failed together do not come back together. */
+/** A delay between `leastMs` and twice that, so that clients that failed together do not retry together. */
 export function spreadPauseMs(random: Random, leastMs: number): number {
   return leastMs + random.integer(Math.ceil(leastMs));
 }

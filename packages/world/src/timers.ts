@@ -1,4 +1,4 @@
-/** One-shot and repeated timers. Whoever starts one keeps the handle and disposes of it. */
+/** One-shot and repeating timers. The caller must keep the handle and dispose of it. */
 export interface Timers {
   /** Calls `run` once, not before `delayMs` have passed. */
   after(delayMs: number, run: () => void): Disposable;

@@ -7,7 +7,10 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 
 const source = fileURLToPath(new URL('../src/compiled-code.ts', import.meta.url));
 
-/** Is killed from outside, since Node makes an orderly end of a SIGKILL to itself, after the timers of its first moment have fired. */
+/**
+ * The program is killed externally after its first timers have fired, because Node shuts down cleanly on a SIGKILL to
+ * itself.
+ */
 const program = (use: string): string => `
   const { keepCompiledCode } = await import(process.argv[1]);
   ${use};
@@ -30,15 +33,15 @@ function kept(use: string, cache = join(folder, 'cache')): number {
     : 0;
 }
 
-test('what a process has compiled is there for the next one, though it was killed', () => {
+test('the compile cache of a killed process is available to the next one', () => {
   expect(kept('keepCompiledCode(0)')).toBeGreaterThan(0);
 });
 
-test('a process that does not ask for it leaves nothing when it is killed', () => {
+test('without the call, a killed process leaves no cache', () => {
   expect(kept('')).toBe(0);
 });
 
-test('no process lives on for it', () => {
+test('the timer does not keep the process alive', () => {
   const lasting = `(await import(process.argv[1])).keepCompiledCode(3_600_000)`;
   const run = spawnSync(process.execPath, ['--input-type=module', '-e', lasting, source], { timeout: 30_000 });
   expect(run.status).toBe(0);

@@ -19,7 +19,7 @@ test('timers of 30 days do not fire at once', async () => {
   await expect(sleeping).rejects.toThrow('aborted');
 });
 
-test('long timers fire on time, and can be cancelled in any of their parts', () => {
+test('long timers fire on time, and can be cancelled at any point', () => {
   vi.useFakeTimers();
   const fired: string[] = [];
   using _once = timers.after(60 * dayMs, () => fired.push('after'));

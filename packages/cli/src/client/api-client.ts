@@ -8,14 +8,14 @@ import { CertificateTrust, type World } from '@berth/world';
 import { WebSocket } from 'ws';
 import type { ClusterAccess } from './kubeconfig.ts';
 
-/** One fault of a refused object. */
+/** One validation error of a rejected object. */
 export interface FailureCause {
-  /** As validation names it: `spec.containers[0].image`. */
+  /** The field path, such as `spec.containers[0].image`. */
   readonly field?: string;
   readonly message?: string;
 }
 
-/** An answer outside 2xx: the server's Status, or what it said instead. */
+/** A non-2xx response, built from the server's Status or else from the response body. */
 export class ApiFailure extends Error {
   readonly code: number;
   readonly reason: string;
@@ -30,14 +30,14 @@ export class ApiFailure extends Error {
   }
 }
 
-/** No answer at all: whoever has more to ask need not try. */
+/** The server did not respond at all, so further requests are likely to fail too. */
 export class ServerSilence extends Error {}
 
-/** Whether the same may succeed a little later: a server restarts, another one begins to lead. */
+/** Whether a retry may succeed, for example after a server restart or a leader election. */
 export function isPassing(error: unknown): error is Error {
   if (error instanceof ServerSilence) return true;
   const facts: Readonly<Record<string, StatusReasonFacts>> = statusReasons;
-  // A fault of the server may last, and is told better at once.
+  // An internal error may be permanent, so report it immediately.
   return error instanceof ApiFailure && error.reason !== 'InternalError' && facts[error.reason]?.retry === true;
 }
 
@@ -48,12 +48,12 @@ export interface ApiRequest {
   readonly accept?: string;
   readonly contentType?: string;
   readonly body?: unknown;
-  /** Bytes in place of a `body`, of any length; the answer may come before their end. */
+  /** A streamed body of any length, instead of `body`. The response may arrive before the stream ends. */
   readonly stream?: Readable;
   readonly signal?: AbortSignal;
 }
 
-/** What a client needs to wait before it asks again. */
+/** The clock and timers that a client needs to retry. */
 type Patience = Pick<World, 'clock' | 'timers'>;
 
 const patienceMs = 30_000;
@@ -61,11 +61,11 @@ const pauseMs = 100;
 
 interface ApiClientOptions {
   readonly agent?: Agent;
-  /** See `patient`. */
+  /** See `withRetries`. */
   readonly patience?: Patience;
   /** See `asOf`. */
   readonly moment?: string;
-  /** Told what servers say beside their answers, each thing once. */
+  /** Called once for each distinct Warning header. */
   readonly warn?: (message: string) => void;
 }
 
@@ -79,7 +79,7 @@ export interface WebSocketRequest {
 
 /** A connection to one cluster. Requests share kept-alive connections; close it when done. */
 export class ApiClient implements Disposable {
-  /** The one that commands work in when none is named. */
+  /** The default namespace for commands. */
   readonly namespace: string;
   readonly #access: ClusterAccess;
   readonly #agent: Agent;
@@ -106,54 +106,54 @@ export class ApiClient implements Disposable {
     return this.#access.server;
   }
 
-  /** The same user at another server of the cluster; shares the connections of this client and ends with it. */
+  /** A client for the same user on another server. It shares this client's connections and is closed with it. */
   at(server: string): ApiClient {
     return new ApiClient({ ...this.#access, server }, { agent: this.#agent, warn: this.#warn });
   }
 
   /**
-   * Reads the cluster as it was at a revision or an RFC 3339 time, over the connections of this client. Throws for a server that would show the
-   * present instead.
+   * A client that reads the cluster as of a revision or an RFC 3339 time, using this client's connections. Its requests
+   * throw if the server does not support point-in-time reads.
    */
   asOf(moment: string): ApiClient {
     return new ApiClient(this.#access, { agent: this.#agent, warn: this.#warn, moment });
   }
 
   /**
-   * Asks again for 30 seconds while servers restart or another one begins to lead, over the connections of this client. A request may arrive twice then: what it
-   * makes is there already, what it deletes is gone.
+   * A client that retries for 30 seconds during server restarts and leader elections, using this client's connections.
+   * A request may arrive twice, so a create can find its object present and a delete can find it gone.
    */
   patient(patience: Patience): ApiClient {
     return new ApiClient(this.#access, { agent: this.#agent, warn: this.#warn, patience });
   }
 
-  /** When what `asOf` has shown was the present; undefined before the first answer. */
+  /** The time of the state that an `asOf` client has read; undefined before the first response. */
   get shownMs(): number | undefined {
     return this.#shownMs;
   }
 
-  /** The parsed JSON answer; throws `ApiFailure` for anything but 2xx. */
+  /** The parsed JSON response; throws `ApiFailure` for a non-2xx status. */
   async json<T>(wanted: ApiRequest): Promise<T> {
     return parseExactJson(await this.text(wanted)) as T;
   }
 
-  /** The answer as text; throws `ApiFailure` for anything but 2xx. */
+  /** The response as text; throws `ApiFailure` for a non-2xx status. */
   async text(wanted: ApiRequest): Promise<string> {
     return this.#patiently(wanted, async () => {
       const response = await this.#open(wanted);
       return text(response).catch((error: Error) => {
-        throw new ServerSilence(`${this.server} broke off its answer: ${error.message}`, { cause: error });
+        throw new ServerSilence(`${this.server} closed the connection during the response: ${error.message}`, { cause: error });
       });
     });
   }
 
-  /** The answer as a stream once its head says 2xx, for logs and watches. */
+  /** The response as a stream, once a 2xx status has arrived. Used for logs and watches. */
   async open(wanted: ApiRequest): Promise<IncomingMessage> {
     return this.#patiently(wanted, () => this.#open(wanted));
   }
 
   async #patiently<T>({ signal, stream }: ApiRequest, ask: () => Promise<T>): Promise<T> {
-    // The bytes of a stream are there only once.
+    // A streamed body cannot be sent twice.
     if (this.#patience === undefined || stream !== undefined) return ask();
     const { clock, timers } = this.#patience;
     const end = clock.monotonicMs() + patienceMs;
@@ -179,7 +179,10 @@ export class ApiClient implements Disposable {
     return response;
   }
 
-  /** Opens a WebSocket, with a connection of its own, for `createWebSocketStream`; throws `ApiFailure` when the server answers anything else. */
+  /**
+   * Opens a WebSocket on its own connection, for `createWebSocketStream`. Throws `ApiFailure` if the server rejects the
+   * upgrade.
+   */
   async webSocket({ path, protocol, query }: WebSocketRequest): Promise<WebSocket> {
     const { server, token } = this.#access;
     const url = new URL(server.replace(/^http/, 'ws') + path);
@@ -187,7 +190,7 @@ export class ApiClient implements Disposable {
       for (const each of [value].flat()) if (each !== undefined) url.searchParams.append(name, String(each));
     const socket = new WebSocket(url, {
       headers: token === undefined ? {} : { authorization: `Bearer ${token}` },
-      // Kubernetes has names with a slash, which the library takes for a mistake: it is to see none.
+      // Kubernetes subprotocol names can contain a slash, which `ws` rejects, so hide the header from it.
       finishRequest(request) {
         request.setHeader('sec-websocket-protocol', protocol);
         request.prependListener('upgrade', ({ headers }) => delete headers['sec-websocket-protocol']);
@@ -202,7 +205,7 @@ export class ApiClient implements Disposable {
     this.#agent.destroy();
   }
 
-  /** A connection that was kept may have ended in the meantime: what only reads is asked again over a new one. */
+  /** A keep-alive connection may have been closed, so a GET is retried once on a new connection. */
   async #send(wanted: ApiRequest): Promise<IncomingMessage> {
     try {
       return await this.#sendOnce(wanted);
@@ -237,7 +240,7 @@ export class ApiClient implements Disposable {
     return new Promise((resolve, reject) => {
       const sent = request(url, options, resolve);
       sent.on('error', (error) =>
-        reject(new ServerSilence(`${this.#access.server} does not answer: ${error.message}`, { cause: error })),
+        reject(new ServerSilence(`${this.#access.server} is not responding: ${error.message}`, { cause: error })),
       );
       const { stream } = wanted;
       if (stream === undefined) sent.end(body);
@@ -249,14 +252,14 @@ export class ApiClient implements Disposable {
   }
 }
 
-/** Of `Berth-Moment: 1042 2026-03-29T02:13:00.000Z`. */
+/** Parses `Berth-Moment: 1042 2026-03-29T02:13:00.000Z`. */
 function momentShown(header: string | readonly string[] | undefined, server: string): number {
   const [, time] = String(header ?? '').split(' ');
-  if (time === undefined) throw new Error(`${server} shows the present only: no state of the past`);
+  if (time === undefined) throw new Error(`${server} does not support reading past states of the cluster`);
   return Date.parse(time);
 }
 
-/** The texts of a `Warning` header: `299 - "text"`, several with commas between them. */
+/** The messages of a `Warning` header, which is a comma-separated list of `299 - "text"`. */
 function warningsIn(header: string | undefined): readonly string[] {
   const warnings = Buffer.from(header ?? '', 'latin1')
     .toString()
@@ -267,7 +270,7 @@ function warningsIn(header: string | undefined): readonly string[] {
 async function openedSocket(socket: WebSocket, server: string): Promise<WebSocket> {
   const { promise, resolve, reject } = Promise.withResolvers<WebSocket>();
   socket.once('open', () => {
-    // What the server says at once would be gone before the caller listens, whose stream sets it going again.
+    // Pause so that early messages are not lost. The caller's stream resumes the socket.
     socket.pause();
     resolve(socket);
   });
@@ -275,7 +278,7 @@ async function openedSocket(socket: WebSocket, server: string): Promise<WebSocke
     text(response).then((body) => reject(failure(response.statusCode ?? 0, body)), reject);
   });
   socket.on('error', (error) =>
-    reject(new ServerSilence(`${server} does not answer: ${error.message}`, { cause: error })),
+    reject(new ServerSilence(`${server} is not responding: ${error.message}`, { cause: error })),
   );
   return promise;
 }
@@ -305,7 +308,7 @@ function failure(code: number, body: string): ApiFailure {
     const { details, kind, message = body, reason = 'Unknown' } = JSON.parse(body) as Status;
     if (kind === 'Status') return new ApiFailure(code, reason, message, details?.causes ?? []);
   } catch {
-    // Not a Status: show what came.
+    // The body is not a Status, so show it as it is.
   }
   return new ApiFailure(code, 'Unknown', `HTTP ${code}: ${body.slice(0, 500)}`);
 }

@@ -3,7 +3,7 @@ import { homedir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { decodeYamlText, readYaml } from '@berth/api';
 
-/** What is needed to talk to one cluster as one user. PEM texts. */
+/** The address and credentials of one user for one cluster. Certificates and keys are PEM. */
 export interface ClusterAccess {
   readonly server: string;
   readonly ca: string | undefined;
@@ -15,10 +15,10 @@ export interface ClusterAccess {
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** Where a server that is a service of this machine keeps its administrator's, readable by root. */
+/** The admin kubeconfig of a server installed as a service on this machine. Only root can read it. */
 const serverKubeconfig = '/var/lib/berth/server/admin.kubeconfig';
 
-/** Whether the flag, `KUBECONFIG` or the local development cluster decide whom to talk to. */
+/** Whether the flag, `KUBECONFIG` or the local development cluster provides a kubeconfig. */
 export function hasKubeconfig(flag: string | undefined, devKubeconfig: string): boolean {
   return flag !== undefined || [...listedKubeconfigs(), devKubeconfig].some((path) => existsSync(path));
 }
@@ -27,23 +27,26 @@ function listedKubeconfigs(): readonly string[] {
   return (process.env['KUBECONFIG'] ?? '').split(':').filter((path) => path !== '');
 }
 
-/** First of: the flag, `KUBECONFIG` (its first existing file), the local development cluster, `~/.kube/config`, that of a server of this machine. */
+/**
+ * The first of: the flag, the first existing file in `KUBECONFIG`, the local development cluster, `~/.kube/config`, and
+ * the kubeconfig of a server on this machine.
+ */
 export function findKubeconfig(flag: string | undefined, devKubeconfig: string): string {
   if (flag !== undefined) {
-    if (!existsSync(flag)) throw new Error(`--kubeconfig: there is no file ${flag}`);
+    if (!existsSync(flag)) throw new Error(`--kubeconfig: file ${flag} does not exist`);
     return flag;
   }
   const candidates = [...listedKubeconfigs(), devKubeconfig, join(homedir(), '.kube/config'), serverKubeconfig];
   const found = candidates.find((path) => existsSync(path));
   if (found === undefined) {
     throw new Error(
-      'no kubeconfig found: start a local cluster with `berth dev up`, or name a file with --kubeconfig or KUBECONFIG',
+      'no kubeconfig found: start a local cluster with `berth dev up`, or specify a file with --kubeconfig or KUBECONFIG',
     );
   }
   return found;
 }
 
-/** Throws a sentence that names the file for anything that is missing in it. */
+/** Throws an error that names the file if a required entry is missing. */
 export function loadKubeconfig(path: string, contextName?: string): ClusterAccess {
   const config = readFields(path);
   const wanted = contextName ?? config['current-context'];
@@ -54,7 +57,7 @@ export function loadKubeconfig(path: string, contextName?: string): ClusterAcces
   const server = textOf(cluster, 'server');
   if (server === undefined) throw new Error(`${path}: cluster "${context['cluster']}" has no server`);
   if (user['exec'] !== undefined || user['auth-provider'] !== undefined)
-    throw new Error(`${path}: user "${context['user']}" needs a plug-in; berth knows certificates and tokens`);
+    throw new Error(`${path}: user "${context['user']}" requires an authentication plugin; berth supports only client certificates and tokens`);
   return {
     server: server.replace(/\/+$/, ''),
     ca: inlineOrFile(cluster, 'certificate-authority', base),
@@ -80,7 +83,7 @@ function entry(config: Fields, list: string, kind: string, name: unknown, path: 
   const entries = config[list];
   const known = Array.isArray(entries) ? (entries as readonly Fields[]) : [];
   const found = known.find((each) => each['name'] === name);
-  if (found === undefined) throw new Error(`${path}: no ${kind} called "${String(name)}" among ${list}`);
+  if (found === undefined) throw new Error(`${path}: ${kind} "${String(name)}" not found in ${list}`);
   return (found[kind] ?? {}) as Fields;
 }
 

@@ -1,6 +1,6 @@
 import { StringDecoder } from 'node:string_decoder';
 
-/** The lines of a byte stream, as they come; a last line without an end counts. */
+/** Yields the lines of a byte stream as they arrive, including a final line without a newline. */
 export async function* lines(stream: AsyncIterable<Uint8Array>): AsyncGenerator<string, void> {
   const decoder = new StringDecoder('utf8');
   let rest = '';

@@ -6,7 +6,7 @@ import { podOf, podPath, usualContainer } from './pod-choice.ts';
 export interface LogChoice {
   /** POD, or TYPE/NAME for one of its pods. */
   readonly target: string | undefined;
-  /** Labels, in place of a target. */
+  /** A label selector, instead of a target. */
   readonly selector: string | undefined;
   readonly container: string | undefined;
   readonly allContainers: boolean;
@@ -18,7 +18,7 @@ export interface LogSource {
   readonly container: string;
 }
 
-/** Whose output is wanted; containers of a pod in the order in which they start. */
+/** The containers whose logs are requested. Containers of a pod are listed in start order. */
 export async function logSources(
   client: ApiClient,
   terminal: Terminal,
@@ -27,7 +27,7 @@ export async function logSources(
 ): Promise<readonly LogSource[]> {
   const { selector, target } = choice;
   if ((target === undefined) === (selector === undefined))
-    throw new Error(`name a pod, or choose pods by --selector, got ${target === undefined ? 'neither' : 'both'}`);
+    throw new Error(`specify either a pod or --selector, got ${target === undefined ? 'neither' : 'both'}`);
   const pods =
     target === undefined
       ? (await client.json<{ items: Pod[] }>({ path: podPath(namespace), query: { labelSelector: selector } })).items

@@ -7,27 +7,27 @@ import { decodeYamlText, YamlError } from '@berth/api';
 import { messageOf } from '@berth/world';
 import { type Manifest, parseManifests, placeText } from './manifests.ts';
 
-/** What the flags `-f`, `-R` and `-k` name. */
+/** The values of the flags `-f`, `-R` and `-k`. */
 export interface ManifestChoice {
-  /** Files, folders, URLs, patterns; `-` is standard input. */
+  /** Files, directories, URLs or glob patterns; `-` is standard input. */
   readonly filename?: readonly string[];
-  /** Also folders within the folders. */
+  /** Also read subdirectories. */
   readonly recursive?: boolean;
-  /** A folder with a kustomization. */
+  /** A kustomization directory. */
   readonly kustomize?: string;
 }
 
 export interface LoadedManifests {
   readonly manifests: readonly Manifest[];
-  /** A sentence for each file that could not be read. The others are not held up by it. */
+  /** One message for each file that could not be read. The other files are still loaded. */
   readonly faults: readonly string[];
 }
 
-/** The URL that does not answer is given up after this. */
+/** The timeout for downloading a manifest from a URL. */
 const answerMs = 30_000;
 const kustomizedBytesMax = 256 * 1024 * 1024;
 
-/** Reads everything that was named, in that order; `warn` is told what may be a mistake. */
+/** Reads all sources in the given order. `warn` is called for likely mistakes. */
 export async function loadManifests(
   choice: ManifestChoice,
   warn: (message: string) => void,
@@ -35,7 +35,7 @@ export async function loadManifests(
 ): Promise<LoadedManifests> {
   const { filename = [], kustomize, recursive = false } = choice;
   if (kustomize !== undefined && filename.length > 0)
-    throw new Error('name files with -f or a folder with -k, not both');
+    throw new Error('specify files with -f or a directory with -k, not both');
   const manifests: Manifest[] = [];
   const faults: string[] = [];
   const read = async (source: string, open: () => Uint8Array | Promise<Uint8Array>): Promise<void> => {
@@ -52,7 +52,7 @@ export async function loadManifests(
     else for (const path of filesOf(name, recursive, faults)) await read(path, () => readFileSync(path));
   }
   if (manifests.length === 0 && faults.length === 0)
-    throw new Error(`${kustomize ?? filename.join(', ')}: no objects in there`);
+    throw new Error(`${kustomize ?? filename.join(', ')}: no objects found`);
   return { manifests, faults };
 }
 
@@ -65,11 +65,14 @@ function decoded(source: string, bytes: Uint8Array): string {
   }
 }
 
-/** The file itself; the `.yaml`, `.yml` and `.json` files of a folder; what a pattern means that the shell has left alone. */
+/**
+ * Expands a name to the file itself, the `.yaml`, `.yml` and `.json` files of a directory, or the matches of a glob
+ * pattern.
+ */
 function filesOf(name: string, recursive: boolean, faults: string[]): readonly string[] {
   if (!existsSync(name)) {
     const found = globSync(name).sort();
-    if (found.length === 0) faults.push(`${name}: there is no such file or folder`);
+    if (found.length === 0) faults.push(`${name}: no such file or directory`);
     return found;
   }
   if (!statSync(name).isDirectory()) return [name];
@@ -84,20 +87,20 @@ function filesOf(name: string, recursive: boolean, faults: string[]): readonly s
 async function download(url: string): Promise<Uint8Array> {
   const response = await fetch(url, { signal: AbortSignal.timeout(answerMs) }).catch((error: Error) => {
     const { message } = error.cause instanceof Error ? error.cause : error;
-    throw new Error(`${url} does not answer: ${message}`, { cause: error });
+    throw new Error(`cannot download ${url}: ${message}`, { cause: error });
   });
   if (!response.ok) throw new Error(`${url}: ${response.status} ${response.statusText}`.trimEnd());
   return response.bytes();
 }
 
-/** Only kustomize knows what a kustomization means, and kubectl has it built in. */
+/** Builds a kustomization with the kustomize that is built into kubectl. */
 async function kustomized(folder: string): Promise<Uint8Array> {
   const options = { encoding: 'buffer', maxBuffer: kustomizedBytesMax } as const;
   try {
     return (await promisify(execFile)('kubectl', ['kustomize', folder], options)).stdout;
   } catch (error) {
     const { code, stderr } = error as { readonly code?: unknown; readonly stderr?: Uint8Array };
-    if (code === 'ENOENT') throw new Error(`-k ${folder} needs kubectl, which is not installed here`, { cause: error });
+    if (code === 'ENOENT') throw new Error(`-k ${folder} requires kubectl, which is not installed`, { cause: error });
     throw new Error(
       `${folder}: ${
         Buffer.from(stderr ?? [])

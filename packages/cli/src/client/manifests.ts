@@ -11,24 +11,24 @@ export interface ManifestObject {
   readonly [field: string]: unknown;
 }
 
-/** One object of a file, and where its fields stand in there. */
+/** One object from a file, with the source positions of its fields. */
 export interface Manifest {
-  /** The file as it was named. */
+  /** The file name as the user gave it. */
   readonly source: string;
   readonly object: ManifestObject;
   /**
-   * `file:line:column` of a field as validation names it (`spec.containers[0].image`); of the nearest field around it when it is not
-   * written down.
+   * The `file:line:column` of a field path such as `spec.containers[0].image`, or of its nearest parent if the field is
+   * absent.
    */
   locate(fieldPath: string): string;
 }
 
-/** What a file of one's own may hold; only a text that multiplies itself comes near. */
+/** Generous limits for the user's own files. Only exponential alias expansion reaches them. */
 const bounds = { depth: 500, entries: 10_000_000 };
 
 /**
- * The objects of a YAML or JSON text, in their order. It may have several documents; Lists of any kind are taken apart. Throws with
- * `file:line:column` for the first mistake; `warn` is told what may be one.
+ * Parses the objects of a YAML or JSON text in order. It accepts multiple documents and flattens Lists of any kind.
+ * Throws with `file:line:column` on the first error, and calls `warn` for likely mistakes.
  */
 export function parseManifests(
   source: string,
@@ -38,7 +38,7 @@ export function parseManifests(
   return documentsOf(source, content).flatMap((document) => {
     const place = (fieldPath: string): string => placeText(source, document.placeOf(fieldPath));
     for (const { path, place: at } of document.duplicates)
-      warn(`${placeText(source, at)}: ${path} stands twice, the last one counts`);
+      warn(`${placeText(source, at)}: duplicate key ${path}; the last value is used`);
     return objectsIn(document.value, { source, path: '', place });
   });
 }
@@ -59,7 +59,7 @@ export function placeText(source: string, { column, line }: YamlError['place']):
 /** Where an object was found. */
 interface Finding {
   readonly source: string;
-  /** From the document to the object. */
+  /** The path from the document root to the object. */
   readonly path: string;
   place(fieldPath: string): string;
 }
@@ -70,11 +70,11 @@ function objectsIn(value: unknown, finding: Finding): readonly Manifest[] {
   if (value === null || value === undefined) return [];
   const { path, place, source } = finding;
   if (typeof value !== 'object' || Array.isArray(value))
-    throw new Error(`${place(path)}: an object with apiVersion and kind must stand here, got ${shown(value)}`);
+    throw new Error(`${place(path)}: expected an object with apiVersion and kind, got ${shown(value)}`);
   const object: Fields = value;
   for (const field of ['apiVersion', 'kind'] as const) {
     if (typeof object[field] !== 'string' || object[field] === '')
-      throw new Error(`${place(path)}: the object needs ${field}, a text, got ${shown(object[field])}`);
+      throw new Error(`${place(path)}: ${field} must be a non-empty string, got ${shown(object[field])}`);
   }
   if (isList(object)) {
     return (object.items ?? []).flatMap((item, index) =>
@@ -82,23 +82,23 @@ function objectsIn(value: unknown, finding: Finding): readonly Manifest[] {
     );
   }
   if (object.kind === 'Kustomization' && object.apiVersion?.startsWith('kustomize.config.k8s.io/') === true) {
-    throw new Error(`${place(path)}: a Kustomization is no object of a cluster: its folder is what -k takes`);
+    throw new Error(`${place(path)}: a Kustomization is not an API object; pass its directory with -k`);
   }
   const name = object.metadata?.name;
   if (typeof name !== 'string' || name === '')
-    throw new Error(`${place(path)}: ${object.kind} needs metadata.name, a text, got ${shown(name)}`);
+    throw new Error(`${place(path)}: metadata.name of ${object.kind} must be a non-empty string, got ${shown(name)}`);
   const locate = (fieldPath: string): string =>
     place([path, fieldPath].filter((part) => part !== '').join(fieldPath.startsWith('[') ? '' : '.'));
   return [{ source, object: object as ManifestObject, locate }];
 }
 
-/** `List`, and the lists that servers and generators make of one kind, such as `ConfigMapList`. */
+/** Matches `List` and typed lists such as `ConfigMapList`. */
 function isList(object: Fields): object is Fields & { readonly items?: readonly unknown[] | null } {
   const { items, kind } = object;
   return kind === 'List' || (kind?.endsWith('List') === true && Array.isArray(items));
 }
 
-/** What stands in the list of one kind need not say which. */
+/** Items of a typed list may omit their kind. */
 function withKindOf({ apiVersion, kind }: Fields, item: unknown): unknown {
   if (kind === 'List' || typeof item !== 'object' || item === null || 'kind' in item) return item;
   return { apiVersion, kind: kind?.replace(/List$/, ''), ...item };

@@ -5,8 +5,9 @@ const unitMs = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const;
 const dayMs = unitMs.d;
 
 /**
- * What the server understands of a moment that a user names: a revision as it is, a time as RFC 3339. Understood are `-10m`, `02:13`, `02:13:30`, `2026-03-29 02:13`,
- * each also with a zone (`Z`, `+01:00`); without one it is the time of this machine. A time of day is the last one that has come.
+ * Converts a user's point in time to what the server accepts: a revision or an RFC 3339 time. Accepts `-10m`, `02:13`,
+ * `02:13:30` and `2026-03-29 02:13`, with an optional zone (`Z`, `+01:00`) that defaults to local time. A time of day
+ * means its most recent occurrence.
  */
 export function namedMoment(text: string, nowMs: number): string {
   const wanted = text.trim();
@@ -14,13 +15,13 @@ export function namedMoment(text: string, nowMs: number): string {
   const wallMs = agoMs(wanted, nowMs) ?? timeOfDayMs(wanted, nowMs) ?? dateMs(wanted);
   if (wallMs === undefined)
     throw new InvalidArgumentError(
-      `wanted a time such as 02:13, "2026-03-29 02:13" or -10m, or a revision, got "${text}"`,
+      `expected a time such as 02:13, "2026-03-29 02:13" or -10m, or a revision, got "${text}"`,
     );
-  if (wallMs > nowMs) throw new InvalidArgumentError(`"${text}" is still to come`);
+  if (wallMs > nowMs) throw new InvalidArgumentError(`"${text}" is in the future`);
   return new Date(wallMs).toISOString();
 }
 
-/** A flag's parser. */
+/** The parser for flags such as `--at`. */
 export function momentFlag(text: string): string {
   return namedMoment(text, Date.now());
 }
@@ -33,7 +34,7 @@ function agoMs(text: string, nowMs: number): number | undefined {
 function timeOfDayMs(text: string, nowMs: number): number | undefined {
   const [, time, zone = ''] = /^(\d\d?:\d\d(?::\d\d)?) ?(Z|[+-]\d\d:\d\d)?$/i.exec(text) ?? [];
   if (time === undefined) return undefined;
-  // The date is that of the zone in which the time is told; one day back is tried first, so that both sides of midnight are.
+  // The date depends on the given time zone, so try the days around today, latest first.
   const days = [1, 0, -1, -2].map((shift) => new Date(nowMs + shift * dayMs));
   const dates = days.map((day) => (zone === '' ? localDate(day) : day.toISOString().slice(0, 10)));
   return dates
@@ -46,12 +47,12 @@ function dateMs(text: string): number | undefined {
     /^(\d{4}-\d\d-\d\d)[ Tt](\d\d?):(\d\d)(?::(\d\d)(\.\d{1,9})?)? ?([Zz]|[+-]\d\d:\d\d)?$/.exec(text) ?? [];
   if (date === undefined || hour === undefined) return undefined;
   const told = `${date}T${hour.padStart(2, '0')}:${minute}:${second}${fraction}`;
-  // Refuses a 30th of February, which a Date would take for a day of March.
+  // Reject dates such as February 30, which Date would roll over into March.
   if (parseTime(`${told}Z`) === undefined) return undefined;
   return zone === undefined ? new Date(told).getTime() : parseTime(`${told}${zone}`);
 }
 
-/** `2026-03-29 02:13:04` by the clock of this machine: what `--at` understands. */
+/** Formats local time as `2026-03-29 02:13:04`, which `--at` accepts. */
 export function localTime(time: string | number): string {
   const date = new Date(time);
   const clock = [date.getHours(), date.getMinutes(), date.getSeconds()].map((part) => String(part).padStart(2, '0'));

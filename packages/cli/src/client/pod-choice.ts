@@ -14,17 +14,17 @@ interface PodList {
   }[];
 }
 
-/** The pod that a user means by `NAME`, or by `deployment/NAME`, `service/NAME` and their like: the first that runs, then. */
+/** Resolves `NAME` or `TYPE/NAME` (such as `deployment/web`) to a pod name, preferring the first running pod. */
 export async function podOf(client: ApiClient, terminal: Terminal, namespace: string, target: string): Promise<string> {
   const [type, name, more] = target.split('/');
   if (name === undefined) return target;
-  if (name === '' || more !== undefined) throw new Error(`name a pod as NAME or TYPE/NAME, got "${target}"`);
+  if (name === '' || more !== undefined) throw new Error(`specify a pod as NAME or TYPE/NAME, got "${target}"`);
   const resource = resolveResource(await discover(client), type ?? '');
   if (resource.plural === 'pods') return name;
   const owner = await client.json<PodOwner>({ path: pathOf(resource, namespace, name) });
   const labelSelector = selectorText(owner.spec?.selector ?? {});
   if (labelSelector === '')
-    throw new Error(`${resource.plural} select no pods: name a pod, a deployment or another one with a selector`);
+    throw new Error(`${resource.plural} have no pod selector: specify a pod, or an object with a selector such as a deployment`);
   const { items } = await client.json<PodList>({ path: podPath(namespace), query: { labelSelector } });
   const chosen = items.find(({ status }) => status?.phase === 'Running') ?? items[0];
   if (chosen === undefined) throw new Error(`${target} has no pods in namespace ${namespace}`);
@@ -32,13 +32,13 @@ export async function podOf(client: ApiClient, terminal: Terminal, namespace: st
   return chosen.metadata.name;
 }
 
-/** The container that a user means who names none: the one that the pod prefers, or its first. */
+/** The container named by the default-container annotation, or else the first container. */
 export function usualContainer({ metadata, spec }: Pod): string | undefined {
   const preferred = metadata.annotations?.['kubectl.kubernetes.io/default-container'];
   return (spec.containers.find(({ name }) => name === preferred) ?? spec.containers[0])?.name;
 }
 
-/** The same for a command; says which one it is where there are several. */
+/** Fetches the pod and returns its default container. Prints the choice if the pod has several. */
 export async function containerFor(
   client: ApiClient,
   terminal: Terminal,
@@ -52,12 +52,12 @@ export async function containerFor(
   return chosen;
 }
 
-/** Of the pods of a namespace; with a name and a sub-resource of one of them. */
+/** The URL path of a namespace's pods, optionally followed by a pod name and a subresource. */
 export function podPath(namespace: string, ...below: readonly string[]): string {
   return ['/api/v1/namespaces', ...[namespace, 'pods', ...below].map(encodeURIComponent)].join('/');
 }
 
-/** Services select by labels alone, all others by a selector with two parts. */
+/** Services use a plain label map; other kinds use a LabelSelector. */
 function selectorText(selector: LabelSelector | Readonly<Record<string, string>>): string {
   const isPlain = Object.values(selector).every((value) => typeof value === 'string');
   const { matchExpressions = [], matchLabels = {} } = (isPlain ? { matchLabels: selector } : selector) as LabelSelector;

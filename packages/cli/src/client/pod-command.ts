@@ -13,11 +13,11 @@ export interface PodCommandRequest {
 
 /** A command that runs in a container. */
 export interface PodCommand {
-  /** Undefined when it takes more at once; otherwise a promise of when. */
+  /** Returns a promise to wait for if there is backpressure, otherwise undefined. */
   write(bytes: Uint8Array): Promise<void> | undefined;
   endInput(): void;
   resize(size: { readonly columns: number; readonly rows: number }): void;
-  /** Output as it comes, to the end. */
+  /** Yields output as it arrives and returns the exit code. */
   readonly output: AsyncGenerator<{ readonly isError: boolean; readonly bytes: Buffer }, number>;
 }
 
@@ -28,7 +28,7 @@ interface Outcome {
   readonly details?: { readonly causes?: readonly { readonly reason?: string; readonly message?: string }[] };
 }
 
-/** Rejects with an `ApiFailure` when the server refuses. */
+/** Throws `ApiFailure` if the server rejects the request. */
 export async function startPodCommand(client: ApiClient, request: PodCommandRequest): Promise<PodCommand> {
   const { command, container, namespace, pod, stdin, tty } = request;
   const socket = await client.webSocket({
@@ -46,7 +46,7 @@ export async function startPodCommand(client: ApiClient, request: PodCommandRequ
   };
 }
 
-/** Ends with the exit code of the command; throws when it could not be run, or the connection was lost. */
+/** Returns the command's exit code. Throws if the command could not run or the connection was lost. */
 async function* outputOf(
   streams: ChannelWebSocket,
 ): AsyncGenerator<{ readonly isError: boolean; readonly bytes: Buffer }, number> {

@@ -13,7 +13,7 @@ export interface ResourceInfo {
   readonly namespaced: boolean;
   readonly shortNames: readonly string[];
   readonly categories: readonly string[];
-  /** Only where a server has told them. */
+  /** Set only when the resource comes from discovery. */
   readonly verbs?: readonly string[];
 }
 
@@ -23,10 +23,10 @@ export interface Selection {
   readonly names: readonly string[];
 }
 
-/** One object, and where it is. */
+/** Identifies one object. */
 export interface Target {
   readonly resource: ResourceInfo;
-  /** Undefined for objects of the cluster. */
+  /** Undefined for cluster-scoped objects. */
   readonly namespace: string | undefined;
   readonly name: string;
 }
@@ -74,7 +74,7 @@ export async function discover(client: ApiClient): Promise<readonly ResourceInfo
     );
 }
 
-/** What a user means by `pods`, `pod`, `po`, `Pod`, `deployments.apps`, `deployment.apps`, or a category such as `all`. */
+/** Resolves `pods`, `pod`, `po`, `Pod`, `deployments.apps`, `deployment.apps`, or a category such as `all`. */
 function resolveResources(known: readonly ResourceInfo[], name: string): readonly ResourceInfo[] {
   const wanted = name.toLowerCase();
   const exact = known.find((each) => namesOf(each).includes(wanted));
@@ -82,17 +82,17 @@ function resolveResources(known: readonly ResourceInfo[], name: string): readonl
   const category = known.filter((each) => each.categories.includes(wanted));
   if (category.length > 0) return category;
   const all = known.map((each) => each.plural).join(', ');
-  throw new Error(`the server doesn't have a resource type "${name}"; it has ${all}`);
+  throw new Error(`the server doesn't have a resource type "${name}"; available types: ${all}`);
 }
 
-/** One resource, where a command can only use one. */
+/** Resolves a name that must match exactly one resource. */
 export function resolveResource(known: readonly ResourceInfo[], name: string): ResourceInfo {
   const [resource, another] = resolveResources(known, name);
-  if (resource === undefined || another !== undefined) throw new Error(`name one resource type, got "${name}"`);
+  if (resource === undefined || another !== undefined) throw new Error(`expected one resource type, got "${name}"`);
   return resource;
 }
 
-/** The words of a command line: `TYPE[,TYPE…] [NAME…]` or `TYPE/NAME …`. */
+/** Parses the arguments `TYPE[,TYPE…] [NAME…]` or `TYPE/NAME …`. */
 export function selectionsOf(known: readonly ResourceInfo[], words: readonly string[]): readonly Selection[] {
   const [types = '', ...names] = words;
   if (!types.includes('/')) {
@@ -101,14 +101,14 @@ export function selectionsOf(known: readonly ResourceInfo[], words: readonly str
   return words.map((word) => {
     const [type, name, more] = word.split('/');
     if (type === undefined || type === '' || name === undefined || name === '' || more !== undefined)
-      throw new Error(`when one object is named as TYPE/NAME all must be, got "${word}"`);
+      throw new Error(`if one argument has the form TYPE/NAME, all arguments must have it, got "${word}"`);
     return { resource: resolveResource(known, type), names: [name] };
   });
 }
 
 /**
- * Where the object of a manifest belongs. A namespace that was asked for and one that the object names must be the same:
- * otherwise a change would reach another object than the file says.
+ * Resolves the resource, namespace and name of a manifest object. The namespace flag must match the object's namespace,
+ * or the command would change a different object than the file describes.
  */
 export function targetOf(
   known: readonly ResourceInfo[],
@@ -125,7 +125,7 @@ export function targetOf(
   if (!resource.namespaced) return { resource, namespace: undefined, name: metadata.name };
   if (namespace.asked !== undefined && metadata.namespace !== undefined && namespace.asked !== metadata.namespace) {
     throw new Error(
-      `${kind} "${metadata.name}" says namespace "${metadata.namespace}", the command line says "${namespace.asked}"`,
+      `${kind} "${metadata.name}" has namespace "${metadata.namespace}", but --namespace is "${namespace.asked}"`,
     );
   }
   return {
@@ -141,7 +141,7 @@ function isOtherVersion(served: string, asked: string): boolean {
   return group === 'extensions' || served.split('/').slice(0, -1).join('/') === group;
 }
 
-/** URL path of a collection, or with a name of one object. */
+/** The URL path of a collection, or of one object if a name is given. */
 export function pathOf(resource: ResourceInfo, namespace: string | undefined, name?: string): string {
   const root = resource.group === '' ? '/api' : '/apis';
   const scope = resource.namespaced && namespace !== undefined ? `/namespaces/${encodeURIComponent(namespace)}` : '';
@@ -149,7 +149,7 @@ export function pathOf(resource: ResourceInfo, namespace: string | undefined, na
   return `${root}/${resource.groupVersion}${scope}/${resource.plural}${object}`;
 }
 
-/** `pod`, `deployment.apps`: how commands print what they have done something to. */
+/** The type as commands print it, such as `pod` or `deployment.apps`. */
 export function qualifiedName({ group, singular }: ResourceInfo): string {
   return group === '' ? singular : `${singular}.${group}`;
 }

@@ -1,6 +1,9 @@
 const lineFeed = 0x0a;
 
-/** The bytes of a stream in pieces that end with a line, so that others may write in between; each line behind `label`. */
+/**
+ * Splits a stream into chunks that end at a line boundary, so that several streams can be interleaved. Prefixes each
+ * line with `label`.
+ */
 export async function* wholeLines(stream: AsyncIterable<Uint8Array>, label = ''): AsyncGenerator<Buffer, void> {
   const head = Buffer.from(label);
   let begun: Uint8Array[] = [];

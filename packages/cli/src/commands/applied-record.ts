@@ -1,14 +1,14 @@
 import { parseExactJson } from '@berth/api';
 import type { ManifestObject } from '../client/manifests.ts';
 
-/** kubectl's annotation: so the two can take turns on one object. */
+/** The same annotation as kubectl uses, so both tools can manage one object. */
 const annotation = 'kubectl.kubernetes.io/last-applied-configuration';
 
 interface Annotated {
   readonly metadata: { readonly annotations?: Readonly<Record<string, string>> };
 }
 
-/** The object with an annotation that holds its own text, from which a later apply learns what to delete. */
+/** Adds the last-applied-configuration annotation, from which a later apply determines the fields to delete. */
 export function withAppliedRecord(object: ManifestObject, namespace: string | undefined): ManifestObject {
   const { [annotation]: _before, ...annotations } = object.metadata.annotations ?? {};
   const metadata = { ...object.metadata, ...(namespace === undefined ? {} : { namespace }), annotations };
@@ -16,7 +16,7 @@ export function withAppliedRecord(object: ManifestObject, namespace: string | un
   return { ...object, metadata: { ...metadata, annotations: { ...annotations, [annotation]: record } } };
 }
 
-/** What was applied last; undefined when the object was made otherwise, or its record is damaged. */
+/** The last applied configuration; undefined if the annotation is missing or invalid. */
 export function appliedBefore(live: Annotated): ManifestObject | undefined {
   const record = live.metadata.annotations?.[annotation];
   if (record === undefined) return undefined;
@@ -27,7 +27,10 @@ export function appliedBefore(live: Annotated): ManifestObject | undefined {
   }
 }
 
-/** As Go writes a map: keys in order, angle brackets and ampersands escaped. Otherwise every change of tool would look like a change. */
+/**
+ * Serializes like Go: sorted keys, with angle brackets and ampersands escaped. Otherwise switching between kubectl and
+ * berth would look like a change.
+ */
 function goJson(value: unknown): string {
   return JSON.stringify(inKeyOrder(value)).replaceAll(
     /[<>&\u2028\u2029]/g,

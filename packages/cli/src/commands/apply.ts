@@ -23,13 +23,13 @@ export interface LiveObject {
   readonly [field: string]: unknown;
 }
 
-/** Somebody else may write between our read and our patch: so often we read again. */
+/** Attempts per object. Another client may write between our read and our patch. */
 const attemptsMax = 5;
 const firstPauseMs = 50;
 
 /**
- * `berth apply -f FILE`: creates what is not there, and changes what is by a three-way merge with what was applied last, as kubectl does on its
- * side of the wire. One line per object; what is refused does not stop the others, but makes the exit code 1.
+ * `berth apply -f FILE`: creates missing objects and updates existing ones with a three-way merge, like kubectl's
+ * client-side apply. Prints one line per object. A rejected object does not stop the others, but sets exit code 1.
  */
 export async function apply(
   client: ApiClient,
@@ -54,14 +54,14 @@ export interface ApplyCommand {
 
 export type ApplyOutcome = 'created' | 'configured' | 'unchanged';
 
-/** What became of an object; its forms as the server tells them. */
+/** The result of applying an object, with its versions as the server returned them. */
 export interface Applied {
   readonly outcome: ApplyOutcome;
   readonly before: LiveObject | undefined;
   readonly after: LiveObject;
 }
 
-/** One object; tried again when somebody else writes it at the same time. */
+/** Applies one object, retrying on conflicts. */
 export async function applyOne(
   command: ApplyCommand,
   world: World,
@@ -97,7 +97,7 @@ async function applyOnce(command: ApplyCommand, target: Target, wanted: Manifest
   const applied = appliedBefore(current);
   if (applied === undefined) {
     terminal.error(
-      `Warning: ${qualifiedName(target.resource)}/${target.name} was not made by apply: what the file does not name stays as it is`,
+      `Warning: ${qualifiedName(target.resource)}/${target.name} was not created by apply; fields that the file omits are left unchanged`,
     );
   }
   const message = kindOfObject(wanted.apiVersion, wanted.kind)?.message;
@@ -117,7 +117,7 @@ async function find(client: ApiClient, path: string): Promise<LiveObject | undef
   }
 }
 
-/** The server writes nothing when nothing changes. A dry run never gets a new version, so that its content has to tell. */
+/** A no-op update keeps the resourceVersion. A dry run always keeps it, so compare the content instead. */
 function isSame(before: LiveObject, after: LiveObject, dryRun: boolean): boolean {
   if (!dryRun) return before.metadata.resourceVersion === after.metadata.resourceVersion;
   const content = (object: LiveObject) => ({

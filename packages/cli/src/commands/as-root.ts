@@ -11,8 +11,8 @@ import {
 import { removeEmptyFolder } from '../dev/empty-folder.ts';
 
 /**
- * A command that needs root. For root it simply runs. For a user who may use the Docker Engine the same command line is run as root by way
- * of it, and the files that the user reads are his afterwards.
+ * Wraps a command that requires root. For a non-root user with access to the Docker Engine, it reruns the command line
+ * as root through the engine, and then gives the user ownership of the files that they need to read.
  */
 export function asRoot<Args extends readonly unknown[]>(
   context: DevContext,
@@ -23,7 +23,7 @@ export function asRoot<Args extends readonly unknown[]>(
   return whereTheClusterIs(context, options, async (...args) => {
     const elevation = elevationOf(process.env);
     if (elevation !== undefined) {
-      // Of no concern to what is started from here.
+      // Child processes must not inherit the variable.
       delete process.env[elevationVariable];
       leaveContainer(elevation);
       try {
@@ -37,7 +37,10 @@ export function asRoot<Args extends readonly unknown[]>(
   });
 }
 
-/** A command about the cluster. In a container that cannot hold one, the same command line is run in the container that does. */
+/**
+ * Wraps a command that acts on the local cluster. In a container that cannot host a cluster, it reruns the command line
+ * in the cluster's container.
+ */
 export function whereTheClusterIs<Args extends readonly unknown[]>(
   context: DevContext,
   options: { readonly makesCluster: boolean },
@@ -58,13 +61,13 @@ export function whereTheClusterIs<Args extends readonly unknown[]>(
 
 async function elevated(folderPath: string): Promise<number> {
   const { removeElevationImage, runAsRoot } = await import('../dev/elevation/run-as-root.ts');
-  // The user's own, so that he can remove it.
+  // Create the directory as the user, so that the user can remove it.
   mkdirSync(folderPath, { recursive: true });
-  // Root has another home.
+  // Root has a different home directory.
   process.env['BERTH_DEV_DIR'] = folderPath;
   const [, ...args] = process.argv;
   const code = await runAsRoot({ program: process.execPath, args });
-  // The last command on a cluster ran in a container of that image, which an engine does not remove from below it.
+  // The command ran in a container of the elevation image, so the image can only be removed now.
   removeEmptyFolder(folderPath);
   if (!existsSync(folderPath)) await removeElevationImage();
   return code;

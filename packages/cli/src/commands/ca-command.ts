@@ -3,16 +3,16 @@ import type { ObjectCommands } from './object-commands.ts';
 
 /** `berth ca rotate|status|finish`. */
 export function caCommand(ca: Command, { terminal, withClient }: ObjectCommands): void {
-  ca.description('the authority that certifies servers, nodes and administrators');
+  ca.description('manage the certificate authority (CA) for servers, nodes and administrators');
   ca.command('rotate')
-    .description('begin to replace it: old and new are trusted side by side')
+    .description('start a CA rotation; both the old and the new CA are trusted until it is finished')
     .action(async () => withClient(async (client) => (await import('./ca.ts')).rotateAuthority(client, terminal)));
   ca.command('status')
-    .description('how far a replacement is, and who depends on the old one')
+    .description('show the progress of the rotation and what still depends on the old CA')
     .action(async () => withClient(async (client) => (await import('./ca.ts')).tellAuthority(client, terminal)));
   ca.command('finish')
-    .description('end the old one')
-    .option('--abandon', 'shut out whoever depends on it still', false)
+    .description('finish the rotation and stop trusting the old CA')
+    .option('--abandon', 'finish even if nodes or users still depend on the old CA; they lose access', false)
     .action(async (flags: { readonly abandon: boolean }) =>
       withClient(async (client) => (await import('./ca.ts')).finishAuthority(client, terminal, flags)),
     );

@@ -1,26 +1,26 @@
 import type { ApiClient } from '../client/api-client.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 
-/** How far the replacement of the CA is, as `GET /berth/v1/authority` tells it. */
+/** The state of a CA rotation, as returned by `GET /berth/v1/authority`. */
 interface AuthorityStatus {
   readonly phase: 'spreading' | 'overlapping' | 'ending' | 'ended';
   readonly next?: string;
-  /** Servers that have not come as far. */
+  /** Servers that have not reached this phase. */
   readonly waitingFor: readonly string[];
-  /** Until when programs may use a token of the old CA that they have read before. */
+  /** The time until which workloads may still use a cached token of the old CA. */
   readonly tokensUntil?: string;
-  /** Who has no certificate of the new CA yet. */
+  /** The clients that have no certificate from the new CA yet. */
   readonly dependents: {
     readonly nodes: readonly string[];
     readonly administrators: readonly string[];
-    /** Servers of earlier versions do not tell them. */
+    /** Older servers omit this field. */
     readonly users?: readonly string[];
   };
 }
 
 export async function rotateAuthority(client: ApiClient, terminal: Terminal): Promise<number> {
   await client.json({ method: 'POST', path: '/berth/v1/authority/begin' });
-  terminal.line('a new CA is on its way to every server and node; "berth ca status" tells how far it is');
+  terminal.line('distributing a new CA to all servers and nodes; run "berth ca status" to see the progress');
   return 0;
 }
 
@@ -30,21 +30,21 @@ export async function tellAuthority(client: ApiClient, terminal: Terminal): Prom
   });
   terminal.line(sentences[phase]);
   if (next !== undefined) terminal.line(`new CA: ${next}`);
-  if (waitingFor.length > 0) terminal.line(`waits for servers: ${waitingFor.join(', ')}`);
+  if (waitingFor.length > 0) terminal.line(`waiting for servers: ${waitingFor.join(', ')}`);
   const { administrators, nodes, users = [] } = dependents;
-  if (nodes.length > 0) terminal.line(`nodes with a certificate of the old CA: ${nodes.join(', ')}`);
+  if (nodes.length > 0) terminal.line(`nodes with a certificate from the old CA: ${nodes.join(', ')}`);
   if (administrators.length > 0)
-    terminal.line(`administrators with a kubeconfig of the old CA: ${administrators.join(', ')}`);
-  if (users.length > 0) terminal.line(`users with a certificate of the old CA: ${users.join(', ')}`);
-  if (tokensUntil !== undefined) terminal.line(`programs in pods read their new tokens until ${tokensUntil}`);
+    terminal.line(`administrators with a kubeconfig from the old CA: ${administrators.join(', ')}`);
+  if (users.length > 0) terminal.line(`users with a certificate from the old CA: ${users.join(', ')}`);
+  if (tokensUntil !== undefined) terminal.line(`pods can still use their old service account tokens until ${tokensUntil}`);
   return 0;
 }
 
 const sentences: Readonly<Record<AuthorityStatus['phase'], string>> = {
-  spreading: 'The new CA is being spread: every server has to have it before anything is signed by it.',
-  overlapping: 'The old and the new CA are trusted. When nobody depends on the old one any more: "berth ca finish".',
-  ending: 'The old CA is ending: servers take certificates of the new one.',
-  ended: 'One CA is trusted; none is being replaced.',
+  spreading: 'The new CA is being distributed. Every server must have it before it signs certificates.',
+  overlapping: 'The old and the new CA are trusted. When nothing depends on the old CA, run "berth ca finish".',
+  ending: 'The old CA is being retired: servers are switching to certificates from the new CA.',
+  ended: 'One CA is trusted; no rotation is in progress.',
 };
 
 export async function finishAuthority(
@@ -53,6 +53,6 @@ export async function finishAuthority(
   { abandon }: { readonly abandon: boolean },
 ): Promise<number> {
   await client.json({ method: 'POST', path: '/berth/v1/authority/end', query: { abandon: abandon || undefined } });
-  terminal.line('the old CA ends: certificates, kubeconfigs and join tokens of it are refused from now on');
+  terminal.line('retiring the old CA: its certificates, kubeconfigs and join tokens are rejected from now on');
   return 0;
 }

@@ -1,6 +1,6 @@
 import { beginsRemoval, type FieldDifference, type ToldChange } from '@berth/api';
 
-/** A line of a table is not made longer by another field beyond this. */
+/** No further fields are added to a table row once it exceeds this length. */
 const lineLength = 110;
 
 /** `alice (kubectl-edit)`, `replicaset controller`, `node node-1`. */
@@ -10,14 +10,14 @@ export function writerText({ client, kind, name = '' }: ToldChange['by']): strin
   return kind === '' ? '<unknown>' : [kind, name].join(' ').trim();
 }
 
-/** `spec.replicas 3 → 5, +metadata.labels.tier=web`; with `whole` every field that the server told. */
+/** `spec.replicas 3 → 5, +metadata.labels.tier=web`. With `whole`, lists every field that the server returned. */
 export function changeText(
   { fields, moreFields, type, valuesDropped }: Pick<ToldChange, 'fields' | 'moreFields' | 'type' | 'valuesDropped'>,
   { whole }: { readonly whole: boolean },
 ): string {
   if (type !== 'changed') return type;
   if (valuesDropped === true) return 'changed (the values are no longer kept)';
-  if (beginsRemoval({ fields, type })) return 'is to be deleted';
+  if (beginsRemoval({ fields, type })) return 'marked for deletion';
   const shown: string[] = [];
   let length = 0;
   for (const field of fields) {
@@ -27,7 +27,7 @@ export function changeText(
     shown.push(text);
   }
   const more = fields.length - shown.length + moreFields;
-  if (shown.length === 0) return 'bookkeeping only';
+  if (shown.length === 0) return 'internal fields only';
   return `${shown.join(', ')}${more === 0 ? '' : ` and ${more} more`}`;
 }
 
@@ -36,9 +36,9 @@ function fieldText({ after, before, field }: FieldDifference): string {
   return after === undefined ? `-${field}` : `${field} ${before} → ${after}`;
 }
 
-/** `deployment/web`; with its namespace where that is not the one at work. */
+/** `deployment/web`, followed by its namespace if that is not the current one. */
 export function objectText({ kind, name, namespace }: ToldChange['object'], usual?: string): string {
-  if (name === undefined) return `a ${kind.toLowerCase()} that you may not see`;
+  if (name === undefined) return `a ${kind.toLowerCase()} that you do not have permission to view`;
   const place = namespace === undefined || namespace === usual ? '' : ` in ${namespace}`;
   return `${kind.toLowerCase()}/${name}${place}`;
 }

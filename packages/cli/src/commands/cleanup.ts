@@ -4,7 +4,7 @@ import { cleanup } from '@berth/node-agent';
 export interface CleanupFlags {
   readonly name: string;
   readonly dataDir: string;
-  /** Of a process that sees the machine's files, for a clean-up from within a container. */
+  /** A process in the host's mount namespace, for a cleanup from inside a container. */
   readonly machinePid?: number;
 }
 

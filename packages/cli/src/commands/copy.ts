@@ -28,7 +28,7 @@ export async function copy(
   const [source, destination] = [remotePlace(from), remotePlace(to)];
   const remote = source ?? destination;
   if (remote === undefined || (source !== undefined && destination !== undefined))
-    throw new Error('one of the two must be in a pod: TARGET:PATH, e.g. web-1:/tmp/file or deployment/web:/tmp');
+    throw new Error('exactly one of source and destination must be in a pod: TARGET:PATH, e.g. web-1:/tmp/file or deployment/web:/tmp');
   const namespace = options.namespace ?? client.namespace;
   const pod = await podOf(client, terminal, namespace, remote.target);
   const container = options.container ?? (await containerFor(client, terminal, namespace, pod));
@@ -41,17 +41,17 @@ export async function copy(
 
 type Run = (stdin: boolean, ...command: PodCommandRequest['command']) => ReturnType<typeof startPodCommand>;
 
-/** Undefined for a path of this machine. */
+/** Returns undefined for a local path. */
 function remotePlace(text: string): RemotePlace | undefined {
   const colon = text.indexOf(':');
   if (colon <= 0 || text.startsWith('.') || text.startsWith('/')) return undefined;
   return { target: text.slice(0, colon), path: text.slice(colon + 1) || '.' };
 }
 
-/** Into the folder that `path` is, or under the name that it says. */
+/** Copies into `path` if it is a directory, and otherwise to that name. */
 async function upload(run: Run, local: string, path: string): Promise<void> {
   await lstat(local).catch(() => {
-    throw new Error(`there is no file or folder ${local} here`);
+    throw new Error(`${local}: no such file or directory`);
   });
   const isFolder = path.endsWith('/') || (await end(await run(false, 'test', '-d', path))).code === 0;
   const folder = isFolder ? path : posix.dirname(path);
@@ -87,7 +87,7 @@ async function download(run: Run, path: string, local: string): Promise<void> {
   };
   const target = isFolder ? resolve(local, name) : resolve(local);
   const count = await unpackFiles(archive(), posix.basename(path), target).catch((error: Error) => {
-    // What is no archive then is what the engine says of a program that is not there.
+    // If tar is missing, the output is the engine's error message instead of an archive.
     if (!isMissing(code)) throw error;
     return 0;
   });
@@ -110,12 +110,12 @@ async function end({ output }: Awaited<ReturnType<Run>>): Promise<Ended> {
   }
 }
 
-/** As shells and engines tell that there is no such program. */
+/** The exit codes that shells and container engines use for a missing or non-executable program. */
 function isMissing(code: number): boolean {
   return code === 126 || code === 127;
 }
 
 function complain(program: string, { code, said }: Ended): void {
-  if (isMissing(code)) throw new Error(`the container has no program ${program}, without which nothing can be copied`);
-  if (code !== 0) throw new Error(`${program} in the container ended with code ${code}: ${said.trim()}`);
+  if (isMissing(code)) throw new Error(`copying requires ${program}, which is not installed in the container`);
+  if (code !== 0) throw new Error(`${program} in the container exited with code ${code}: ${said.trim()}`);
 }

@@ -8,17 +8,17 @@ interface Link {
   readonly expiresAt: string;
 }
 
-/** Prints the address that lets one browser into the dashboard, as whoever asks here. */
+/** Prints a one-time link that signs a browser in to the dashboard as the current user. */
 export async function dashboard(client: ApiClient, terminal: Terminal): Promise<number> {
   const answer = await client.open({ method: 'POST', path: '/berth/v1/session/links' });
   const fingerprint =
     answer.socket instanceof TLSSocket ? answer.socket.getPeerCertificate().fingerprint256 : undefined;
   const { code, expiresAt } = JSON.parse(await text(answer)) as Link;
   terminal.line(`${client.server}/dashboard/#enter=${code}`);
-  terminal.error(`Good once, until ${expiresAt}. It lets a browser in as you, for 12 hours or until you leave.`);
+  terminal.error(`This link works once and expires at ${expiresAt}. It signs you in for 12 hours or until you sign out.`);
   if (fingerprint !== undefined)
     terminal.error(
-      `Your browser may not know this cluster. The SHA-256 fingerprint of its certificate:\n${fingerprint}`,
+      `Your browser may not trust this cluster's certificate. Its SHA-256 fingerprint is:\n${fingerprint}`,
     );
   return 0;
 }

@@ -14,7 +14,7 @@ export interface DeleteOptions extends ManifestRun {
   readonly gracePeriod?: number;
 }
 
-/** The object when it stays for a while, else a Status that names it. */
+/** The object if its deletion is pending, otherwise a Status that identifies it. */
 interface DeleteAnswer {
   readonly metadata?: { readonly uid?: string };
   readonly details?: { readonly uid?: string };
@@ -25,7 +25,10 @@ interface Deleted {
   readonly uid: string | undefined;
 }
 
-/** `berth delete TYPE NAME…`, `-l SELECTOR`, `--all`, `-f FILE` or `-k FOLDER`; returns once the objects are gone, unless told not to wait. */
+/**
+ * `berth delete TYPE NAME…`, `-l SELECTOR`, `--all`, `-f FILE` or `-k DIRECTORY`. Waits until the objects are gone,
+ * unless `--no-wait` is set.
+ */
 export async function deleteObjects(
   client: ApiClient,
   terminal: Terminal,
@@ -35,7 +38,7 @@ export async function deleteObjects(
   const deleted: Deleted[] = [];
   const remove = async (target: Target): Promise<string> => {
     const gone = await deleteOne(client, target, options);
-    if (gone === undefined) return 'not there';
+    if (gone === undefined) return 'not found';
     terminal.line(`${qualifiedName(target.resource)} "${target.name}" deleted`);
     deleted.push(gone);
     return 'deleted';
@@ -55,7 +58,7 @@ interface DeleteCommand {
 async function removeAll(command: DeleteCommand, remove: (target: Target) => Promise<string>): Promise<number> {
   const { client, options, terminal, words } = command;
   if (options.filename !== undefined || options.kustomize !== undefined) {
-    if (words.length > 0) throw new Error('name what to delete by -f FILE or by TYPE NAME, not by both');
+    if (words.length > 0) throw new Error('specify either -f FILE or TYPE NAME, not both');
     return runManifests(client, terminal, options, (_manifest, target) => remove(target));
   }
   let exitCode = 0;
@@ -71,7 +74,7 @@ async function removeAll(command: DeleteCommand, remove: (target: Target) => Pro
   return exitCode;
 }
 
-/** Undefined when it was gone already and nobody minds. */
+/** Returns undefined if the object does not exist and `--ignore-not-found` is set. */
 async function deleteOne(client: ApiClient, target: Target, options: DeleteOptions): Promise<Deleted | undefined> {
   try {
     const answer = await client.json<DeleteAnswer>({
@@ -94,13 +97,13 @@ async function findTargets(
   words: readonly string[],
   { all, namespace: asked, selector }: DeleteOptions,
 ): Promise<readonly Target[]> {
-  if (words.length === 0) throw new Error('name what to delete: TYPE NAME, TYPE -l SELECTOR, TYPE --all, or -f FILE');
+  if (words.length === 0) throw new Error('specify what to delete: TYPE NAME, TYPE -l SELECTOR, TYPE --all, or -f FILE');
   const targets: Target[] = [];
   for (const { resource, names } of selectionsOf(await discover(client), words)) {
     const namespace = resource.namespaced ? (asked ?? client.namespace) : undefined;
     const isListed = selector !== undefined || all === true;
     if (isListed === names.length > 0) {
-      throw new Error(`name which ${resource.plural} to delete: by NAME, by -l SELECTOR, or --all; one of these`);
+      throw new Error(`specify which ${resource.plural} to delete with exactly one of NAME, -l SELECTOR and --all`);
     }
     const chosen = isListed ? await listedNames(client, pathOf(resource, namespace), selector) : names;
     targets.push(...chosen.map((name) => ({ resource, namespace, name })));
@@ -122,7 +125,7 @@ async function listedNames(
   return items.map(({ metadata }) => metadata.name);
 }
 
-/** Gone means: not found, or another object by this name. A watch may end before that; then we look again. */
+/** Waits until the object is not found or has a different UID. Lists again if the watch closes early. */
 async function waitUntilGone(client: ApiClient, target: Target, uid: string | undefined): Promise<void> {
   const path = pathOf(target.resource, target.namespace);
   const fieldSelector = `metadata.name=${target.name}`;

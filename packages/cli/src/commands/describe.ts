@@ -32,16 +32,16 @@ interface EventItem {
   readonly source?: { readonly component?: string };
 }
 
-/** For tools; a Secret's would give away what is secret. */
+/** Hidden because it is meant for tools, and on a Secret it would reveal the data. */
 const hiddenAnnotation = 'kubectl.kubernetes.io/last-applied-configuration';
 
 export interface DescribeOptions {
   readonly namespace?: string;
-  /** A moment as the server understands it: see `namedMoment`. */
+  /** A revision or an RFC 3339 time; see `namedMoment`. */
   readonly at?: string;
 }
 
-/** `berth describe`: everything an object says, as an indented outline, and what happened to it. */
+/** `berth describe`: prints all fields of an object as an indented outline, followed by its events. */
 export async function describe(
   present: ApiClient,
   terminal: Terminal,
@@ -96,7 +96,7 @@ function objectLines(resource: ResourceInfo, object: Described): readonly string
   return [...head, ...fields].flatMap(([title, value]) => outline(title, value, 0));
 }
 
-/** Of secret data only the sizes are shown. */
+/** Replaces Secret values with their sizes. */
 function withoutSecrets(field: string, value: unknown): unknown {
   if (field !== 'data') return value;
   const data = (value ?? {}) as Readonly<Record<string, string>>;

@@ -15,7 +15,7 @@ interface FrontDoorFlags {
   readonly server: readonly string[];
 }
 
-/** What other commands and scripts run; not for people. */
+/** Hidden commands that only other commands and scripts run. */
 export function addInternals(dev: Command): void {
   dev
     .command('front-door', { hidden: true })
@@ -60,7 +60,7 @@ export function addInternals(dev: Command): void {
     });
   dev
     .command('as-root <program> [arguments...]', { hidden: true })
-    .description('runs a program of this machine as root')
+    .description('run a local program as root')
     .passThroughOptions()
     .action(async (program: string, args: readonly string[]) => {
       const { runAsRoot } = await import('../dev/elevation/run-as-root.ts');

@@ -12,7 +12,9 @@ import { addFaults } from './dev-faults.ts';
 import { addInternals } from './dev-internals.ts';
 import { wholeNumber } from './flag-values.ts';
 
-/** `berth dev`: a whole cluster on this machine, and the means to hurt it. The code behind it is loaded when a command runs. */
+/**
+ * `berth dev`: a complete local cluster with fault injection. The implementation is loaded only when a command runs.
+ */
 export function addDevCommands(dev: Command, terminal: Terminal, folderPath: string): void {
   const caller = callerFolder();
   const context: DevContext = {
@@ -21,7 +23,7 @@ export function addDevCommands(dev: Command, terminal: Terminal, folderPath: str
     steps: terminalSteps(terminal, realWorld.clock),
     world: realWorld,
   };
-  dev.description('a whole cluster on this machine, to try, develop and break');
+  dev.description('run a complete cluster on this machine for evaluation, development and fault testing');
   addLifecycle(dev, terminal, context);
   addFaults(dev, context);
   addInternals(dev);
@@ -40,17 +42,17 @@ interface UpFlags {
 function addLifecycle(dev: Command, terminal: Terminal, context: DevContext): void {
   dev
     .command('up')
-    .description('start the local cluster, or what is missing of it')
+    .description('start the local cluster, or the parts of it that are not running')
     .option('--dcs <count>', 'data centers, 1 to 24 (default 2)', wholeNumber)
     .option('--nodes <count>', 'nodes in each data center, 1 to 100 (default 2)', wholeNumber)
     .option('--servers <count>', 'servers, spread over the data centers, 1 to 7 (default 3)', wholeNumber)
     .option(
       '--isolated',
-      'hosts with namespaces and a Docker Engine of their own, a real network between data centers (root)',
+      'give each host its own Linux namespaces and Docker Engine, with a routed network between data centers (requires root)',
     )
-    .option('--port <port>', 'loopback port for kubectl; 0 is any free one (default 6443 if free)', wholeNumber)
-    .option('--scheduler-config <file>', 'profiles of the scheduler, for all servers')
-    .option('--demo', 'deploy a small web application and wait until it answers', false)
+    .option('--port <port>', 'loopback port for kubectl; 0 picks a free port (default 6443 if free)', wholeNumber)
+    .option('--scheduler-config <file>', 'scheduler profiles for all servers')
+    .option('--demo', 'deploy a small web application and wait until it responds', false)
     .action(
       asRoot(
         context,
@@ -66,18 +68,18 @@ function addLifecycle(dev: Command, terminal: Terminal, context: DevContext): vo
     );
   dev
     .command('down')
-    .description('stop the local cluster and remove every trace of it')
+    .description('stop the local cluster and remove all its resources')
     .option('--keep-data', 'keep the state for the next `berth dev up`', false)
     .action(
       asRoot(context, async (flags: { keepData: boolean }) => {
         const { down } = await import('../dev/dev-cluster.ts');
         const result = await down(context, flags);
-        terminal.line(result === 'removed' ? 'The local cluster is gone.' : 'There is no local cluster.');
+        terminal.line(result === 'removed' ? 'The local cluster was removed.' : 'There is no local cluster.');
       }),
     );
   dev
     .command('status')
-    .description('hosts, processes and what the cluster says of them')
+    .description('show the hosts, their processes and their state in the cluster')
     .action(
       whereTheClusterIs(context, { makesCluster: false }, async () => {
         const [{ stateOf }, { printDevStatus }] = await Promise.all([
@@ -89,7 +91,7 @@ function addLifecycle(dev: Command, terminal: Terminal, context: DevContext): vo
     );
   dev
     .command('reset')
-    .description('down and up again with the same shape and empty state')
+    .description('recreate the cluster with the same topology and empty state')
     .action(
       asRoot(context, async () => {
         const { reset } = await import('../dev/dev-cluster.ts');
@@ -99,7 +101,7 @@ function addLifecycle(dev: Command, terminal: Terminal, context: DevContext): vo
     );
 }
 
-/** A start that fails, or that the user breaks off, leaves something behind: says so. */
+/** Runs `start`. If it fails or is interrupted, prints where the logs are and how to clean up. */
 async function explained<T>(terminal: Terminal, { caller, folder }: DevContext, start: () => Promise<T>): Promise<T> {
   const hint = `logs are in ${(caller ?? folder).path}/logs; \`berth dev down\` removes what was started`;
   const onInterrupt = (): void => {
@@ -135,12 +137,12 @@ function upOptions({ dcs, demo, isolated, nodes, port, schedulerConfig, servers 
 async function reportUp(terminal: Terminal, context: DevContext, demo: boolean, result: UpResult): Promise<void> {
   const { nextSteps, printDevStatus } = await import('../dev/dev-status.ts');
   if (result.kind === 'already-up') {
-    terminal.line('The local cluster is running already:');
+    terminal.line('The local cluster is already running:');
     terminal.line();
     await printDevStatus(terminal, context.folder, result.state);
   } else {
-    const what = demo ? 'from start to answering demo' : 'from start to all nodes Ready';
-    const verdict = result.kind === 'started' ? 'The cluster is up' : 'What was missing of the cluster is up';
+    const what = demo ? 'from start to a responding demo' : 'from start to all nodes Ready';
+    const verdict = result.kind === 'started' ? 'The cluster is up' : 'The missing parts of the cluster are up';
     terminal.line();
     terminal.line(terminal.style('bold', `${verdict}: ${what} in ${(result.tookMs / 1000).toFixed(1)} s.`));
   }

@@ -9,12 +9,15 @@ import { type ComparedObject, objectDiff, printDiff } from './object-difference.
 
 export interface DiffOptions {
   readonly namespace?: string;
-  /** As the server understands them: see `namedMoment`. */
+  /** Revisions or RFC 3339 times; see `namedMoment`. */
   readonly at?: string;
   readonly to?: string;
 }
 
-/** `berth diff -f FILE`: what applying would change. Exit codes as kubectl has them: 1 when something would, 2 when something was refused. */
+/**
+ * `berth diff -f FILE`: shows what apply would change. As in kubectl, the exit code is 1 for differences and 2 for
+ * errors.
+ */
 export async function diffFiles(
   client: ApiClient,
   terminal: Terminal,
@@ -28,17 +31,20 @@ export async function diffFiles(
     const title = `${qualifiedName(target.resource)}/${target.name}`;
     const lines = objectDiff(
       title,
-      { label: before === undefined ? 'not there' : 'now', object: before },
+      { label: before === undefined ? 'not found' : 'now', object: before },
       { label: 'applied', object: after },
     );
     printDiff(terminal, lines);
     if (lines.length > 0) differences++;
-    return lines.length > 0 ? 'different' : 'the same';
+    return lines.length > 0 ? 'different' : 'unchanged';
   });
   return code !== 0 ? 2 : differences === 0 ? 0 : 1;
 }
 
-/** `berth diff KIND/NAME --at TIME`: what is different since, or at another moment. Exit code 1 when something is, as with diff. */
+/**
+ * `berth diff KIND/NAME --at TIME`: compares a past state with the present or another past state. Exit code 1 means
+ * differences.
+ */
 export async function diff(
   client: ApiClient,
   terminal: Terminal,
@@ -46,7 +52,7 @@ export async function diff(
   { at, namespace, to }: DiffOptions,
 ): Promise<number> {
   if (words.length === 0 || at === undefined)
-    throw new Error('name what to compare: -f FILE with what is there, or KIND/NAME with itself --at a moment');
+    throw new Error('specify what to compare: -f FILE for the live objects, or KIND/NAME --at TIME for a past state');
   let differences = 0;
   for (const { names, resource } of selectionsOf(await discover(client), words)) {
     const place = resource.namespaced ? (namespace ?? client.namespace) : undefined;
@@ -57,7 +63,7 @@ export async function diff(
       const [before, after] = await Promise.all(sides.map((side) => objectAt(side, path)));
       if (before === undefined && after === undefined)
         throw new Error(
-          `${qualifiedName(resource)}/${name} was there neither then nor ${to === undefined ? 'now' : 'later'}`,
+          `${qualifiedName(resource)}/${name} did not exist at that time ${to === undefined ? 'and does not exist now' : 'or at the time of --to'}`,
         );
       const lines = objectDiff(
         `${qualifiedName(resource)}/${name}`,
@@ -73,10 +79,10 @@ export async function diff(
 
 function labelOf(object: ComparedObject | undefined, moment: string | undefined): string {
   const time = moment === undefined ? 'now' : /^\d+$/.test(moment) ? `revision ${moment}` : localTime(moment);
-  return object === undefined ? `${time} (not there)` : time;
+  return object === undefined ? `${time} (not found)` : time;
 }
 
-/** Of everything that was there on either side. */
+/** The names of all objects that exist on either side. */
 async function namesAt(sides: readonly ApiClient[], path: string): Promise<readonly string[]> {
   const lists = await Promise.all(
     sides.map((side) => side.json<{ readonly items: readonly ComparedObject[] }>({ path })),

@@ -12,7 +12,7 @@ export interface ExecOptions {
   readonly tty?: boolean;
 }
 
-/** `berth exec TARGET -- COMMAND`: its streams are ours, and so is its exit code. */
+/** `berth exec TARGET -- COMMAND`: connects the command to our standard streams and returns its exit code. */
 export async function exec(
   client: ApiClient,
   terminal: Terminal,
@@ -22,7 +22,7 @@ export async function exec(
 ): Promise<number> {
   const { stdin = false, tty = false } = options;
   const namespace = options.namespace ?? client.namespace;
-  if (tty && !process.stdin.isTTY) throw new Error('--tty: standard input is no terminal');
+  if (tty && !process.stdin.isTTY) throw new Error('--tty: standard input is not a terminal');
   const pod = await podOf(client, terminal, namespace, target);
   const container = options.container ?? (await containerFor(client, terminal, namespace, pod));
   const running = await startPodCommand(client, { namespace, pod, container, command, stdin, tty });
@@ -44,7 +44,7 @@ async function passInput(running: PodCommand): Promise<void> {
   running.endInput();
 }
 
-/** Every key goes to the program, also those that would end ours; it hears of each change of size. */
+/** Puts the terminal in raw mode, so that keys such as Ctrl-C reach the remote command, and forwards resizes. */
 function lendTerminal(input: ReadStream, output: WriteStream, running: PodCommand): Disposable {
   const tellSize = (): void => running.resize({ columns: output.columns, rows: output.rows });
   input.setRawMode(true);

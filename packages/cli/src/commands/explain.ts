@@ -2,7 +2,7 @@ import type { ApiClient } from '../client/api-client.ts';
 import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 
-/** As `GET /berth/v1/explain/NAMESPACE/NAME` answers. */
+/** The response of `GET /berth/v1/explain/NAMESPACE/NAME`. */
 interface PodExplanation {
   readonly namespace: string;
   readonly name: string;
@@ -10,7 +10,7 @@ interface PodExplanation {
   readonly node?: string;
   readonly nodeCount: number;
   readonly fits: number;
-  /** Nodes by what stands in the way there. */
+  /** The number of nodes for each rejection reason. */
   readonly reasons: Readonly<Record<string, number>>;
   readonly nodes: readonly {
     readonly node: string;
@@ -21,7 +21,7 @@ interface PodExplanation {
   readonly suggestions: readonly { readonly text: string }[];
 }
 
-/** `berth explain pod NAME`: every rule's word on every node, and what would make the pod fit. */
+/** `berth explain pod NAME`: prints each scheduling rule's result on each node, and what would make the pod fit. */
 export async function explain(
   client: ApiClient,
   terminal: Terminal,
@@ -30,7 +30,7 @@ export async function explain(
   { namespace = client.namespace, nodes }: { readonly namespace?: string; readonly nodes?: number },
 ): Promise<number> {
   if (!['pod', 'pods', 'po'].includes(type))
-    throw new Error(`only pods have a place: berth explain pod NAME, not ${type}`);
+    throw new Error(`only pods can be explained, got ${type}; use berth explain pod NAME`);
   const path = `/berth/v1/explain/${encodeURIComponent(namespace)}/${encodeURIComponent(name)}`;
   const told = await client.json<PodExplanation>({ path, query: { nodes } });
   const place = told.node === undefined ? `is ${told.state}` : `is ${told.state}, on ${told.node}`;

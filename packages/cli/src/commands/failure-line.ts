@@ -1,6 +1,6 @@
 import type { ApiFailure } from '../client/api-client.ts';
 
-/** A refusal as users of kubectl know it. */
+/** Formats an API error as kubectl does. */
 export function failureLine({ message, reason }: ApiFailure): string {
   return `Error from server (${reason}): ${message}`;
 }

@@ -4,7 +4,7 @@ import { dirname, join, relative, resolve, sep } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { extract, type Header, type Pack, pack } from 'tar-stream';
 
-/** A tar archive of a file or folder, which is called `name` in there. */
+/** Creates a tar archive that contains a file or directory under `name`. */
 export function packFiles(path: string, name: string): AsyncIterable<Buffer> {
   const archive = pack();
   addEntry(archive, path, name).then(
@@ -23,7 +23,7 @@ async function addEntry(archive: Pack, path: string, name: string): Promise<void
     for (const child of await readdir(path)) await addEntry(archive, join(path, child), `${name}/${child}`);
   } else if (facts.isFile()) {
     const entry = archive.entry({ ...head, size: facts.size });
-    // A file that grows meanwhile is taken as long as it was.
+    // If the file grows while it is read, archive only its original length.
     if (facts.size === 0) entry.end(undefined);
     else await fill(entry, createReadStream(path, { end: facts.size - 1, highWaterMark: 256 * 1024 }));
   }
@@ -50,8 +50,8 @@ async function fill(stream: Filled, source: AsyncIterable<Buffer>): Promise<void
 }
 
 /**
- * Writes what an archive has below `name` to `target`; answers how many entries. The archive comes from a container, which may be anybody's: nothing
- * is written outside of `target`, neither by its name nor by way of a link.
+ * Extracts the entries under `name` to `target` and returns their count. The archive comes from an untrusted container,
+ * so nothing is written outside `target`, whether by path or through a symlink.
  */
 export async function unpackFiles(bytes: AsyncIterable<Buffer>, name: string, target: string): Promise<number> {
   const archive = extract({});
@@ -69,15 +69,15 @@ export async function unpackFiles(bytes: AsyncIterable<Buffer>, name: string, ta
 async function placeOf({ name: entry }: Header, name: string, target: string): Promise<string> {
   const path = resolve(target, relative(join('/', name), join('/', entry)));
   if (path !== target && !path.startsWith(`${target}${sep}`))
-    throw new Error(`the archive names ${entry}, which is outside of ${name}`);
-  // The folders on the way must be folders, not links to elsewhere.
+    throw new Error(`the archive contains ${entry}, which is outside of ${name}`);
+  // No parent directory may be a symlink.
   for (
     let folder = dirname(path);
     folder.startsWith(`${target}${sep}`) || folder === target;
     folder = dirname(folder)
   ) {
     const facts = await lstat(folder).catch(() => undefined);
-    if (facts?.isSymbolicLink() === true) throw new Error(`the archive writes through the link ${folder}`);
+    if (facts?.isSymbolicLink() === true) throw new Error(`the archive writes through the symlink ${folder}`);
   }
   return path;
 }

@@ -9,11 +9,11 @@ export interface GetOptions {
   readonly output?: 'wide' | 'yaml' | 'json' | 'name';
   readonly showManagedFields?: boolean;
   readonly watch?: boolean;
-  /** A moment as the server understands it: see `namedMoment`. */
+  /** A revision or an RFC 3339 time; see `namedMoment`. */
   readonly at?: string;
 }
 
-/** Where to look; undefined for objects of the cluster, and for all namespaces. */
+/** The namespace to query; undefined for cluster-scoped resources and for all namespaces. */
 export function namespaceOf(
   client: Pick<ApiClient, 'namespace'>,
   resource: ResourceInfo,

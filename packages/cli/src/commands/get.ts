@@ -27,7 +27,7 @@ interface NamedObject {
   readonly metadata: { readonly name: string; readonly managedFields?: unknown };
 }
 
-/** `berth get`: prints what the server's Table says, or the objects themselves. Exit code 1 when a name was not found. */
+/** `berth get`: prints the server's Table or the objects themselves. Exit code 1 if a name was not found. */
 export async function get(
   client: ApiClient,
   terminal: Terminal,
@@ -36,12 +36,12 @@ export async function get(
 ): Promise<number> {
   const selections = selectionsOf(await discover(client), words);
   if (options.allNamespaces === true && selections.some(({ names }) => names.length > 0))
-    throw new Error('a name is looked for in one namespace: leave -A away');
+    throw new Error('an object cannot be looked up by name across all namespaces; remove -A');
   if (options.watch === true) {
-    if (options.at !== undefined) throw new Error('-w goes on from now: leave --at away');
+    if (options.at !== undefined) throw new Error('-w watches from the current state and cannot be combined with --at');
     const [selection] = selections;
     if (selection === undefined || selections.length > 1 || selection.names.length > 1)
-      throw new Error('-w watches one resource: all of it, or one name');
+      throw new Error('-w requires a single resource type and at most one name');
     return watchTable(client, terminal, selection, options);
   }
   const command: GetCommand = {
@@ -60,7 +60,7 @@ interface GetCommand {
   readonly options: GetOptions;
 }
 
-/** Answers of the named objects, or one answer of the whole collection. Names that are not there are reported. */
+/** Fetches each named object, or the whole collection in one response. Reports names that are not found. */
 async function answers<T>(
   { client, terminal, options }: GetCommand,
   { resource, names }: Selection,
@@ -116,7 +116,7 @@ async function printObjects(
   return missingCount === 0 ? 0 : 1;
 }
 
-/** JSON leaves control characters beyond ASCII as they are, terminals do not. */
+/** Escapes non-ASCII control characters, which JSON allows but terminals interpret. */
 function printableJson(value: unknown): string {
   return JSON.stringify(value, null, 2).replaceAll(
     /[\x7f-\x9f]/g,
@@ -124,13 +124,13 @@ function printableJson(value: unknown): string {
   );
 }
 
-/** Who set which field takes more lines than the rest of an object, and hardly anybody wants to know. */
+/** Removes managedFields, which is long and rarely of interest. */
 function withoutManagers(object: NamedObject): NamedObject {
   const { managedFields: _, ...metadata } = object.metadata;
   return { ...object, metadata };
 }
 
-/** Objects in a list do not say their kind; as items of a List they must. */
+/** Items of a typed list omit their kind, but items of a `List` need it. */
 function listItems(resource: ResourceInfo, items: readonly NamedObject[]): readonly NamedObject[] {
   return items.map((item) => ({ kind: resource.kind, apiVersion: resource.groupVersion, ...item }));
 }

@@ -11,7 +11,7 @@ export interface HistoryOptions {
   readonly namespace?: string;
   readonly allNamespaces?: boolean;
   readonly limit: number;
-  /** As the server understands them: see `namedMoment`. */
+  /** Revisions or RFC 3339 times; see `namedMoment`. */
   readonly since?: string;
   readonly until?: string;
   readonly output?: 'wide' | 'json';
@@ -23,12 +23,12 @@ interface ChangeList {
   readonly items: readonly ToldChange[];
 }
 
-/** What one question asks for; the server looks through so much at a time, and says where to go on. */
+/** The page size. The server scans a limited range per request and returns where to continue. */
 const pageMax = 200;
 
 /**
- * `berth history KIND/NAME`: each version of an object, who or what made it, and what changed; `berth history KIND` of all of a kind, and without words of
- * everything. Newest first. Exit code 1 when nothing is known.
+ * `berth history [KIND[/NAME]]`: lists the changes to an object, a kind or everything, newest first, with the author
+ * and the changed fields. Exit code 1 if there are none.
  */
 export async function history(
   client: ApiClient,
@@ -42,9 +42,9 @@ export async function history(
     terminal.line(JSON.stringify(items, null, 2));
     return items.length > 0 ? 0 : 1;
   }
-  const since = oldest === undefined ? '' : `; the history is kept since ${localTime(oldest)}`;
+  const since = oldest === undefined ? '' : `; the history starts at ${localTime(oldest)}`;
   if (items.length === 0) {
-    terminal.error(`Nothing is known of ${subject.title}${since}.`);
+    terminal.error(`No changes found for ${subject.title}${since}.`);
     return 1;
   }
   const head = ['REVISION', 'WHEN', ...(subject.isOne ? [] : ['OBJECT']), 'WHO', 'WHAT'];
@@ -56,7 +56,7 @@ export async function history(
     changeText(change, { whole: options.output === 'wide' }),
   ]);
   for (const line of formatTable([head, ...rows.map((row) => row.map(cellText))])) terminal.line(line);
-  if (more) terminal.error(`There is more: --limit ${options.limit * 2}, or --until ${items.at(-1)?.revision}.`);
+  if (more) terminal.error(`More changes exist: use --limit ${options.limit * 2}, or --until ${items.at(-1)?.revision}.`);
   return 0;
 }
 
@@ -80,11 +80,11 @@ async function subjectOf(
     return { path: '/berth/v1/history', query: { namespace }, isOne: false, namespace, title: where };
   const [selection, another] = selectionsOf(await discover(client), words);
   if (selection === undefined || another !== undefined || selection.names.length > 1)
-    throw new Error(`name one object, or one type, got "${words.join(' ')}"`);
+    throw new Error(`expected one object or one type, got "${words.join(' ')}"`);
   const { names, resource } = selection;
   const [name] = names;
   if (name !== undefined && allNamespaces && resource.namespaced)
-    throw new Error('a name is looked for in one namespace: leave -A away');
+    throw new Error('an object cannot be looked up by name across all namespaces; remove -A');
   return {
     path: pathOf(resource, placeIn(resource, namespace), name),
     query: { history: true },
@@ -98,7 +98,7 @@ function placeIn(resource: ResourceInfo, namespace: string | undefined): string 
   return resource.namespaced ? namespace : undefined;
 }
 
-/** Asks on until there are enough, or nothing older is kept. */
+/** Fetches pages until the limit or the start of the history is reached. */
 async function changesOf(
   client: ApiClient,
   { path, query }: Subject,
@@ -110,8 +110,8 @@ async function changesOf(
   while (items.length < limit) {
     const wanted = Math.min(pageMax, limit - items.length);
     const answer = await client.json<ChangeList>({ path, query: { ...query, ...from, since, limit: wanted } });
-    // A server that does not know the question answers the object.
-    if (answer.items === undefined) throw new ApiFailure(501, 'NotImplemented', 'this server tells no history');
+    // A server without history support ignores the parameter and returns the object.
+    if (answer.items === undefined) throw new ApiFailure(501, 'NotImplemented', 'this server does not support history');
     items.push(...answer.items);
     oldest = answer.oldest?.time;
     if (answer.before === undefined) return { items, more: false, oldest };

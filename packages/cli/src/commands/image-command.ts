@@ -7,7 +7,7 @@ import type { ObjectCommands } from './object-commands.ts';
 export function imageCommand(image: Command, { terminal, withClient, world }: ObjectCommands): void {
   image.description('send images to the nodes without a registry, and list them');
   withScopeFlags(image.command('load <images...>'))
-    .description("send images of this machine's Docker Engine to the nodes")
+    .description('send images from the local Docker Engine to the nodes')
     .action(async (names: readonly string[], flags: ImageFlags) =>
       withClient(async (client) =>
         (await import('../image/image-commands.ts')).loadImages({ client, terminal, world }, names, flags),

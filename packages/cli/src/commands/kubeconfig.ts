@@ -3,20 +3,20 @@ import { adminKubeconfigPath } from '@berth/control-plane';
 import { parseDocument } from 'yaml';
 
 export interface KubeconfigOptions {
-  /** Of a server: the administrator's kubeconfig in there. */
+  /** A server's data directory, from which the admin kubeconfig is read. */
   readonly dataDir?: string;
-  /** `https://host:port` to put in place of the server's own address. */
+  /** An `https://host:port` address that replaces the server's own. */
   readonly server?: string;
 }
 
-/** The text of a kubeconfig: of the server with that data directory, or the one that all commands use. */
+/** Returns the admin kubeconfig from the data directory if one is given, otherwise the kubeconfig in use. */
 export function kubeconfigText(inUse: () => string, { dataDir, server }: KubeconfigOptions): string {
   const path = dataDir === undefined ? inUse() : adminKubeconfigPath(dataDir);
   if (!existsSync(path)) {
     throw new Error(
       dataDir === undefined
-        ? `${path} is not there`
-        : `${path} is not there: it is made when a server with this data directory starts`,
+        ? `${path} does not exist`
+        : `${path} does not exist: it is created when a server starts with this data directory`,
     );
   }
   const text = readFileSync(path, 'utf8');
@@ -29,7 +29,7 @@ function withServer(text: string, server: string, path: string): string {
     throw new Error(`--server must look like https://127.0.0.1:6443, got "${server}"`);
   const document = parseDocument(text);
   const clusters = document.toJS()?.clusters;
-  if (!Array.isArray(clusters) || clusters.length === 0) throw new Error(`${path} names no cluster`);
+  if (!Array.isArray(clusters) || clusters.length === 0) throw new Error(`${path} contains no cluster`);
   for (const index of clusters.keys()) document.setIn(['clusters', index, 'cluster', 'server'], server);
   return document.toString({ lineWidth: 0 });
 }

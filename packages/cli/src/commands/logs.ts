@@ -20,12 +20,12 @@ export interface LogsOptions {
   readonly since?: number;
 }
 
-/** Of each container, when pods are chosen by labels and nothing is said: as kubectl does it. */
+/** The default `--tail` for each container when pods are selected by label, as in kubectl. */
 const selectedTailLines = 10;
 
 /**
- * `berth logs POD`, `berth logs deployment/NAME` (the first of its pods) or `berth logs -l app=web`. One container's bytes go out as they come; several
- * come one after the other, or line by line when they are followed.
+ * `berth logs POD`, `berth logs deployment/NAME` (its first pod) or `berth logs -l app=web`. A single log is passed
+ * through unchanged. Several logs are printed one after another, or interleaved by line when followed.
  */
 export async function logs(
   client: ApiClient,
@@ -35,7 +35,7 @@ export async function logs(
 ): Promise<number> {
   const { allContainers = false, container, follow, namespace = client.namespace, prefix, selector } = options;
   if (allContainers && container !== undefined)
-    throw new Error('--all-containers and --container exclude each other: name one container, or take all');
+    throw new Error('--all-containers and --container cannot be used together');
   const sources = await logSources(client, terminal, namespace, { target, selector, container, allContainers });
   if (sources.length === 0) terminal.error(`No resources found in ${namespace} namespace.`);
   const print = async (source: LogSource): Promise<void> => {

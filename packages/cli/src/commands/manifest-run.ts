@@ -5,15 +5,15 @@ import { discover, type Target, targetOf } from '../client/resources.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { failureLine } from './failure-line.ts';
 
-/** The objects of files, and where they are to be looked for. */
+/** The manifest sources and the namespace for their objects. */
 export interface ManifestRun extends ManifestChoice {
   readonly namespace?: string;
 }
 
 /**
- * Does `work` with every object that the files describe, in their order, and answers the exit code. What fails is told with its place in the
- * file and holds nobody else up; only a server that is silent ends it early. `work` answers what it has done in one word; these are counted in
- * a last line when there was more than one thing to do.
+ * Runs `work` on every object in the files, in order, and returns the exit code. A failure is reported with its
+ * position in the file and does not stop the others; only an unreachable server does. `work` returns a one-word
+ * outcome, and the outcomes are counted in a summary line if there was more than one item.
  */
 export async function runManifests(
   client: ApiClient,
@@ -45,7 +45,7 @@ export async function runManifests(
   return faults.length > 0 || counts.has('failed') ? 1 : 0;
 }
 
-/** What was refused, with the places in the file that the refusal is about. */
+/** Formats an error together with the file positions of the fields that it refers to. */
 function refusalLines(manifest: Manifest, error: unknown): readonly string[] {
   if (error instanceof ServerSilence) return [`berth: ${error.message}`];
   if (!(error instanceof ApiFailure)) return [`${manifest.locate('')}: ${(error as Error).message}`];

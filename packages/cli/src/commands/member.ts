@@ -3,27 +3,27 @@ import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { createToken } from './token.ts';
 
-/** A member of the consensus group as `GET /berth/v1/members` tells of it. */
+/** A Raft member as returned by `GET /berth/v1/members`. */
 export interface MemberEntry {
   readonly memberId: string;
   readonly name: string;
   readonly role: 'voter' | 'learner';
   readonly leader: boolean;
-  /** Why the server that was asked cannot reach it. */
+  /** Why the queried server cannot reach this member. */
   readonly unreachable?: string;
   readonly zone: string;
   /** `host:port`. */
   readonly apiAddress: string;
   readonly peerAddress: string;
-  /** Empty as long as it was never started. */
+  /** Empty if the member has never started. */
   readonly dataDir: string;
-  /** Told by the leader alone: how far its log reaches there. */
+  /** The last log index replicated to this member. Only the leader reports it. */
   readonly matchIndex?: number;
 }
 
 export interface MemberList {
   readonly servedBy: string;
-  /** The log of the server that was asked. Absent in the first second of its life. */
+  /** The log state of the queried server. Absent in the first second after it starts. */
   readonly log?: {
     readonly term: number;
     readonly lastTerm: number;
@@ -59,7 +59,7 @@ function lagOf(match: number, last: number): string {
   return entries === 0 ? '-' : `${entries} entries`;
 }
 
-/** Members are added by starting them: prints the command that does it, with a token made for it. */
+/** A member is added by starting it, so this creates a token and prints the start command. */
 export async function addMember(
   client: ApiClient,
   terminal: Terminal,
@@ -69,7 +69,7 @@ export async function addMember(
   const { items } = await readMembers(client);
   const same = items.find((member) => member.name === name);
   if (same !== undefined)
-    throw new Error(`there is a member ${name} already (${same.peerAddress}): remove it first if its disk is lost`);
+    throw new Error(`member ${name} already exists (${same.peerAddress}); if its disk is lost, remove the member first`);
   const { expiresAt, token } = await createToken(client, {
     role: 'server',
     description: `member ${name}`,
@@ -78,17 +78,17 @@ export async function addMember(
   const server = items.find(({ unreachable }) => unreachable === undefined) ?? items[0];
   terminal.line(`berth server --name ${name} --join https://${server?.apiAddress ?? 'SERVER:6443'} --token ${token}`);
   terminal.error(
-    `To be run on the new machine before ${expiresAt}. It starts as a learner and becomes a voter when it has caught up.`,
+    `Run this command on the new machine before ${expiresAt}. It starts as a learner and becomes a voter when it has caught up.`,
   );
   return 0;
 }
 
 const done: Readonly<Record<MemberAction, (name: string) => string>> = {
-  promote: (name) => `${name} is a voter`,
-  demote: (name) => `${name} is a learner: it keeps a copy and has no vote`,
+  promote: (name) => `${name} is now a voter`,
+  demote: (name) => `${name} is now a learner: it replicates the log but does not vote`,
   remove: (name) =>
-    `${name} is no member any more, and its certificate and kubeconfig are refused. Its disk still holds the key of the CA: delete its data directory, or replace the CA (berth ca rotate) if you cannot`,
-  transfer: (name) => `${name} leads`,
+    `${name} is no longer a member, and its certificate and kubeconfig are revoked. Its disk still holds the CA key: delete its data directory, or rotate the CA (berth ca rotate) if you cannot`,
+  transfer: (name) => `${name} is now the leader`,
 };
 
 export type MemberAction = 'promote' | 'demote' | 'remove' | 'transfer';

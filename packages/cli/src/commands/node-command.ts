@@ -5,13 +5,13 @@ import type { ObjectCommands } from './object-commands.ts';
 
 /** `berth node remove`. */
 export function nodeCommand(node: Command, { terminal, withClient, world }: ObjectCommands): void {
-  node.description('machines that run pods');
+  node.description('manage the machines that run pods');
   node
     .command('remove <name>')
-    .description('shut a machine out for good, at once; it comes back only by joining anew')
-    .option('--drain', 'move its pods to other nodes first, as disruption budgets allow', false)
-    .option('--timeout <time>', 'how long that may take; then the node stays, cordoned (default 10m)', seconds, 600)
-    .option('--yes', 'do not ask before giving up the volumes that only this node holds')
+    .description('remove a node and revoke its access immediately; to return, it must join again')
+    .option('--drain', 'first evict its pods, respecting PodDisruptionBudgets', false)
+    .option('--timeout <time>', 'drain timeout; when it expires, the node stays in the cluster, cordoned (default 10m)', seconds, 600)
+    .option('--yes', 'do not ask for confirmation before abandoning volumes that exist only on this node')
     .action(async (name: string, flags: NodeRemovalFlags) =>
       withClient(async (client) =>
         (await import('./node-removal.ts')).removeNode(client, terminal, world, name, flags),

@@ -7,9 +7,9 @@ import type { JoinToken } from './token.ts';
 
 export interface NodeRemovalFlags {
   readonly drain: boolean;
-  /** Seconds that draining may take. */
+  /** The drain timeout in seconds. */
   readonly timeout: number;
-  /** Do not ask before giving up volumes. */
+  /** Do not ask for confirmation before abandoning volumes. */
   readonly yes?: boolean;
 }
 
@@ -41,17 +41,17 @@ export async function removeNode(
   }
   if (drain) await drainNode(client, terminal, world, name, timeout);
   await client.json({ method: 'POST', path: `/berth/v1/nodes/${node}/remove` });
-  terminal.line(`${name} is shut out: its agent is refused by every server, stops its pods, and waits to join anew`);
+  terminal.line(`${name} was removed: all servers now reject its agent, which stops its pods and waits to join again`);
   const tokens = (await client.json<{ readonly items: readonly JoinToken[] }>({ path: '/berth/v1/tokens' })).items;
   const usable = tokens.filter(({ expired, role }) => role === 'agent' && expired !== true).map(({ id }) => id);
   if (usable.length > 0)
     terminal.error(
-      `Whoever has one of these join tokens can still join: ${usable.join(', ')}. "berth token revoke ID" ends one.`,
+      `Anyone with one of these join tokens can still join: ${usable.join(', ')}. Revoke a token with "berth token revoke ID".`,
     );
   return 0;
 }
 
-/** Cordons the node and evicts its pods until none is left but those of DaemonSets. */
+/** Cordons the node and evicts its pods until only DaemonSet pods remain. */
 async function drainNode(
   client: ApiClient,
   terminal: Terminal,
@@ -82,8 +82,8 @@ async function drainNode(
       }
     }
     if (clock.monotonicMs() > endMs) {
-      const [first = `${pods.length} pods take long to stop`] = refusals;
-      throw new Error(`${name} is cordoned, but not empty after ${timeoutSeconds} s, and was not removed: ${first}`);
+      const [first = `${pods.length} pods are still terminating`] = refusals;
+      throw new Error(`${name} is cordoned but was not removed, because it still has pods after ${timeoutSeconds} s: ${first}`);
     }
     await timers.sleep(lookMs);
   }
@@ -98,7 +98,7 @@ async function podsToMove(client: ApiClient, nodeName: string): Promise<readonly
   );
 }
 
-/** Why the pod has to stay for now; undefined when it goes, or is gone. */
+/** Returns why the eviction is blocked, or undefined if the pod was evicted or no longer exists. */
 async function evict(client: ApiClient, { metadata: { name, namespace } }: Pod): Promise<string | undefined> {
   try {
     await client.json({

@@ -14,15 +14,15 @@ import { placementCommands } from './placement-commands.ts';
 import type { StatusOptions } from './status.ts';
 import { streamCommands } from './stream-commands.ts';
 
-/** What the commands that talk to a cluster share. */
+/** The dependencies of the commands that connect to a cluster. */
 export interface ObjectCommands {
   readonly terminal: Terminal;
   readonly world: World;
-  /** Connects, does the work, and makes its answer the exit code. */
+  /** Connects, runs `work` and uses its result as the exit code. */
   withClient(work: (client: ApiClient) => Promise<number>): Promise<void>;
 }
 
-/** Adds the commands that do with any cluster what kubectl does. Their code is loaded when they run. */
+/** Adds the kubectl-style commands. Their code is loaded when they run. */
 export function objectCommands(berth: Command, commands: ObjectCommands): void {
   addReading(berth, commands);
   historyCommands(berth, commands);
@@ -35,26 +35,26 @@ function addReading(berth: Command, { terminal, withClient, world }: ObjectComma
   berth
     .command('get <types> [names...]')
     .description('list objects as a table')
-    .option('-n, --namespace <name>', 'where to look')
-    .option('-A, --all-namespaces', 'look everywhere')
-    .option('-l, --selector <labels>', 'e.g. app=web,tier!=test')
-    .option('--field-selector <fields>', 'e.g. spec.nodeName=node-1')
+    .option('-n, --namespace <name>', 'namespace to use')
+    .option('-A, --all-namespaces', 'include all namespaces')
+    .option('-l, --selector <labels>', 'label selector, e.g. app=web,tier!=test')
+    .option('--field-selector <fields>', 'field selector, e.g. spec.nodeName=node-1')
     .option(
       '-o, --output <form>',
-      "wide, yaml, json or name; default: the server's table",
+      'output format: wide, yaml, json or name; default: a table',
       oneOf(['wide', 'yaml', 'json', 'name']),
     )
-    .option('--show-managed-fields', 'with yaml and json: who set which field')
-    .option('-w, --watch', 'go on with every change')
-    .option('--at <time>', 'as it was, e.g. at 02:13, -10m, or a revision', momentFlag)
+    .option('--show-managed-fields', 'include managedFields in yaml and json output')
+    .option('-w, --watch', 'watch for changes after listing')
+    .option('--at <time>', 'show the state at this time, e.g. 02:13, -10m, or a revision', momentFlag)
     .action(async (types: string, names: readonly string[], flags: GetOptions) =>
       withClient(async (client) => (await import('./get.ts')).get(client, terminal, [types, ...names], flags)),
     );
   berth
     .command('describe <type> [names...]')
-    .description('an object in full, and its events')
-    .option('-n, --namespace <name>', 'where to look')
-    .option('--at <time>', 'as it was, e.g. at 02:13, -10m, or a revision', momentFlag)
+    .description('show the details and events of an object')
+    .option('-n, --namespace <name>', 'namespace to use')
+    .option('--at <time>', 'show the state at this time, e.g. 02:13, -10m, or a revision', momentFlag)
     .action(async (type: string, names: readonly string[], flags: DescribeOptions) =>
       withClient(async (client) =>
         (await import('./describe.ts')).describe(client, terminal, world, [type, ...names], flags),
@@ -62,17 +62,17 @@ function addReading(berth: Command, { terminal, withClient, world }: ObjectComma
     );
   berth
     .command('logs [target]')
-    .description('output of containers: POD, TYPE/NAME for one of its pods, or -l for several')
-    .option('-n, --namespace <name>', 'where to look')
-    .option('-l, --selector <labels>', 'of all pods with these labels, e.g. app=web; 10 lines each unless --tail says')
-    .option('-c, --container <name>', 'where the pod has several')
-    .option('--all-containers', 'of every container of the pod')
-    .option('--prefix', 'put pod and container before every line')
-    .option('-f, --follow', 'go on with what comes')
-    .option('-p, --previous', 'of the run before the last restart')
-    .option('--timestamps', 'put the time before every line')
-    .option('--tail <lines>', 'only so many from the end', wholeNumber)
-    .option('--since <time>', 'only of the last e.g. 90s, 5m, 2h', seconds)
+    .description('print container logs of POD, of one pod of TYPE/NAME, or of the pods that match -l')
+    .option('-n, --namespace <name>', 'namespace to use')
+    .option('-l, --selector <labels>', 'label selector, e.g. app=web; prints 10 lines for each pod unless --tail is set')
+    .option('-c, --container <name>', 'container name, if the pod has several')
+    .option('--all-containers', 'print the logs of all containers in the pod')
+    .option('--prefix', 'prefix each line with the pod and container name')
+    .option('-f, --follow', 'stream new log lines')
+    .option('-p, --previous', 'print the logs from before the last restart')
+    .option('--timestamps', 'prefix each line with its timestamp')
+    .option('--tail <lines>', 'number of recent lines to print', wholeNumber)
+    .option('--since <time>', 'only logs newer than this duration, e.g. 90s, 5m, 2h', seconds)
     .action(async (target: string | undefined, flags: LogsOptions) =>
       withClient(async (client) => (await import('./logs.ts')).logs(client, terminal, target, flags)),
     );
@@ -80,42 +80,42 @@ function addReading(berth: Command, { terminal, withClient, world }: ObjectComma
     .command('status')
     .description('show the health of servers, zones, nodes and workloads; exit code 1 if there is a problem')
     .option('-n, --namespace <name>', 'check the workloads of this namespace only')
-    .option('-o, --output <form>', 'wide: list every problem; json', oneOf(['wide', 'json']))
+    .option('-o, --output <form>', 'output format: wide (every problem) or json', oneOf(['wide', 'json']))
     .action(async (flags: StatusOptions) =>
       withClient(async (client) => (await import('./status.ts')).status(client, terminal, flags)),
     );
   berth
     .command('dashboard')
-    .description('print a link that lets a browser see the cluster as you; good once')
+    .description('print a one-time link that signs you in to the dashboard')
     .action(async () => withClient(async (client) => (await import('./dashboard.ts')).dashboard(client, terminal)));
 }
 
 function addWriting(berth: Command, { terminal, withClient, world }: ObjectCommands): void {
   berth
     .command('apply')
-    .description('create what the files describe, or change it to be so')
-    .option('-f, --filename <file...>', 'YAML or JSON; a folder of them, or a URL; - is standard input')
-    .option('-k, --kustomize <folder>', 'what kubectl makes of a folder with a kustomization.yaml')
-    .option('-R, --recursive', 'also folders within the folders')
-    .option('-n, --namespace <name>', 'for objects that name none')
-    .option('--dry-run', 'ask the server, store nothing', false)
+    .description('create or update the objects in manifest files')
+    .option('-f, --filename <file...>', 'YAML or JSON file, directory or URL; - is standard input')
+    .option('-k, --kustomize <directory>', 'kustomization directory (requires kubectl)')
+    .option('-R, --recursive', 'also read subdirectories')
+    .option('-n, --namespace <name>', 'namespace for objects that do not specify one')
+    .option('--dry-run', 'validate on the server without saving changes', false)
     .action(async (flags: ApplyOptions) => {
       if (flags.filename === undefined && flags.kustomize === undefined)
-        throw new Error('name what to apply: -f FILE or -k FOLDER');
+        throw new Error('specify what to apply: -f FILE or -k DIRECTORY');
       return withClient(async (client) => (await import('./apply.ts')).apply(client, terminal, world, flags));
     });
   berth
     .command('delete [type] [names...]')
     .description('delete objects by name, selector or file')
-    .option('-n, --namespace <name>', 'where to look')
-    .option('-f, --filename <file...>', 'what these files, folders or URLs describe')
-    .option('-k, --kustomize <folder>', 'what kubectl makes of a folder with a kustomization.yaml')
-    .option('-R, --recursive', 'also folders within the folders')
-    .option('-l, --selector <labels>', 'e.g. app=web,tier!=test')
-    .option('--all', 'all of the type')
+    .option('-n, --namespace <name>', 'namespace to use')
+    .option('-f, --filename <file...>', 'delete the objects in these files, directories or URLs')
+    .option('-k, --kustomize <directory>', 'kustomization directory (requires kubectl)')
+    .option('-R, --recursive', 'also read subdirectories')
+    .option('-l, --selector <labels>', 'label selector, e.g. app=web,tier!=test')
+    .option('--all', 'delete all objects of the type')
     .option('--grace-period <seconds>', 'how long containers may take to stop', wholeNumber)
-    .option('--ignore-not-found', 'what is gone already is no error')
-    .option('--no-wait', 'return at once; default: when the objects are gone')
+    .option('--ignore-not-found', 'do not treat a missing object as an error')
+    .option('--no-wait', 'return immediately; default: wait until the objects are gone')
     .action(async (type: string | undefined, names: readonly string[], flags: DeleteOptions) =>
       withClient(async (client) => {
         const { deleteObjects } = await import('./delete.ts');
@@ -124,9 +124,9 @@ function addWriting(berth: Command, { terminal, withClient, world }: ObjectComma
     );
   berth
     .command('scale <type> [names...]')
-    .description('set how many copies run: TYPE/NAME, or TYPE NAME')
-    .requiredOption('--replicas <count>', 'wanted copies', wholeNumber)
-    .option('-n, --namespace <name>', 'where to look')
+    .description('set the number of replicas of TYPE/NAME or TYPE NAME')
+    .requiredOption('--replicas <count>', 'desired number of replicas', wholeNumber)
+    .option('-n, --namespace <name>', 'namespace to use')
     .action(async (type: string, names: readonly string[], flags: { replicas: number; namespace?: string }) =>
       withClient(async (client) => (await import('./scale.ts')).scale(client, terminal, [type, ...names], flags)),
     );

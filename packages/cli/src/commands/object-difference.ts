@@ -8,10 +8,10 @@ export interface ComparedObject {
 }
 
 const appliedRecord = 'kubectl.kubernetes.io/last-applied-configuration';
-/** Lines around each difference. */
+/** The number of context lines around each difference. */
 const contextLines = 3;
 
-/** The lines of a unified diff of two objects as YAML, without who set which field; none when they are the same. */
+/** A unified diff of two objects as YAML, without managedFields. Empty if they are equal. */
 export function objectDiff(
   title: string,
   before: { readonly label: string; readonly object: ComparedObject | undefined },
@@ -40,13 +40,13 @@ function coloured(terminal: Terminal, line: string): string {
 function yamlOf(object: ComparedObject | undefined): string {
   if (object === undefined) return '';
   const { annotations = {}, managedFields: _fields, resourceVersion: _version, ...metadata } = object.metadata;
-  // Says the whole object once more.
+  // This annotation only repeats the whole object.
   const { [appliedRecord]: _applied, ...others } = annotations as Readonly<Record<string, unknown>>;
   const told = Object.keys(others).length === 0 ? metadata : { ...metadata, annotations: others };
   return formatYaml({ ...object, metadata: told });
 }
 
-/** Of the data of a Secret only which keys differ is shown, as kubectl does. */
+/** Masks Secret values and shows only which keys differ, as kubectl does. */
 function withoutSecrets(
   object: ComparedObject | undefined,
   other: ComparedObject | undefined,

@@ -1,9 +1,9 @@
 import type { ResourceInfo } from '../client/resources.ts';
 import { cellText } from '../terminal/plain-text.ts';
 
-/** What the server makes of objects for people: `meta.k8s.io/v1 Table`. */
+/** The server's human-readable rendering of objects: `meta.k8s.io/v1 Table`. */
 export interface ObjectTable {
-  /** Null in the events of a watch but the first. */
+  /** Null in all watch events except the first. */
   readonly columnDefinitions: readonly { readonly name: string; readonly priority: number }[] | null;
   readonly rows: readonly {
     readonly cells: readonly unknown[];
@@ -44,7 +44,7 @@ export function bodyOf(
   });
 }
 
-/** Puts `pod/` before the name, where tables of several resources stand below each other. */
+/** Prefixes names with their type (`pod/`), for output with tables of several resources. */
 export function withTypes(
   rows: readonly (readonly string[])[],
   head: readonly string[],

@@ -1,8 +1,8 @@
 import { plainText } from '../terminal/plain-text.ts';
 
 /**
- * Nested objects and lists as an indented outline, fields called as in manifests. Elements of lists go by their name, type or place; empty
- * values are left out.
+ * Renders nested objects and lists as an indented outline with manifest field names. List items are labeled by name,
+ * type or position. Empty values are omitted.
  */
 export function outline(title: string, value: unknown, depth: number): readonly string[] {
   return outlined(title, value, depth).map((line) => plainText(line));

@@ -5,12 +5,12 @@ import type { NewPersonFlags, Rank } from './person.ts';
 
 const described: Readonly<Record<Rank, { readonly all: string; readonly list: string }>> = {
   admin: {
-    all: 'who may do everything, each with a kubeconfig of their own',
-    list: 'administrators, and how long each may be one',
+    all: 'manage administrators, who have full access and their own kubeconfig',
+    list: 'list administrators and when their access expires',
   },
   user: {
-    all: 'who may do what roles allow, each with a kubeconfig of their own',
-    list: 'users with a certificate, and how long it is good',
+    all: 'manage users, who have RBAC-controlled access and their own kubeconfig',
+    list: 'list users with a certificate and when it expires',
   },
 };
 
@@ -23,16 +23,16 @@ export function personCommands(berth: Command, rank: Rank, { terminal, withClien
     .action(async () => withClient(async (client) => (await import('./person.ts')).listPeople(client, terminal, rank)));
   const add = people
     .command('add <name>')
-    .description('print a kubeconfig for one person; it is shown this once')
-    .option('--ttl <time>', 'how long it is good, 1m to 365d (default 90d)', seconds)
-    .option('--server <url>', 'address to put in (default: the one that is asked)')
+    .description('create and print a kubeconfig for one person; it is shown only once')
+    .option('--ttl <time>', 'certificate lifetime, 1m to 365d (default 90d)', seconds)
+    .option('--server <url>', 'server address for the kubeconfig (default: the current server)')
     .action(async (name: string, flags: NewPersonFlags) =>
       withClient(async (client) => (await import('./person.ts')).addPerson(client, terminal, { name, rank }, flags)),
     );
   if (rank === 'user') add.option('--group <name...>', 'groups of the user, to which roles can be bound');
   people
     .command('revoke <name>')
-    .description('end every kubeconfig of this name at once')
+    .description('revoke all kubeconfigs with this name immediately')
     .action(async (name: string) =>
       withClient(async (client) => (await import('./person.ts')).revokePerson(client, terminal, { name, rank })),
     );

@@ -2,10 +2,10 @@ import type { ApiClient } from '../client/api-client.ts';
 import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 
-/** `admin` may do everything, `user` what roles allow. */
+/** An `admin` has full access; a `user` has the access that RBAC grants. */
 export type Rank = 'admin' | 'user';
 
-/** Somebody as `GET /berth/v1/admins` and `.../users` tell of him; times are RFC 3339. */
+/** An entry of `GET /berth/v1/admins` or `.../users`. Times are RFC 3339. */
 interface PersonEntry {
   readonly name: string;
   readonly state: 'valid' | 'expired' | 'revoked';
@@ -18,12 +18,12 @@ export interface NewPersonFlags {
   readonly ttl?: number;
   /** `https://host:port` to put into the kubeconfig. */
   readonly server?: string;
-  /** Of a user. */
+  /** Only for users. */
   readonly group?: readonly string[];
 }
 
 const styles = { valid: 'green', expired: 'yellow', revoked: 'red' } as const;
-const rights: Readonly<Record<Rank, string>> = { admin: 'may do everything', user: 'may do what roles allow' };
+const rights: Readonly<Record<Rank, string>> = { admin: 'has full access', user: 'has the access granted by roles' };
 
 export async function listPeople(client: ApiClient, terminal: Terminal, rank: Rank): Promise<number> {
   const { items } = await client.json<{ readonly items: readonly PersonEntry[] }>({ path: `/berth/v1/${rank}s` });
@@ -36,7 +36,7 @@ export async function listPeople(client: ApiClient, terminal: Terminal, rank: Ra
   return 0;
 }
 
-/** Prints a kubeconfig for one person. Its key is made here and seen by nobody else. */
+/** Prints a kubeconfig for one person. The private key is generated locally and never sent to the server. */
 export async function addPerson(
   client: ApiClient,
   terminal: Terminal,
@@ -65,7 +65,7 @@ export async function addPerson(
   const { caCertificate, certificate: clientCertificate, expiresAt } = made;
   const entry = { server, clusterName: 'berth', userName: name, caCertificate, clientCertificate };
   terminal.line(printKubeconfig({ ...entry, clientKey: keys.privateKey }).trimEnd());
-  terminal.error(`${name} ${rights[rank]} until ${expiresAt}; "berth ${rank} revoke ${name}" ends it before.`);
+  terminal.error(`${name} ${rights[rank]} until ${expiresAt}; "berth ${rank} revoke ${name}" revokes it earlier.`);
   return 0;
 }
 
@@ -75,6 +75,6 @@ export async function revokePerson(
   { name, rank }: { readonly name: string; readonly rank: Rank },
 ): Promise<number> {
   await client.json({ method: 'DELETE', path: `/berth/v1/${rank}s/${encodeURIComponent(name)}` });
-  terminal.line(`${name} is shut out: no kubeconfig of this name is good any more, and what was open has ended`);
+  terminal.line(`${name} is revoked: all kubeconfigs with this name are invalid, and open connections were closed`);
   return 0;
 }

@@ -19,7 +19,7 @@ interface PortPair {
   readonly remote: number;
 }
 
-/** `berth port-forward TARGET [LOCAL:]REMOTE...`: goes on until it is interrupted. */
+/** `berth port-forward TARGET [LOCAL:]REMOTE...`: runs until it is interrupted. */
 export async function portForward(
   client: ApiClient,
   terminal: Terminal,
@@ -31,7 +31,7 @@ export async function portForward(
   const pairs = ports.map(portPair);
   const pod = await podOf(client, terminal, namespace, target);
   const { status } = await client.json<Pod>({ path: podPath(namespace, pod) });
-  if (status?.phase !== 'Running') throw new Error(`pod ${pod} does not run: it is ${status?.phase ?? 'Pending'}`);
+  if (status?.phase !== 'Running') throw new Error(`pod ${pod} is not running: its phase is ${status?.phase ?? 'Pending'}`);
   const servers = await Promise.all(
     pairs.map(async ({ local, remote }) => {
       const port = await targetPort(client, namespace, pod, target, remote);
@@ -51,7 +51,7 @@ export async function portForward(
   process.exit(0);
 }
 
-/** A connection of its own to the server for each one that is accepted: none waits for another. */
+/** Opens a separate server connection for each accepted connection, so that none blocks another. */
 async function forward(client: ApiClient, path: string, port: number, local: Socket): Promise<void> {
   local.on('error', () => undefined);
   const socket = await client.webSocket({ path, query: {}, protocol: 'SPDY/3.1+portforward.k8s.io' });
@@ -73,7 +73,7 @@ function portPair(given: string): PortPair {
   const local = second === undefined ? remote : Number(first);
   const isPort = (port: number, least: number): boolean => Number.isInteger(port) && port >= least && port < 65_536;
   if (isPort(remote, 1) && isPort(local, 0)) return { local, remote };
-  throw new Error(`a port is given as REMOTE, LOCAL:REMOTE or :REMOTE, got "${given}"`);
+  throw new Error(`expected a port as REMOTE, LOCAL:REMOTE or :REMOTE, got "${given}"`);
 }
 
 interface ServiceLike {
@@ -88,7 +88,7 @@ interface PodLike {
   };
 }
 
-/** The port of a service leads to another one of its pods. */
+/** Maps a Service port to the target port of its pod. */
 async function targetPort(
   client: ApiClient,
   namespace: string,
@@ -107,7 +107,7 @@ async function targetPort(
   if (typeof inPod === 'number') return inPod;
   const { spec: podSpec } = await client.json<PodLike>({ path: podPath(namespace, pod) });
   const named = podSpec.containers.flatMap(({ ports = [] }) => ports).find((each) => each.name === inPod);
-  if (named === undefined) throw new Error(`pod ${pod} has no port called ${inPod}`);
+  if (named === undefined) throw new Error(`pod ${pod} has no port named ${inPod}`);
   return named.containerPort;
 }
 

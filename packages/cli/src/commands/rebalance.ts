@@ -2,7 +2,7 @@ import type { ApiClient } from '../client/api-client.ts';
 import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 
-/** As `GET /berth/v1/rebalance` answers. */
+/** The response of `GET /berth/v1/rebalance`. */
 interface Plan {
   readonly moves: readonly {
     readonly namespace: string;
@@ -22,17 +22,17 @@ export async function rebalance(
   { moves, gain }: { readonly moves?: number; readonly gain?: number },
 ): Promise<number> {
   const plan = await client.json<Plan>({ path: '/berth/v1/rebalance', query: { moves, gain } });
-  if (plan.moves.length === 0) terminal.line('every pod is where it should be');
+  if (plan.moves.length === 0) terminal.line('no pods need to move');
   else {
     const rows = plan.moves.map((move) => [move.namespace, move.name, move.from, move.to, gainText(move.gain)]);
     for (const line of formatTable([['NAMESPACE', 'POD', 'FROM', 'TO', 'GAIN'], ...rows])) terminal.line(line);
   }
-  if (plan.isLimited) terminal.line('there would be more moves: --moves COUNT');
-  if (plan.heldByBudgets > 0) terminal.line(`${plan.heldByBudgets} more are held back by disruption budgets`);
+  if (plan.isLimited) terminal.line('more moves are possible; raise the limit with --moves COUNT');
+  if (plan.heldByBudgets > 0) terminal.line(`${plan.heldByBudgets} more moves are blocked by disruption budgets`);
   return 0;
 }
 
-/** A node that no longer suits its pod at all is worth leaving at any price. */
+/** The maximum gain means that the pod no longer fits its current node. */
 function gainText(gain: number): string {
   return gain === Number.MAX_SAFE_INTEGER ? 'must move' : String(gain);
 }

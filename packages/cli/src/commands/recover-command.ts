@@ -10,10 +10,10 @@ interface Flags {
 /** `berth recover`. */
 export function recoverCommand(recover: Command, { terminal, withClient, world }: ObjectCommands): void {
   recover
-    .description('after the loss of the quorum for good: who has most, and make it a cluster of its own')
-    .option('--data-dir <dir...>', 'of stopped servers: recover the best of them (default: ask those that run)')
-    .option('--yes', 'do not ask')
-    .option('--accept-loss', 'recover a server that has lost something acknowledged')
+    .description('recover from permanent quorum loss, using the most up-to-date server')
+    .option('--data-dir <dir...>', 'data directories of stopped servers; the most up-to-date one is recovered (default: query the running servers)')
+    .option('--yes', 'do not ask for confirmation')
+    .option('--accept-loss', 'recover even if the server has lost entries that it had acknowledged')
     .action(async ({ dataDir, ...flags }: Flags) => {
       const { lookForSurvivors, recover: recoverStopped } = await import('./recover.ts');
       if (dataDir === undefined) await withClient((client) => lookForSurvivors(client, terminal));

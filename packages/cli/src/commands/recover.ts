@@ -7,12 +7,12 @@ import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { type MemberEntry, type MemberList, readMembers } from './member.ts';
 
-/** Servers that do not answer in this time count as lost. */
+/** Servers that do not respond within this time count as lost. */
 const answerTimeoutMs = 3_000;
 
 /**
- * `berth recover` beside a cluster whose quorum is lost: asks every server that still runs how far its log reaches, and says what to do where. Changes
- * nothing. Exit code 0 when one can be recommended.
+ * `berth recover` without `--data-dir`: queries the log position of every running server and prints the recovery steps.
+ * Changes nothing. Exit code 0 if a server can be recommended.
  */
 export async function lookForSurvivors(client: ApiClient, terminal: Terminal): Promise<number> {
   const { items } = await readMembers(client);
@@ -20,8 +20,8 @@ export async function lookForSurvivors(client: ApiClient, terminal: Terminal): P
   const rows = items.map((member, at) => {
     const log = answers[at]?.log;
     return log === undefined
-      ? [member.name, terminal.style('red', 'no answer'), '', '', member.dataDir]
-      : [member.name, log.quarantined ? 'quarantined' : 'runs', ...position(log), member.dataDir];
+      ? [member.name, terminal.style('red', 'unreachable'), '', '', member.dataDir]
+      : [member.name, log.quarantined ? 'quarantined' : 'running', ...position(log), member.dataDir];
   });
   const head = ['SERVER', 'STATE', 'LAST ENTRY', 'COMMITTED', 'DATA DIRECTORY'];
   for (const line of formatTable([head, ...rows])) terminal.line(line);
@@ -29,14 +29,14 @@ export async function lookForSurvivors(client: ApiClient, terminal: Terminal): P
   const alive = answers.filter((answer) => answer?.log !== undefined).length;
   const voters = items.filter(({ role }) => role === 'voter').length;
   if (items.some(({ leader }) => leader)) {
-    terminal.line('There is a leader: nothing is to be recovered.');
+    terminal.line('The cluster has a leader, so no recovery is needed.');
     return 0;
   }
   const { reason, recommended } = chooseSurvivor(items.flatMap((member, at) => survivorOf(member, answers[at])));
   terminal.line(
-    `${alive} of ${items.length} servers answer; ${Math.floor(voters / 2) + 1} voters are needed for a quorum.`,
+    `${alive} of ${items.length} servers respond; ${Math.floor(voters / 2) + 1} voters are needed for a quorum.`,
   );
-  terminal.line(`Bring back the others with their disks if you can: then nothing is lost. If they are gone for good:`);
+  terminal.line(`If possible, restart the other servers with their disks, so that no data is lost. If they are permanently lost:`);
   terminal.line();
   if (recommended === undefined) {
     terminal.line(reason);
@@ -44,9 +44,9 @@ export async function lookForSurvivors(client: ApiClient, terminal: Terminal): P
   }
   const dataDir = items.find(({ name }) => name === recommended)?.dataDir ?? 'DIR';
   terminal.line(`  ${reason}.`);
-  terminal.line(`  Stop all servers. On the machine of ${recommended}: berth recover --data-dir ${dataDir}`);
+  terminal.line(`  Stop all servers. On the machine of ${recommended}, run: berth recover --data-dir ${dataDir}`);
   terminal.line(
-    `  Start ${recommended}. Then empty the data directories of the others and let them join anew ("berth member add").`,
+    `  Start ${recommended}. Then empty the data directories of the other servers and join them again ("berth member add").`,
   );
   return 0;
 }
@@ -69,13 +69,16 @@ function survivorOf({ name }: MemberEntry, answer: MemberList | undefined): read
 }
 
 export interface RecoverFlags {
-  /** Of stopped servers: one, or several disks that were brought to one machine. */
+  /** The data directories of stopped servers: one, or several that were copied to this machine. */
   readonly dataDir: readonly string[];
   readonly yes?: boolean;
   readonly acceptLoss?: boolean;
 }
 
-/** `berth recover --data-dir DIR...`: makes the best of these stopped servers the only member of its cluster, after a question. */
+/**
+ * `berth recover --data-dir DIR...`: after confirmation, makes the most up-to-date of these stopped servers the only
+ * member of its cluster.
+ */
 export async function recover(terminal: Terminal, world: World, flags: RecoverFlags): Promise<number> {
   const survivors = await Promise.all(
     flags.dataDir.map(async (dataDir) => ({
@@ -99,13 +102,13 @@ export async function recover(terminal: Terminal, world: World, flags: RecoverFl
   const chosen = recommended ?? (flags.acceptLoss === true ? ranking[0]?.name : undefined);
   if (chosen === undefined) return 1;
   const others = survivors[0]?.inspection.members.length ?? 1;
-  const warning = `${chosen} becomes the only member of its cluster; what only the other ${others - 1} held is lost, and they must join anew with empty directories.`;
+  const warning = `${chosen} will become the only member of its cluster. Data that only the other ${others - 1} held will be lost, and they must join again with empty data directories.`;
   if (!(await agreed(terminal, warning, flags.yes === true))) return 1;
   const { revision } = await recoverMember({
     world,
     dataDirectory: storeFolder(chosen),
     acceptLoss: flags.acceptLoss === true,
   });
-  terminal.line(`recovered at revision ${revision}; the recovery is on record in the state. Start its server now.`);
+  terminal.line(`recovered at revision ${revision}; the recovery is recorded in the cluster state. Start the server now.`);
   return 0;
 }

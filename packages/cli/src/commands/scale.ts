@@ -11,7 +11,7 @@ export async function scale(
 ): Promise<number> {
   const selections = selectionsOf(await discover(client), words);
   for (const { resource, names } of selections) {
-    if (names.length === 0) throw new Error(`name what to scale: ${resource.singular}/NAME`);
+    if (names.length === 0) throw new Error(`specify what to scale: ${resource.singular}/NAME`);
     for (const name of names) {
       await client.json({
         method: 'PATCH',

@@ -7,14 +7,14 @@ interface SecretKeyStatus {
   readonly key: string;
   /** Keys that the history or snapshots may need. */
   readonly former: readonly string[];
-  /** Servers that have not come as far. */
+  /** Servers that have not reached this phase. */
   readonly waitingFor: readonly string[];
   readonly secrets: { readonly all: number; readonly encrypted: number };
 }
 
 export async function rotateSecretKey(client: ApiClient, terminal: Terminal): Promise<number> {
   await client.json({ method: 'POST', path: '/berth/v1/secret-keys/rotate' });
-  terminal.line('a new key is on its way to every server; "berth secrets status" tells how far it is');
+  terminal.line('distributing a new key to all servers; run "berth secrets status" to see the progress');
   return 0;
 }
 
@@ -25,12 +25,12 @@ export async function tellSecretKey(client: ApiClient, terminal: Terminal): Prom
   terminal.line(`${secrets.encrypted} of ${secrets.all} Secrets are encrypted with key ${key}`);
   if (former.length > 0) terminal.line(`kept for history and snapshots: ${former.join(', ')}`);
   if (waitingFor.length > 0)
-    terminal.line(`waits for servers, which are away or of an earlier version: ${waitingFor.join(', ')}`);
+    terminal.line(`waiting for servers that are unreachable or run an older version: ${waitingFor.join(', ')}`);
   return 0;
 }
 
 const sentences: Readonly<Record<SecretKeyStatus['phase'], string>> = {
-  spreading: 'A new key is being spread: every server has to have it before anything is encrypted with it.',
-  rewriting: 'Every server writes with the new key; Secrets of before are being rewritten.',
-  resting: 'One key is in use; none is being replaced.',
+  spreading: 'A new key is being distributed. Every server must have it before it is used for encryption.',
+  rewriting: 'All servers encrypt with the new key; existing Secrets are being re-encrypted.',
+  resting: 'One key is in use; no rotation is in progress.',
 };

@@ -16,10 +16,10 @@ export function serviceCommands(
     command
       .command('install')
       .usage(`[options] [flags of berth ${role}]`)
-      .description(`make berth ${role} a service of this machine, and wait until it is ready (root)`)
-      .option('--check', 'only look at the machine')
-      .option('--force', 'go on although something is wrong')
-      .argument('[flags...]', `flags of berth ${role}; given again, they take the place of the former ones`)
+      .description(`install berth ${role} as a system service and wait until it is ready (requires root)`)
+      .option('--check', 'only run the preflight checks')
+      .option('--force', 'install even if a preflight check fails')
+      .argument('[flags...]', `flags of berth ${role}; on a reinstall, they replace the previous flags`)
       .allowUnknownOption()
       .action(async (flags: readonly string[], options: InstallFlags) => {
         const { install, thisMachine } = await import('../service/install.ts');
@@ -30,9 +30,9 @@ export function serviceCommands(
   add(agent, 'agent');
   berth
     .command('uninstall')
-    .description('end the services of this machine and remove what they have left; asks before data goes (root)')
-    .option('--keep-data', 'identity, state and volumes stay')
-    .option('--yes', 'do not ask')
+    .description('stop and remove the Berth services and their resources; asks before deleting data (requires root)')
+    .option('--keep-data', 'keep the identity, state and volumes')
+    .option('--yes', 'do not ask for confirmation')
     .action(async (options: UninstallFlags) => {
       const { thisMachine } = await import('../service/install.ts');
       const { uninstall } = await import('../service/uninstall.ts');

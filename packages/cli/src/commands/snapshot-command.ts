@@ -4,11 +4,11 @@ import type { RestoreFlags } from './snapshot.ts';
 
 /** `berth snapshot save|inspect|verify|restore`. */
 export function snapshotCommand(snapshot: Command, { terminal, withClient, world }: ObjectCommands): void {
-  snapshot.description('the whole state of a cluster in one file');
+  snapshot.description('back up and restore the cluster state as a single file');
   snapshot
     .command('save <file>')
     .description('save the whole state, history included, and verify it')
-    .option('--local', 'what the server has, also without a quorum', false)
+    .option('--local', "save the server's local state, even without a quorum", false)
     .action(async (file: string, { local }: { readonly local: boolean }) =>
       withClient(async (client) =>
         (await import('./snapshot.ts')).save(client, terminal, file, local ? 'local' : 'linearizable'),
@@ -16,19 +16,19 @@ export function snapshotCommand(snapshot: Command, { terminal, withClient, world
     );
   snapshot
     .command('inspect <file>')
-    .description('what the snapshot says of itself')
+    .description('print the metadata of a snapshot')
     .action(async (file: string) => void (await (await import('./snapshot.ts')).inspect(terminal, file)));
   snapshot
     .command('verify <file>')
-    .description('read all of it and prove that it is whole')
+    .description('read the whole snapshot and verify its integrity')
     .action(async (file: string) => void (await (await import('./snapshot.ts')).verify(terminal, file)));
   snapshot
     .command('restore <file>')
-    .description("make it the data directory of a new cluster's first server")
+    .description("restore a snapshot into the data directory of a new cluster's first server")
     .requiredOption('--data-dir <dir>', "the server's data directory")
-    .option('--name <name>', 'of the server (default: whose directory it is, or the first member in the snapshot)')
-    .option('--replace', 'set aside a store that lies there')
-    .option('--without-secrets', 'give up Secrets whose key is lost: they stay by name, and empty')
+    .option('--name <name>', 'server name (default: the name in the data directory, or the first member in the snapshot)')
+    .option('--replace', 'move an existing store out of the way')
+    .option('--without-secrets', 'restore Secrets whose encryption key is lost as empty Secrets')
     .action(
       async (file: string, flags: RestoreFlags) =>
         void (await (await import('./snapshot.ts')).restore(terminal, world, file, flags)),

@@ -22,10 +22,10 @@ import type { ApiClient } from '../client/api-client.ts';
 import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 
-/** Bytes between two words about how far it is. */
+/** The number of bytes between progress updates. */
 const progressBytes = 1024 * 1024;
 
-/** Fetches the whole state into a file, which is complete and verified, or not there. */
+/** Downloads the whole state. The file exists afterwards only if it is complete and verified. */
 export async function save(
   client: ApiClient,
   terminal: Terminal,
@@ -59,21 +59,21 @@ export async function inspect(terminal: Terminal, file: string): Promise<number>
 
 export async function verify(terminal: Terminal, file: string): Promise<number> {
   printDescription(terminal, file, await verifySnapshot(file));
-  terminal.line(terminal.style('green', 'whole: every record and the state hash verify'));
+  terminal.line(terminal.style('green', 'valid: all records and the state hash were verified'));
   return 0;
 }
 
 export interface RestoreFlags {
   readonly dataDir: string;
-  /** Default: whose directory it is, or the first member in the snapshot. */
+  /** Default: the name in the data directory, or the first member in the snapshot. */
   readonly name?: string;
-  /** Sets a store aside that is there already. */
+  /** Moves an existing store out of the way. */
   readonly replace?: boolean;
-  /** Gives up Secrets whose key is lost. */
+  /** Restores Secrets whose key is lost as empty Secrets. */
   readonly withoutSecrets?: boolean;
 }
 
-/** Makes the data directory of a server that begins a new cluster out of the snapshot. Keys that lie there already stay. */
+/** Restores the snapshot into the data directory of a new cluster's first server. Existing keys are kept. */
 export async function restore(terminal: Terminal, world: World, file: string, flags: RestoreFlags): Promise<number> {
   const { members } = await inspectSnapshot(file);
   const name = flags.name ?? (await nameOf(flags.dataDir)) ?? members[0]?.name ?? 'server-1';
@@ -82,11 +82,11 @@ export async function restore(terminal: Terminal, world: World, file: string, fl
   if (existsSync(folder)) {
     if (flags.replace !== true)
       throw new Error(
-        `${folder} holds a store already: stop its server, and say --replace to set the store aside and restore in its place`,
+        `${folder} already contains a store: stop its server and pass --replace to move the store aside and restore in its place`,
       );
     const aside = `${folder}.replaced-${new Date(world.clock.wallMs()).toISOString().replaceAll(':', '-')}`;
     await rename(folder, aside);
-    terminal.line(`the old store is set aside: ${aside}`);
+    terminal.line(`the old store was moved to ${aside}`);
   }
   const { revision, valuesIn } = await restoreSnapshot({
     world,
@@ -100,28 +100,28 @@ export async function restore(terminal: Terminal, world: World, file: string, fl
   const formerSettings = await setAsideDifferingHome(flags.dataDir, stored);
   if (formerSettings !== undefined)
     terminal.line(
-      `the server will use the networks and the domain of the snapshot; its former ones are in ${formerSettings}`,
+      `the server will use the networks and the domain of the snapshot; its previous settings are in ${formerSettings}`,
     );
   if (stored.settings.podCidr === undefined && (await nameOf(flags.dataDir)) === undefined)
     terminal.line(
-      'this snapshot is of an earlier version: if the old cluster had its own --pod-cidr or --cluster-domain, add them to that command',
+      'this snapshot is from an earlier version: if the old cluster had its own --pod-cidr or --cluster-domain, add them to that command',
     );
   const missing = await missingSecretKeys(flags.dataDir, valuesIn);
   if (missing.length > 0 && flags.withoutSecrets === true) {
     await giveUpSecretKeys(flags.dataDir, missing);
-    terminal.line('its Secrets are given up: they will be there by name, and empty');
+    terminal.line('the encrypted Secrets cannot be recovered: they will exist with their names but without data');
   } else if (missing.length > 0)
     terminal.line(
-      `its Secrets are encrypted with key ${missing.join(', ')}, and the server cannot start its work without it: put secret-keys.json of the old cluster into ${join(flags.dataDir, 'pki')}, or restore again with --replace --without-secrets to give them up`,
+      `the Secrets in the snapshot are encrypted with key ${missing.join(', ')}, and the server cannot start without it: copy secret-keys.json from the old cluster to ${join(flags.dataDir, 'pki')}, or restore again with --replace --without-secrets to discard their data`,
     );
   if (!existsSync(join(flags.dataDir, 'pki', 'ca.key')))
     terminal.line(
-      `${flags.dataDir} has no authority: agents and administrators trust the new server only if ca.crt and ca.key of the old cluster lie in ${join(flags.dataDir, 'pki')} before it starts`,
+      `${flags.dataDir} has no CA: agents and administrators will trust the new server only if you copy ca.crt and ca.key from the old cluster to ${join(flags.dataDir, 'pki')} before it starts`,
     );
   return 0;
 }
 
-/** Until the server starts and says better. */
+/** Placeholders until the server starts and publishes its addresses. */
 const unknownAddresses = {
   apiAddress: '127.0.0.1:6443',
   gatewayAddress: '127.0.0.1:6444',

@@ -23,15 +23,15 @@ interface DeployFlags extends DiffFlags, WaitFlags {
   readonly push: boolean;
 }
 
-/** Connects, finds the namespace of the stack, and makes the result of the work the exit code. */
+/** Connects, resolves the stack's namespace, runs `work` and uses its result as the exit code. */
 type WithPlace = (name: string, flags: PlaceFlags, work: (place: StackPlace) => Promise<number>) => Promise<void>;
 
 const usualTimeoutSeconds = 600;
 
-/** `berth stack`: Compose files as they are. */
+/** `berth stack`: deploys unmodified Compose files. */
 export function stackCommand(stack: Command, commands: ObjectCommands): void {
   const { terminal, withClient, world } = commands;
-  stack.description('run applications that Compose files describe');
+  stack.description('deploy and manage applications defined in Compose files');
   const withPlace: WithPlace = (name, flags, work) =>
     withClient(async (client) => {
       const { namespaceOf } = await import('../stack/stack-objects.ts');
@@ -41,15 +41,15 @@ export function stackCommand(stack: Command, commands: ObjectCommands): void {
   addFileCommands(stack, commands, withPlace);
   stack
     .command('ls')
-    .description('all stacks, and how many of their services are ready')
-    .option('-n, --namespace <name>', 'only the stacks of this namespace')
+    .description('list stacks and how many of their services are ready')
+    .option('-n, --namespace <name>', 'only the stacks in this namespace')
     .action(async (flags: PlaceFlags) =>
       withClient(async (client) =>
         (await import('../stack/stack-tables.ts')).listStacks({ client, terminal, world }, flags),
       ),
     );
   withNamespaceFlag(stack.command('ps <name>'))
-    .description('services of a stack, their replicas and ports; exit code 1 when one is not ready')
+    .description('list the services of a stack with their replicas and ports; exit code 1 if one is not ready')
     .action(async (name: string, flags: PlaceFlags) =>
       withPlace(name, flags, async (place) => (await import('../stack/stack-tables.ts')).showStack(place)),
     );
@@ -74,23 +74,23 @@ function addFileCommands(stack: Command, { terminal }: ObjectCommands, withPlace
     });
   const noAuth = ['--no-registry-auth', 'do not store your docker login in the namespace'] as const;
   withWaitFlags(withProjectFlags(stack.command('deploy <name>')))
-    .description('make the cluster as the files say, and wait until everything is ready')
-    .option('--push', 'push images that are built here to their registries', false)
+    .description('create or update a stack from Compose files and wait until it is ready')
+    .option('--push', 'push locally built images to their registries', false)
     .option(...noAuth)
-    .option('--dry-run', 'ask the server, store nothing', false)
+    .option('--dry-run', 'validate on the server without saving changes', false)
     .action(async (name: string, flags: DeployFlags) =>
       withFiles(name, flags, async (place, read) =>
         (await import('../stack/deploy.ts')).deploy(place, read, { ...flags, timeoutSeconds: flags.timeout }),
       ),
     );
   withProjectFlags(stack.command('convert <name>'))
-    .description('print the Kubernetes objects that the files become')
+    .description('convert the Compose files to Kubernetes objects and print them')
     .action(async (name: string, flags: ProjectFlags) => {
       const { convertStack } = await import('../stack/stack-project.ts');
       process.exitCode = await convertStack(name, flags, terminal);
     });
   withProjectFlags(stack.command('diff <name>'))
-    .description('what deploy would change; exit code 1 when there is something')
+    .description('show what deploy would change; exit code 1 if there are changes')
     .option(...noAuth)
     .action(async (name: string, flags: DiffFlags) =>
       withFiles(name, flags, async (place, read) => {
@@ -102,7 +102,7 @@ function addFileCommands(stack: Command, { terminal }: ObjectCommands, withPlace
 
 function addChanges(stack: Command, withPlace: WithPlace): void {
   withWaitFlags(withNamespaceFlag(stack.command('restart <name> [services...]')))
-    .description('replace the pods of some services, or of all but completed Jobs')
+    .description('restart the pods of the given services, or of all services except completed Jobs')
     .action(async (name: string, services: readonly string[], flags: WaitFlags) =>
       withPlace(name, flags, async (place) => {
         const { restartStack } = await import('../stack/stack-restart.ts');
@@ -119,8 +119,8 @@ function addChanges(stack: Command, withPlace: WithPlace): void {
       }),
     );
   withNamespaceFlag(stack.command('rm <name>'))
-    .description('delete a stack; its volumes stay')
-    .option('--volumes', 'delete its volumes too, with their data', false)
+    .description('delete a stack, keeping its volumes')
+    .option('--volumes', 'also delete its volumes and their data', false)
     .action(async (name: string, flags: PlaceFlags & { readonly volumes: boolean }) =>
       withPlace(name, flags, async (place) => (await import('../stack/stack-removal.ts')).removeStack(place, flags)),
     );
@@ -128,16 +128,16 @@ function addChanges(stack: Command, withPlace: WithPlace): void {
 
 function factor(text: string): number {
   if (/^(?:\d{1,4}(?:\.\d*)?|\.\d+)$/.test(text)) return Number(text);
-  throw new InvalidArgumentError(`wanted a number from 0, such as 2 or 0.5, got ${JSON.stringify(text)}`);
+  throw new InvalidArgumentError(`expected a non-negative number such as 2 or 0.5, got ${JSON.stringify(text)}`);
 }
 
 function withNamespaceFlag(command: Command): Command {
-  return command.option('-n, --namespace <name>', 'where the stack is; default: its name');
+  return command.option('-n, --namespace <name>', 'namespace of the stack; default: the stack name');
 }
 
 function withWaitFlags(command: Command): Command {
   return command
-    .option('--wait', 'return when everything is ready; the default', true)
+    .option('--wait', 'wait until everything is ready (the default)', true)
     .option('--no-wait', 'return once the changes are stored')
     .option('--timeout <time>', 'how long to wait, e.g. 90s, 10m (default 10m)', seconds, usualTimeoutSeconds);
 }
@@ -147,21 +147,21 @@ function withProjectFlags(command: Command): Command {
     command
       .option(
         '-c, --compose-file <file>',
-        'may be repeated: later ones over earlier ones; - is standard input (default compose.yaml)',
+        'Compose file; may be repeated, and later files override earlier ones; - is standard input (default compose.yaml)',
         collected,
       )
-      .option('--env-file <file>', 'variables for the files; default: .env beside the first one', collected)
-      .option('--profile <name>', 'also start services of this profile; * is all', collected),
+      .option('--env-file <file>', 'file with variables for interpolation; default: .env next to the first Compose file', collected)
+      .option('--profile <name>', 'also start the services of this profile; * enables all profiles', collected),
   );
 }
 
 function addLogs(logs: Command, withPlace: WithPlace): void {
   withNamespaceFlag(logs)
-    .description('output of all replicas, or of those of some services')
-    .option('-f, --follow', 'go on, also with replicas that come later')
-    .option('--timestamps', 'put the time before every line')
-    .option('--tail <lines>', 'only so many from the end of each container', wholeNumber)
-    .option('--since <time>', 'only of the last e.g. 90s, 5m, 2h', seconds)
+    .description('print the logs of all replicas of the given services, or of all services')
+    .option('-f, --follow', 'stream new log lines, including those of replicas that start later')
+    .option('--timestamps', 'prefix each line with its timestamp')
+    .option('--tail <lines>', 'number of recent lines to print for each container', wholeNumber)
+    .option('--since <time>', 'only logs newer than this duration, e.g. 90s, 5m, 2h', seconds)
     .action(async (name: string, services: readonly string[], flags: PlaceFlags & StackLogsOptions) =>
       withPlace(name, flags, async (place) =>
         (await import('../stack/stack-logs.ts')).stackLogs(place, services, flags),

@@ -50,7 +50,10 @@ async function readHealth(client: ApiClient, namespace: string | undefined): Pro
   }
 }
 
-/** For a server of a version without the health model, as during an upgrade: the same model over listed objects. */
+/**
+ * Evaluates the health model locally from listed objects, for older servers that do not serve it (as during an
+ * upgrade).
+ */
 async function evaluateHere(client: ApiClient): Promise<HealthAnswer> {
   const { clusterId, items, leader, reason, revision, servedBy } = await client.json<
     Pick<HealthAnswer, 'clusterId' | 'revision' | 'servedBy'> & {

@@ -10,13 +10,13 @@ interface CreateFlags {
 
 /** `berth token create|list|revoke`. */
 export function tokenCommand(token: Command, { terminal, withClient }: ObjectCommands): void {
-  token.description('tokens with which servers and agents join');
+  token.description('manage the tokens that servers and agents use to join the cluster');
   token
     .command('create')
-    .description('make a join token; it is shown this once')
+    .description('create a join token; it is shown only once')
     .requiredOption('--role <role>', 'server or agent', oneOf(['server', 'agent']))
-    .option('--ttl <time>', 'how long it lives, 1m to 365d (default 24h)', seconds)
-    .option('--description <text>', 'what it is for')
+    .option('--ttl <time>', 'token lifetime, 1m to 365d (default 24h)', seconds)
+    .option('--description <text>', 'purpose of the token')
     .action(async ({ description, role, ttl: ttlSeconds }: CreateFlags) =>
       withClient(async (client) => {
         const { createToken } = await import('./token.ts');
@@ -31,11 +31,11 @@ export function tokenCommand(token: Command, { terminal, withClient }: ObjectCom
     );
   token
     .command('list')
-    .description('tokens and when they end; never their secrets')
+    .description('list tokens and their expiry times, without their secrets')
     .action(async () => withClient(async (client) => (await import('./token.ts')).listTokens(client, terminal)));
   token
     .command('revoke <id>')
-    .description('nobody can join with it any more')
+    .description('revoke a token so that it can no longer be used to join')
     .action(async (id: string) =>
       withClient(async (client) => (await import('./token.ts')).revokeToken(client, terminal, id)),
     );

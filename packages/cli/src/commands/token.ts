@@ -11,7 +11,7 @@ export interface JoinToken {
   readonly expired?: boolean;
 }
 
-/** Makes a join token; the answer is the only place where its secret is ever seen. */
+/** Creates a join token. Its secret appears only in this response. */
 export async function createToken(
   client: ApiClient,
   wanted: { readonly role: 'server' | 'agent'; readonly ttlSeconds?: number; readonly description?: string },
@@ -34,6 +34,6 @@ export async function listTokens(client: ApiClient, terminal: Terminal): Promise
 
 export async function revokeToken(client: ApiClient, terminal: Terminal, id: string): Promise<number> {
   await client.json({ method: 'DELETE', path: `/berth/v1/tokens/${encodeURIComponent(id)}` });
-  terminal.line(`token ${id} revoked: nobody can join with it any more; whoever has joined stays`);
+  terminal.line(`token ${id} revoked: it can no longer be used to join; machines that already joined are not affected`);
   return 0;
 }

@@ -13,8 +13,8 @@ interface TableEvent {
 }
 
 /**
- * Prints the present rows, then one line per change, until the user ends it. The server ends a watch now and then: it goes on where
- * it was.
+ * Prints the current rows, then one line per change until interrupted. When the server closes the watch, it resumes
+ * from the last resourceVersion.
  */
 export async function watchTable(
   client: ApiClient,

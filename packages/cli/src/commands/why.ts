@@ -7,7 +7,7 @@ import { changeText, objectText, writerText } from './change-text.ts';
 
 export interface WhyOptions {
   readonly namespace?: string;
-  /** As the server understands it: see `namedMoment`. */
+  /** A revision or an RFC 3339 time; see `namedMoment`. */
   readonly at?: string;
   readonly output?: 'json';
   readonly all?: boolean;
@@ -15,15 +15,18 @@ export interface WhyOptions {
 
 interface CauseList {
   readonly origin: { readonly kind: 'person' | 'timer' | 'server' | 'fault' | 'forgotten'; readonly message?: string };
-  /** The change that is explained, then what each followed from. */
+  /** The change being explained, followed by its causes in order. */
   readonly items: readonly ToldChange[];
 }
 
-/** Of a longer chain its beginning and its end are shown. */
+/** Only the start and the end of a long chain are shown. */
 const shownAtBeginning = 6;
 const shownAtEnd = 5;
 
-/** `berth why KIND/NAME`: the last change of an object, and the chain of causes back to a person, a fault or a timer. */
+/**
+ * `berth why KIND/NAME`: prints the last change to an object and its chain of causes, back to a user, a failure or a
+ * timer.
+ */
 export async function why(
   client: ApiClient,
   terminal: Terminal,
@@ -33,12 +36,12 @@ export async function why(
   const [selection, another] = selectionsOf(await discover(client), words);
   const [name, ...more] = selection?.names ?? [];
   if (selection === undefined || name === undefined || another !== undefined || more.length > 0)
-    throw new Error(`name one object: KIND/NAME, got "${words.join(' ')}"`);
+    throw new Error(`expected one object as KIND/NAME, got "${words.join(' ')}"`);
   const { resource } = selection;
   const namespace = resource.namespaced ? (options.namespace ?? client.namespace) : undefined;
   const path = pathOf(resource, namespace, name);
   const told = await client.json<CauseList>({ path, query: { causes: true, until: options.at } });
-  if (told.origin === undefined) throw new Error('this server does not tell causes');
+  if (told.origin === undefined) throw new Error('this server does not report the causes of changes');
   if (options.output === 'json') {
     terminal.line(JSON.stringify(told, null, 2));
     return 0;
@@ -57,12 +60,12 @@ export async function why(
   const wish = told.origin.kind === 'person' ? undefined : await lastWish(client, path, options);
   if (wish !== undefined)
     terminal.line(
-      `${terminal.style('bold', 'Asked for:')} ${localTime(wish.time)}  ${writerText(wish.by)}: ${changeText(wish, { whole: false })}`,
+      `${terminal.style('bold', 'Last user change:')} ${localTime(wish.time)}  ${writerText(wish.by)}: ${changeText(wish, { whole: false })}`,
     );
   return 0;
 }
 
-/** A timer or a fault explains the last change of an object, but not why it is as it is: somebody has asked for that. */
+/** The last change by a user. A timer or a failure explains the latest change, but not the desired state behind it. */
 async function lastWish(client: ApiClient, path: string, { at }: WhyOptions): Promise<ToldChange | undefined> {
   const query = { history: true, by: 'user', limit: 1, until: at };
   const { items } = await client.json<{ readonly items: readonly ToldChange[] }>({ path, query });
@@ -76,12 +79,12 @@ function originText({ items, origin }: CauseList): string {
     case 'person':
       return writer;
     case 'timer':
-      return `the time had come for the ${writer}`;
+      return `a timer of the ${writer}`;
     case 'fault':
-      return origin.message ?? 'a fault';
+      return origin.message ?? 'a failure';
     case 'server':
-      return `${writer}, by itself`;
+      return `${writer}, automatically`;
     default:
-      return 'what came before is no longer kept';
+      return 'unknown; the earlier history is no longer kept';
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Runs things side by side. When one fails the signal is aborted, the others are waited for, and the first failure is thrown: nothing goes on
- * behind the back of the caller.
+ * Runs tasks concurrently. If one fails, it aborts the signal, waits for the others and throws the first error, so that
+ * no task outlives the call.
  */
 export async function allOrAbort(begin: (signal: AbortSignal) => readonly Promise<unknown>[]): Promise<void> {
   const failing = new AbortController();

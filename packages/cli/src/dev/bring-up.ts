@@ -16,7 +16,7 @@ import { footprintOf } from './machine-footprint.ts';
 import { apiUrl, type Joining } from './process-arguments.ts';
 import { waitFor } from './waiting.ts';
 
-/** A process that ends is noticed at once: this is for machines that are slow or busy. */
+/** Long enough for slow or busy machines. A process that exits is detected immediately. */
 const startTimeoutMs = 180_000;
 const joinTokenTtlSeconds = 3_600;
 const probeTimeoutMs = 2_000;
@@ -27,28 +27,29 @@ export interface BringUp {
   readonly fleet: Fleet;
   readonly steps: Steps;
   readonly world: World;
-  /** Loopback port of the front door; undefined: the usual one, or another when that is taken. */
+  /** The loopback port of the API proxy. If undefined, the default port is used, or a free one if that is taken. */
   readonly frontDoorPort: number | undefined;
-  /** Of a cluster that ran here before, or of which a part still runs. */
+  /** The state of a cluster that ran here before or is still partly running. */
   readonly before: ClusterState | undefined;
-  /** What is to be done once all nodes are Ready, while servers may still be joining. */
+  /** Called once all nodes are Ready, while servers may still be joining. */
   onNodesReady(client: ApiClient, signal: AbortSignal): Promise<void>;
 }
 
-/** A part of it, which ends when another part has failed. */
+/** The options of one concurrent startup task, which is aborted when another task fails. */
 interface Part extends BringUp {
   readonly signal: AbortSignal;
 }
 
 /**
- * Starts servers, front door and agents on a prepared fleet, and waits until every node is Ready. What runs is left alone; data of an
- * earlier start is taken up again. What was started is written down at once, so that `down` finds it also after a failure.
+ * Starts the servers, the API proxy and the agents on a prepared fleet, and waits until every node is Ready. Running
+ * processes and existing data are reused. Each started process is recorded immediately, so that `down` finds it even
+ * after a failure.
  */
 export async function bringUp(options: BringUp): Promise<ClusterState> {
   const { plan, steps } = options;
   const start = new ClusterStart(options);
   const servers = serversOf(plan);
-  // Servers that were members before need no token, and are needed for a quorum; a new cluster is founded by its first server.
+  // Existing members need no token and are required for quorum. A new cluster is bootstrapped by its first server.
   const members = servers.filter((server) => start.isMember(server));
   const founders = members.length > 0 ? members : servers.slice(0, 1);
   const newcomers = servers.filter((server) => !founders.includes(server));
@@ -90,14 +91,14 @@ interface AdminAccess {
   readonly kubeconfig: string;
 }
 
-/** Waits until a server leads, or follows one that does; before that it has made its CA, and with it the administrator's certificate. */
+/** Waits until a server is ready. By then it has created the CA and the admin certificate. */
 async function adminAccess(
   { folder, world }: BringUp,
   start: ClusterStart,
   founders: readonly HostPlan[],
 ): Promise<AdminAccess> {
   const awaited = {
-    what: `${founders.map(({ name }) => name).join(' or ')} answers`,
+    what: `${founders.map(({ name }) => name).join(' or ')} responds`,
     timeoutMs: startTimeoutMs,
     processes: founders.map((server) => start.process(server)),
   };
@@ -141,7 +142,7 @@ async function untilReady(
   await waitFor(world, awaited, () => isReady({ ...access, server: apiUrl(server) }));
 }
 
-/** Rejects when it is not. */
+/** Throws if the server is not ready. */
 async function isReady(access: ClusterAccess): Promise<true> {
   using client = new ApiClient(access);
   await client.text({ path: '/readyz', accept: '*/*', signal: AbortSignal.timeout(probeTimeoutMs) });
@@ -156,7 +157,7 @@ interface NodeList {
   }[];
 }
 
-/** Starts the agents, and tells the fleet the pod networks of their nodes once all are Ready. */
+/** Starts the agents and, once all nodes are Ready, passes their pod CIDRs to the fleet. */
 async function joinNodes(
   { fleet, plan, signal, steps, world }: Part,
   start: ClusterStart,
@@ -188,14 +189,14 @@ async function joinNodes(
   });
 }
 
-/** Opens the front door and writes the kubeconfig that leads through it. */
+/** Starts the API proxy and writes a kubeconfig that points to it. */
 async function openFrontDoor(
   { folder, frontDoorPort, plan, steps, world }: BringUp,
   start: ClusterStart,
   { kubeconfig }: AdminAccess,
 ): Promise<void> {
   if (start.frontDoorIsOpen) return;
-  await steps.run('front door on loopback', async (progress) => {
+  await steps.run('local API proxy', async (progress) => {
     const name = footprintOf(plan).kubeconfigName;
     const frontDoor = await launchFrontDoor({
       folder,

@@ -13,14 +13,14 @@ export interface LockContext {
 }
 
 /**
- * One command at a time changes a local cluster: each reads the state, works, and writes it. Whoever comes second waits. The lock is a
- * socket in the kernel's abstract namespace: it is gone with the process that holds it, however that ends.
+ * Serializes the commands that change a local cluster, because each one reads, modifies and writes its state. The lock
+ * is an abstract Unix socket, so it is released however the holder exits.
  */
 export function clusterLock(context: LockContext): Promise<AsyncDisposable> {
   return lock(createHash('sha256').update(context.folder.path).digest('hex').slice(0, 16), context);
 }
 
-/** One command at a time chooses what a new cluster takes of this machine. */
+/** Serializes the allocation of names and networks to new clusters on this machine. */
 export function machineLock(context: LockContext): Promise<AsyncDisposable> {
   return lock('machine', context);
 }
@@ -29,7 +29,7 @@ async function lock(what: string, { steps, world }: Omit<LockContext, 'folder'>)
   const name = `\0berth-dev-${what}`;
   const free = await take(name);
   if (free !== undefined) return heldBy(free);
-  return steps.run('waiting for another command of `berth dev`', async () => {
+  return steps.run('waiting for another `berth dev` command', async () => {
     for (;;) {
       await world.timers.sleep(askAgainMs);
       const taken = await take(name);
@@ -44,7 +44,7 @@ function heldBy(server: Server): AsyncDisposable {
   };
 }
 
-/** Undefined when another process has it. */
+/** Returns undefined if another process holds the lock. */
 function take(name: string): Promise<Server | undefined> {
   return new Promise((resolve, reject) => {
     const server = createServer((stranger) => stranger.destroy());

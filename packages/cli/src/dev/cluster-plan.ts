@@ -1,6 +1,9 @@
 import type { ClusterNetworks } from './free-networks.ts';
 
-/** A machine of the local cluster: real in its own namespaces (`--isolated`), or just a name and an address on this machine. */
+/**
+ * A machine of the local cluster: either a set of Linux namespaces (`--isolated`) or only a name and an address on this
+ * machine.
+ */
 export interface HostPlan {
   readonly name: string;
   readonly role: 'server' | 'node';
@@ -10,7 +13,7 @@ export interface HostPlan {
 }
 
 export interface ClusterPlan {
-  /** Tells apart what the local clusters of one machine have on it; see `footprintOf`. */
+  /** Distinguishes the resources of several local clusters on one machine; see `footprintOf`. */
   readonly number?: number;
   readonly isolated: boolean;
   readonly dataCenters: number;
@@ -19,19 +22,19 @@ export interface ClusterPlan {
   readonly network: string;
   readonly podCidr: string;
   readonly serviceCidr: string;
-  /** The file with the profiles of the scheduler. */
+  /** The file with the scheduler profiles. */
   readonly schedulerConfig?: string;
-  /** Where kubectl finds the front door, if not on loopback. */
+  /** The address of the API proxy, if it is not loopback. */
   readonly doorAddress?: string;
 }
 
-/** The shape of a cluster, as the flags of `berth dev up` give it. */
+/** The topology of a cluster, from the flags of `berth dev up`. */
 export interface ClusterShape {
   readonly isolated: boolean;
   readonly dataCenters: number;
   readonly nodesPerDataCenter: number;
   readonly servers: number;
-  /** Absolute path of the file with the profiles of the scheduler. */
+  /** The absolute path of the file with the scheduler profiles. */
   readonly schedulerConfig?: string;
 }
 
@@ -48,7 +51,7 @@ export function zoneName(dataCenter: number): string {
   return `dc-${dataCenter}`;
 }
 
-/** Servers go round the data centers, so that no site holds more of them than it must. `number`: of the cluster on this machine. */
+/** Assigns servers to data centers round-robin. `number` is the cluster's number on this machine. */
 export function planCluster(shape: ClusterShape, networks: ClusterNetworks, number = 0): ClusterPlan {
   inRange('dataCenters', shape.dataCenters, 1, 24);
   inRange('nodesPerDataCenter', shape.nodesPerDataCenter, 1, 100);
@@ -75,9 +78,9 @@ export function planCluster(shape: ClusterShape, networks: ClusterNetworks, numb
   };
 }
 
-/** Other containers of this machine reach its addresses, but not its loopback. */
+/** Moves the API proxy off loopback, which other containers on this machine cannot reach. */
 export function openToContainers(plan: ClusterPlan): ClusterPlan {
-  if (plan.isolated) throw new Error('a container can hold a plain cluster, without --isolated');
+  if (plan.isolated) throw new Error('--isolated is not supported inside a container');
   return { ...plan, doorAddress: `${plan.network}.0.1` };
 }
 
@@ -95,22 +98,22 @@ export function shapeOf(plan: ClusterPlan): ClusterShape {
   };
 }
 
-/** A cluster that exists keeps its shape: throws when another one was asked for. */
+/** Throws if the requested topology differs from that of the existing cluster. */
 export function expectShape(plan: ClusterPlan, asked: Partial<ClusterShape>): void {
   const shape = shapeOf(plan);
   if (asked.isolated !== undefined && asked.isolated !== shape.isolated) {
     const has = shape.isolated ? 'has isolated hosts' : 'has no isolated hosts';
-    throw new Error(`the local cluster that is here ${has}; \`berth dev down\` removes it`);
+    throw new Error(`the existing local cluster ${has}; \`berth dev down\` removes it`);
   }
   if (asked.schedulerConfig !== undefined && asked.schedulerConfig !== shape.schedulerConfig) {
-    const has = shape.schedulerConfig === undefined ? 'without' : 'with another';
-    throw new Error(`the local cluster that is here was made ${has} --scheduler-config; \`berth dev down\` removes it`);
+    const has = shape.schedulerConfig === undefined ? 'without' : 'with a different';
+    throw new Error(`the existing local cluster was created ${has} --scheduler-config; \`berth dev down\` removes it`);
   }
   for (const [field, flag] of Object.entries(flagOf)) {
     const [has, wanted] = [shape[field as keyof ClusterShape], asked[field as keyof ClusterShape]];
     if (wanted !== undefined && wanted !== has) {
       throw new Error(
-        `the local cluster that is here was made with ${flag} ${has}, not ${wanted}; \`berth dev down\` removes it`,
+        `the existing local cluster was created with ${flag} ${has}, not ${wanted}; \`berth dev down\` removes it`,
       );
     }
   }
@@ -127,7 +130,7 @@ export function nodesOf(plan: ClusterPlan): readonly HostPlan[] {
 export function hostNamed(plan: ClusterPlan, name: string): HostPlan {
   const host = plan.hosts.find((each) => each.name === name);
   if (host === undefined)
-    throw new Error(`no host is called "${name}"; there are ${plan.hosts.map((each) => each.name).join(', ')}`);
+    throw new Error(`host "${name}" not found; available hosts: ${plan.hosts.map((each) => each.name).join(', ')}`);
   return host;
 }
 

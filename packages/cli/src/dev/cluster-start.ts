@@ -7,7 +7,7 @@ import { isAlive } from './launched-process.ts';
 import { type Joining, processArguments } from './process-arguments.ts';
 import type { WatchedProcess } from './waiting.ts';
 
-/** Starts what does not run yet, and writes down at once what was started. */
+/** Starts the processes that are not running, and records each one in the state file immediately. */
 export class ClusterStart {
   state: ClusterState;
   readonly #options: Pick<BringUp, 'fleet' | 'folder' | 'plan'>;

@@ -4,11 +4,11 @@ import type { ClusterPlan } from './cluster-plan.ts';
 import { removeEmptyFolder } from './empty-folder.ts';
 import { isAlive, type LaunchedProcess } from './launched-process.ts';
 
-/** What the commands of `berth dev` know of the local cluster, kept in one file. */
+/** The state of the local cluster, stored in one file for the `berth dev` commands. */
 export interface ClusterState {
   readonly version: 1;
   readonly plan: ClusterPlan;
-  /** The door on loopback through which kubectl reaches whichever server is well. */
+  /** The local API proxy, which forwards kubectl's connections to a healthy server. */
   readonly frontDoor: { readonly port: number; readonly process: LaunchedProcess } | undefined;
   /** The Berth process of each host, by host name; absent once it was stopped or killed. */
   readonly processes: Readonly<Record<string, LaunchedProcess>>;
@@ -21,7 +21,7 @@ export interface DevFolder {
   readonly kubeconfig: string;
   dataOf(host: string): string;
   logOf(process: string): string;
-  /** For secrets that live as long as a start takes. */
+  /** The file for a join token, which exists only during startup. */
   tokenOf(role: 'server' | 'agent'): string;
 }
 
@@ -42,14 +42,14 @@ export function readState(folder: DevFolder): ClusterState | undefined {
   try {
     state = JSON.parse(readFileSync(file, 'utf8')) as Partial<ClusterState>;
   } catch (error) {
-    throw new Error(`${file} is damaged: ${(error as Error).message}`, { cause: error });
+    throw new Error(`${file} is corrupt: ${(error as Error).message}`, { cause: error });
   }
   if (state.version !== 1)
-    throw new Error(`${file} was written by another version of Berth: remove the cluster with that one`);
+    throw new Error(`${file} was written by another version of Berth: remove the cluster with that version`);
   return state as ClusterState;
 }
 
-/** Replaces the file as a whole: a reader never sees half of it. */
+/** Replaces the file atomically. */
 export function writeState(folder: DevFolder, state: ClusterState): void {
   mkdirSync(join(folder.path, 'logs'), { recursive: true, mode: 0o755 });
   mkdirSync(join(folder.path, 'data'), { recursive: true, mode: 0o755 });
@@ -58,29 +58,29 @@ export function writeState(folder: DevFolder, state: ClusterState): void {
   renameSync(`${file}.next`, file);
 }
 
-/** A new cluster takes no folder for its own in which somebody keeps files: they would go with it. */
+/** Throws if the directory contains unrelated data or logs, which would be deleted with the cluster. */
 export function expectRoom(folder: DevFolder): void {
   for (const path of [join(folder.path, 'data'), join(folder.path, 'logs')]) {
     if (existsSync(path) && readdirSync(path).length > 0)
-      throw new Error(`${path} holds files of no local cluster: remove it, or name another folder with BERTH_DEV_DIR`);
+      throw new Error(`${path} contains files that do not belong to a local cluster: remove it, or choose another directory with BERTH_DEV_DIR`);
   }
 }
 
 /**
- * Forgets the cluster; with `keepData` its plan and what servers and nodes have stored stay for the next `up`. People choose the folder, and may
- * keep other things in it: they stay.
+ * Deletes the cluster's files. With `keepData`, the plan and the data of servers and nodes are kept for the next `up`.
+ * Unrelated files in the user-chosen directory are left alone.
  */
 export function removeState(folder: DevFolder, options: { readonly keepData: boolean }): void {
   const state = options.keepData ? readState(folder) : undefined;
   const runtime = [folder.kubeconfig, folder.tokenOf('server'), folder.tokenOf('agent')];
   const names = ['logs', 'front-door.port', 'cluster.json.next', ...(options.keepData ? [] : ['data', 'cluster.json'])];
-  // The state goes last: a removal that is broken off can be repeated.
+  // Delete the state last, so that an interrupted removal can be repeated.
   for (const path of [...runtime, ...names.map((name) => join(folder.path, name))])
     rmSync(path, { recursive: true, force: true });
   if (state !== undefined) writeState(folder, emptyState(state.plan));
   if (options.keepData) return;
   removeEmptyFolder(folder.path);
-  // Of a checkout; the usual place, which is made by the first `up`.
+  // Also remove the default parent directory that the first `up` creates in a checkout.
   if (basename(dirname(folder.path)) === '.berth') removeEmptyFolder(dirname(folder.path));
 }
 
@@ -88,20 +88,20 @@ export function emptyState(plan: ClusterPlan): ClusterState {
   return { version: 1, plan, frontDoor: undefined, processes: {}, demoUrl: undefined };
 }
 
-/** The process of a host, if it lives. */
+/** The process of a host, if it is running. */
 export function livingProcess(state: ClusterState, host: string): LaunchedProcess | undefined {
   const launched = state.processes[host];
   return launched !== undefined && isAlive(launched) ? launched : undefined;
 }
 
-/** Every host has its process, and the front door is open. */
+/** Whether the processes of all hosts and the API proxy are running. */
 export function isComplete(state: ClusterState): boolean {
   const { frontDoor, plan } = state;
   const hostsLive = plan.hosts.every(({ name }) => livingProcess(state, name) !== undefined);
   return hostsLive && frontDoor !== undefined && isAlive(frontDoor.process);
 }
 
-/** Something of the cluster runs. */
+/** Whether the process of any host is running. */
 export function isRunning(state: ClusterState): boolean {
   return state.plan.hosts.some(({ name }) => livingProcess(state, name) !== undefined);
 }

@@ -2,18 +2,18 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { HostPlan } from './cluster-plan.ts';
 
-/** Files that servers and agents write last when they join: from then on they need no token. */
+/** The files that servers and agents write last when they join. After that they need no token. */
 const membershipFiles = { server: 'server.json', node: 'identity/identity.json' } as const;
 
-/** Written by an agent whose node was removed from the cluster: it joins anew, with a new token. */
+/** Written by an agent whose node was removed from the cluster. It must join again with a new token. */
 const removalFile = 'identity/removed.json';
 
-/** Whether the host with this data directory has joined the cluster before, and may still come back. */
+/** Whether the host with this data directory has joined the cluster and has not been removed. */
 export function isMember(role: HostPlan['role'], dataDir: string): boolean {
   return existsSync(join(dataDir, membershipFiles[role])) && !existsSync(join(dataDir, removalFile));
 }
 
-/** Where a server leaves the kubeconfig of the administrator. Known here too: to ask the server's package would load all of it. */
+/** The path of a server's admin kubeconfig. It is duplicated here to avoid loading the whole server package. */
 export function adminKubeconfig(dataDir: string): string {
   return join(dataDir, 'admin.kubeconfig');
 }

@@ -39,17 +39,17 @@ import { expectNetworksFree, freeNumber, isolatedClusters, networksOf, plainClus
 
 const stopGraceMs = 5_000;
 
-/** What every command of `berth dev` works with. */
+/** The dependencies of all `berth dev` commands. */
 export interface DevContext {
   readonly folder: DevFolder;
-  /** Of the user in another container than the cluster's: there he finds kubeconfig and logs. */
+  /** The directory for the kubeconfig and logs of a user who runs in a different container than the cluster. */
   readonly caller?: DevFolder;
   readonly steps: Steps;
   readonly world: World;
 }
 
 export interface UpOptions {
-  /** What was asked for; the rest is usual. A cluster that exists keeps its shape. */
+  /** The requested topology; the rest defaults. An existing cluster keeps its topology. */
   readonly shape: Partial<ClusterShape>;
   readonly frontDoorPort: number | undefined;
   readonly demo: boolean;
@@ -62,10 +62,10 @@ export interface DownOptions {
 export type UpResult =
   | { readonly kind: 'already-up'; readonly state: ClusterState }
   | { readonly kind: 'started'; readonly state: ClusterState; readonly tookMs: number }
-  /** A part of it ran already. */
+  /** Part of the cluster was already running. */
   | { readonly kind: 'completed'; readonly state: ClusterState; readonly tookMs: number };
 
-/** Starts the local cluster, or what is missing of it. Data that `down --keep-data` or a reboot left is taken up again. */
+/** Starts the local cluster or its missing parts. Data left by `down --keep-data` or a reboot is reused. */
 export async function up(context: DevContext, options: UpOptions): Promise<UpResult> {
   await using _ = await clusterLock(context);
   return bringItUp(context, options);
@@ -78,7 +78,7 @@ async function bringItUp(context: DevContext, options: UpOptions): Promise<UpRes
   const isDemoMissing = options.demo && before?.demoUrl === undefined;
   if (before !== undefined && isComplete(before) && !isDemoMissing) return { kind: 'already-up', state: before };
   const frontDoorPort = before?.frontDoor?.port ?? options.frontDoorPort;
-  // Another address than loopback is the cluster's alone.
+  // A non-loopback address belongs to this cluster alone, so its port is free.
   if (before?.frontDoor === undefined && context.caller === undefined) await expectFreePort(options.frontDoorPort);
   const begin = world.clock.monotonicMs();
   if (before === undefined) expectRoom(folder);
@@ -93,7 +93,7 @@ async function bringItUp(context: DevContext, options: UpOptions): Promise<UpRes
     demoUrl = helloUrl(plan);
     await deployHello({ url: demoUrl, client, signal, steps, world });
   };
-  // A failure is met where the image is waited for.
+  // The error is handled where the image is awaited.
   image.catch(() => undefined);
   const started = await bringUp({ plan, folder, fleet, steps, world, before, frontDoorPort, onNodesReady });
   const state = { ...started, demoUrl };
@@ -107,7 +107,7 @@ interface PlacedCluster {
   readonly fleet: Fleet;
 }
 
-/** Gives a cluster names and networks that no other one on this machine has; one that was here before keeps its own. */
+/** Allocates names and networks that no other cluster on this machine uses. An existing cluster keeps its own. */
 async function placeOnMachine(
   context: DevContext,
   known: ClusterPlan | undefined,
@@ -129,7 +129,7 @@ async function placeOnMachine(
   return { plan, fleet };
 }
 
-/** Stops and removes everything; what is gone already is no error. */
+/** Stops and removes everything. Resources that no longer exist are ignored. */
 export async function down(context: DevContext, options: DownOptions): Promise<'removed' | 'nothing-there'> {
   await using _ = await clusterLock(context);
   return takeDown(context, options);
@@ -144,10 +144,10 @@ async function takeDown(context: DevContext, options: DownOptions): Promise<'rem
     ...Object.values(state.processes),
     ...(state.frontDoor === undefined ? [] : [state.frontDoor.process]),
   ];
-  await steps.run('stopping the processes of Berth', async () => {
-    // A frozen host would not hear that it is to stop.
+  await steps.run('stopping Berth processes', async () => {
+    // A frozen host cannot handle the stop signal.
     await Promise.all(state.plan.hosts.map((host) => fleet.thaw(host).catch(() => undefined)));
-    // In an orderly end servers would wait for each other to take over, with state that is removed next.
+    // Skip graceful shutdown, in which servers would wait to hand over state that is about to be deleted.
     const doomed = options.keepData ? [] : serversOf(state.plan).flatMap(({ name }) => state.processes[name] ?? []);
     for (const launched of doomed) signal(launched, 'SIGKILL');
     await Promise.all(processes.map((launched) => terminate(launched, stopGraceMs, world)));
@@ -157,7 +157,7 @@ async function takeDown(context: DevContext, options: DownOptions): Promise<'rem
   return 'removed';
 }
 
-/** A cluster of the same shape with empty state, and with a demo if there was one. */
+/** Recreates the cluster with the same topology and empty state, including the demo if it was deployed. */
 export async function reset(context: DevContext): Promise<UpResult> {
   await using _ = await clusterLock(context);
   const { demoUrl, frontDoor, plan } = stateOf(context);
@@ -165,7 +165,7 @@ export async function reset(context: DevContext): Promise<UpResult> {
   return bringItUp(context, { shape: shapeOf(plan), frontDoorPort: frontDoor?.port, demo: demoUrl !== undefined });
 }
 
-/** Power cut of a host: its Berth process and everything that it ran end at once. */
+/** Simulates a power failure: kills the host's Berth process and everything that it ran. */
 export async function kill(context: DevContext, name: string): Promise<void> {
   await using _ = await clusterLock(context);
   const { state, fleet, host } = locate(context, name);
@@ -176,7 +176,7 @@ export async function kill(context: DevContext, name: string): Promise<void> {
   writeState(context.folder, { ...state, processes });
 }
 
-/** Power on again: the host boots and its Berth process starts with the data it had. */
+/** Boots a killed host and starts its Berth process with its existing data. */
 export async function start(context: DevContext, name: string): Promise<void> {
   await using _ = await clusterLock(context);
   const { state, fleet, host } = locate(context, name);
@@ -186,13 +186,13 @@ export async function start(context: DevContext, name: string): Promise<void> {
   await new ClusterStart({ before: state, fleet, folder, plan: state.plan }).host(host, undefined);
 }
 
-/** The host hangs, its Berth process and its containers with it, or goes on. */
+/** Suspends or resumes a host's Berth process and containers. */
 export async function freeze(context: DevContext, name: string, wanted: 'frozen' | 'running'): Promise<void> {
   await using _ = await clusterLock(context);
   const { state, fleet, host } = locate(context, name);
   const launched = livingProcess(state, name);
   if (launched === undefined) throw new Error(`${name} is down: start it with \`berth dev start ${name}\``);
-  // An isolated host's processes are all frozen with it, and a stopped one would stop its parent too.
+  // The cgroup freezer already covers an isolated host's processes, and SIGSTOP would stop the parent too.
   const stops = !state.plan.isolated;
   if (wanted === 'frozen') {
     if (stops) signal(launched, 'SIGSTOP');
@@ -208,9 +208,9 @@ export async function link(context: DevContext, from: number, to: number, qualit
   const { plan } = stateOf(context);
   for (const site of [from, to]) {
     if (site < 1 || site > plan.dataCenters)
-      throw new Error(`a data center is a number from 1 to ${plan.dataCenters}, got ${site}`);
+      throw new Error(`the data center must be a number from 1 to ${plan.dataCenters}, got ${site}`);
   }
-  if (from === to) throw new Error('a link joins two different data centers');
+  if (from === to) throw new Error('a link requires two different data centers');
   await fleetOf(context, plan).link(from, to, quality);
 }
 

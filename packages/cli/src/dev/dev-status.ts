@@ -13,7 +13,7 @@ interface NodeItem {
   };
 }
 
-/** One line per host: where it stands, whether its process lives, what the cluster says of it. */
+/** Prints one line per host with its location, process state and node status. */
 export async function printDevStatus(terminal: Terminal, folder: DevFolder, state: ClusterState): Promise<void> {
   const said = await clusterSays(folder);
   const rows = state.plan.hosts.map((host) => {
@@ -28,7 +28,7 @@ export async function printDevStatus(terminal: Terminal, folder: DevFolder, stat
       answer === 'Ready' ? terminal.style('green', answer) : answer,
     ];
   });
-  for (const line of formatTable([['NAME', 'ROLE', 'ZONE', 'ADDRESS', 'PROCESS', 'CLUSTER SAYS'], ...rows]))
+  for (const line of formatTable([['NAME', 'ROLE', 'ZONE', 'ADDRESS', 'PROCESS', 'NODE STATUS'], ...rows]))
     terminal.line(line);
 }
 
@@ -70,11 +70,11 @@ export function nextSteps(folder: DevFolder, state: ClusterState): readonly stri
       ? []
       : [
           '  kubectl scale deployment hello --replicas 8             and watch the page',
-          '  kubectl delete pod -l app=hello                         every copy is replaced',
+          '  kubectl delete pod -l app=hello                         every pod is replaced',
         ]),
-    `  ${`${typed.berth} dashboard`.padEnd(56)}all of it in a browser`,
-    `  ${`${typed.berth} dev kill node-1`.padEnd(56)}a machine dies; its pods run elsewhere`,
+    `  ${`${typed.berth} dashboard`.padEnd(56)}view the cluster in a browser`,
+    `  ${`${typed.berth} dev kill node-1`.padEnd(56)}simulate a node failure; its pods are rescheduled`,
     `  ${typed.berth} dev status`,
-    `  ${typed.down.padEnd(56)}removes every trace`,
+    `  ${typed.down.padEnd(56)}remove the cluster`,
   ];
 }

@@ -1,6 +1,6 @@
 import { rmdirSync } from 'node:fs';
 
-/** Removes a folder if nothing is in it; one that is gone is fine. */
+/** Removes a directory if it exists and is empty. */
 export function removeEmptyFolder(path: string): void {
   try {
     rmdirSync(path);

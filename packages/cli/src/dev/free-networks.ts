@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 
-/** The networks of a local cluster, none of which this machine uses otherwise. */
+/** The networks of a local cluster, which are not otherwise in use on this machine. */
 export interface ClusterNetworks {
   /** First two octets of all host addresses, e.g. `10.89`. */
   readonly hosts: string;
@@ -15,14 +15,14 @@ export interface Block {
   readonly mask: number;
 }
 
-/** The usual second octet first, then those that are tried when it is taken. */
+/** The range of second octets to try, starting with the default. */
 const wishes = {
   hosts: [89, 240],
   pods: [244, 255],
   services: [96, 140],
 } as const;
 
-/** Networks that this machine does not use, and that are not `taken` by anybody else. */
+/** Picks networks that do not overlap any `taken` block. */
 export function freeNetworks(taken: readonly Block[] = blocksInUse()): ClusterNetworks {
   const hosts = freeOctet(wishes.hosts, taken);
   const pods = freeOctet(wishes.pods, [...taken, blockOf(hosts)]);
@@ -30,7 +30,10 @@ export function freeNetworks(taken: readonly Block[] = blocksInUse()): ClusterNe
   return { hosts: `10.${hosts}`, podCidr: `10.${pods}.0.0/16`, serviceCidr: `10.${services}.0.0/16` };
 }
 
-/** Where routes of this machine lead, but for the default one, and its own addresses: to those of bridges there may be no route. */
+/**
+ * The destinations of this machine's non-default routes, and its own addresses, because a bridge address may have no
+ * route.
+ */
 export function blocksInUse(): readonly Block[] {
   const addresses = Object.values(networkInterfaces())
     .flatMap((each) => each ?? [])

@@ -9,25 +9,25 @@ import { launch, signal } from './launched-process.ts';
 import { apiPort } from './process-arguments.ts';
 import { waitFor } from './waiting.ts';
 
-/** Where kubectl looks for an API server when nobody tells it otherwise, and where we like to be found. */
+/** The conventional port of a Kubernetes API server. */
 export const usualPort = 6443;
 const openTimeoutMs = 180_000;
 
 export interface FrontDoorLaunch {
   readonly folder: DevFolder;
   readonly world: World;
-  /** The kubeconfig that a server keeps for itself. */
+  /** The admin kubeconfig that a server maintains. */
   readonly adminKubeconfig: string;
-  /** Of the cluster in the kubeconfig that leads through the door. */
+  /** The cluster name in the kubeconfig that points to the proxy. */
   readonly name: string;
-  /** One of this machine's. */
+  /** A local address to listen on. */
   readonly address: string;
-  /** Of that address; undefined: the usual one, or any free one when that is taken. 0: any free one. */
+  /** 0 picks a free port. If undefined, the default port is used, or a free one if that is taken. */
   readonly port: number | undefined;
   readonly servers: readonly HostPlan[];
 }
 
-/** Starts the front door as a process of its own, and waits until it is open. */
+/** Starts the API proxy as a separate process and waits until it listens. */
 export async function launchFrontDoor(options: FrontDoorLaunch): Promise<NonNullable<ClusterState['frontDoor']>> {
   const { address, adminKubeconfig, folder, name, servers, world } = options;
   const port = await choosePort(address, options.port);
@@ -43,10 +43,10 @@ export async function launchFrontDoor(options: FrontDoorLaunch): Promise<NonNull
     ],
     logFile,
   });
-  const awaited = { what: 'the front door opens', timeoutMs: openTimeoutMs, processes: [{ launched, logFile }] };
+  const awaited = { what: 'the API proxy starts', timeoutMs: openTimeoutMs, processes: [{ launched, logFile }] };
   const opened = await waitFor(world, awaited, async () => Number(readFileSync(portFile, 'utf8')) || undefined).catch(
     (error: unknown) => {
-      // It would open later, and nobody would know of it.
+      // Otherwise it might start later without being recorded in the state.
       signal(launched, 'SIGKILL');
       throw error;
     },
@@ -54,10 +54,10 @@ export async function launchFrontDoor(options: FrontDoorLaunch): Promise<NonNull
   return { port: opened, process: launched };
 }
 
-/** Throws when the port that somebody asked for is taken. */
+/** Throws if an explicitly requested port is in use. */
 export async function expectFreePort(port: number | undefined, address = '127.0.0.1'): Promise<void> {
   if (port === undefined || port === 0 || (await isFree(address, port))) return;
-  throw new Error(`port ${port} of ${address} is taken by another process: choose another with --port, 0 for any`);
+  throw new Error(`port ${port} on ${address} is in use by another process: choose another with --port, 0 for any`);
 }
 
 async function choosePort(address: string, wanted: number | undefined): Promise<number> {

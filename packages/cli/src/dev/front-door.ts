@@ -17,16 +17,22 @@ export interface FrontDoorOptions {
 
 const usualProbeIntervalMs = 500;
 const connectTimeoutMs = 500;
-/** For the last server that is tried: giving up on it shuts the client out, and on a busy machine half a second is soon over. */
+/** The timeout for the last candidate. It is longer because a failure drops the client, and busy machines are slow. */
 const lastConnectTimeoutMs = 10_000;
-/** After so many questions without an answer while others are ready, a server has lost its clients: they come back through the door and land elsewhere. */
+/**
+ * After this many unanswered probes while another server is ready, a server's connections are closed so that its
+ * clients reconnect elsewhere.
+ */
 const silencesMax = 2;
-/** One that answers, but is not ready, has only lost touch with a leader, mostly for a moment: commands and logs that go through it need none. */
+/**
+ * The limit for a server that responds but is not ready. It usually lost the leader only briefly, and exec and log
+ * streams need no leader.
+ */
 const refusalsMax = 20;
 
 /**
- * A door on loopback to whichever server is well: plain TCP, so that TLS stays between client and server. A connection goes to
- * the first server that says `/readyz`; when none does, to the first that accepts (whose answer then tells what is wrong).
+ * A local TCP proxy to a healthy server. TLS stays end to end. A connection goes to the first server that passes
+ * `/readyz`. If none does, it goes to the first that accepts it, whose response then explains the problem.
  */
 export async function openFrontDoor(options: FrontDoorOptions): Promise<OpenFrontDoor> {
   const door = new FrontDoor(options);
@@ -36,7 +42,7 @@ export async function openFrontDoor(options: FrontDoorOptions): Promise<OpenFron
 
 interface OpenFrontDoor extends AsyncDisposable {
   readonly port: number;
-  /** PEM of the CA, or of both while it is being replaced. */
+  /** Replaces the trusted CA bundle (PEM), which holds both CAs during a rotation. */
   readonly trust: (ca: string) => void;
 }
 
@@ -45,7 +51,7 @@ class FrontDoor {
   readonly #probing: Disposable;
   readonly #timers: World['timers'];
   readonly #door: Server;
-  /** Open connections, with the server behind each once there is one. */
+  /** Open client connections, each with its upstream server once connected. */
   readonly #clients = new Map<Socket, string | undefined>();
 
   constructor({ ca, probeIntervalMs = usualProbeIntervalMs, servers, world }: FrontDoorOptions) {
@@ -116,7 +122,7 @@ class FrontDoor {
       this.#pass(client, others);
     };
     const timeoutMs = others.length === 0 ? lastConnectTimeoutMs : connectTimeoutMs;
-    const patience = this.#timers.after(timeoutMs, () => upstream.destroy(new Error('no answer')));
+    const patience = this.#timers.after(timeoutMs, () => upstream.destroy(new Error('no response')));
     upstream.once('close', () => patience[Symbol.dispose]());
     upstream.once('error', tryNext);
     upstream.once('connect', () => {

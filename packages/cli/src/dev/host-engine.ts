@@ -9,13 +9,13 @@ export function hostEngineSocket(env: Readonly<Record<string, string | undefined
   return host.slice('unix://'.length);
 }
 
-/** A node, and its cluster: others on this machine have nodes of the same names. */
+/** Identifies a node by cluster too, because other clusters on this machine use the same node names. */
 export interface NodeOfCluster {
   readonly clusterId: string;
   readonly name: string;
 }
 
-/** Kills, pauses or wakes every container of a node; those that are gone, or already so, are no error. */
+/** Kills, pauses or unpauses all containers of a node. Ignores containers that are gone or already in that state. */
 export async function eachContainer(
   socketPath: string,
   { clusterId, name }: NodeOfCluster,
@@ -34,10 +34,12 @@ export async function eachContainer(
   );
 }
 
-/** A label of every image that Berth makes; its value says what for: `sandbox`, `demo` or `elevation`. */
+/** The label on every image that Berth builds. Its value is the purpose: `sandbox`, `demo` or `elevation`. */
 export const imageLabel = 'berth.dev/image';
 
-/** The images of a local cluster, known by label or name: one that has lost its name to a later import has only the label. */
+/**
+ * Removes a local cluster's images by label and by name. An image whose tag moved to a later import has only the label.
+ */
 export async function removeImages(socketPath: string, purposes: readonly string[]): Promise<void> {
   const engine = new Docker({ socketPath });
   for (const purpose of purposes) {
@@ -49,7 +51,7 @@ export async function removeImages(socketPath: string, purposes: readonly string
   }
 }
 
-/** 404: gone. 409 and 500 (old engines): it is not in a state for this, or in use. */
+/** Ignores 404 (gone), and 409 or, on old engines, 500 (wrong state or in use). */
 function unlessSettled(error: unknown): void {
   const { statusCode } = error as { readonly statusCode?: number };
   if (statusCode === undefined || ![404, 409, 500].includes(statusCode)) throw error;

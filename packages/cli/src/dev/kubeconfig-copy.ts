@@ -4,20 +4,20 @@ import { loadKubeconfig } from '../client/kubeconfig.ts';
 import { localKubeconfig } from './local-kubeconfig.ts';
 
 export interface KubeconfigCopyOptions {
-  /** The kubeconfig that a server keeps for itself, and replaces when its certificate or the CA does. */
+  /** The admin kubeconfig of a server, which rewrites it when its certificate or the CA changes. */
   readonly from: string;
   readonly to: string;
-  /** Of the cluster, and its address, in the copy. */
+  /** The cluster name and server address to write into the copy. */
   readonly name: string;
   readonly server: string;
   readonly world: Pick<World, 'timers'>;
-  /** Told whom to trust, PEM, each time the file has changed. */
+  /** Called with the CA bundle (PEM) whenever the file changes. */
   onChange(ca: string): void;
 }
 
 const lookMs = 500;
 
-/** Keeps the kubeconfig of the local cluster as good as that of its server. */
+/** Keeps the local cluster's kubeconfig in sync with the server's admin kubeconfig. */
 export function followKubeconfig({ from, name, onChange, server, to, world }: KubeconfigCopyOptions): Disposable {
   let known = readFileSync(from, 'utf8');
   return world.timers.every(lookMs, () => {

@@ -2,12 +2,12 @@ import { spawn } from 'node:child_process';
 import { closeSync, openSync, readFileSync } from 'node:fs';
 import type { World } from '@berth/world';
 
-/** A process that outlives the command that started it. Start time and boot guard against a pid that was given away again. */
+/** A process that outlives the command that started it. The start time and boot ID guard against PID reuse. */
 export interface LaunchedProcess {
   readonly pid: number;
   /** Field 22 of /proc/PID/stat: clock ticks since boot. */
   readonly startTicks: number;
-  /** Of the kernel's run in which the process was started. */
+  /** The kernel boot ID at the time the process started. */
   readonly bootId: string;
 }
 
@@ -18,17 +18,17 @@ export interface Command {
   readonly logFile: string;
 }
 
-/** Starts a process of its own session, whose end nobody waits for. It stands in `/`, so that it keeps no folder busy. */
+/** Starts a detached process in its own session. Its working directory is `/`, so that it keeps no directory busy. */
 export function launch(command: Command): LaunchedProcess {
   const log = openSync(command.logFile, 'a', 0o640);
   try {
     const child = spawn(command.program, command.args, { cwd: '/', detached: true, stdio: ['ignore', log, log] });
-    // Without a listener a failure to start would end this process; the missing pid below says as much.
+    // Without a listener, a spawn error would crash this process. The PID check below reports it.
     child.on('error', () => undefined);
     if (child.pid === undefined) throw new Error(`${command.program} could not be started`);
     child.unref();
     const launched = processOf(child.pid);
-    if (launched === undefined) throw new Error(`${command.program} ended at once; see ${command.logFile}`);
+    if (launched === undefined) throw new Error(`${command.program} exited immediately; see ${command.logFile}`);
     return launched;
   } finally {
     closeSync(log);
@@ -55,7 +55,7 @@ export function signal(launched: LaunchedProcess, name: NodeJS.Signals): void {
   }
 }
 
-/** Asks with SIGTERM, insists with SIGKILL after `graceMs`; a stopped process is woken up first. Resolves when it is gone. */
+/** Sends SIGTERM and SIGCONT, then SIGKILL after `graceMs`. Resolves when the process has exited. */
 export async function terminate(launched: LaunchedProcess, graceMs: number, world: World): Promise<void> {
   signal(launched, 'SIGTERM');
   signal(launched, 'SIGCONT');

@@ -12,9 +12,9 @@ import { launch } from './launched-process.ts';
 import { run } from './machine-command.ts';
 import { bridgeOwner, footprintOf, plainClusters } from './machine-footprint.ts';
 
-/** Where agents keep what lives in memory, one folder for each. */
+/** The parent of the agents' runtime directories. */
 const runtimeRoot = '/run/berth';
-const needsIsolation = 'needs hosts of their own: start the cluster with `berth dev up --isolated`';
+const needsIsolation = 'requires isolated hosts: start the cluster with `berth dev up --isolated`';
 
 /** All hosts are names and addresses on this machine: they share its kernel, its Docker Engine and its network. */
 export function localFleet(plan: ClusterPlan, folder: DevFolder): Fleet {
@@ -52,7 +52,7 @@ export function localFleet(plan: ClusterPlan, folder: DevFolder): Fleet {
     link: () => Promise.reject(new Error(`a link between data centers ${needsIsolation}`)),
     nodesKnown: async () => {},
     async remove({ keepData }) {
-      // Loaded here, since it is a lot, and everything else is to start without it.
+      // Load the large package lazily, so that other commands start faster.
       const { cleanup } = await import('@berth/node-agent');
       const pid = await machinePid(socket);
       const seenThrough = pid === undefined ? {} : { machinePid: pid };
@@ -60,13 +60,13 @@ export function localFleet(plan: ClusterPlan, folder: DevFolder): Fleet {
         nodesOf(plan).map(({ name }) => cleanup({ nodeName: name, dataDir: folder.dataOf(name), ...seenThrough })),
       );
       if (bridgeOwner(bridge) === folder.path) await run('ip', 'link', 'delete', bridge);
-      // Another cluster's agents may have theirs in there.
+      // Another cluster's agents may still have directories in it.
       removeEmptyFolder(`${pid === undefined ? '' : `/proc/${pid}/root`}${runtimeRoot}`);
       if (keepData) return;
-      // Made anew when they are missing, but another cluster may be about to use them.
+      // The images are rebuilt when missing, but another cluster may be about to use them.
       if (plainClusters().length === 0) await removeImages(socket, ['demo', 'elevation', 'sandbox']);
       for (const host of plan.hosts) rmSync(folder.dataOf(host.name), { recursive: true, force: true });
-      // An agent in a container has made its folders among the machine's files.
+      // A containerized agent has created its directories on the host.
       if (pid !== undefined) removeState(devFolder(`/proc/${pid}/root${folder.path}`), { keepData: false });
     },
   };
@@ -76,12 +76,12 @@ async function claimBridge(bridge: string, owner: string): Promise<void> {
   const present = bridgeOwner(bridge);
   if (present !== undefined && present !== owner) {
     throw new Error(
-      `this machine has a bridge ${bridge} already, of the local cluster in ${present || 'an unknown folder'}: take that down first (BERTH_DEV_DIR=${present || 'FOLDER'} berth dev down), or remove what is left of it (ip link delete ${bridge})`,
+      `the bridge ${bridge} already exists and belongs to the local cluster in ${present || 'an unknown directory'}: remove that cluster first (BERTH_DEV_DIR=${present || 'DIRECTORY'} berth dev down), or delete the leftover bridge (ip link delete ${bridge})`,
     );
   }
   if (present === undefined) await run('ip', 'link', 'add', bridge, 'type', 'bridge');
   await run('ip', 'link', 'set', bridge, 'alias', owner).catch(async (error: unknown) => {
-    // Without a name in it nobody could tell whose it is.
+    // Without the alias, the owner of the bridge could not be identified.
     if (present === undefined) await run('ip', 'link', 'delete', bridge);
     throw error;
   });

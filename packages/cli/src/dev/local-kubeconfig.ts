@@ -5,7 +5,9 @@ interface Kubeconfig {
   readonly users: readonly { readonly name: string }[];
 }
 
-/** The administrator's kubeconfig as it is for one of several local clusters: with names that no other one has, so that kubectl can read them together. */
+/**
+ * Rewrites the admin kubeconfig with names that are unique to this local cluster, so that kubectl can merge several.
+ */
 export function localKubeconfig(
   text: string,
   { name, server }: { readonly name: string; readonly server: string },

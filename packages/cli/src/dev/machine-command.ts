@@ -4,7 +4,7 @@ import { promisify } from 'node:util';
 const execute = promisify(execFile);
 const outputBytesMax = 16 << 20;
 
-/** Runs a program to its end; its stdout. Throws with what it wrote to stderr. */
+/** Runs a program and returns its stdout. On failure, throws an error with its stderr. */
 export async function run(program: string, ...args: readonly string[]): Promise<string> {
   try {
     const { stdout } = await execute(program, args, { maxBuffer: outputBytesMax });

@@ -4,19 +4,19 @@ import type { ClusterPlan } from './cluster-plan.ts';
 import { devFolder, readState } from './cluster-state.ts';
 import { type Block, overlap, parseBlock } from './free-networks.ts';
 
-/** Names under which a local cluster has things on this machine. No two clusters share one. */
+/** The names of a local cluster's resources on this machine. They are unique to each cluster. */
 export interface Footprint {
   /** The bridge that carries the addresses of all hosts of a plain cluster. */
   readonly bridge: string;
-  /** This machine's end of the wire by which kubectl and tests reach isolated hosts. */
+  /** This machine's end of the veth link through which kubectl and tests reach isolated hosts. */
   readonly managementLink: string;
-  /** What the names of the network namespaces of isolated hosts begin with. */
+  /** The name prefix of the network namespaces of isolated hosts. */
   readonly namespacePrefix: string;
-  /** Of isolated hosts; short, because paths of Unix sockets end at 107 bytes. */
+  /** The runtime directory of isolated hosts. It is short because Unix socket paths are limited to 107 bytes. */
   readonly runFolder: string;
   readonly diskFolder: string;
   readonly controlGroup: string;
-  /** Of the cluster in its kubeconfig. */
+  /** The cluster's name in its kubeconfig. */
   readonly kubeconfigName: string;
 }
 
@@ -24,7 +24,7 @@ const runParent = '/run';
 const diskParent = '/var/lib';
 const runName = 'berth-dev';
 
-/** `number` counts the clusters of this machine from 0; those that were made when there could be but one have none. */
+/** `number` counts the clusters on this machine from 0. Clusters from versions that allowed only one have no number. */
 export function footprintOf({ number = 0 }: Pick<ClusterPlan, 'number'>): Footprint {
   const suffix = number === 0 ? '' : String(number);
   return {
@@ -38,26 +38,26 @@ export function footprintOf({ number = 0 }: Pick<ClusterPlan, 'number'>): Footpr
   };
 }
 
-/** A local cluster that has something on this machine. */
+/** A local cluster that has resources on this machine. */
 export interface PresentCluster {
   readonly number: number;
-  /** What its commands know of it; empty when nobody can tell. */
+  /** The cluster's dev directory; empty if unknown. */
   readonly folder: string;
 }
 
-/** The dev folder of the plain cluster that has made a bridge; undefined when there is no such bridge. */
+/** The dev directory of the non-isolated cluster that created a bridge; undefined if the bridge does not exist. */
 export function bridgeOwner(bridge: string): string | undefined {
   const folder = `/sys/class/net/${bridge}`;
   return existsSync(folder) ? readFileSync(join(folder, 'ifalias'), 'utf8').trim() : undefined;
 }
 
-/** The same of the isolated cluster that has made a folder below `/run`. */
+/** The dev directory of the isolated cluster that created a runtime directory under `/run`. */
 export function runFolderOwner(runFolder: string): string | undefined {
   const file = join(runFolder, 'owner');
   return existsSync(file) ? readFileSync(file, 'utf8') : undefined;
 }
 
-/** Those whose hosts share this machine's Docker Engine, whoever has started them. */
+/** The clusters whose hosts share this machine's Docker Engine, regardless of which user started them. */
 export function plainClusters(): readonly PresentCluster[] {
   return numbered(readdirSync('/sys/class/net'), /^berth(\d+)$/).map(([name, number]) => {
     return { number, folder: bridgeOwner(name) ?? '' };
@@ -65,8 +65,9 @@ export function plainClusters(): readonly PresentCluster[] {
 }
 
 /**
- * The disks of a cluster outlive its run-time folder when the machine is switched off, and are seen where that folder is not: by a container
- * with a `/run` of its own. Whoever took their number would end that cluster's processes and remove its disks with his own.
+ * Also finds clusters by their disks, which outlive the runtime directory across reboots and are visible from
+ * containers with their own `/run`. A cluster that reused their number would kill their processes and delete their
+ * disks.
  */
 export function isolatedClusters(runs: string = runParent, disks: string = diskParent): readonly PresentCluster[] {
   const running = clustersBelow(runs).flatMap(([name, number]) => {
@@ -78,7 +79,7 @@ export function isolatedClusters(runs: string = runParent, disks: string = diskP
 }
 
 function clustersBelow(parent: string): readonly (readonly [name: string, number: number])[] {
-  // A container's files may lack it.
+  // The directory may not exist in a container.
   return numbered(existsSync(parent) ? readdirSync(parent) : [], /^berth-dev(\d*)$/);
 }
 
@@ -95,7 +96,7 @@ export function freeNumber(present: readonly PresentCluster[]): number {
   for (let number = 0; ; number++) if (!taken.has(number)) return number;
 }
 
-/** Networks of clusters: those of their services lead nowhere that this machine's routes or addresses would tell of. */
+/** The networks of these clusters. Service CIDRs do not appear in this machine's routes or addresses. */
 export function networksOf(present: readonly PresentCluster[]): readonly Block[] {
   return present.flatMap(({ folder }) => {
     const plan = folder === '' ? undefined : planIn(folder);
@@ -103,17 +104,17 @@ export function networksOf(present: readonly PresentCluster[]): readonly Block[]
   });
 }
 
-/** The data of a cluster is tied to its networks, and another cluster may have been given them while it was down. */
+/** A cluster's data is tied to its networks, which another cluster may have taken while it was down. */
 export function expectNetworksFree(plan: ClusterPlan, others: readonly PresentCluster[]): void {
   for (const other of others) {
     const theirs = other.folder === '' ? undefined : planIn(other.folder);
-    // Who has the same names too is found when those are claimed.
+    // A cluster with the same names is detected when the names are claimed.
     if (theirs === undefined || (theirs.isolated === plan.isolated && other.number === (plan.number ?? 0))) continue;
     const blocks = cidrsOf(theirs).map(parseBlock);
     const taken = cidrsOf(plan).find((cidr) => blocks.some((block) => overlap(block, parseBlock(cidr))));
     if (taken === undefined) continue;
     throw new Error(
-      `this cluster needs the network ${taken}, which the local cluster in ${other.folder} has taken meanwhile: take that one down first`,
+      `this cluster needs the network ${taken}, which the local cluster in ${other.folder} now uses: remove that cluster first`,
     );
   }
 }
@@ -126,7 +127,7 @@ function planIn(folder: string): ClusterPlan | undefined {
   try {
     return readState(devFolder(folder))?.plan;
   } catch {
-    // Of another version, or damaged: its addresses are still seen.
+    // The state is corrupt or from another version. Its addresses are still detected as in use.
     return undefined;
   }
 }

@@ -4,18 +4,18 @@ import { installationFolder } from '../installation.ts';
 import { machinePid } from './container/own-container.ts';
 import { hostEngineSocket } from './host-engine.ts';
 
-/** What the agents of a local cluster call; packages of the distribution have other names. */
+/** The programs that agents need. The distribution's packages have different names. */
 const programs = ['nft', 'ip', 'conntrack', 'iptables'];
 
 interface SetupScript {
   readonly ensureTools: (programs: Readonly<Record<string, string>>) => Promise<void>;
 }
 
-/** Installs the programs that a local cluster needs and this machine lacks, by its package manager. */
+/** Uses the system package manager to install the missing programs that a local cluster needs. */
 export async function ensureMachineTools({ isolated = false }: { readonly isolated?: boolean }): Promise<void> {
   const missing = programs.filter((program) => !isOnPath(program));
   if (missing.length === 0) return;
-  // They would be of no use in a container that can hold no cluster: it says so at once.
+  // Fail early in a container that cannot host a cluster.
   if (!isolated) await machinePid(hostEngineSocket());
   const { ensureTools } = (await import(`${installationFolder}scripts/setup.mjs`)) as SetupScript;
   await ensureTools(Object.fromEntries(missing.map((program) => [program, program])));

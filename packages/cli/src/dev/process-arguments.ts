@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import type { ClusterPlan, HostPlan } from './cluster-plan.ts';
 import { serversOf, zoneName } from './cluster-plan.ts';
 
-/** Ports of every server of a local cluster: each has an address of its own. */
+/** All servers of a local cluster use the same ports, because each has its own address. */
 export const apiPort = 6443;
 const gatewayPort = 6444;
 const peerPort = 6445;
@@ -13,24 +13,24 @@ export function apiUrl(host: HostPlan): string {
   return `https://${host.address}:${apiPort}`;
 }
 
-/** How a server or agent learns of the cluster; not needed when its data directory says it already. */
+/** How a server or agent joins the cluster. Not needed if its data directory shows that it has joined. */
 export interface Joining {
-  /** The token stands in a file: others can see command lines. */
+  /** The token is passed in a file, because command lines are visible to other users. */
   readonly tokenFile: string;
   readonly urls: readonly string[];
 }
 
 export interface HostFiles {
   readonly dataDir: string;
-  /** Of a node, as a process on that node sees it. */
+  /** A node's engine socket, as seen from that node. */
   readonly engineSocket: string;
-  /** Of a node that has this place of storage drivers to itself. */
+  /** Set for a node that has its own directory for CSI plugins. */
   readonly kubeletDir?: string | undefined;
-  /** Of a node that shares `/var/log` with others. */
+  /** Set for a node that shares `/var/log` with others. */
   readonly containerLogDir?: string | undefined;
 }
 
-/** The command line of a host's Berth process, behind `berth`. */
+/** The arguments of a host's `berth` process. */
 export function processArguments(
   plan: ClusterPlan,
   host: HostPlan,
@@ -84,10 +84,10 @@ function agentArguments(
       region,
       zone: zoneName(host.dataCenter),
       'engine-socket': engineSocket,
-      // Storage drivers serve a whole machine; where several nodes share one, nothing may be left of them on it.
+      // CSI drivers serve a whole machine. When nodes share one, keep the drivers' files in the data directory.
       'kubelet-dir': kubeletDir ?? join(dataDir, 'kubelet'),
       ...(containerLogDir === undefined ? {} : { 'container-log-dir': containerLogDir }),
-      // Images of a local cluster are made on this machine: there may be no other place to get them from.
+      // Disable image GC: a local cluster's images are built here and may not be available elsewhere.
       'image-gc-high-threshold': '100',
     }),
     ...serversOf(plan).flatMap((server) => ['--server', apiUrl(server)]),

@@ -2,15 +2,15 @@ import { Agent, get } from 'node:https';
 
 const answerTimeoutMs = 1_000;
 
-/** Asks one server again and again whether it is ready, over one connection that stays open. */
+/** Probes the readiness of one server over a keep-alive connection. */
 export class ServerProbe implements Disposable {
   /** `host:port`. */
   readonly server: string;
-  /** By the last answer; false before the first. */
+  /** The result of the last probe; false before the first. */
   isReady = false;
-  /** Answers in a row that were no, or missing. */
+  /** Consecutive probes that failed or got no response. */
   failures = 0;
-  /** Answers in a row that were missing. */
+  /** Consecutive probes that got no response. */
   silences = 0;
   #agent: Agent;
   #asking: Promise<void> | undefined;
@@ -20,7 +20,7 @@ export class ServerProbe implements Disposable {
     this.#agent = agentFor(ca);
   }
 
-  /** From the next connection on. */
+  /** Replaces the trusted CA for new connections. */
   trust(ca: string): void {
     const former = this.#agent;
     this.#agent = agentFor(ca);
@@ -28,7 +28,7 @@ export class ServerProbe implements Disposable {
     if (this.#asking === undefined) former.destroy();
   }
 
-  /** Resolves with the answer noted; a question under way is not asked again. */
+  /** Runs a probe and records the result. Concurrent calls share one request. */
   ask(): Promise<void> {
     this.#asking ??= this.#ask().finally(() => {
       this.#asking = undefined;
@@ -54,8 +54,8 @@ export class ServerProbe implements Disposable {
         response.resume();
         resolve(response.statusCode);
       });
-      // Whoever was kept waiting for a processor finds the end of the time and the answer at once: then the answer counts.
-      question.on('timeout', () => setImmediate(() => question.destroy(new Error('no answer'))));
+      // After CPU starvation, the timeout and the response may be ready together. Let the response win.
+      question.on('timeout', () => setImmediate(() => question.destroy(new Error('no response'))));
       question.on('error', () => resolve(undefined));
     });
   }

@@ -5,7 +5,7 @@ import { isAlive, type LaunchedProcess } from './launched-process.ts';
 const pollIntervalMs = 50;
 const logLinesShown = 15;
 
-/** A process that must live while we wait; its log explains why it does not. */
+/** A process that must keep running during the wait. If it exits, the end of its log is reported. */
 export interface WatchedProcess {
   readonly launched: LaunchedProcess;
   readonly logFile: string;
@@ -15,11 +15,11 @@ export interface Awaited {
   readonly what: string;
   readonly timeoutMs: number;
   readonly processes?: readonly WatchedProcess[];
-  /** Ends the waiting with the signal's reason. */
+  /** Aborts the wait with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Asks again and again until `probe` answers something; failures of the probe count as "not yet". */
+/** Polls until `probe` returns a value. Errors from the probe count as "not yet". */
 export async function waitFor<T>(world: World, awaited: Awaited, probe: () => Promise<T | undefined>): Promise<T> {
   const deadline = world.clock.monotonicMs() + awaited.timeoutMs;
   let lastError: unknown;
@@ -33,10 +33,10 @@ export async function waitFor<T>(world: World, awaited: Awaited, probe: () => Pr
     }
     const dead = awaited.processes?.find(({ launched }) => !isAlive(launched));
     if (dead !== undefined)
-      throw new Error(`${awaited.what}: the process ended; the end of ${dead.logFile}:\n${endOf(dead.logFile)}`);
+      throw new Error(`failed while waiting until ${awaited.what}: the process exited; last lines of ${dead.logFile}:\n${endOf(dead.logFile)}`);
     if (world.clock.monotonicMs() > deadline) {
-      const reason = lastError instanceof Error ? `; last: ${lastError.message}` : '';
-      throw new Error(`${awaited.what}: not within ${Math.round(awaited.timeoutMs / 1000)} s${reason}`);
+      const reason = lastError instanceof Error ? `; last error: ${lastError.message}` : '';
+      throw new Error(`timed out after ${Math.round(awaited.timeoutMs / 1000)} s waiting until ${awaited.what}${reason}`);
     }
     await world.timers.sleep(pollIntervalMs);
   }

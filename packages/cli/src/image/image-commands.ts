@@ -37,7 +37,7 @@ export async function loadImages(context: ImageContext, names: readonly string[]
     if (!scope.nodes.some(({ ready }) => ready)) throw new Error('no node is ready: see `berth status`');
     const tagged = repositoryOf(given) === given ? `${given}:latest` : given;
     const name = scope.namespace === undefined ? tagged : namespaceImage(scope.namespace, given);
-    // Nodes that share this engine need no more than the name.
+    // Nodes that share this engine need only the tag.
     if (name !== tagged) await docker('tag', '--', given, name);
     await sendImages(context, scope.images, [{ ...outgoingImage(name, local), id: local.id }], scope.nodes);
     const count = scope.nodes.filter(({ ready }) => ready).length;
@@ -49,7 +49,7 @@ export async function loadImages(context: ImageContext, names: readonly string[]
   return 0;
 }
 
-/** `berth image ls`: one row for each name and content. Exit code 1 when a ready node did not answer. */
+/** `berth image ls`: one row for each name and image ID. Exit code 1 if a ready node did not respond. */
 export async function listImages({ client, terminal }: ImageContext, flags: ImageFlags): Promise<number> {
   const { images, nodes } = await scopeOf(client, flags);
   const found: (ListedImage & { readonly node: string })[] = [];
@@ -92,6 +92,6 @@ async function scopeOf(
     return await scopeOf(client, { namespace: client.namespace, ...(chosen && { node: chosen }) });
   }
   const unknown = chosen?.find((wanted) => !all.some(({ name }) => name === wanted));
-  if (unknown !== undefined) throw new Error(`--node: there is no node ${unknown}`);
+  if (unknown !== undefined) throw new Error(`--node: node ${unknown} not found`);
   return { namespace, images, nodes: all.filter(({ name }) => chosen?.includes(name) ?? true) };
 }

@@ -12,7 +12,7 @@ const transfersAtOnce = 3;
 /** Something that nodes store as an image. */
 export interface OutgoingImage {
   readonly name: string;
-  /** Absent when the name follows from the content, so that a node with the name has the image. */
+  /** Absent if the name is content-addressed, so that a node with the name has the image. */
   readonly id?: string;
   readonly sizeBytes: number;
   readonly content: ArchiveContent;
@@ -88,7 +88,7 @@ async function send(
     await target.load(node, image.name, counted, image.content);
     progress(`${megabytes(sent)} MB`);
   } catch (error) {
-    // A failure to read the archive is the cause; the request only broke off because of it.
+    // A read error on the archive is the root cause of the failed request.
     throw source.errored ?? error;
   } finally {
     counted.destroy();

@@ -27,7 +27,10 @@ export async function localImage(name: string): Promise<LocalImage> {
   return { id: found.Id, sizeBytes: found.Size, digests, ...imageDeclarations(found.Config) };
 }
 
-/** The output of `docker save`. It ends with an error if that fails, so that half an archive is never taken for a whole one. */
+/**
+ * The output of `docker save`. The stream fails if the command does, so that a partial archive is never taken as
+ * complete.
+ */
 export function savedImage(name: string): Readable {
   const archive = new PassThrough();
   const child = spawn('docker', ['save', '--', name], { stdio: ['ignore', 'pipe', 'pipe'] });

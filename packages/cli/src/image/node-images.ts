@@ -100,7 +100,7 @@ export class NamespaceImages implements NodeImages {
     }
   }
 
-  /** `list` has to come first: an archive cannot be sent twice. */
+  /** Call `list` first, because an archive cannot be sent twice. */
   async load(node: string, name: string, stream: Readable, content: ArchiveContent): Promise<void> {
     if (this.#outdated.has(node)) return await this.#cluster.load(node, name, stream, content);
     const query = { name, content };

@@ -5,8 +5,8 @@ import { isSameIncarnation, specOf, withSpec } from './restorable-object.ts';
 import { findObject, mergePatch, objectPath, type Restoration } from './restoration.ts';
 
 /**
- * A Job that finished before it was deleted comes back finished, without running. It is created suspended and then gets its old status,
- * so it does not run even if the command is interrupted in between.
+ * A Job that finished before it was deleted is restored as finished, without running. It is created suspended and then
+ * gets its old status, so it does not run even if the command is interrupted in between.
  */
 export async function jobRestoration(client: ApiClient, plain: Restoration): Promise<Restoration> {
   const { desired, past, present, target } = plain;
@@ -18,7 +18,7 @@ export async function jobRestoration(client: ApiClient, plain: Restoration): Pro
   return {
     ...plain,
     desired: withSpec(desired, { suspend: true }),
-    note: `the Job comes back as ${result} and does not run again (--rerun-jobs would run it)`,
+    note: `the Job is restored as ${result} and does not run again (--rerun-jobs would run it)`,
     async complete({ metadata: { uid } }) {
       try {
         await mergePatch(client, `${path}/status`, { metadata: { uid }, status: last['status'] });
@@ -37,7 +37,7 @@ function resultOf(job: ComparedObject): string | undefined {
   return conditions.find(({ status, type }) => status === 'True' && (type === 'Complete' || type === 'Failed'))?.type;
 }
 
-/** The Job just before its deletion: it may have finished after the chosen moment. */
+/** The Job just before its deletion. It may have finished after the chosen time. */
 async function lastState(client: ApiClient, path: string, past: ComparedObject): Promise<ComparedObject> {
   const query = { history: true, since: String(past.metadata['resourceVersion']), limit: 500 };
   const { items } = await client.json<{ readonly items: readonly ToldChange[] }>({ path, query });

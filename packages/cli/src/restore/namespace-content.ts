@@ -9,11 +9,11 @@ export interface PastObject {
 }
 
 export interface NamespaceContent {
-  /** In the order of creation: what pods need comes before the workloads. */
+  /** In creation order: the dependencies of pods come before the workloads. */
   readonly objects: readonly PastObject[];
   /** Objects that are deliberately not restored, with the reason. */
   readonly skipped: readonly (PastObject & { readonly reason: string })[];
-  /** Kinds whose objects could not be read, each as a sentence. */
+  /** One message for each kind whose objects could not be read. */
   readonly unreadable: readonly string[];
 }
 
@@ -29,7 +29,7 @@ const creationOrder: readonly (readonly string[])[] = [
   ['ResourceQuota'],
 ];
 
-/** What a namespace contained at a moment. */
+/** The objects in a namespace at a point in time. */
 export async function contentAt(client: ApiClient, at: string, namespace: string): Promise<NamespaceContent> {
   const past = client.asOf(at);
   const resources = (await discover(client)).filter(isStoredInNamespaces);

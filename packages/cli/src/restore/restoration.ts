@@ -9,11 +9,11 @@ export interface Restoration {
   readonly past: ComparedObject;
   /** Undefined when the object has to be created. */
   readonly present: ComparedObject | undefined;
-  /** What is written. */
+  /** The object to write. */
   readonly desired: ComparedObject;
-  /** What the user should know before agreeing, such as that a claim's data is gone. */
+  /** A note shown before the confirmation, such as that a claim's data is gone. */
   readonly note?: string;
-  /** Runs after the object was written. A returned sentence says what could not be restored. */
+  /** Runs after the object was written. Returns a message if something could not be restored. */
   complete?(written: ComparedObject): Promise<string | undefined>;
 }
 

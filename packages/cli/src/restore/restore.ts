@@ -13,7 +13,7 @@ import { findObject, mergePatch, objectPath, type Restoration, titleOf, writeObj
 
 export interface RestoreOptions {
   readonly namespace?: string;
-  /** As the server understands it: see `namedMoment`. */
+  /** A revision or an RFC 3339 time; see `namedMoment`. */
   readonly at: string;
   readonly yes?: boolean;
   /** Also restore the objects in the named namespaces. */
@@ -26,8 +26,8 @@ export interface RestoreOptions {
 const skippedNamesMax = 3;
 
 /**
- * `berth restore KIND/NAME --at TIME`: gives objects the desired state that they had at a moment, and recreates deleted ones. It shows the
- * difference and asks first, and lists what it could not restore.
+ * `berth restore KIND/NAME --at TIME`: restores the desired state that objects had at that time, and recreates deleted
+ * ones. It shows the diff and asks for confirmation first, and lists what it could not restore.
  */
 export async function restore(
   client: ApiClient,
@@ -70,7 +70,7 @@ async function namedObjects(
   { at, content, namespace }: RestoreOptions,
 ): Promise<readonly PastObject[]> {
   const targets = selectionsOf(await discover(client), words).flatMap(({ names, resource }): readonly Target[] => {
-    if (names.length === 0) throw new Error(`name the object to restore: ${resource.singular}/NAME`);
+    if (names.length === 0) throw new Error(`specify the object to restore: ${resource.singular}/NAME`);
     const place = resource.namespaced ? (namespace ?? client.namespace) : undefined;
     return names.map((name) => ({ resource, namespace: place, name }));
   });

@@ -1,22 +1,22 @@
 import type { Terminal } from '../terminal/terminal.ts';
 
-/** What a check of the machine has found. */
+/** The result of a preflight check. */
 export interface Finding {
-  /** What was looked at, in a word or two. */
+  /** What was checked, in a word or two. */
   readonly title: string;
-  /** `fault`: it will not work like this. `warning`: it may not, or not for long. */
-  readonly state: 'good' | 'warning' | 'fault';
+  /** `failed`: the service will not work. `warning`: it may not work, or may fail later. */
+  readonly state: 'passed' | 'warning' | 'failed';
   readonly detail: string;
-  /** What to do about it: a command where there is one. */
+  /** How to fix it, as a command if possible. */
   readonly remedy?: string;
 }
 
 export type Check = () => Promise<Finding | readonly Finding[]>;
 
-const marks = { good: ['green', '✓'], warning: ['yellow', '!'], fault: ['red', '✗'] } as const;
+const marks = { passed: ['green', '✓'], warning: ['yellow', '!'], failed: ['red', '✗'] } as const;
 const titleWidth = 18;
 
-/** Makes all checks, side by side, and tells what they found in their order. */
+/** Runs all checks concurrently and returns their results in order. */
 export async function findAll(checks: readonly Check[]): Promise<readonly Finding[]> {
   return (await Promise.all(checks.map((check) => check()))).flat();
 }

@@ -15,19 +15,19 @@ import { ServiceFiles, type ServiceRole, unitName } from './service-files.ts';
 import { ServiceManager } from './service-manager.ts';
 
 export interface InstallFlags {
-  /** Only look at the machine. */
+  /** Only run the preflight checks. */
   readonly check?: boolean;
-  /** Go on although something is wrong. */
+  /** Install even if a check fails. */
   readonly force?: boolean;
 }
 
-/** The machine that a service is installed on; tests bring their own. */
+/** The machine that a service is installed on. Tests provide a fake. */
 export interface ServiceMachine {
   readonly files: ServiceFiles;
   readonly manager: ServiceManager;
   /** Absolute path of the `berth` command. */
   readonly program: string;
-  /** Whether it is root who asks. */
+  /** Whether the command runs as root. */
   readonly isRoot: boolean;
 }
 
@@ -37,10 +37,10 @@ export function thisMachine(program: string): ServiceMachine {
 
 const gibibyte = 1024 ** 3;
 const startTimeoutMs = 180_000;
-/** Where an agent says how it is, unless it is told another place. */
+/** The default address of an agent's metrics and health endpoints. */
 const agentMetrics = '127.0.0.1:6446';
 
-/** What one role needs of a machine, and how one sees that it runs. */
+/** The settings, preflight checks and readiness probe of one role. */
 interface Service {
   readonly name: string;
   readonly dataDir: string;
@@ -48,14 +48,14 @@ interface Service {
   readonly token: string | undefined;
   readonly checks: readonly Check[];
   isReady(): Promise<boolean>;
-  /** After the first start, when the machine has its own identity. */
+  /** Whether the join token is kept after the first start, when the machine has its own identity. */
   readonly keepsToken: boolean;
   readonly nextSteps: readonly string[];
 }
 
 /**
- * Checks the machine, makes the server or agent a service of it, starts it and waits until it is ready. `flags` are those of `berth server` or `berth agent`; asked
- * again, the service gets its new flags. Exit code 1 when the machine is not fit.
+ * Runs the preflight checks, installs the server or agent as a service, starts it and waits until it is ready. `flags`
+ * are those of `berth server` or `berth agent`, and a reinstall replaces them. Exit code 1 if a check fails.
  */
 export async function install(
   machine: ServiceMachine,
@@ -70,22 +70,22 @@ export async function install(
   const service = role === 'server' ? serverService(flags, world, isRunning) : agentService(flags, world, isRunning);
   const findings = await findAll(service.checks);
   printFindings(terminal, findings);
-  const faults = findings.filter(({ state }) => state === 'fault').length;
+  const faults = findings.filter(({ state }) => state === 'failed').length;
   if (check) return faults === 0 ? 0 : 1;
   if (faults > 0 && !force) {
     terminal.error(
-      `Nothing was installed: ${faults === 1 ? 'one thing is' : `${faults} things are`} in the way (✗). --force goes on all the same.`,
+      `Nothing was installed: ${faults === 1 ? '1 check' : `${faults} checks`} failed (✗). Use --force to install anyway.`${faults} things are`} in the way (✗). --force goes on all the same.`,
     );
     return 1;
   }
   if (!manager.isThere) {
     const command = [machine.program, role, ...flags].join(' ');
     terminal.error(
-      `systemd does not run this machine. Have whatever does run this as root, and start it anew when it ends:\n  ${command}`,
+      `This machine does not run systemd. Configure its init system to run this command as root and to restart it when it exits:\n  ${command}`,
     );
     return 1;
   }
-  if (!machine.isRoot) throw new Error(`only root installs services: sudo ${machine.program} ${role} install …`);
+  if (!machine.isRoot) throw new Error(`installing a service requires root: sudo ${machine.program} ${role} install …`);
   const steps = terminalSteps(terminal, world.clock);
   const stored = [...service.flags];
   if (service.token !== undefined) stored.push('--token-file', files.writeToken(role, service.token));
@@ -98,7 +98,7 @@ export async function install(
       (await service.isReady()) ? true : undefined,
     ).catch(async (error: Error) => {
       const words = await manager.lastWords(role);
-      throw new Error(`${error.message}\n${words}It goes on trying: journalctl -fu ${unitName(role)}`, {
+      throw new Error(`${error.message}\n${words}The service keeps retrying. Follow its log with: journalctl -fu ${unitName(role)}`, {
         cause: error,
       });
     }),
@@ -125,7 +125,7 @@ function serverService(given: readonly string[], world: World, isRunning: boolea
     dataDir,
     flags: withName(withoutToken(given), name),
     token: join?.token,
-    // A server whose disk was emptied joins its cluster, or says that it cannot: without these flags it would found another one.
+    // Keep the join flags: without them, a server whose disk was wiped would bootstrap a new cluster.
     keepsToken: true,
     checks: [
       ...(isRunning ? [] : [() => checkPorts(ports)]),
@@ -139,7 +139,7 @@ function serverService(given: readonly string[], world: World, isRunning: boolea
   };
 }
 
-/** Asked over the network as others do, with the authority that the server has by then; an administrator can enter, too. */
+/** Probes the server over the network with its current CA, and checks that the admin kubeconfig exists. */
 async function isServerReady({ advertiseAddress, dataDir, listen }: ServerOptions): Promise<boolean> {
   const ca = readFileSync(`${dataDir}/pki/ca.crt`, 'utf8');
   using probe = new ServerProbe(`${advertiseAddress}:${listen.port}`, ca);
@@ -149,13 +149,13 @@ async function isServerReady({ advertiseAddress, dataDir, listen }: ServerOption
 
 function serverSteps({ advertiseAddress, join, listen }: ServerOptions): readonly string[] {
   const url = `https://${advertiseAddress}:${listen.port}`;
-  if (join !== undefined) return ['It has joined the cluster and votes as soon as it has caught up: berth member list'];
+  if (join !== undefined) return ['The server has joined the cluster and becomes a voter once it has caught up. Check with: berth member list'];
   return [
     `The cluster is at ${url}. Next:`,
     '  berth status',
-    '  berth token create --role server --ttl 1h > server.token     for two more servers, so that one may fail; on each, with that file:',
+    '  berth token create --role server --ttl 1h > server.token     add two more servers to tolerate one failure; copy the file to each and run:',
     `      berth server install --join ${url} --token-file server.token`,
-    '  berth token create --role agent > agent.token                for machines that run pods; on each, with that file:',
+    '  berth token create --role agent > agent.token                add nodes to run pods; copy the file to each and run:',
     `      berth agent install --server ${url} --token-file agent.token`,
   ];
 }
@@ -172,7 +172,7 @@ function agentService(given: readonly string[], world: World, isRunning: boolean
     dataDir,
     flags: withoutToken(flags),
     token,
-    // Others could join with it.
+    // Anyone who read the token could use it to join.
     keepsToken: false,
     checks: [
       checkPrograms,
@@ -184,7 +184,7 @@ function agentService(given: readonly string[], world: World, isRunning: boolean
       ...(servers.length === 0 ? [] : [() => checkServers(servers, world.clock), () => checkGateway(servers)]),
     ],
     isReady: () => answersWell(`http://${metricsListen}/readyz`),
-    nextSteps: [`${name} runs pods now. On a server: berth get nodes`],
+    nextSteps: [`${name} is ready to run pods. On a server, run: berth get nodes`],
   };
 }
 
@@ -197,7 +197,7 @@ async function answersWell(url: string): Promise<boolean> {
   return await promise;
 }
 
-/** As a node or server may be called: the first word of the host name. */
+/** The default node or server name: the first label of the hostname. */
 function machineName(): string {
   return (hostname().split('.')[0] ?? '').toLowerCase();
 }
@@ -212,7 +212,7 @@ function flagValue(flags: readonly string[], name: string): string | undefined {
   return flag === undefined || flag !== name ? flag?.slice(name.length + 1) : flags[at + 1];
 }
 
-/** Tokens are kept apart from the other flags: those everybody may read. */
+/** Tokens are stored separately, because the flags file is world-readable. */
 function withoutToken(flags: readonly string[]): readonly string[] {
   return flags.filter(
     (flag, index) => !isToken(flag) && !(isToken(flags[index - 1]) && !flags[index - 1]?.includes('=')),

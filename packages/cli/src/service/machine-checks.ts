@@ -16,7 +16,7 @@ import { type Clock, messageOf } from '@berth/world';
 import { run } from '../dev/machine-command.ts';
 import type { Finding } from './finding.ts';
 
-/** Programs of the agent, and the packages that have them. */
+/** The programs that the agent needs, and their packages. */
 const packagesOf = {
   nft: 'nftables',
   ip: 'iproute2',
@@ -37,15 +37,15 @@ export async function checkPrograms(): Promise<Finding> {
   const missing = Object.entries(packagesOf).filter(([program]) => !isOnPath(program));
   const title = 'programs';
   if (missing.length === 0)
-    return { title, state: 'good', detail: `${Object.keys(packagesOf).join(', ')} are installed` };
+    return { title, state: 'passed', detail: `${Object.keys(packagesOf).join(', ')} are installed` };
   const detail = `missing: ${missing.map(([program]) => program).join(', ')}`;
   const [, command, names] = installers.find(([manager]) => isOnPath(manager)) ?? ['', 'install the packages', {}];
   const other: Readonly<Record<string, string>> = names;
   const packages = new Set(missing.map(([, name]) => other[name] ?? name));
-  return { title, state: 'fault', detail, remedy: `${command} ${[...packages].join(' ')}` };
+  return { title, state: 'failed', detail, remedy: `${command} ${[...packages].join(' ')}` };
 }
 
-/** Daemons and administrators have more places on their path than a shell may have. */
+/** Also searches the sbin directories, which a user's PATH may lack. */
 function isOnPath(program: string): boolean {
   const folders = [...(process.env['PATH'] ?? '').split(delimiter), '/usr/local/sbin', '/usr/sbin', '/sbin'];
   return folders.some((folder) => {
@@ -64,18 +64,18 @@ export async function checkEngine(socketPath: string): Promise<Finding> {
   const title = 'container engine';
   try {
     const { hindrances, version } = await inspectEngine(socketPath);
-    if (hindrances.length > 0) return { title, state: 'fault', detail: hindrances.join('; ') };
+    if (hindrances.length > 0) return { title, state: 'failed', detail: hindrances.join('; ') };
     const [major = 0, minor = 0] = version.split('.').map(Number);
     const isOld = major < oldestEngine[0] || (major === oldestEngine[0] && minor < oldestEngine[1]);
     const detail = `Docker Engine ${version}`;
     return isOld
-      ? { title, state: 'fault', detail, remedy: `install ${oldestEngine.join('.')} or newer` }
-      : { title, state: 'good', detail };
+      ? { title, state: 'failed', detail, remedy: `install ${oldestEngine.join('.')} or newer` }
+      : { title, state: 'passed', detail };
   } catch (error) {
     const remedy = isOnPath('dockerd')
       ? 'systemctl enable --now docker'
       : 'install Docker Engine: https://docs.docker.com/engine/install/';
-    return { title, state: 'fault', detail: `none answers at ${socketPath}: ${messageOf(error)}`, remedy };
+    return { title, state: 'failed', detail: `no engine responds at ${socketPath}: ${messageOf(error)}`, remedy };
   }
 }
 
@@ -90,12 +90,12 @@ export async function checkPorts(ports: readonly WantedPort[]): Promise<readonly
   const taken = (await Promise.all(ports.map(async (wanted) => ((await isFree(wanted)) ? [] : [wanted])))).flat();
   const title = 'ports';
   if (taken.length === 0)
-    return [{ title, state: 'good', detail: `${ports.map(({ port }) => port).join(', ')} are free` }];
+    return [{ title, state: 'passed', detail: `${ports.map(({ port }) => port).join(', ')} are free` }];
   return taken.map(({ flag, port }) => ({
     title,
-    state: 'fault',
+    state: 'failed',
     detail: `${port} is in use by another program`,
-    remedy: `"ss -ltnp sport = :${port}" says by which; ${flag} chooses another port`,
+    remedy: `"ss -ltnp sport = :${port}" shows which one; ${flag} chooses another port`,
   }));
 }
 
@@ -110,10 +110,10 @@ async function isFree({ host, port }: WantedPort): Promise<boolean> {
 const gibibyte = 1024 ** 3;
 const tmpfsMagic = 0x01021994;
 const syncsMeasured = 20;
-/** A heartbeat is due every 100 ms, and each write waits for a sync on a majority. */
+/** A heartbeat is due every 100 ms, and each write waits for an fsync on a majority. */
 const slowSyncMs = 25;
 
-/** Room on the disk of a folder that may not be there yet, and how fast it syncs when that matters. */
+/** Checks the free space for a directory that may not exist yet and, with `syncs`, the fsync latency. */
 export async function checkDisk(
   folder: string,
   { clock, leastBytes, syncs }: { readonly clock: Clock; readonly leastBytes: number; readonly syncs: boolean },
@@ -126,9 +126,9 @@ export async function checkDisk(
     return [
       {
         title,
-        state: 'fault',
-        detail: `${folder} lies in memory and is lost with the next boot`,
-        remedy: 'choose a folder on a disk with --data-dir',
+        state: 'failed',
+        detail: `${folder} is on tmpfs and would be lost at the next reboot`,
+        remedy: 'choose a directory on a disk with --data-dir',
       },
     ];
   const room: Finding =
@@ -137,12 +137,12 @@ export async function checkDisk(
           title,
           state: 'warning',
           detail: free,
-          remedy: `${Math.round(leastBytes / gibibyte)} GiB are little enough: make room, or choose another disk with --data-dir`,
+          remedy: `${Math.round(leastBytes / gibibyte)} GiB is the recommended minimum: free up space, or choose another disk with --data-dir`,
         }
-      : { title, state: 'good', detail: free };
+      : { title, state: 'passed', detail: free };
   if (!syncs) return [room];
   const syncMs = medianSyncMs(place, clock);
-  const speed = `a sync takes ${syncMs.toFixed(1)} ms`;
+  const speed = `fsync takes ${syncMs.toFixed(1)} ms`;
   return [
     room,
     syncMs > slowSyncMs
@@ -150,9 +150,9 @@ export async function checkDisk(
           title,
           state: 'warning',
           detail: speed,
-          remedy: 'every write waits for it: use a disk that nothing else keeps busy',
+          remedy: 'every write waits for fsync: use a faster or dedicated disk',
         }
-      : { title, state: 'good', detail: speed },
+      : { title, state: 'passed', detail: speed },
   ];
 }
 
@@ -178,11 +178,11 @@ function medianSyncMs(folder: string, clock: Clock): number {
   }
 }
 
-/** Whether something keeps the clock right; certificates need clocks that agree within five minutes. */
+/** Checks time synchronization. Certificates require clocks that agree within five minutes. */
 export async function checkClock(): Promise<Finding> {
   const title = 'clock';
   const answer = await run('timedatectl', 'show', '--property', 'NTPSynchronized', '--value').catch(() => '');
-  if (answer.trim() === 'yes') return { title, state: 'good', detail: 'kept right over the network' };
-  const detail = answer === '' ? 'nobody says whether it is kept right' : 'it is not kept right over the network';
+  if (answer.trim() === 'yes') return { title, state: 'passed', detail: 'synchronized with NTP' };
+  const detail = answer === '' ? 'synchronization status is unknown' : 'not synchronized with NTP';
   return { title, state: 'warning', detail, remedy: 'timedatectl set-ntp true, or install chrony' };
 }

@@ -5,11 +5,11 @@ import { run } from '../dev/machine-command.ts';
 import type { Finding } from './finding.ts';
 
 const answerTimeoutMs = 4_000;
-/** Certificates are refused when clocks differ by five minutes. */
+/** Certificates are rejected when clocks differ by five minutes. */
 const clockFaultMs = 240_000;
 const gatewayPort = 6444;
 
-/** Whether the servers that a machine is to join answer, and agree on the time. One of several is enough. */
+/** Checks that at least one of the servers to join responds, and that the clocks agree. */
 export async function checkServers(urls: readonly string[], clock: Clock): Promise<readonly Finding[]> {
   const answers = await Promise.all(urls.map((url) => serverTime(url)));
   return urls.flatMap((url, index): readonly Finding[] => {
@@ -19,20 +19,23 @@ export async function checkServers(urls: readonly string[], clock: Clock): Promi
       return [
         {
           title,
-          state: answers.some((other) => typeof other === 'number') ? 'warning' : 'fault',
-          detail: `${url} does not answer: ${answer?.message ?? 'no answer'}`,
-          remedy: 'is the address right, does the server run, and does its firewall let this machine in?',
+          state: answers.some((other) => typeof other === 'number') ? 'warning' : 'failed',
+          detail: `${url} is not responding: ${answer?.message ?? 'no response'}`,
+          remedy: 'check the address, that the server is running, and that its firewall allows this machine',
         },
       ];
     const apartMs = Math.abs(answer - clock.wallMs());
-    const good: Finding = { title, state: 'good', detail: `${url} answers` };
+    const good: Finding = { title, state: 'passed', detail: `${url} responds` };
     if (apartMs < clockFaultMs) return [good];
-    const detail = `this machine and ${new URL(url).host} are ${Math.round(apartMs / 60_000)} minutes apart`;
-    return [good, { title: 'clock', state: 'fault', detail, remedy: 'timedatectl set-ntp true, or install chrony' }];
+    const detail = `the clocks of this machine and ${new URL(url).host} are ${Math.round(apartMs / 60_000)} minutes apart`;
+    return [good, { title: 'clock', state: 'failed', detail, remedy: 'timedatectl set-ntp true, or install chrony' }];
   });
 }
 
-/** What a server says the time is. Nothing is told to it, and nothing it says is believed: joining proves who it is. */
+/**
+ * Reads a server's clock from its Date header. TLS is not verified, because nothing secret is sent and joining
+ * authenticates the server later.
+ */
 async function serverTime(url: string): Promise<number | Error> {
   const { promise, resolve } = Promise.withResolvers<number | Error>();
   const question = request(
@@ -43,23 +46,23 @@ async function serverTime(url: string): Promise<number | Error> {
       resolve(Date.parse(answer.headers.date ?? ''));
     },
   );
-  question.on('timeout', () => question.destroy(new Error(`nothing within ${answerTimeoutMs / 1_000} s`)));
+  question.on('timeout', () => question.destroy(new Error(`no response within ${answerTimeoutMs / 1_000} s`)));
   question.on('error', resolve);
   question.end();
   return await promise;
 }
 
-/** The port for agents beside that of the API, where a firewall is forgotten most often. */
+/** Checks the gateway port for agents, which is often missing from firewall rules. */
 export async function checkGateway(urls: readonly string[]): Promise<Finding> {
   const hosts = urls.map((url) => new URL(url).hostname);
   const open = await Promise.all(hosts.map((host) => isOpen(host, gatewayPort)));
   const title = 'gateway';
-  if (open.includes(true)) return { title, state: 'good', detail: `port ${gatewayPort} is open` };
+  if (open.includes(true)) return { title, state: 'passed', detail: `port ${gatewayPort} is open` };
   return {
     title,
     state: 'warning',
-    detail: `port ${gatewayPort} of ${hosts.join(', ')} is closed from here`,
-    remedy: 'open it there, unless its servers use another --gateway-listen',
+    detail: `port ${gatewayPort} on ${hosts.join(', ')} is not reachable from this machine`,
+    remedy: 'open the port on the servers, unless they use a different --gateway-listen',
   };
 }
 
@@ -74,21 +77,21 @@ async function isOpen(host: string, port: number): Promise<boolean> {
   return isReached;
 }
 
-/** Whether ufw or firewalld lets others reach some ports; a firewall of one's own rules is not looked into. */
+/** Checks whether ufw or firewalld allows the ports. Custom firewall rules are not inspected. */
 export async function checkFirewall(ports: readonly number[], podNetwork?: string): Promise<Finding> {
   const title = 'firewall';
   const ufw = await run('ufw', 'status').catch(() => '');
   if (/^Status: active/m.test(ufw)) return ufwFinding(ufw, ports, podNetwork);
   const firewalld = await run('firewall-cmd', '--state').catch(() => '');
-  if (firewalld.trim() !== 'running') return { title, state: 'good', detail: 'neither ufw nor firewalld is active' };
+  if (firewalld.trim() !== 'running') return { title, state: 'passed', detail: 'neither ufw nor firewalld is active' };
   const open = (await run('firewall-cmd', '--list-ports').catch(() => '')).split(/\s+/);
   const closed = ports.filter((port) => !open.some((range) => covers(range, port, '-')));
-  if (closed.length === 0) return { title, state: 'good', detail: 'firewalld lets in what has to come in' };
+  if (closed.length === 0) return { title, state: 'passed', detail: 'firewalld allows the required traffic' };
   const rules = closed.map((port) => `--add-port=${port}/tcp`).join(' ');
   return {
     title,
     state: 'warning',
-    detail: `firewalld is active and keeps out port ${closed.join(', ')}`,
+    detail: `firewalld is active and blocks port ${closed.join(', ')}`,
     remedy: `firewall-cmd --permanent ${rules} && firewall-cmd --reload`,
   };
 }
@@ -102,12 +105,12 @@ function ufwFinding(status: string, ports: readonly number[], podNetwork: string
     ...(closed.length === 0 ? [] : [`ufw allow proto tcp to any port ${closed.join(',')}`]),
     ...(keepsPodsOut ? [`ufw allow from ${podNetwork}`] : []),
   ];
-  if (remedies.length === 0) return { title, state: 'good', detail: 'ufw lets in what has to come in' };
+  if (remedies.length === 0) return { title, state: 'passed', detail: 'ufw allows the required traffic' };
   const kept = [...closed.map((port) => `port ${port}`), ...(keepsPodsOut ? ['pods of other nodes'] : [])];
   return {
     title,
     state: 'warning',
-    detail: `ufw is active and keeps out ${kept.join(', ')}`,
+    detail: `ufw is active and blocks ${kept.join(', ')}`,
     remedy: remedies.join(' && '),
   };
 }

@@ -5,11 +5,11 @@ import { removeEmptyFolder } from '../dev/empty-folder.ts';
 export type ServiceRole = 'server' | 'agent';
 export const serviceRoles: readonly ServiceRole[] = ['server', 'agent'];
 
-/** Where things lie on a machine; tests have another root. */
+/** The system directories. Tests use a different root. */
 export interface MachineFolders {
-  /** Of units that an administrator, not a package, has put there. */
+  /** For units installed by an administrator. */
   readonly units: string;
-  /** Of units that packages bring. */
+  /** For units installed by packages. */
   readonly packagedUnits: string;
   /** Flags and tokens of the services. */
   readonly settings: string;
@@ -43,8 +43,8 @@ const sections: Readonly<
 };
 
 /**
- * The unit of a service. Its flags stand in a file of their own, so that the unit is the same on all machines; without that file it does not start.
- * `program` is the absolute path of the `berth` command.
+ * The systemd unit of a service. Its flags are in a separate file, so that the unit is the same on all machines;
+ * without that file it does not start. `program` is the absolute path of the `berth` command.
  */
 export function unitText(role: ServiceRole, program: string, settings: string = machineFolders.settings): string {
   const flags = join(settings, `${role}.env`);
@@ -55,7 +55,7 @@ export function unitText(role: ServiceRole, program: string, settings: string = 
     ...unit,
     `RequiresMountsFor=${mountsOf(role, `/var/lib/berth/${role}`)}`,
     `ConditionPathExists=${flags}`,
-    '# Whoever waits for others tries for as long as it takes.',
+    '# Restart without limit, because the service may be waiting for other machines.',
     'StartLimitIntervalSec=0',
     '',
     '[Service]',
@@ -67,7 +67,7 @@ export function unitText(role: ServiceRole, program: string, settings: string = 
     'RestartSec=1',
     ...service,
     'LimitNOFILE=1048576',
-    '# When memory runs out the kernel shall end a pod, not this.',
+    '# Under memory pressure, the kernel should kill a pod instead of this process.',
     'OOMScoreAdjust=-900',
     '',
     '[Install]',
@@ -76,7 +76,7 @@ export function unitText(role: ServiceRole, program: string, settings: string = 
   ].join('\n');
 }
 
-/** The service waits for the disks of this path and of the directories above it, also for those that `nofail` lets the boot skip. */
+/** The service waits for the mounts of this path and its parents, including those marked `nofail`. */
 function mountsOf(role: ServiceRole, dataDir: string): string {
   return resolve('/', dataDir, role === 'server' ? 'store' : 'volumes');
 }
@@ -88,7 +88,7 @@ function markerPath(settings: string): string {
 const head = (role: ServiceRole): string =>
   `# Flags of berth ${role}; "berth ${role} --help" lists them. After a change: systemctl restart ${unitName(role)}\n`;
 
-/** The flags of each service, and its unit where no package brought one. */
+/** Manages the flags file of each service, and its unit if no package provides one. */
 export class ServiceFiles {
   readonly #folders: MachineFolders;
 
@@ -96,7 +96,7 @@ export class ServiceFiles {
     this.#folders = folders;
   }
 
-  /** As they were written; undefined when the service is not installed. */
+  /** The stored flags; undefined if the service is not installed. */
   flags(role: ServiceRole): readonly string[] | undefined {
     const path = this.#flagsPath(role);
     if (!existsSync(path)) return undefined;
@@ -107,13 +107,13 @@ export class ServiceFiles {
   writeFlags(role: ServiceRole, flags: readonly string[]): void {
     const unfit = flags.find((flag) => !/^[\w@%+=:,./[\]-]+$/.test(flag));
     if (unfit !== undefined)
-      throw new Error(`a flag of a service has no spaces, quotes or signs of a shell, got ${JSON.stringify(unfit)}`);
+      throw new Error(`service flags must not contain spaces, quotes or shell metacharacters, got ${JSON.stringify(unfit)}`);
     const path = this.#flagsPath(role);
     mkdirSync(dirname(path), { recursive: true });
     writeFileSync(path, `${head(role)}BERTH_FLAGS="${flags.join(' ')}"\n`, { mode: 0o644 });
   }
 
-  /** Keeps a join token where only root reads it; its path. */
+  /** Writes a join token to a file that only root can read, and returns its path. */
   writeToken(role: ServiceRole, token: string): string {
     const path = join(this.#folders.settings, `${role}.token`);
     mkdirSync(dirname(path), { recursive: true });
@@ -126,7 +126,7 @@ export class ServiceFiles {
     rmSync(join(this.#folders.settings, `${role}.token`), { force: true });
   }
 
-  /** Writes the unit, unless a package brought it. */
+  /** Writes the unit, unless a package provides it. */
   writeUnit(role: ServiceRole, program: string): void {
     if (existsSync(join(this.#folders.packagedUnits, unitName(role)))) return;
     mkdirSync(this.#folders.units, { recursive: true });
@@ -140,7 +140,7 @@ export class ServiceFiles {
     writeFileSync(path, `[Unit]\nRequiresMountsFor=${mountsOf(role, dataDir).replaceAll('%', '%%')}\n`);
   }
 
-  /** Removes everything of a service, and the folder of settings with the last one. */
+  /** Removes all files of a service, and the settings directory with the last service. */
   remove(role: ServiceRole): void {
     rmSync(join(this.#folders.units, unitName(role)), { force: true });
     rmSync(this.#dropInPath(role), { force: true });

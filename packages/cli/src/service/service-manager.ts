@@ -2,9 +2,9 @@ import { existsSync } from 'node:fs';
 import { run } from '../dev/machine-command.ts';
 import { type ServiceRole, unitName } from './service-files.ts';
 
-/** What keeps services running on this machine: systemd, by its own program. */
+/** Controls systemd through `systemctl`. */
 export class ServiceManager {
-  /** A folder that is there while systemd is what runs the machine. */
+  /** A directory that exists only if systemd is the init system. */
   readonly #sign: string;
 
   constructor(sign = '/run/systemd/system') {
@@ -15,14 +15,14 @@ export class ServiceManager {
     return existsSync(this.#sign);
   }
 
-  /** Starts it now and with the machine; one that runs is started anew, with its present unit and flags. */
+  /** Enables the service and starts or restarts it with its current unit and flags. */
   async start(role: ServiceRole): Promise<void> {
     await run('systemctl', 'daemon-reload');
     await run('systemctl', 'enable', unitName(role));
     await run('systemctl', 'restart', unitName(role));
   }
 
-  /** Ends it for good; nothing happens where it is not known. */
+  /** Stops and disables the service, if it exists. */
   async stop(role: ServiceRole): Promise<void> {
     if (await this.isKnown(role)) await run('systemctl', 'disable', '--now', unitName(role));
   }

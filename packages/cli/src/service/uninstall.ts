@@ -10,7 +10,7 @@ import type { ServiceMachine } from './install.ts';
 import { type ServiceRole, serviceRoles, unitName } from './service-files.ts';
 
 export interface UninstallFlags {
-  /** Do not ask before data goes. */
+  /** Do not ask for confirmation before deleting data. */
   readonly yes?: boolean;
   readonly keepData?: boolean;
 }
@@ -21,13 +21,16 @@ interface Installed {
   readonly dataDir: string;
 }
 
-/** What each role leaves to others when its data is gone. */
+/** The cleanup that remains to be done in the cluster for each role. */
 const farewell: Readonly<Record<ServiceRole, (name: string) => string>> = {
-  server: (name) => `the cluster still counts on ${name}: on another server, berth member remove ${name}`,
-  agent: (name) => `the cluster still knows ${name}: on a server, berth node remove ${name}`,
+  server: (name) => `${name} is still a cluster member; on another server, run: berth member remove ${name}`,
+  agent: (name) => `${name} is still registered as a node; on a server, run: berth node remove ${name}`,
 };
 
-/** Ends the services of this machine and removes everything that they and their installation have left on it. Asks before data goes. */
+/**
+ * Stops the services on this machine and removes everything that they and their installation created. Asks before
+ * deleting data.
+ */
 export async function uninstall(
   { files, isRoot, manager }: ServiceMachine,
   terminal: Terminal,
@@ -39,25 +42,25 @@ export async function uninstall(
     return flags === undefined ? [] : [{ role, ...identityOf(role, flags) }];
   });
   if (installed.length === 0) {
-    terminal.error('No service of berth is installed on this machine.');
+    terminal.error('No Berth service is installed on this machine.');
     return 1;
   }
-  if (!isRoot) throw new Error('only root removes services: sudo berth uninstall');
+  if (!isRoot) throw new Error('removing services requires root: sudo berth uninstall');
   const folders = installed.map(({ dataDir }) => dataDir).filter((folder) => existsSync(folder));
   const isLost = !keepData && folders.length > 0;
   if (
     isLost &&
     !(await agreed(
       terminal,
-      `${folders.join(' and ')} will be deleted with all that is in there (--keep-data keeps it).`,
+      `${folders.join(' and ')} will be deleted with all contents (use --keep-data to keep them).`,
       yes,
     ))
   )
     return 1;
   const steps = terminalSteps(terminal, world.clock);
   for (const { dataDir, name, role } of installed) {
-    await steps.run(`${unitName(role)} ends`, () => manager.stop(role));
-    if (role === 'agent') await steps.run('pods, networks and mounts go', () => cleanup({ nodeName: name, dataDir }));
+    await steps.run(`${unitName(role)} stops`, () => manager.stop(role));
+    if (role === 'agent') await steps.run('removing pods, networks and mounts', () => cleanup({ nodeName: name, dataDir }));
     files.remove(role);
     if (keepData) continue;
     rmSync(dataDir, { recursive: true, force: true });
@@ -65,12 +68,12 @@ export async function uninstall(
   }
   await manager.reload();
   for (const folder of ['/var/lib/berth', '/run/berth']) removeEmptyFolder(folder);
-  for (const { name, role } of installed) terminal.line(`If it was not removed before: ${farewell[role](name)}`);
+  for (const { name, role } of installed) terminal.line(`Unless you have already removed it, ${farewell[role](name)}`);
   return 0;
 }
 
 function identityOf(role: ServiceRole, flags: readonly string[]): Pick<Installed, 'name' | 'dataDir'> {
-  // Files that flags name may be gone by now; they do not matter here.
+  // Files named by the flags may no longer exist, and are not needed here.
   return role === 'server'
     ? parseServerOptions(flags, { readFile: () => '-' })
     : parseAgentOptions(withoutTokenFile(flags));

@@ -4,9 +4,12 @@ import type { World } from '@berth/world';
 
 export type Content = (ConfigMap | Secret) & ApiObject;
 
-/** On the immutable version of a config or secret: the name of the object that it is a version of. */
+/** The label on an immutable version of a config or secret. Its value is the name of the original object. */
 const versionLabel = 'berth.dev/version-of';
-/** On pods: the versions of external configs and secrets. Another value makes new pods, because programs read their files when they start. */
+/**
+ * The pod annotation with the versions of external configs and secrets. A change replaces the pods, because programs
+ * read their files at startup.
+ */
 const contentsAnnotation = 'berth.dev/contents';
 
 const suffixLength = 8;

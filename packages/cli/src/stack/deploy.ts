@@ -39,22 +39,23 @@ import { restartPods } from './stack-restart.ts';
 
 export interface DeployOptions extends WaitOptions {
   readonly dryRun: boolean;
-  /** Images that are built here go to their registries. */
+  /** Push locally built images to their registries. */
   readonly push: boolean;
   /** False: the user's `docker login` is not stored in the namespace. */
   readonly registryAuth?: boolean;
 }
 
 /**
- * Makes the cluster as the stack says. The server checks everything first; then all objects are written at once, and the controllers start the services in
- * their order and roll failed updates back, whether or not this command waits for them. Answers the exit code.
+ * Deploys the stack and returns the exit code. The server validates everything first. Then all objects are written at
+ * once, and the controllers start the services in order and roll back failed updates, whether or not this command
+ * waits.
  */
 export async function deploy(given: StackPlace, read: ReadStack, options: DeployOptions): Promise<number> {
   const { terminal, world } = given;
   const place = { ...given, client: given.client.patient(world) };
   if (!(await hasNamespace(place))) {
     if (options.dryRun) {
-      terminal.error(`the namespace ${place.namespace} is not there yet: the server can check nothing`);
+      terminal.error(`the namespace ${place.namespace} does not exist yet, so the server cannot validate the objects`);
       for (const object of objectsOfNewStack(read)) terminal.line(`${nameOf(object, place)} created (dry run)`);
       return exitCodes.ready;
     }
@@ -94,7 +95,7 @@ async function dryRun(place: StackPlace, read: ReadStack, { registryAuth = true 
   return exitCodes.ready;
 }
 
-/** Builds, plans, and sends the nodes what the plan needs. */
+/** Builds images, plans the deployment, and sends the required images and directories to the nodes. */
 async function prepare(place: StackPlace, read: ReadStack, options: DeployOptions): Promise<StackPlan | undefined> {
   const { push, registryAuth = true, timeoutSeconds } = options;
   const target = new NamespaceImages(place.client, place.namespace);
@@ -109,7 +110,7 @@ async function prepare(place: StackPlace, read: ReadStack, options: DeployOption
   return plan;
 }
 
-/** Has the server check every object. Answers the names of the workloads whose pod template stays as it is. */
+/** Validates every object with a dry run. Returns the names of the workloads whose pod template is unchanged. */
 async function checkPlan(place: StackPlace, plan: StackPlan): Promise<ReadonlySet<string>> {
   const templateOf = (object: LiveObject | undefined) =>
     (object?.['spec'] as { readonly template?: PodTemplateSpec } | undefined)?.template;
@@ -133,12 +134,12 @@ async function missingObjects(place: StackPlace, expected: readonly ExpectedObje
     const known = kindOfName(kind);
     const at = known === undefined ? undefined : pathOf(resourceOf(known), place.namespace, name);
     if (at !== undefined && (await found(place.client, at)) === undefined)
-      lines.push(`${path} is external, and ${kind} ${name} is not there; make it first: ${command}`);
+      lines.push(`${path} is external, and ${kind} ${name} does not exist; create it first: ${command}`);
   }
   return lines;
 }
 
-/** What somebody else has made under the same name is not ours to change. */
+/** Throws if an object with one of the stack's names exists but does not belong to the stack. */
 async function refuseStrangers(place: StackPlace, stack: Stack): Promise<void> {
   const wanted = new Set([
     ...objectsIn(stack).map((object) => nameOf(object, place)),
@@ -157,7 +158,7 @@ async function refuseStrangers(place: StackPlace, stack: Stack): Promise<void> {
 }
 
 async function remove(place: StackPlace, objects: readonly ApiObject[]): Promise<void> {
-  // Together: a pod runs on until the pods that depend on it are gone.
+  // Delete concurrently: a pod keeps running until the pods that depend on it are gone.
   await Promise.all(objects.map((object) => removeObject(place, targetOfObject(manifestOf(object), place.namespace))));
   for (const object of objects)
     if (!isVersion(object)) place.terminal.line(`${nameOf(object, place)} deleted: it is no longer in the file`);
@@ -172,9 +173,9 @@ async function write(place: StackPlace, object: ApiObject): Promise<void> {
 }
 
 /**
- * Pods mount immutable versions, and the object with the plain name shows the content that is in use. Where an update may be rolled back, that object is
- * therefore written only after the rollout; those objects are returned. Pods of the first release mount it directly, and a rollback to them needs it
- * unchanged even if nobody waits.
+ * Writes the shared objects and returns those that must wait until after the rollout. Pods mount immutable versions,
+ * and the object with the plain name shows the content in use, so it is deferred if the update may be rolled back. Pods
+ * from the first Berth release mount it directly, and a rollback to them needs it unchanged even with `--no-wait`.
  */
 async function applyShared(place: StackPlace, plan: StackPlan, { wait }: WaitOptions): Promise<readonly ApiObject[]> {
   const versions = plan.shared.filter(isVersion);

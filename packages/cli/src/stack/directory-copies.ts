@@ -18,7 +18,7 @@ import { pack } from 'tar-stream';
 import type { OutgoingImage } from '../image/image-transfer.ts';
 
 interface Entry {
-  /** Within the archive. */
+  /** The path in the archive. */
   readonly name: string;
   readonly path: string;
   readonly stats: Stats;
@@ -84,7 +84,7 @@ function archiveOf(entries: readonly Entry[]): Readable {
       const header = { name, mode: stats.mode & 0o7777, mtime: stats.mtime, uid: stats.uid, gid: stats.gid };
       if (stats.isDirectory()) archive.entry({ ...header, type: 'directory' });
       else if (stats.isSymbolicLink()) archive.entry({ ...header, type: 'symlink', linkname: readlinkSync(path) });
-      // A file that changes its size meanwhile fails the archive.
+      // If a file changes size while it is read, the archive fails.
       else await pipeline(createReadStream(path), archive.entry({ ...header, size: stats.size }));
     }
     archive.finalize();

@@ -6,12 +6,15 @@ import type { StackPlace } from './stack-objects.ts';
 
 /** An image that a deploy has built. */
 export interface BuiltImage {
-  /** Follows from its content, so that a new image makes new pods and the same one does not. */
+  /** Content-addressed, so that pods are replaced only when the image changes. */
   readonly reference: string;
   readonly image: LocalImage;
 }
 
-/** Builds images with the Docker Engine of this machine, and pushes them or names them for the namespace. The result is by the name in the file. */
+/**
+ * Builds images with the local Docker Engine, and pushes them or tags them for the namespace. The result is keyed by
+ * the image name in the Compose file.
+ */
 export async function buildImages(
   { namespace, terminal }: StackPlace,
   plans: readonly BuildPlan[],
@@ -36,15 +39,15 @@ async function build({ args, context, dockerfile, environment }: BuildPlan): Pro
   // Default attestations have a time stamp, which gives every build a new id in the containerd image store. Unlike `--provenance=false`, the variable
   // does not disturb builders that know no attestations.
   const env = { BUILDX_NO_DEFAULT_ATTESTATIONS: '1', ...process.env, ...environment };
-  // Its progress goes to standard error: standard output stays free for ours.
+  // Send build progress to stderr, to keep stdout for our own output.
   const child = spawn('docker', ['build', ...args, '--', context], {
     env,
     stdio: [dockerfile === undefined ? 'ignore' : 'pipe', 2, 2],
   });
   child.on('error', (error) =>
-    reject(new Error(`images are built by the docker command, which does not start: ${error.message}`)),
+    reject(new Error(`cannot run docker to build images: ${error.message}`)),
   );
-  child.on('exit', (code) => (code === 0 ? resolve() : reject(new Error(`docker build ended with code ${code}`))));
+  child.on('exit', (code) => (code === 0 ? resolve() : reject(new Error(`docker build exited with code ${code}`))));
   child.stdin?.on('error', () => undefined);
   child.stdin?.end(dockerfile);
   return promise;

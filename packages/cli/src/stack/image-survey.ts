@@ -8,7 +8,7 @@ import { terminalSteps } from '../terminal/steps.ts';
 import type { StackPlace } from './stack-objects.ts';
 import type { LiveService } from './stack-view.ts';
 
-/** The nodes of the cluster; undefined for a user who may not know them. */
+/** The nodes of the cluster; undefined if the user may not list them. */
 export async function knownNodes({
   client,
   namespace,
@@ -31,27 +31,27 @@ export interface SurveyRequest {
   readonly services: readonly StackService[];
   readonly live: ReadonlyMap<string, LiveService>;
   readonly nodes: readonly ImageNode[];
-  /** By the name in the file: the name that pods use for a built image. */
+  /** The reference that pods use for each built image, keyed by its name in the Compose file. */
   readonly references: ReadonlyMap<string, string>;
   readonly pullSecrets: ImageInspection['pullSecrets'];
-  /** Absent: nothing is pulled. */
+  /** If absent, no images are pulled. */
   readonly pullTimeoutMs?: number;
 }
 
-/** What the nodes say about the images of a stack. */
+/** The results of inspecting a stack's images on the nodes. */
 export interface Survey {
-  /** By the name in the file. */
+  /** Keyed by the image name in the Compose file. */
   readonly images: ReadonlyMap<string, ImageFacts>;
-  /** By the name in the file: why nothing is known of an image. */
+  /** Why an image could not be inspected, keyed by its name in the Compose file. */
   readonly failures: ReadonlyMap<string, string>;
-  /** By workload name: the id of an image whose name no longer means what its pods run. */
+  /** By workload name: the new ID of an image whose tag no longer points to what the pods run. */
   readonly newer: ReadonlyMap<string, string>;
-  /** Nodes that could not be asked. */
+  /** Nodes that could not be queried. */
   readonly silentNodes: ReadonlySet<string>;
 }
 
 const imagesAtOnce = 3;
-/** More nodes are not asked about one image. */
+/** The maximum number of nodes to query for one image. */
 const nodesMax = 10;
 
 /** Inspects every image on the nodes that run it, or on others, and has one of them pull it if needed. */
@@ -128,7 +128,7 @@ class Inspector {
     }
     if (found !== undefined) return found;
     throw new Error(
-      candidates.length === 0 ? 'no node is ready' : node === undefined ? 'no node can be asked' : 'no node has it',
+      candidates.length === 0 ? 'no node is ready' : node === undefined ? 'no node is reachable' : 'no node has it',
     );
   }
 

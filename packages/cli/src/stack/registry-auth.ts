@@ -106,7 +106,7 @@ async function askHelper(helper: string, server: string): Promise<string> {
   );
   child.stdin?.on('error', () => undefined).end(server);
   const answer = parseConfig(await promise) as { readonly Username?: string; readonly Secret?: string } | undefined;
-  if (answer?.Secret === undefined) throw new Error('its answer has no secret');
+  if (answer?.Secret === undefined) throw new Error('its response contains no secret');
   const username = answer.Username === '<token>' ? tokenUser : answer.Username;
   return Buffer.from(`${username}:${answer.Secret}`).toString('base64');
 }

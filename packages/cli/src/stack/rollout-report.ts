@@ -8,10 +8,10 @@ export interface WaitOptions {
   readonly timeoutSeconds: number;
 }
 
-/** Told apart by whoever runs this in a pipeline. */
-export const exitCodes = { ready: 0, failed: 1, undone: 3, late: 4 } as const;
+/** Distinct exit codes, for use in CI pipelines. */
+export const exitCodes = { ready: 0, failed: 1, rolledBack: 3, timedOut: 4 } as const;
 
-/** Prints how a rollout has ended, and answers the exit code. */
+/** Prints the outcome of a rollout and returns the exit code. */
 export async function reportRollout(
   place: StackPlace,
   { ending, failures }: RolloutResult,
@@ -23,11 +23,11 @@ export async function reportRollout(
   switch (ending) {
     case 'ready':
       return (await showAddresses(place)) ? exitCodes.ready : exitCodes.failed;
-    case 'undone':
+    case 'rolledBack':
       terminal.error('berth: the update failed and was rolled back');
       break;
-    case 'late':
-      terminal.error(`berth: not ready within ${options.timeoutSeconds} s; it goes on by itself, see \`${status}\``);
+    case 'timedOut':
+      terminal.error(`berth: not ready within ${options.timeoutSeconds} s; the rollout continues in the background, see \`${status}\``);
       break;
     case 'failed':
       terminal.error(`berth: the stack is not ready, see \`${status}\``);
@@ -36,7 +36,7 @@ export async function reportRollout(
   return exitCodes[ending];
 }
 
-/** Tells where published ports answer. False when one of them is taken. */
+/** Prints the addresses of published ports. Returns false if a port is already in use. */
 async function showAddresses(place: StackPlace): Promise<boolean> {
   const services = await objectsOf<StackObject & Service>(place, resources.services, selectorOf(place.stack));
   let isOpen = true;
@@ -44,13 +44,13 @@ async function showAddresses(place: StackPlace): Promise<boolean> {
     const { metadata, spec, status } = object;
     const taken = status?.conditions?.find(({ reason }) => reason === 'PortInUse');
     if (taken !== undefined) {
-      place.terminal.error(`berth: ${metadata.name}: ${taken.message ?? 'a port is taken'}`);
+      place.terminal.error(`berth: ${metadata.name}: ${taken.message ?? 'a port is already in use'}`);
       isOpen = false;
     }
     const address = status?.loadBalancer?.ingress?.[0]?.ip;
     if (spec.type !== 'LoadBalancer' || address === undefined) continue;
     const ports = (spec.ports ?? []).map(({ port }) => `${address}:${port}`);
-    place.terminal.line(`${metadata.name.replace(/-published$/, '')} answers at ${ports.join(', ')}`);
+    place.terminal.line(`${metadata.name.replace(/-published$/, '')} is available at ${ports.join(', ')}`);
   }
   return isOpen;
 }

@@ -8,8 +8,8 @@ import type { StackPlace } from './stack-objects.ts';
 import { type LiveService, liveServices } from './stack-view.ts';
 
 export interface RolloutResult {
-  readonly ending: 'ready' | 'failed' | 'undone' | 'late';
-  /** What the containers have written that made a service fail. */
+  readonly ending: 'ready' | 'failed' | 'rolledBack' | 'timedOut';
+  /** The last log lines of the containers that made a service fail. */
   readonly failures: readonly { readonly service: string; readonly lastWords: readonly string[] }[];
 }
 
@@ -22,21 +22,21 @@ interface Progress {
   readonly service: FollowedService;
   step: Step;
   state: ServiceState | undefined;
-  /** When it reached its present phase, by the monotonic clock. */
+  /** When it reached its current phase, on the monotonic clock. */
   sinceMs: number;
   words: readonly string[];
 }
 
 const pauseMs = 500;
-/** A Job that runs for so long is taken for a server. */
+/** A Job that runs this long is treated as a long-running service. */
 const steadyMs = 5_000;
-/** Beyond the monitoring time, a controller has so long to start the rollback of a service that looks failed. */
+/** How long after the monitoring period the controller may take to start rolling back a failed service. */
 const rollbackGraceMs = 30_000;
 
 const settled: ReadonlySet<Step> = new Set<Step>(['ready', 'failed', 'rolled back', 'blocked']);
 const givenUp: ReadonlySet<Step> = new Set<Step>(['failed', 'rolling back', 'rolled back', 'blocked']);
 
-/** Every service after those that it waits for. */
+/** Sorts services so that each comes after its dependencies. */
 export function inStartOrder<T extends FollowedService>(services: readonly T[]): readonly T[] {
   const seen = new Set<T>();
   const visit = (service: T): readonly T[] => {
@@ -49,8 +49,8 @@ export function inStartOrder<T extends FollowedService>(services: readonly T[]):
 }
 
 /**
- * Follows services until all are ready, or cannot get there. It writes nothing: the controllers keep the start order and roll back. Servers may go and
- * leaders change meanwhile.
+ * Watches services until all are ready or have failed. It writes nothing, because the controllers enforce the start
+ * order and roll back. It tolerates server restarts and leader changes.
  */
 export async function rollOut(
   place: StackPlace,
@@ -70,20 +70,20 @@ export async function rollOut(
   for (;;) {
     const trouble = await advanceAll(place, all);
     const rows = [...all.values()].map((each) => rowOf(each, all));
-    board.show(trouble === undefined ? rows : [...rows, { name: 'the cluster', note: trouble, mark: 'going' }]);
+    board.show(trouble === undefined ? rows : [...rows, { name: 'the cluster', note: trouble, mark: 'running' }]);
     if ([...all.values()].every(({ step }) => settled.has(step))) break;
     isLate = clock.monotonicMs() > deadline;
     if (isLate) break;
     await timers.sleep(pauseMs);
   }
-  // Who is late may have said why.
+  // The logs of a service that is still starting may explain the timeout.
   for (const each of all.values()) {
     const { state, step } = each;
     if (state !== undefined && step === 'starting') each.words = await lastWords(place, state);
   }
   board.end();
   const steps = new Set([...all.values()].map(({ step }) => step));
-  const ending = isLate ? 'late' : steps.has('failed') ? 'failed' : steps.has('rolled back') ? 'undone' : 'ready';
+  const ending = isLate ? 'timedOut' : steps.has('failed') ? 'failed' : steps.has('rolled back') ? 'rolledBack' : 'ready';
   const failures = [...all.values()].map(({ service, step, words }) => ({
     service: service.name,
     lastWords: step === 'ready' ? [] : words,
@@ -91,20 +91,20 @@ export async function rollOut(
   return { ending, failures };
 }
 
-/** Answers what keeps the cluster from telling, when that may pass. */
+/** Updates the progress of all services. Returns a message if a transient error prevented that. */
 async function advanceAll(place: StackPlace, all: ReadonlyMap<string, Progress>): Promise<string | undefined> {
   try {
     const live = await liveServices(place);
     for (const each of all.values()) {
       const present = live.get(each.service.workload.metadata.name ?? '');
-      // A failure is what was seen first: restarts go on, and the state with them.
+      // Keep the first failure, because restarts continue to change the state.
       if (present !== undefined && each.step !== 'failed' && each.step !== 'rolled back')
         each.step = await nextStep(place, each, all, present);
     }
     return undefined;
   } catch (error) {
     if (!isPassing(error)) throw error;
-    return `${error.message}; asked again`;
+    return `${error.message}; retrying`;
   }
 }
 
@@ -138,7 +138,7 @@ async function nextStep(
   return hasFailed ? 'failed' : 'starting';
 }
 
-/** The services that one waits for and that have not met its condition. An optional one that has failed holds nobody back. */
+/** The dependencies that have not met their condition. A failed optional dependency does not block. */
 function pendingDependencies({ service }: Progress, all: ReadonlyMap<string, Progress>): readonly Progress[] {
   return service.waitsFor.flatMap(({ condition, isRequired, service: name }) => {
     const other = all.get(name);
@@ -158,18 +158,18 @@ function rowOf(progress: Progress, all: ReadonlyMap<string, Progress>): BoardRow
   const { name } = progress.service;
   const awaited = pendingDependencies(progress, all);
   const namesOf = (some: readonly Progress[]): string => some.map(({ service }) => service.name).join(', ');
-  const note = progress.state?.note ?? 'starts';
+  const note = progress.state?.note ?? 'starting';
   switch (progress.step) {
     case 'waiting':
-      return { name, note: awaited.length === 0 ? note : `waits for ${namesOf(awaited)}`, mark: 'going' };
+      return { name, note: awaited.length === 0 ? note : `waiting for ${namesOf(awaited)}`, mark: 'running' };
     case 'starting':
-      return { name, note, mark: 'going' };
+      return { name, note, mark: 'running' };
     case 'ready':
       return { name, note, mark: 'done' };
     case 'failed':
       return { name, note, mark: 'failed' };
     case 'rolling back':
-      return { name, note: `rolling back: ${note}`, mark: 'going' };
+      return { name, note: `rolling back: ${note}`, mark: 'running' };
     case 'rolled back':
       return { name, note: `rolled back: ${note}`, mark: 'failed' };
     case 'blocked':

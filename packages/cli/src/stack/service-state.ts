@@ -1,29 +1,29 @@
 import type { ContainerStatus, Job, Pod } from '@berth/api';
 import type { Workload } from '@berth/compose';
 
-/** How far a service has come. */
+/** The rollout state of a service. */
 export interface ServiceState {
-  readonly phase: 'on its way' | 'ready' | 'failed';
-  /** A program of every service of it runs, or has ended well. */
+  readonly phase: 'progressing' | 'ready' | 'failed';
+  /** Its containers are running or have exited successfully. */
   readonly isStarted: boolean;
-  /** It was to end, and has ended well. */
+  /** It runs to completion and has succeeded. */
   readonly isCompleted: boolean;
   /** Its latest template has failed. The other fields describe the earlier revision that replaces it. */
   readonly isRolledBack: boolean;
   readonly rollbackReason?: string;
-  /** In a few words: `1/2 ready`, or what holds it up. */
+  /** A short status, such as `1/2 ready` or the reason for a delay. */
   readonly note: string;
-  /** The container that has failed or is not ready, whose last words may tell why. */
+  /** The container that failed or is not ready, whose logs may explain why. */
   readonly culprit?: { readonly pod: string; readonly container: string };
 }
 
-/** After so many restarts in a row it does not come up by itself. */
+/** After this many restarts, the container is not expected to recover. */
 const restartsMax = 4;
-/** Reasons and messages of what will not come, however long one waits. */
+/** Reasons and messages of permanent failures. */
 const hopelessReasons: ReadonlySet<string> = new Set(['ErrImageNeverPull', 'InvalidImageName', 'SysctlForbidden']);
 const hopelessMessage = /not found|manifest unknown|denied|unauthorized|no basic auth|invalid reference/i;
 
-/** What a workload and its newest pods say together. */
+/** Derives the state from a workload and its newest pods. */
 export function serviceState(workload: Workload, pods: readonly Pod[]): ServiceState {
   const living = pods.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
   const trouble = living.map(troubleOf).find((each) => each !== undefined);
@@ -39,12 +39,12 @@ export function serviceState(workload: Workload, pods: readonly Pod[]): ServiceS
   };
   if (count.failure !== undefined) return { ...common, phase: 'failed', note: count.failure, ...culpritOf(living) };
   if (count.isReady) return { ...common, phase: 'ready', note: isDone ? 'done' : count.note };
-  if (trouble === undefined) return { ...common, phase: 'on its way', note: count.note, ...unreadyOf(living) };
+  if (trouble === undefined) return { ...common, phase: 'progressing', note: count.note, ...unreadyOf(living) };
   const { isHopeless, note, ...culprit } = trouble;
-  return { ...common, phase: isHopeless ? 'failed' : 'on its way', note: `${count.note}: ${note}`, ...culprit };
+  return { ...common, phase: isHopeless ? 'failed' : 'progressing', note: `${count.note}: ${note}`, ...culprit };
 }
 
-/** Nothing of a Deployment runs any more, as its work is done. */
+/** Whether all containers of a Deployment have completed successfully. */
 function hasEndedWell(pods: readonly Pod[]): boolean {
   const containers = pods.flatMap(({ status }) => status?.containerStatuses ?? []);
   return containers.length > 0 && containers.every(isDoneContainer);
@@ -109,7 +109,7 @@ function countOf(workload: Workload): Count {
     isReady,
     isCompleted: false,
     note: `${ready}/${wanted} ready`,
-    ...(isSeen && late !== undefined && { failure: `${ready}/${wanted} ready, and no progress any more` }),
+    ...(isSeen && late !== undefined && { failure: `${ready}/${wanted} ready, progress deadline exceeded` }),
   };
 }
 
@@ -122,8 +122,8 @@ function countOfJob({ spec, status }: Job): Count {
   return {
     isReady: isCompleted || ready + succeeded >= wanted,
     isCompleted,
-    note: isCompleted ? 'done' : succeeded > 0 ? `${succeeded}/${wanted} done` : ready > 0 ? 'runs' : 'starts',
-    ...(failed !== undefined && { failure: `failed: ${failed.message ?? failed.reason ?? 'without a reason'}` }),
+    note: isCompleted ? 'done' : succeeded > 0 ? `${succeeded}/${wanted} done` : ready > 0 ? 'running' : 'starting',
+    ...(failed !== undefined && { failure: `failed: ${failed.message ?? failed.reason ?? 'unknown reason'}` }),
   };
 }
 
@@ -139,7 +139,7 @@ function troubleOf({ metadata, spec, status }: Pod): Trouble | undefined {
   if (unplaced?.reason === 'SchedulingGated' && held?.message !== undefined)
     return { note: held.message, isHopeless: false };
   if (unplaced?.message !== undefined) return { note: unplaced.message, isHopeless: false };
-  // Its node has refused it.
+  // The node rejected the pod.
   if (status?.phase === 'Failed' && status.message !== undefined)
     return { note: status.message, isHopeless: hopelessReasons.has(status.reason ?? '') };
   const checked = new Set(spec.containers.flatMap(({ livenessProbe, name }) => (livenessProbe ? [name] : [])));
@@ -159,14 +159,14 @@ function containerTrouble(
   const waiting = state?.waiting;
   const ended = state?.terminated ?? lastState?.terminated;
   if (ended !== undefined && restartCount > 0) {
-    // Servers that are stopped as unhealthy end well, too.
-    const how = isChecked && ended.exitCode === 0 ? 'was unhealthy, or ended by itself' : endingOf(ended);
+    // A server that is stopped by a failed liveness probe also exits with code 0.
+    const how = isChecked && ended.exitCode === 0 ? 'was unhealthy or exited' : endingOf(ended);
     const hint = !isChecked && ended.exitCode === 0 ? ' (a job has `restart: "no"`)' : '';
     const isHopeless = restartCount >= restartsMax && !ready;
     return { note: `${name} ${how}, ${restartCount + 1} times${hint}`, isHopeless };
   }
   const { reason = '' } = waiting ?? {};
-  // While the node waits before it tries again, the reason is the same.
+  // Strip the back-off prefix, so that the message stays the same between retries.
   const message = (waiting?.message ?? '').replace(/^Back-off pulling image "[^"]*": (?:\w+: )?/, '');
   if (waiting === undefined || ['', 'ContainerCreating', 'PodInitializing'].includes(reason)) return undefined;
   const isImage = /Image/.test(reason);
@@ -178,7 +178,7 @@ type Ending = NonNullable<NonNullable<ContainerStatus['state']>['terminated']>;
 
 function endingOf({ exitCode, message = '', reason }: Ending): string {
   if (reason === 'StartError') return `cannot be started: ${message}`;
-  return exitCode === 0 ? 'ended by itself, as if its work was done' : `ended with code ${exitCode}`;
+  return `exited with code ${exitCode}`;
 }
 
 function culpritOf(pods: readonly Pod[]): Pick<ServiceState, 'culprit'> {
@@ -189,7 +189,7 @@ function culpritOf(pods: readonly Pod[]): Pick<ServiceState, 'culprit'> {
   return {};
 }
 
-/** It runs, and its health check has not let it in yet. */
+/** Finds a container that is running but has not passed its readiness probe yet. */
 function unreadyOf(pods: readonly Pod[]): Pick<ServiceState, 'culprit'> {
   for (const { metadata, status } of pods) {
     const found = status?.containerStatuses?.find(({ ready, state }) => !ready && state?.running !== undefined);

@@ -7,7 +7,9 @@ import { objectsIn, objectsOfNewStack, planStack } from './stack-plan.ts';
 import type { ReadStack } from './stack-project.ts';
 import { removals } from './stack-pruning.ts';
 
-/** `berth stack diff`: what `deploy` would change, as the server sees it. Exit code 1 when there is something. */
+/**
+ * `berth stack diff`: shows what `deploy` would change, using a server-side dry run. Exit code 1 if there are changes.
+ */
 export async function showChanges(
   place: StackPlace,
   read: ReadStack,
@@ -32,13 +34,13 @@ export async function showChanges(
     if (outcome !== 'unchanged') show(nameOf(object, place), before, after);
   }
   const surplus = await removals(place, plan);
-  for (const object of surplus) terminal.line(`${nameOf(object, place)} goes: it is not in the file`);
+  for (const object of surplus) terminal.line(`${nameOf(object, place)} will be deleted: it is not in the file`);
   return changes + surplus.length === 0 ? 0 : 1;
 }
 
 const serversOwn = /^(?:kubectl|deployment|deprecated\.daemonset)\.kubernetes\.io\//;
 
-/** Without what the server adds by itself, and the record that says all of it again. */
+/** Removes server-managed fields and the last-applied annotation. */
 function comparable({ status: _status, ...object }: LiveObject): ComparedObject {
   const { annotations = {}, name, namespace, labels } = object.metadata;
   const { apiVersion, kind } = object;

@@ -23,7 +23,7 @@ const lookAgainMs = 1_000;
 
 const lastLines = 10;
 
-/** The end of what a failed container has written is mostly the reason. */
+/** The last log lines and probe failure of a failed container, which usually show the cause. */
 export async function lastWords(
   { client, namespace }: StackPlace,
   { culprit }: ServiceState,
@@ -39,7 +39,7 @@ export async function lastWords(
   return [...text.split('\n').filter((line) => line !== ''), ...(complaint === undefined ? [] : [complaint])];
 }
 
-/** What the health check of a pod has said last. */
+/** The message of a pod's most recent probe failure. */
 async function lastComplaint(client: ApiClient, namespace: string, pod: string): Promise<string | undefined> {
   const { items } = await client.json<{ readonly items: readonly Event[] }>({
     path: pathOf(resourceOf(resources.events), namespace),
@@ -49,8 +49,8 @@ async function lastComplaint(client: ApiClient, namespace: string, pod: string):
 }
 
 /**
- * `berth stack logs`: the output of all copies of all services, or of those that are named, each line behind the name of its copy. Who follows is told of copies
- * that come later, of what starts again, and goes on where he was when a server goes.
+ * `berth stack logs`: prints the logs of all replicas of the named services, or of all services, with the pod name
+ * before each line. With `--follow`, it picks up new replicas and restarts, and resumes after a server failure.
  */
 export async function stackLogs(
   given: StackPlace,
@@ -87,7 +87,7 @@ interface Source {
 
 /** Prints each run of each container once. */
 class LogFollower {
-  /** Rejects when a log cannot be had, and will not be later. */
+  /** Rejects when reading a log fails permanently. */
   readonly failed: Promise<never>;
   readonly #place: StackPlace;
   readonly #options: StackLogsOptions;
@@ -141,19 +141,19 @@ class LogFollower {
       for await (const line of lines(stream)) {
         const end = line.indexOf(' ');
         const time = comparable(line.slice(0, end));
-        // More than was asked for may come.
+        // The server may return lines that were already printed.
         if (heard !== undefined && time <= heard) continue;
         this.#heard.set(id, time);
         terminal.line(`${label} ${timestamps === true ? line : line.slice(end + 1)}`);
       }
     } catch (error) {
-      // A copy may go while it is asked.
+      // The pod may have been deleted in the meantime.
       if (!(error instanceof ApiFailure) || error.code !== 404) throw error;
     }
   }
 }
 
-/** Engines leave zeros at the end of a time out. */
+/** Pads the fraction, because engines omit trailing zeros. */
 function comparable(time: string): string {
   const [seconds = '', fraction = ''] = time.replace(/Z$/, '').split('.');
   return `${seconds}.${fraction.padEnd(9, '0')}Z`;

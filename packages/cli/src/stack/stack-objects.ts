@@ -7,7 +7,7 @@ import { pathOf, qualifiedName, type ResourceInfo, type Target } from '../client
 import { type Applied, applyOne, type LiveObject } from '../commands/apply.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 
-/** Where a stack is, and what reaches it. */
+/** A stack's name and namespace, and the dependencies of its commands. */
 export interface StackPlace {
   readonly client: ApiClient;
   readonly terminal: Terminal;
@@ -25,7 +25,7 @@ export interface StackObject extends ManifestObject {
   };
 }
 
-/** What a stack is made of, but for its volumes; what serves others goes last. */
+/** The kinds in a stack, except volumes. Kinds that others depend on come last. */
 export const replaceableKinds: readonly Kind[] = [
   resources.deployments,
   resources.daemonSets,
@@ -55,7 +55,7 @@ export function manifestOf(object: ApiObject): ManifestObject {
 
 export function targetOfObject({ apiVersion, kind, metadata }: ManifestObject, namespace: string): Target {
   const known = kindOfObject(apiVersion, kind);
-  if (known === undefined) throw new Error(`there is no kind ${kind} in ${apiVersion}`);
+  if (known === undefined) throw new Error(`unknown kind ${kind} in ${apiVersion}`);
   return { resource: resourceOf(known), namespace: known.namespaced ? namespace : undefined, name: metadata.name };
 }
 
@@ -69,7 +69,10 @@ export async function hasNamespace({ client, namespace }: Pick<StackPlace, 'clie
   return (await found(client, `/api/v1/namespaces/${namespace}`)) !== undefined;
 }
 
-/** The namespace of a stack: the one that is named, or else that of its name. A user without access to that gets the one of the current context. */
+/**
+ * The namespace of a stack: the given one, or else the stack name. A user without access to that namespace gets the one
+ * of the current context.
+ */
 export async function namespaceOf(client: ApiClient, stack: string, named: string | undefined): Promise<string> {
   if (named !== undefined) return named;
   const isAllowed = (namespace: string): Promise<boolean> =>
@@ -95,9 +98,7 @@ export function selectorOf(stack: string): string {
   return `${stackLabel}=${stack}`;
 }
 
-/**
- * Makes the object as it is wanted. What cannot be changed in place, such as the pods of a Job, is deleted and made anew.
- */
+/** Applies an object. If an immutable field changed, such as a Job's template, the object is deleted and recreated. */
 export async function applyObject(
   { client, namespace, terminal, world }: StackPlace,
   object: ManifestObject,
@@ -118,7 +119,7 @@ export async function applyObject(
   }
 }
 
-/** Written whole: a record of what was applied would hold every text twice. */
+/** Replaces the whole object, because a last-applied annotation would duplicate all its data. */
 async function replaceContent(
   client: ApiClient,
   target: Target,
@@ -149,7 +150,7 @@ export async function found<T>(client: ApiClient, path: string): Promise<T | und
   }
 }
 
-/** The new object; undefined when there is one already. */
+/** Creates an object. Returns undefined if it already exists. */
 export async function created<T>(client: ApiClient, request: ApiRequest): Promise<T | undefined> {
   try {
     return await client.json<T>({ ...request, method: 'POST' });
@@ -161,7 +162,7 @@ export async function created<T>(client: ApiClient, request: ApiRequest): Promis
 
 const pauseMs = 100;
 
-/** Deletes an object with all that belongs to it, and waits until it is gone. */
+/** Deletes an object and its dependents, and waits until it is gone. */
 export async function removeObject(
   { client, world }: Pick<StackPlace, 'client' | 'world'>,
   target: Target,
@@ -174,7 +175,7 @@ export async function removeObject(
   while ((await found<StackObject>(client, path))?.metadata.uid === uid) await world.timers.sleep(pauseMs);
 }
 
-/** It may be on its way out already. */
+/** Requests deletion, ignoring objects that are already deleted or replaced. */
 export async function beginRemoval(client: ApiClient, path: string, body: object = {}): Promise<void> {
   try {
     await client.json({ method: 'DELETE', path, body });

@@ -15,7 +15,7 @@ export interface PlanOptions {
   readonly built?: ReadonlyMap<string, BuiltImage>;
   /** Whether the user's `docker login` is stored for the pods. */
   readonly registryAuth: boolean;
-  /** Absent: no node pulls anything. */
+  /** If absent, no images are pulled. */
   readonly pullTimeoutMs?: number;
 }
 
@@ -24,10 +24,13 @@ export interface StackPlan extends Stack {
   readonly live: ReadonlyMap<string, LiveService>;
 }
 
-/** On pods: changes when the name of an image has come to mean another image, so that new pods are made. */
+/** A pod annotation that changes when a tag points to a different image, so that the pods are replaced. */
 const imageIdAnnotation = 'berth.dev/image-id';
 
-/** Converts the stack again with what the cluster has and what its images declare. Undefined when that finds a refusal, which is printed. */
+/**
+ * Converts the stack again using the cluster's state and the images' metadata. Prints any errors and returns undefined
+ * in that case.
+ */
 export async function planStack(
   place: StackPlace,
   read: ReadStack,
@@ -107,13 +110,13 @@ function imageFacts(
   for (const [name, why] of failures) {
     if (!facts.has(name) && pullTimeoutMs !== undefined)
       terminal.error(
-        `Warning: ${name} cannot be inspected (${why}); data in its VOLUMEs is not kept until a later deploy can`,
+        `Warning: ${name} cannot be inspected (${why}); data in its VOLUMEs is not kept until a later deploy can inspect it`,
       );
   }
   return facts;
 }
 
-/** Without a build, the images that run: whether a build would give others is known only after it. */
+/** Without a build, uses the images that are running, because only a build can show whether they would change. */
 function builtReferences(
   { namespace }: StackPlace,
   { builds, services }: Stack,

@@ -15,9 +15,9 @@ import {
 import type { Terminal } from '../terminal/terminal.ts';
 import { measure } from './directory-copies.ts';
 
-/** Which compose files make a stack, and how they are read. */
+/** The Compose files of a stack and the options for reading them. */
 export interface ProjectFlags {
-  /** Laid over each other; `-` is standard input. */
+  /** Merged in order; `-` is standard input. */
   readonly composeFile?: readonly string[];
   readonly envFile?: readonly string[];
   readonly profile?: readonly string[];
@@ -29,7 +29,7 @@ const nameForm = /^[a-z0-9](?:[-a-z0-9]{0,51}[a-z0-9])?$/;
 
 /** A stack as its files alone describe it. */
 export interface ReadStack extends Stack {
-  /** Converts it again for a cluster. Undefined when that finds a refusal, which is printed. */
+  /** Converts the stack again for a cluster. Prints any errors and returns undefined in that case. */
   convertFor(cluster: ClusterFacts): Stack | undefined;
 }
 
@@ -40,8 +40,9 @@ interface ReadOptions {
 }
 
 /**
- * The stack that the files describe. Undefined when anything in them cannot be served: everything of that kind is printed then, with its place, and nothing
- * has been touched. Warnings that may depend on the cluster are printed by `convertFor`.
+ * Reads the stack from its Compose files. If they contain errors or unsupported settings, prints each with its position
+ * and returns undefined, before anything is changed. Warnings that may depend on the cluster are printed by
+ * `convertFor`.
  */
 export async function readStack(
   name: string,
@@ -78,16 +79,16 @@ export async function readStack(
       for (const problem of warnings) terminal.error(`Warning: ${problemText(problem)}`);
     if (refusals.length === 0) return stack;
     for (const problem of refusals) terminal.error(problemText(problem));
-    terminal.error(`berth: nothing was changed: ${refusals.length} of the above cannot be served`);
+    terminal.error(`berth: nothing was changed: ${refusals.length} of the problems above must be fixed first`);
     return undefined;
   };
   const stack = convert();
   return stack === undefined ? undefined : { ...stack, convertFor: convert };
 }
 
-/** `berth stack convert`: the objects on standard output, in the order in which `deploy` makes them. */
+/** `berth stack convert`: prints the objects in the order in which `deploy` creates them. */
 export async function convertStack(name: string, flags: ProjectFlags, terminal: Terminal): Promise<number> {
-  // Whoever applies them may be anywhere.
+  // The output may be applied from any machine.
   const stack = await readStack(name, flags, terminal, { hasLocalNodes: false, isFinal: true });
   if (stack === undefined) return 1;
   const objects = [...stack.shared, ...stack.services.map(({ workload }) => workload)];
@@ -100,7 +101,7 @@ export async function convertStack(name: string, flags: ProjectFlags, terminal: 
   return 0;
 }
 
-/** Stacks are namespaces, and labels of all that they are made of. */
+/** A stack name must be valid as a namespace and as a label value. */
 export function checkStackName(name: string): void {
   if (nameForm.test(name)) return;
   const near = name
@@ -108,7 +109,7 @@ export function checkStackName(name: string): void {
     .replaceAll(/[^a-z0-9]+/g, '-')
     .replaceAll(/^-|-$/g, '');
   const hint = nameForm.test(near) ? `, e.g. ${near}` : '';
-  throw new Error(`a stack is called by small letters, digits and hyphens${hint}; got "${name}"`);
+  throw new Error(`a stack name must consist of lowercase letters, digits and hyphens${hint}; got "${name}"`);
 }
 
 function projectFiles(typed: Uint8Array | undefined): ProjectFiles {
@@ -124,7 +125,7 @@ function projectFiles(typed: Uint8Array | undefined): ProjectFiles {
       const facts = statSync(path, { throwIfNoEntry: false });
       if (facts?.isFile() !== true) return undefined;
       if (facts.size > fileBytesMax)
-        throw new Error(`${path} has ${facts.size} bytes; at most ${fileBytesMax} are read`);
+        throw new Error(`${path} has ${facts.size} bytes; the limit is ${fileBytesMax}`);
       return readFileSync(path);
     },
     kindOf(path): FileKind | undefined {

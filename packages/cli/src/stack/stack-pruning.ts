@@ -54,7 +54,10 @@ export async function unusedContents<T extends ApiObject>(
   return contents.filter((object) => !used.has(contentKey(object)));
 }
 
-/** Takes the label of the stack off objects that it has made and the file now calls external, so that `rm` keeps them. */
+/**
+ * Removes the stack label from objects that the stack created and the file now marks as external, so that `rm` keeps
+ * them.
+ */
 export async function releaseExternal(place: StackPlace, { external }: Stack): Promise<void> {
   const { client, namespace, stack, terminal } = place;
   for (const { kind, name } of external) {

@@ -17,7 +17,10 @@ import {
   targetOfObject,
 } from './stack-objects.ts';
 
-/** `berth stack rm`: everything but the volumes, and those too when asked. The namespace goes when the stack made it and nothing is left in there. */
+/**
+ * `berth stack rm`: deletes everything except the volumes, unless `--volumes` is set. Also deletes the namespace if the
+ * stack created it and it is empty.
+ */
 export async function removeStack(given: StackPlace, { volumes }: { readonly volumes: boolean }): Promise<number> {
   const { namespace, stack, terminal, world } = given;
   const client = given.client.patient(world);
@@ -41,7 +44,7 @@ export async function removeStack(given: StackPlace, { volumes }: { readonly vol
   if (claims.length > 0 && !volumes) {
     const names = claims.map(({ metadata }) => metadata.name);
     terminal.line(
-      `volumes stay, with their data: ${names.join(', ')}; \`berth stack rm --volumes ${stack}${namespace === stack ? '' : ` -n ${namespace}`}\` deletes them`,
+      `volumes and their data were kept: ${names.join(', ')}; \`berth stack rm --volumes ${stack}${namespace === stack ? '' : ` -n ${namespace}`}\` deletes them`,
     );
   } else if (isOurs) await removeNamespace(place);
   return 0;
@@ -53,22 +56,22 @@ async function removeNamespace(place: StackPlace): Promise<void> {
   const { client, namespace, terminal } = place;
   const path = `/api/v1/namespaces/${namespace}`;
   if (await beginRemoval(client, path, { dryRun: ['All'] }).then(() => false, isForbidden)) {
-    terminal.line(`namespace/${namespace} stays: you may not delete it`);
+    terminal.line(`namespace/${namespace} was kept: you do not have permission to delete it`);
     return;
   }
   const left = await leftovers(place);
   if (left.length > 0) {
     const more = left.length > namedMax ? ` and ${left.length - namedMax} more` : '';
-    terminal.line(`namespace/${namespace} stays: it still holds ${left.slice(0, namedMax).join(', ')}${more}`);
+    terminal.line(`namespace/${namespace} was kept: it still contains ${left.slice(0, namedMax).join(', ')}${more}`);
     return;
   }
   await beginRemoval(client, path);
   terminal.line(`namespace/${namespace} deleted`);
 }
 
-/** In every namespace, made by the cluster itself. */
+/** Objects that the cluster creates in every namespace. */
 const usualObjects: ReadonlySet<string> = new Set(['configmap/kube-root-ca.crt', 'serviceaccount/default']);
-/** They only tell of other objects, and may outlive those for a while. */
+/** Kinds that only describe other objects and may outlive them briefly. */
 const derivedKinds: ReadonlySet<string> = new Set([
   'event',
   'event.events.k8s.io',
@@ -76,7 +79,10 @@ const derivedKinds: ReadonlySet<string> = new Set([
   'endpointslice.discovery.k8s.io',
 ]);
 
-/** What would be lost with the namespace, of whatever kind the cluster serves. What cannot be listed may be there. */
+/**
+ * The objects of any kind that deleting the namespace would destroy. A kind that cannot be listed counts as possibly
+ * present.
+ */
 async function leftovers({ client, namespace }: StackPlace): Promise<readonly string[]> {
   const served = (await discover(client)).filter(
     ({ namespaced, verbs }) => namespaced && verbs?.includes('list') && verbs.includes('delete'),

@@ -14,7 +14,7 @@ export interface ScaleOptions extends WaitOptions {
 export async function scaleStack(given: StackPlace, words: readonly string[], options: ScaleOptions): Promise<number> {
   const { factor } = options;
   if ((words.length === 0) === (factor === undefined))
-    throw new Error('give either SERVICE=REPLICAS, such as web=3, or --factor for all services');
+    throw new Error('specify either SERVICE=REPLICAS, such as web=3, or --factor for all services');
   const place = { ...given, client: given.client.patient(given.world) };
   const live = await deployedServices(place);
   const claims = await objectsOf(place, resources.persistentVolumeClaims);
@@ -48,7 +48,7 @@ export async function scaleStack(given: StackPlace, words: readonly string[], op
 
 function parseTarget(word: string, live: ReadonlyMap<string, LiveService>, place: StackPlace) {
   const [, name, count] = /^([^=]+)=(\d{1,9})$/.exec(word) ?? [];
-  if (name === undefined) throw new Error(`wanted SERVICE=REPLICAS, such as web=3, got ${JSON.stringify(word)}`);
+  if (name === undefined) throw new Error(`expected SERVICE=REPLICAS, such as web=3, got ${JSON.stringify(word)}`);
   return { service: serviceNamed(name, live, place), replicas: Number(count) };
 }
 

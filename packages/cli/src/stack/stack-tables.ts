@@ -49,7 +49,7 @@ export async function listStacks(
   return 0;
 }
 
-/** `berth stack ps`: the services of a stack, their copies and the ports at which they answer. Exit code 1 when one is not ready. */
+/** `berth stack ps`: lists the services of a stack with their replicas and ports. Exit code 1 if one is not ready. */
 export async function showStack(place: StackPlace): Promise<number> {
   const { stack, terminal, world } = place;
   const services = await liveServices(place);

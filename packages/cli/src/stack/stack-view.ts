@@ -18,7 +18,7 @@ import { resourceOf, type StackPlace, selectorOf } from './stack-objects.ts';
 /** A service as it is in the cluster, by the name of its workload. */
 export interface LiveService {
   readonly workload: Workload;
-  /** Those of its present template or, after a rollback, those that replace them. */
+  /** The pods of its current template or, after a rollback, the pods that replace them. */
   readonly pods: readonly Pod[];
   readonly allPods: readonly Pod[];
 }
@@ -37,7 +37,7 @@ export async function liveServices(
     listOf<ControllerRevision>(place, resources.controllerRevisions),
     listOf<Pod>(place, resources.pods),
   ]);
-  // Items of lists do not say their kind.
+  // List items omit their kind.
   const workloads: readonly Workload[] = [
     ...deployments.map((each) => ({ ...each, apiVersion: 'apps/v1', kind: 'Deployment' as const })),
     ...daemonSets.map((each) => ({ ...each, apiVersion: 'apps/v1', kind: 'DaemonSet' as const })),
@@ -66,7 +66,7 @@ async function listOf<T>(
   return items;
 }
 
-/** The controller may not have made a revision of the present template yet; then no pod is of it. */
+/** If the controller has not created a revision for the current template yet, no pod matches. */
 function presentPodTest(
   { kind, metadata, spec, status }: Workload,
   {

@@ -1,14 +1,14 @@
 import { createInterface } from 'node:readline/promises';
 import type { Terminal } from './terminal.ts';
 
-/** Says what is about to happen and asks whether it shall; without a terminal to ask on only `yes` will do. */
+/** Prints a warning and asks for confirmation. Without an interactive terminal, `yes` is required. */
 export async function agreed(terminal: Terminal, warning: string, yes: boolean): Promise<boolean> {
   terminal.line(warning);
   if (yes) return true;
   if (!terminal.isInteractive || process.stdin.isTTY !== true)
-    throw new Error('nothing was changed: say --yes to go on without a question');
+    throw new Error('nothing was changed: pass --yes to continue without confirmation');
   const asking = createInterface({ input: process.stdin, output: process.stdout });
-  const answer = await asking.question('Go on? Type yes: ');
+  const answer = await asking.question('Continue? Type yes: ');
   asking.close();
   if (answer.trim() === 'yes') return true;
   terminal.line('nothing was changed');

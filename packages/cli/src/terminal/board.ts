@@ -1,21 +1,21 @@
 import type { Terminal } from './terminal.ts';
 
-/** One thing that is under way, and how far it is. */
+/** The progress of one task. */
 export interface BoardRow {
   readonly name: string;
   readonly note: string;
-  readonly mark: 'going' | 'done' | 'failed';
+  readonly mark: 'running' | 'done' | 'failed';
 }
 
-/** Several things that go on side by side: a line each. */
+/** Shows the progress of concurrent tasks, one line each. */
 export interface Board {
   show(rows: readonly BoardRow[]): void;
   /** Leaves the lines as they are now. */
   end(): void;
 }
 
-const marks = { going: '…', done: '✓', failed: '✗' } as const;
-const styles = { going: 'dim', done: 'green', failed: 'red' } as const;
+const marks = { running: '…', done: '✓', failed: '✗' } as const;
+const styles = { running: 'dim', done: 'green', failed: 'red' } as const;
 
 /** On a terminal the lines change in place; elsewhere each change is a line of its own. */
 export function terminalBoard(terminal: Terminal): Board {

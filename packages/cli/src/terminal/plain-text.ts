@@ -4,10 +4,10 @@ export type Style = 'bold' | 'dim' | 'green' | 'red' | 'yellow' | 'cyan';
 
 const styles: readonly Style[] = ['bold', 'dim', 'green', 'red', 'yellow', 'cyan'];
 
-/** What this program itself may send to a terminal to colour a text. */
+/** The escape sequences that this program uses for styling. */
 const ownSequences: ReadonlySet<string> = new Set(styles.flatMap((style) => styled(style, '\n').split('\n')));
 
-// biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for.
+// biome-ignore lint/suspicious/noControlCharactersInRegex: the pattern exists to find them.
 const controls = /\x1b\[\d+m|[\x00-\x08\x0b-\x1f\x7f-\x9f]/g;
 
 export function styled(style: Style, text: string): string {
@@ -15,14 +15,14 @@ export function styled(style: Style, text: string): string {
 }
 
 /**
- * A text of others as it may stand on a terminal: control characters, which could clear the screen and write on it, are shown as kubectl shows
- * them, e.g. `^[`. Tabs and line ends stay; with `keepStyles` so do the colours that `styled` gives.
+ * Makes untrusted text safe for a terminal by escaping control characters as kubectl does, e.g. `^[`. Tabs and newlines
+ * are kept and, with `keepStyles`, so are the sequences from `styled`.
  */
 export function plainText(text: string, { keepStyles = false }: { readonly keepStyles?: boolean } = {}): string {
   return text.replace(controls, (found) => (keepStyles && ownSequences.has(found) ? found : shown(found)));
 }
 
-/** The same for a cell of a table: what has several lines ends with the first. */
+/** Like `plainText`, for a table cell: multi-line text is cut after the first line. */
 export function cellText(text: string): string {
   const [first = '', ...more] = text.split(/[\r\n\f]/);
   return plainText(more.length === 0 ? first : `${first}...`);

@@ -1,13 +1,13 @@
 import type { Clock } from '@berth/world';
 import type { Terminal } from './terminal.ts';
 
-/** Progress of something long, told step by step with the time each took. */
+/** Reports the steps of a long operation with their durations. */
 export interface Steps {
-  /** Runs one step; steps may run side by side. What `progress` was last told is shown behind the title. */
+  /** Runs one step; steps may run concurrently. The latest `progress` note is shown after the title. */
   run<T>(title: string, work: (progress: (note: string) => void) => Promise<T>): Promise<T>;
 }
 
-/** On a terminal the running steps stand in one line that changes; elsewhere only ended steps are printed, a line each. */
+/** On a terminal, running steps share one status line. Otherwise only finished steps are printed, one line each. */
 export function terminalSteps(terminal: Terminal, clock: Clock): Steps {
   const running = new Set<{ readonly title: string; note: string }>();
   const show = (): void => {

@@ -9,7 +9,7 @@ export function formatTable(rows: readonly (readonly string[])[]): readonly stri
   return rows.map((row) => formatRow(row, widths));
 }
 
-/** Columns of the widest cell in each column. */
+/** The width of the widest cell in each column. */
 export function columnWidths(rows: readonly (readonly string[])[]): readonly number[] {
   const columns = Math.max(0, ...rows.map((row) => row.length));
   return Array.from({ length: columns }, (_, column) =>
@@ -17,7 +17,7 @@ export function columnWidths(rows: readonly (readonly string[])[]): readonly num
   );
 }
 
-/** A row that comes later than its table keeps the widths of it; a wider cell shifts those behind it. */
+/** Formats a row with fixed column widths. A wider cell shifts the cells after it. */
 export function formatRow(row: readonly string[], widths: readonly number[]): string {
   return row
     .map((cell, column) => cell + ' '.repeat(Math.max(0, (widths[column] ?? 0) - visibleWidth(cell)) + gap))

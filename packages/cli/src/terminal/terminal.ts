@@ -2,16 +2,17 @@ import type { Writable } from 'node:stream';
 import { plainText, type Style, styled } from './plain-text.ts';
 
 /**
- * Where a command prints. Colours only on a terminal and without NO_COLOR; control characters of others nowhere but through `output`.
+ * The output of a command. Colours are used only on a terminal and without NO_COLOR. Control characters are escaped
+ * everywhere except in `output`.
  */
 export interface Terminal {
   readonly isInteractive: boolean;
   line(text?: string): void;
   error(text: string): void;
   style(style: Style, text: string): string;
-  /** Replaces what the last call has shown on a terminal, which may be several lines; prints nothing elsewhere. */
+  /** Replaces the previous status, which may have several lines. Prints nothing if the output is not a terminal. */
   status(text: string): void;
-  /** For bytes that go out as they come. */
+  /** Raw output for streamed bytes. */
   readonly output: Writable;
 }
 
@@ -54,7 +55,7 @@ export function streamTerminal({ output, errors, env }: TerminalStreams): Termin
     status(text) {
       if (!isInteractive) return;
       clearStatus();
-      // What wraps or scrolls away could not be taken back.
+      // Truncate, because lines that wrap or scroll away cannot be erased.
       const { columns = 80, rows = 24 } = output;
       const lines = plainText(text).split('\n');
       const shown = lines.length < rows ? lines : [...lines.slice(0, rows - 2), `and ${lines.length - rows + 2} more`];

@@ -32,22 +32,22 @@ export interface AgentGatewayOptions {
   readonly recordEvent: RecordEvent;
   readonly serverName: string;
   readonly clusterDomain: string;
-  /** Every server of the cluster as this one knows them now, itself included. */
+  /** All servers of the cluster as currently known, including this one. */
   servers(): readonly agentV1.ServerAddress[];
-  /** PEM of every authority that agents are to trust; the first one signs their certificates. */
+  /** The CA bundle (PEM) that agents must trust. The first CA signs their certificates. */
   authorities(): string;
-  /** Why this server belongs to no cluster any more; undefined while it does. */
+  /** Why this server was removed from its cluster; undefined while it is a member. */
   removal?(): string | undefined;
   /** Why agents should prefer another server for now; undefined while this one is healthy. */
   impairment?(): string | undefined;
-  /** How to ask each other server for its sessions. */
+  /** One function for each other server that queries its sessions. */
   otherServers?(): readonly RivalSource[];
-  /** Told of what a node uses, every few seconds. */
+  /** Called with a node's resource usage every few seconds. */
   onUsage?(nodeName: string, usage: agentV1.NodeUsage): void;
   readonly limits?: Partial<GatewayLimits>;
 }
 
-/** A session began or ended on this server. */
+/** A session started or closed on this server. */
 export interface SessionChange {
   readonly nodeName: string;
   readonly processId: string;
@@ -58,7 +58,10 @@ const kindOfResource: ReadonlyMap<string, ConfigKind> = new Map(
   Object.entries(configKinds).map(([kind, { resource }]) => [resource, kind as ConfigKind]),
 );
 
-/** The door for agents: one session per node, fed from the object cache, its reports written through the registry. */
+/**
+ * The gRPC gateway for agents. It keeps one session per node, feeds it from the object cache and writes its reports
+ * through the registry.
+ */
 export class AgentGateway implements AsyncDisposable {
   readonly metrics: GatewayMetrics;
   readonly duplicates: DuplicateAgents;
@@ -72,7 +75,7 @@ export class AgentGateway implements AsyncDisposable {
   readonly #broker: TunnelBroker;
   readonly #following: Disposable;
   readonly #silence: Disposable;
-  /** Why agents are sent to other servers from now on. */
+  /** Why agents are redirected to other servers, once that has started. */
   #farewell: string | undefined;
 
   constructor(options: AgentGatewayOptions) {
@@ -106,13 +109,13 @@ export class AgentGateway implements AsyncDisposable {
       this.#listen();
       this.reportImpairment();
       const removal = options.removal?.();
-      // Its nodes are lost to the others, who no longer hear of them from here.
+      // A removed server no longer reports its sessions, so the cluster would consider its nodes lost.
       if (removal !== undefined && this.#farewell === undefined) void this.#sendAway(removal);
       if (this.#roster.look()) for (const session of this.#sessions.values()) session.serversChanged();
     });
   }
 
-  /** Every session of this server at this moment. */
+  /** The current sessions of this server. */
   sessions(): readonly SessionChange[] {
     return [...this.#sessions.values()].map(({ nodeName, processId }) => ({ nodeName, processId, connected: true }));
   }
@@ -139,7 +142,10 @@ export class AgentGateway implements AsyncDisposable {
     return await this.#broker.open(session, request, signal);
   }
 
-  /** Passes a request for a stream to the agent, if its session is here; the agent then connects to the server that the request names. */
+  /**
+   * Forwards a stream request to the agent if its session is on this server. The agent then connects to the server
+   * named in the request.
+   */
   askAgent(nodeName: string, message: agentV1.OpenTunnel): serverV1.AskNodeResponse {
     const session = this.#sessions.get(nodeName);
     const serves = message.request?.$case === 'logs' ? session?.streamsLogs : session?.opensStreams;
@@ -151,8 +157,8 @@ export class AgentGateway implements AsyncDisposable {
   readonly session = (call: SessionCall): void => {
     call.on('error', () => undefined);
     void this.#serve(call).catch((error: unknown) => {
-      this.#options.log.error({ err: error }, 'a session could not be served');
-      endWithStatus(call, status.INTERNAL, 'the server failed; its log tells more');
+      this.#options.log.error({ err: error }, 'failed to serve an agent session');
+      endWithStatus(call, status.INTERNAL, "internal server error; see the server's log");
     });
   };
 
@@ -167,7 +173,7 @@ export class AgentGateway implements AsyncDisposable {
     this.#network[Symbol.dispose]();
   }
 
-  /** Sends agents to other servers for good, and waits until they have gone, but not for long. */
+  /** Permanently redirects agents to other servers, and waits up to `goodbyeMs` for them to disconnect. */
   async #sendAway(reason: string): Promise<void> {
     this.#farewell = reason;
     const sessions = [...this.#sessions.values()];
@@ -185,15 +191,15 @@ export class AgentGateway implements AsyncDisposable {
   async #serve(call: SessionCall): Promise<void> {
     const { cache, clusterDomain, log, serverName, store, world } = this.#options;
     const admission = await admitAgent(call, { cache, world, helloMs: this.#limits.helloMs });
-    if (admission.kind === 'refused') return this.#refuse(call, admission);
+    if (admission.kind === 'rejected') return this.#refuse(call, admission);
     const duplicate = await this.duplicates.refusalOf(admission.process, admission.hello);
     if (duplicate !== undefined) return this.#refuse(call, duplicate);
     if (call.cancelled || call.destroyed) return;
     if (this.#farewell !== undefined)
-      return this.#refuse(call, { kind: 'refused', code: status.UNAVAILABLE, message: this.#farewell });
+      return this.#refuse(call, { kind: 'rejected', code: status.UNAVAILABLE, message: this.#farewell });
     const { nodeName, hello, node } = admission;
     const impairment = this.#options.impairment?.();
-    // Not logged: agents ask again and again during a loss of quorum.
+    // Not logged, because agents retry constantly during quorum loss.
     if (impairment !== undefined && hello.hasSession === true)
       return endWithStatus(call, status.UNAVAILABLE, impairment);
     let confirmed = 0;
@@ -232,7 +238,7 @@ export class AgentGateway implements AsyncDisposable {
   }
 
   #refuse(call: SessionCall, { code, message }: Refused): void {
-    this.#options.log.warn({ peer: call.getPeer(), code: status[code] }, `agent refused: ${message}`);
+    this.#options.log.warn({ peer: call.getPeer(), code: status[code] }, `agent rejected: ${message}`);
     endWithStatus(call, code, message);
   }
 
@@ -240,7 +246,7 @@ export class AgentGateway implements AsyncDisposable {
     const { nodeName, processId } = session;
     const before = this.#sessions.get(nodeName);
     this.#sessions.set(nodeName, session);
-    before?.end(status.ABORTED, 'a newer session of this node has begun');
+    before?.end(status.ABORTED, 'replaced by a newer session of this node');
     this.#options.log.info({ node: nodeName }, 'agent connected');
     this.#tell({ nodeName, processId, connected: true });
     session.ended.addEventListener('abort', () => this.#ended(session), { once: true });
@@ -261,8 +267,8 @@ export class AgentGateway implements AsyncDisposable {
   }
 
   /**
-   * Asks a quorum how far the store is and waits until the cache is there: an agent removes what it was not sent, so a
-   * server that is behind or cut off must not tell it that it knows everything. Resolves late without a quorum.
+   * Reads the current revision from a quorum and waits until the cache has reached it. An agent removes pods that it
+   * was not sent, so a lagging or partitioned server must not claim to be in sync. Waits while there is no quorum.
    */
   async #confirm(session: AgentSession): Promise<number> {
     const { cache, store, world } = this.#options;
@@ -274,7 +280,7 @@ export class AgentGateway implements AsyncDisposable {
       } catch (error) {
         this.#options.log.debug(
           { node: session.nodeName, err: error },
-          'no quorum confirms the state of a session yet',
+          'waiting for a quorum to confirm the state of a session',
         );
         await world.timers.sleep(Math.min(200 * 2 ** attempt, 2_000), session.ended).catch(() => undefined);
       }
@@ -282,7 +288,7 @@ export class AgentGateway implements AsyncDisposable {
     return 0;
   }
 
-  /** Lets each session know what of a change concerns it. */
+  /** Dispatches a change to the sessions that it affects. */
   #pass(change: ObjectChange): void {
     this.#network.consider(change);
     const { key, resource } = change;
@@ -304,7 +310,7 @@ export class AgentGateway implements AsyncDisposable {
     for (const nodeName of new Set([nodeOf(before), nodeOf(after)]))
       if (nodeName !== undefined) this.#sessions.get(nodeName)?.podChanged(key);
     const nodeName = nodeOf(after);
-    // A leader that has not heard of the session yet may mark the pod after its agent has spoken.
+    // A leader that does not know about the session yet may mark the pod as lost after its agent has reported.
     if (nodeName === undefined || !isMarkedLost(after) || isMarkedLost(before)) return;
     const uid = after?.metadata.uid;
     if (uid !== undefined) this.#sessions.get(nodeName)?.reportAgain(uid);
@@ -313,7 +319,7 @@ export class AgentGateway implements AsyncDisposable {
   #passNode(nodeName: string, { after }: ObjectChange): void {
     const session = this.#sessions.get(nodeName);
     if (session === undefined) return;
-    // Its agent is refused from now on: whoever deletes the object strikes out the name in the same transaction.
+    // Its agent is rejected from now on, because deleting a Node revokes its name in the same transaction.
     if (after === undefined) {
       session.end(status.ABORTED, 'the Node object was deleted');
       return;

@@ -1,6 +1,6 @@
 import type { Node, NodeStatus, PodStatus } from '@berth/api';
 
-/** JSON inside a message of an agent: an object, or undefined. What it says is looked at in `report-check.ts`. */
+/** Parses a JSON object from an agent's message, or returns undefined. `report-check.ts` validates the content. */
 export function parseNode(bytes: Uint8Array): Node | undefined {
   const node = parseObject(bytes);
   if (node === undefined) return undefined;

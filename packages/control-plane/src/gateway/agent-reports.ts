@@ -24,14 +24,14 @@ export interface AgentReportsOptions {
   onUsage(nodeName: string, usage: agentV1.NodeUsage): void;
 }
 
-/** Where what one agent says goes. */
+/** The handlers for the reports of one session. */
 interface Sayings {
   readonly check: ReportCheck;
   readonly registration: NodeRegistration;
   readonly reporter: Reporter;
 }
 
-/** Takes in what agents say in their sessions. Whatever is said counts for the node of the session's certificate only. */
+/** Processes the messages of agents. A message applies only to the node in the session's certificate. */
 export class AgentReports {
   readonly #options: AgentReportsOptions;
   readonly #folders: FolderReports;
@@ -72,12 +72,12 @@ export class AgentReports {
       session.heard();
       if (message !== undefined) this.#take(message, session, { check, registration, reporter });
     });
-    // The agent has closed its direction: it goes.
+    // The agent has closed its side of the stream and is disconnecting.
     call.once('end', () => call.end());
     call.resume();
   }
 
-  /** The Node object was changed by somebody: what the agent says of it may have to be said again. */
+  /** Called when the Node object changes, because the agent's fields may have to be written again. */
   nodeChanged(session: AgentSession): void {
     this.#registrations.get(session)?.wake();
   }
@@ -122,7 +122,7 @@ export class AgentReports {
         void writeExpansion(this.#options, reporter, message.value);
         return;
       case 'hello':
-        // Only the first message may be one; a second says nothing new.
+        // Only the first message may be a hello; ignore any later one.
         return;
       default:
         unreachable(message);

@@ -21,23 +21,25 @@ export interface AgentSessionOptions {
   /** See `Hello.has_session`. */
   readonly understandsImpairment: boolean;
   readonly cache: AssignmentSource;
-  /** Every server of the cluster, at the moment it is sent. */
+  /** Returns the current server list; called at send time. */
   servers(): agentV1.Servers;
   networkTable(): agentV1.NetworkTable;
   /** Revision up to which a quorum has confirmed what is sent; read when `synced` is sent. */
   confirmedRevision(): number;
 }
 
-/** Ticks without a word from the agent, and ticks during which it did not take what it was sent. */
+/** Limits in ticks for receiving no message from the agent, and for the agent not reading what it is sent. */
 export interface SilenceLimits {
   readonly silentTicks: number;
   readonly blockedTicks: number;
 }
 
-/** An agent of an earlier version takes any server after a goodbye, even this one, so it is not sent away from a session younger than this. */
+/**
+ * After a goodbye, an older agent may reconnect to the same server, so a session younger than this is not redirected.
+ */
 const goodbyeAfterTicks = 10;
 
-/** The server's half of one agent's session: what is to be sent to it, and whether it still lives. */
+/** The server side of one agent session: its outgoing queue and its liveness. */
 export class AgentSession {
   readonly nodeName: string;
   readonly processId: string;
@@ -45,7 +47,7 @@ export class AgentSession {
   readonly streamsLogs: boolean;
   readonly understandsRejection: boolean;
   readonly conditions: SessionConditions;
-  /** Version of the network table that the node's kernel has taken over; 0 before the first. */
+  /** The version of the network table that the node has applied; 0 before the first. */
   appliedNetworkVersion = 0;
   readonly #call: SessionCall;
   readonly #options: AgentSessionOptions;
@@ -84,7 +86,7 @@ export class AgentSession {
     return { ...this.#options.process, messagesHeard: this.#messagesHeard };
   }
 
-  /** Marks and messages that wait for the agent. */
+  /** The number of marks and messages queued for the agent. */
   get waiting(): number {
     return this.#outbox.waiting;
   }
@@ -95,7 +97,7 @@ export class AgentSession {
     this.#outbox.mark('node', 'volumes', ...this.#assignment.podKeys().map(podMark), ...folders, 'network');
   }
 
-  /** Sends everything again that is not up to date, and behind it `synced`. */
+  /** Sends everything that is out of date, followed by `synced`. */
   sendSynced(): void {
     this.sendAll();
     this.#outbox.mark('synced');
@@ -105,7 +107,7 @@ export class AgentSession {
     this.#outbox.mark('servers');
   }
 
-  /** Somebody else has written over what the agent reported of this pod. */
+  /** Asks the agent to report a pod again, because its status was overwritten. */
   reportAgain(podUid: string): void {
     this.#outbox.mark(`report:${podUid}`);
   }
@@ -124,7 +126,7 @@ export class AgentSession {
     for (const pod of this.#assignment.selecting(reference)) this.#outbox.mark(`selected:${pod}`);
   }
 
-  /** A persistent volume has changed that may be a folder of this node. */
+  /** Called when a PersistentVolume changes that may be a local volume of this node. */
   volumeChanged(name: string): void {
     if (this.#assignment.concernsVolume(name)) this.#outbox.mark('volumes');
     if (this.#assignment.removal(name).length > 0) this.#outbox.mark(folderMark(name));
@@ -134,7 +136,7 @@ export class AgentSession {
     this.#outbox.mark('network');
   }
 
-  /** Ahead of all state. False when the agent has too much to read already. */
+  /** Sends a message ahead of all state. Returns false if the agent's queue is full. */
   send(message: Message): boolean {
     return !this.#ended.signal.aborted && this.#outbox.send(message);
   }
@@ -150,23 +152,23 @@ export class AgentSession {
     }
   }
 
-  /** A word from the agent: it lives. */
+  /** Records a message from the agent as a sign of life. */
   heard(): void {
     this.#messagesHeard += 1;
     this.#silentTicks = 0;
   }
 
   /**
-   * Counts time in ticks rather than by the clock: after a stall of this server it has missed ticks as well as
-   * messages, and must not take its own silence for the agent's. Says why the session has to end, if it has to.
+   * Advances the session's timeouts and returns the reason if it must be closed. It counts ticks instead of clock time:
+   * a stalled server misses both ticks and messages, and must not blame the agent for that.
    */
   tick(limits: SilenceLimits): string | undefined {
     this.conditions.tick();
     this.#ageTicks += 1;
     this.#silentTicks += 1;
     this.#blockedTicks = this.#outbox.isBlocked ? this.#blockedTicks + 1 : 0;
-    if (this.#silentTicks > limits.silentTicks) return 'nothing was heard from the agent';
-    if (this.#blockedTicks > limits.blockedTicks) return 'the agent does not read what it is sent';
+    if (this.#silentTicks > limits.silentTicks) return 'no message was received from the agent in time';
+    if (this.#blockedTicks > limits.blockedTicks) return 'the agent is not reading its messages';
     return undefined;
   }
 

@@ -1,6 +1,6 @@
 import { type ConfigKind, type Kind, resources } from '@berth/api';
 
-/** What agents are given besides pods. */
+/** The kinds that agents receive besides pods. */
 export const configKinds: Readonly<Record<ConfigKind, Kind>> = {
   ClusterTrustBundle: resources.clusterTrustBundles,
   ConfigMap: resources.configMaps,

@@ -36,7 +36,7 @@ export function dnsSettings(
   return { stubDomains, upstreamServers };
 }
 
-/** Rejects DNS settings that the nodes could not use, so that a mistake is seen when it is made. */
+/** Rejects DNS settings that the nodes could not use, so that the user sees the error immediately. */
 export function dnsSettingsAdmission(clusterDomain: string): AdmissionStep {
   return {
     name: 'dns-settings',

@@ -9,7 +9,7 @@ import { writeReport } from './report-write.ts';
 
 const { csiNodes, nodes } = resources;
 
-/** More on one node are left out. */
+/** Further drivers on a node are ignored. */
 const driversMax = 100;
 
 export interface DriverReportsOptions {
@@ -19,7 +19,7 @@ export interface DriverReportsOptions {
   readonly log: Logger;
 }
 
-/** Writes down which storage drivers a node has: provisioners and attachers look for that in its CSINode, schedulers in its labels. */
+/** Records a node's CSI drivers in its CSINode, for provisioners and attachers, and in its labels, for schedulers. */
 export class DriverReports {
   readonly #options: DriverReportsOptions;
   readonly #writing = new WeakMap<Reporter, Promise<void>>();
@@ -28,7 +28,7 @@ export class DriverReports {
     this.#options = options;
   }
 
-  /** In the order in which they were said: a driver that starts again goes and comes within a moment. */
+  /** Writes reports in order, because a restarting driver deregisters and registers in quick succession. */
   write(reporter: Reporter, { drivers }: agentV1.NodeDrivers): void {
     const write = () => this.#writeNow(reporter, drivers.slice(0, driversMax));
     const earlier = this.#writing.get(reporter) ?? Promise.resolve();
@@ -41,7 +41,7 @@ export class DriverReports {
   async #writeNow({ context, nodeName }: Reporter, said: readonly agentV1.StorageDriver[]): Promise<void> {
     const { cache, registry, world } = this.#options;
     const name = { name: nodeName };
-    // A node that never had one needs no object that says so.
+    // A node that never had a driver needs no CSINode.
     if (said.length === 0 && cache.of(csiNodes).get(nodeName) === undefined) return;
     let admitted = admit({}, []);
     const labelled = (node: Stored<Node>): unknown => {

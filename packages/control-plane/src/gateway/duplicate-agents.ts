@@ -7,18 +7,21 @@ import type { Refused } from './session-admission.ts';
 
 export type AgentProcess = serverV1.AgentProcess;
 
-/** Asks one server for the other processes that it has sessions with for the same nodes. A server that does not answer has none. */
+/**
+ * Queries one server for other processes that have sessions for the same nodes. An unreachable server counts as having
+ * none.
+ */
 export type RivalSource = (processes: readonly AgentProcess[]) => Promise<readonly AgentProcess[]>;
 
 export interface DuplicateAgentsOptions {
   readonly world: World;
   readonly log: Logger;
-  /** Of this server, by node name. */
+  /** This server's sessions, by node name. */
   readonly sessions: ReadonlyMap<string, AgentSession>;
   otherServers(): readonly RivalSource[];
 }
 
-/** What the hello of an agent says about its past; see `Hello`. Absent from agents of earlier versions. */
+/** The history fields of `Hello`. Older agents omit them. */
 interface AgentPast {
   readonly wasWelcomed?: boolean | undefined;
   readonly isDuplicate?: boolean | undefined;
@@ -29,8 +32,8 @@ const sweepEveryMs = 5_000;
 const observeMs = 500;
 
 /**
- * Finds two live agent processes with the identity of one node, as on a cloned machine, and rejects the younger. The session of a dead process may linger,
- * so a rival counts only after it has sent messages in two intervals in a row.
+ * Detects two live agent processes with the same node identity, as on a cloned machine, and rejects the younger. The
+ * session of a dead process may linger, so a rival counts only after it has sent messages in two consecutive intervals.
  */
 export class DuplicateAgents implements Disposable {
   readonly #options: DuplicateAgentsOptions;
@@ -53,8 +56,8 @@ export class DuplicateAgents implements Disposable {
   }
 
   /**
-   * Resolves to the refusal of a process that asks for a session, if there is one. A process that only changes servers does not wait for the other servers:
-   * the sweep finds its rivals there.
+   * Resolves to a rejection if the process is a duplicate. A process that only switches servers does not wait for the
+   * other servers, because the periodic sweep finds its rivals there.
    */
   async refusalOf(process: AgentProcess, past: AgentPast): Promise<Refused | undefined> {
     if (past.isDuplicate === true) return this.#reject(process, undefined, true);
@@ -70,7 +73,7 @@ export class DuplicateAgents implements Disposable {
 
   readonly #here: RivalSource = async (processes) => this.rivalsOf(processes);
 
-  /** Each server ends only its own sessions. */
+  /** Each server closes only its own sessions. */
   async #sweep(): Promise<void> {
     const sessions = new Map(this.#options.sessions);
     if (sessions.size === 0) return;
@@ -80,7 +83,7 @@ export class DuplicateAgents implements Disposable {
       const session = sessions.get(rival.nodeName);
       if (session === undefined || session.ended.aborted) continue;
       const { code, message } = this.#reject(session.process, rival, session.understandsRejection);
-      this.#options.log.warn({ node: rival.nodeName }, `agent refused: ${message}`);
+      this.#options.log.warn({ node: rival.nodeName }, `agent rejected: ${message}`);
       session.end(code, message);
     }
   }
@@ -103,21 +106,21 @@ export class DuplicateAgents implements Disposable {
     return rivals;
   }
 
-  /** Tells every server, because the one with the surviving session writes the condition. */
+  /** Notifies every server, because the one with the surviving session writes the condition. */
   #reject(process: AgentProcess, rival: AgentProcess | undefined, understandsRejection: boolean): Refused {
     for (const source of [this.#here, ...this.#options.otherServers()]) void source([{ ...process, rejected: true }]);
     const where = rival === undefined ? '' : ` at ${rival.address}`;
     return {
-      kind: 'refused',
+      kind: 'rejected',
       code: understandsRejection ? status.ALREADY_EXISTS : status.FAILED_PRECONDITION,
       message:
-        `an older agent${where} has the identity of node ${process.nodeName}. If this machine is a copy, stop its agent, empty its data directory ` +
-        'and join with another name. If the other machine is the copy, stop the agent there and restart this one',
+        `an older agent${where} has the identity of node ${process.nodeName}. If this machine is a clone, stop its agent, empty its data directory ` +
+        'and join with another name. If the other machine is the clone, stop the agent there and restart this one',
     };
   }
 }
 
-/** Both servers compare the same two records, so they never both give way. */
+/** Both servers compare the same two records, so they never reject both processes. */
 function isOlder(a: AgentProcess, b: AgentProcess | undefined): boolean {
   if (b === undefined) return false;
   return a.startedAtMs === b.startedAtMs ? a.processId < b.processId : a.startedAtMs < b.startedAtMs;

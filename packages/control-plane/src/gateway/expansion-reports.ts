@@ -15,10 +15,13 @@ const { persistentVolumeClaims, persistentVolumes, pods } = resources;
 
 const errorCondition = 'NodeResizeError';
 const resizeConditions = ['Resizing', 'FileSystemResizePending', 'ControllerResizeError', errorCondition];
-/** The rest of a driver's words is left out. */
+/** A driver's error message is truncated to this length. */
 const errorCharactersMax = 1024;
 
-/** Writes into a claim's status what came of its expansion on a node, as resizers expect it. Only nodes whose pods use the claim are heard. */
+/**
+ * Writes the result of a node expansion to the claim's status, as resizers expect. Only nodes whose pods use the claim
+ * may report.
+ */
 export async function writeExpansion(
   options: FolderReportsOptions,
   reporter: Reporter,
@@ -59,7 +62,9 @@ function expanded(status: PersistentVolumeClaimStatus, size: string): Persistent
   };
 }
 
-/** Undefined when only the driver's words are new: every change of the claim makes its node try again at once. */
+/**
+ * Returns undefined if only the error text changed, because every change to the claim makes its node retry immediately.
+ */
 function failed(
   status: PersistentVolumeClaimStatus,
   { error, infeasible }: agentV1.ExpansionReport,

@@ -38,7 +38,7 @@ export function nodeVolumes(cache: Pick<ObjectCache, 'of'>, nodeName: string): a
     });
 }
 
-/** Whether the data of a volume is to go: its object is deleted, and nobody else holds it. */
+/** Whether a volume's data must be deleted: its object is being deleted and has no other finalizer. */
 export function mustRemove(volume: Stored<PersistentVolume>, nodeName: string): boolean {
   const { deletionTimestamp, finalizers = [] } = volume.metadata;
   const isLastHold = finalizers.length === 1 && finalizers[0] === folderFinalizer;
@@ -50,10 +50,10 @@ export function mustRemove(volume: Stored<PersistentVolume>, nodeName: string): 
   );
 }
 
-/** Writes down what agents say of their folders: that one holds data now, or that nothing is left of it. */
+/** Records agents' reports that the directory of a local volume was created or deleted. */
 export class FolderReports {
   readonly #options: FolderReportsOptions;
-  /** By node and volume: what is being written. */
+  /** The writes in progress, keyed by node and volume. */
   readonly #writing = new Set<string>();
 
   constructor(options: FolderReportsOptions) {
@@ -78,7 +78,7 @@ export class FolderReports {
   }
 }
 
-/** Undefined when there is nothing to write down, or when it is none of this node's business. */
+/** Returns undefined if nothing changes or if the volume belongs to another node. */
 function changed(
   volume: Stored<PersistentVolume>,
   { nodeName }: Reporter,

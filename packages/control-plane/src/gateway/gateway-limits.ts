@@ -1,20 +1,20 @@
-/** Times of the agent gateway, in milliseconds. */
+/** The timeouts of the agent gateway, in milliseconds. */
 export interface GatewayLimits {
-  /** What agents are told; a session costs this many messages. */
+  /** The heartbeat interval that agents are given. */
   readonly heartbeatIntervalMs: number;
-  /** A session from which nothing was heard for so long is over. */
+  /** A session is closed after this long without a message. */
   readonly silenceMs: number;
-  /** An agent that takes nothing of what it is sent for so long is cut off; it comes back and gets the latest state. */
+  /** An agent that reads nothing for this long is disconnected. It reconnects and gets the latest state. */
   readonly blockedMs: number;
-  /** From the opening of a session to its hello. */
+  /** The time allowed between opening a session and its hello. */
   readonly helloMs: number;
-  /** What agents get at shutdown to move to another server. */
+  /** The time that agents get at shutdown to move to another server. */
   readonly goodbyeMs: number;
 }
 
 /**
- * With these a machine that vanishes without a word is noticed 1 to 1.2 s later; together with the 2 s that a node
- * may be away and the 1 s before its pods are replaced it stays at about 4 s. A killed agent is noticed at once.
+ * With these defaults, a machine that disappears is detected after 1 to 1.2 s. With the node's 2 s grace period and the
+ * 1 s before its pods are replaced, failover takes about 4 s. A killed agent is detected immediately.
  */
 export const defaultGatewayLimits: GatewayLimits = {
   heartbeatIntervalMs: 300,
@@ -24,5 +24,5 @@ export const defaultGatewayLimits: GatewayLimits = {
   goodbyeMs: 2_000,
 };
 
-/** How often silence is looked at. */
+/** The interval at which session timeouts are checked. */
 export const silenceTickMs = 200;

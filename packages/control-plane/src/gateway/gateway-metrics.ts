@@ -1,6 +1,6 @@
 import { Counter, Gauge, type Registry } from 'prom-client';
 
-/** Names are part of the product: docs list them. */
+/** The metric names are public and documented. */
 export interface GatewayMetrics {
   readonly sessions: Gauge;
   readonly sessionsEnded: Counter<'cause'>;
@@ -13,13 +13,13 @@ export interface GatewayGauges {
   pendingReports(): number;
 }
 
-/** The gauges are read when somebody scrapes. */
+/** The gauges are read at scrape time. */
 export function gatewayMetrics(registry: Registry, gauges: GatewayGauges): GatewayMetrics {
   const registers = [registry];
   return {
     sessions: new Gauge({
       name: 'berth_gateway_sessions',
-      help: 'Agents that have their session on this server.',
+      help: 'Number of agents that have a session on this server.',
       registers,
       collect() {
         this.set(gauges.sessions());
@@ -27,13 +27,13 @@ export function gatewayMetrics(registry: Registry, gauges: GatewayGauges): Gatew
     }),
     sessionsEnded: new Counter({
       name: 'berth_gateway_sessions_ended_total',
-      help: 'Sessions that ended: closed, or replaced by a newer one of the node.',
+      help: 'Agent sessions that ended, by cause: closed, or replaced by a newer session of the same node.',
       labelNames: ['cause'],
       registers,
     }),
     pendingReports: new Gauge({
       name: 'berth_gateway_pending_pod_reports',
-      help: 'Pod reports of agents that are not written yet.',
+      help: 'Pod status reports from agents that have not been written yet.',
       registers,
       collect() {
         this.set(gauges.pendingReports());
@@ -41,7 +41,7 @@ export function gatewayMetrics(registry: Registry, gauges: GatewayGauges): Gatew
     }),
     tunnels: new Counter({
       name: 'berth_gateway_tunnels_total',
-      help: 'Logs, commands and connections: the session of the node was here (local) or on another server (relay).',
+      help: "Log, exec and port-forward streams, by route: the node's session was on this server (local) or on another (relay).",
       labelNames: ['route'],
       registers,
     }),

@@ -65,7 +65,10 @@ export interface KubeletReviewOptions {
   readonly authorize: Authorize;
 }
 
-/** The gRPC handler `ReviewKubeletRequest`: what a kubelet asks with a TokenReview and a SubjectAccessReview, for the caller's own node only. */
+/**
+ * The gRPC handler `ReviewKubeletRequest`: the equivalent of a kubelet's TokenReview and SubjectAccessReview, limited
+ * to the caller's own node.
+ */
 export function kubeletReviews({
   authorize,
   door,

@@ -13,7 +13,7 @@ const coalesceMs = 20;
 const { configMaps, endpointSlices, nodes, pods, services } = resources;
 const shown: ReadonlySet<string> = new Set([services, endpointSlices, nodes].map(({ resource }) => resource));
 
-/** The one network table of the cluster, made anew when something in it changes; all sessions share it. */
+/** The cluster's network table, shared by all sessions and rebuilt when its inputs change. */
 export class NetworkFeed implements Disposable {
   readonly #cache: ObjectCache;
   readonly #world: World;
@@ -27,7 +27,7 @@ export class NetworkFeed implements Disposable {
     this.#onTable = onTable;
   }
 
-  /** The table of this moment. */
+  /** The current table. */
   get current(): agentV1.NetworkTable {
     return this.#table ?? this.#make();
   }
@@ -67,7 +67,7 @@ export class NetworkFeed implements Disposable {
   }
 }
 
-/** A ready pod counts too: when its node returns, it is ready a moment before its EndpointSlice says so. */
+/** A ready pod counts too: when its node returns, it is ready shortly before its EndpointSlice shows that. */
 function keepsHostName(object: unknown): boolean {
   const pod = object as Stored<Pod> | undefined;
   if (pod?.spec.subdomain === undefined) return false;
@@ -75,7 +75,7 @@ function keepsHostName(object: unknown): boolean {
   return isReady === true || wasReadyWhenDisconnected(pod);
 }
 
-/** Node objects change often, the way to their pods hardly ever. */
+/** Node objects change often, but their routes rarely do. */
 function sameRoute(before: unknown, after: unknown): boolean {
   const a = before as Node | undefined;
   const b = after as Node | undefined;

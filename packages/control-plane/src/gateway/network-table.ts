@@ -100,7 +100,7 @@ function serviceEntry(service: Service, slices: readonly EndpointSlice[]): agent
   };
 }
 
-/** Of a service without ports the addresses still matter to DNS: they stand under port 0. */
+/** DNS still needs the addresses of a Service without ports, so they are listed under port 0. */
 const noPort: ServicePort = { port: 0 };
 
 function servicePorts(service: Service, slices: readonly EndpointSlice[]): agentV1.ServicePort[] {
@@ -115,7 +115,7 @@ function servicePorts(service: Service, slices: readonly EndpointSlice[]): agent
   }));
 }
 
-/** Only where Berth itself is the load balancer: addresses of another one belong to no node. */
+/** Only if Berth itself is the load balancer; the addresses of an external one belong to no node. */
 function balancerIps({ spec, status }: Service, { port, protocol = 'TCP' }: ServicePort): string[] {
   if (spec.type !== 'LoadBalancer' || spec.loadBalancerClass !== undefined) return [];
   return (status?.loadBalancer?.ingress ?? []).flatMap(({ ip, ports = [] }) => {
@@ -126,9 +126,9 @@ function balancerIps({ spec, status }: Service, { port, protocol = 'TCP' }: Serv
   });
 }
 
-/** Ports of slices belong to the port of the service that has the same name. */
+/** A slice port belongs to the Service port with the same name. */
 function endpointsOf(port: ServicePort, slices: readonly EndpointSlice[]): agentV1.Endpoint[] {
-  // During an update of slices the same endpoint may stand in two: the later object in the order of names wins.
+  // During an update, an endpoint may be in two slices. The slice with the later name wins.
   const endpoints = new Map<string, agentV1.Endpoint>();
   for (const slice of slices) {
     const numbers =
@@ -162,7 +162,7 @@ function networkEndpoint(endpoint: Endpoint, ip: string, port: number): agentV1.
 export function nodeRoute(node: Node): readonly agentV1.NodeRoute[] {
   const nodeIp = node.status?.addresses?.find((address) => address.type === 'InternalIP')?.address;
   const podCidr = node.spec.podCIDR;
-  // Whoever writes to nodes may write any text; agents would have to do without the whole table.
+  // A Node's addresses are not validated, and one invalid address would make agents reject the whole table.
   if (nodeIp === undefined || !isIPv4(nodeIp) || podCidr === undefined || podCidr === '') return [];
   const { labels, name = '' } = node.metadata;
   return [{ nodeName: name, nodeIp, podCidr, zone: labels?.[zoneLabel] ?? '' }];

@@ -33,18 +33,18 @@ interface ReferredConfig {
   readonly reference: ConfigReference;
   /** Keys of the pods, and of the claims, that refer to it. */
   readonly users: Set<string>;
-  /** Keys of what it refers to itself. */
+  /** The keys of the objects that it refers to. */
   references: readonly string[];
-  /** What the agent has; undefined when it does not exist. */
+  /** The version that the agent has; undefined if the object does not exist. */
   sent: Stored<ApiObject> | undefined;
 }
 
 export type AssignmentSource = Pick<ObjectCache, 'of'>;
 
 /**
- * What one agent was sent, and what it must be sent next so that it knows its node's part of the cluster. Keys name pods
- * (`namespace/name`) or config (`Secret/namespace/name`); each call compares the cache of this moment with what
- * was sent, so that changes in between cost nothing and none is lost.
+ * Tracks what one agent was sent and computes what it needs next. Keys name pods (`namespace/name`) or referenced
+ * objects (`Secret/namespace/name`). Each call compares the current cache with what was sent, so intermediate changes
+ * cost nothing and the latest state is never missed.
  */
 export class NodeAssignment {
   readonly #nodeName: string;
@@ -72,19 +72,19 @@ export class NodeAssignment {
     return this.#configs.has(key);
   }
 
-  /** Keys of the pods that were sent and may have another set of objects now that this one has come, changed or gone. */
+  /** The keys of the sent pods whose selected objects may be affected by a change to this object. */
   selecting(reference: ConfigReference): readonly string[] {
     if (!isSelected(reference.kind)) return [];
     return [...this.#pods].flatMap(([key, { pod }]) => (mayConcern(pod, reference) ? [key] : []));
   }
 
-  /** What the rules of a pod select now and did not before, and what they no longer do. */
+  /** Messages for the objects that a pod's selectors have started or stopped matching. */
   selected(podKey: string): readonly Message[] {
     const sent = this.#pods.get(podKey);
     return sent === undefined ? [] : this.#rememberPod(podKey, sent.pod);
   }
 
-  /** Names of the volumes whose data is no longer wanted here. */
+  /** The names of the local volumes whose data must be deleted. */
   foldersToRemove(): readonly string[] {
     return nodeVolumes(this.#source, this.#nodeName).flatMap(({ name, removing }) => (removing ? [name] : []));
   }
@@ -104,7 +104,7 @@ export class NodeAssignment {
     return [{ $case: 'volumes', value: { volumes } }];
   }
 
-  /** The order to remove the data of a volume; nothing while somebody wants it. */
+  /** The request to delete a volume's data; empty while the volume is still needed. */
   removal(name: string): readonly Message[] {
     const volume = this.#source.of(resources.persistentVolumes).get(name);
     if (volume === undefined || !mustRemove(volume, this.#nodeName)) return [];
@@ -120,7 +120,7 @@ export class NodeAssignment {
     return [{ $case: 'node', value: { node: encode(node) } }];
   }
 
-  /** First what the pod refers to, then the pod; or that it is gone. */
+  /** Messages for the objects that the pod refers to and then the pod, or for its deletion. */
   pod(key: string): readonly Message[] {
     const stored = this.#source.of(pods).get(key);
     const pod = stored?.spec.nodeName === this.#nodeName ? stored : undefined;
@@ -136,7 +136,10 @@ export class NodeAssignment {
     return messages;
   }
 
-  /** A referred object in its present form, behind what it refers to; or that it is gone; nothing when no pod here refers to it. */
+  /**
+   * Messages for a referenced object's own references and then the object, or for its deletion. Empty if no pod on the
+   * node refers to it.
+   */
   config(key: string): readonly Message[] {
     const config = this.#configs.get(key);
     if (config === undefined) return [];
@@ -159,7 +162,7 @@ export class NodeAssignment {
     return this.#refer(key, references, before);
   }
 
-  /** `user` refers to these from now on, and no more to others that it referred to before. */
+  /** Replaces the references of `user`. */
   #refer(user: string, references: readonly ConfigReference[], before: readonly string[]): readonly Message[] {
     const keys = references.map(configKey);
     const messages = before
@@ -192,7 +195,7 @@ export class NodeAssignment {
   }
 }
 
-/** A claim stands for its volume, and a volume may need others to be mounted on the node. */
+/** A claim refers to its volume, and mounting a volume may require further objects. */
 function furtherReferences(
   { kind }: ConfigReference,
   object: Stored<ApiObject>,
@@ -204,7 +207,7 @@ function furtherReferences(
   return volumeName === undefined ? [] : [{ kind: 'PersistentVolume', namespace: '', name: volumeName }];
 }
 
-/** Whether two states of an object differ at most in status and bookkeeping. */
+/** Whether two versions of an object differ only in status, resourceVersion or managedFields. */
 function sameButStatus<T extends Node | Pod>(a: Stored<T>, b: Stored<T>): boolean {
   if (a === b) return true;
   if (!isDeepStrictEqual(a.spec, b.spec)) return false;
@@ -213,7 +216,9 @@ function sameButStatus<T extends Node | Pod>(a: Stored<T>, b: Stored<T>): boolea
   return isDeepStrictEqual(metadataA, metadataB);
 }
 
-/** Of a status an agent acts on these conditions alone: others write them, and it makes Ready of them. */
+/**
+ * Readiness gate conditions are the only status that an agent reads: others write them, and it derives Ready from them.
+ */
 function sameGates(a: Pod, b: Pod): boolean {
   const statusOf = ({ status }: Pod, gate: string) => status?.conditions?.find(({ type }) => type === gate)?.status;
   return (a.spec.readinessGates ?? []).every(

@@ -3,7 +3,7 @@ import type { ObjectCache } from '@berth/registry';
 import { type handleUnaryCall, status } from '@grpc/grpc-js';
 import { callerOf } from './rpc-caller.ts';
 
-/** How a call ends that gets no answer. */
+/** A gRPC error status. */
 export class Refusal {
   readonly code: status;
   readonly details: string;
@@ -14,14 +14,14 @@ export class Refusal {
   }
 }
 
-/** A gRPC handler for nodes alone; `serve` is told which one asks, and from which `host:port`. */
+/** Wraps a gRPC handler that only nodes may call. `serve` receives the node's name and its `host:port`. */
 export function nodeCall<Request, Response extends object>(
   serve: (nodeName: string, request: Request, peer: string) => Promise<Response | Refusal>,
 ): handleUnaryCall<Request, Response> {
   return (call, answer) => {
     const caller = callerOf(call)?.identity;
     if (caller?.kind !== 'node') {
-      answer(new Refusal(status.PERMISSION_DENIED, 'for nodes only'));
+      answer(new Refusal(status.PERMISSION_DENIED, 'only nodes may make this call'));
       return;
     }
     serve(caller.name, call.request, call.getPeer()).then(
@@ -31,7 +31,7 @@ export function nodeCall<Request, Response extends object>(
   };
 }
 
-/** A pod for which its own node asks. */
+/** Finds a pod by UID on the calling node. */
 export function podOnNode(cache: Pick<ObjectCache, 'of'>, nodeName: string, podUid: string): Stored<Pod> | Refusal {
   const found = cache
     .of(resources.pods)

@@ -2,16 +2,19 @@ import { isDeepStrictEqual } from 'node:util';
 import { hostnameLabel, type Node, type NodeCondition, type NodeStatus } from '@berth/api';
 import { withLabelsOfAgent } from './node-labels.ts';
 
-/** What an agent said about its node, from its hello on. */
+/** An agent's description of its node, from its hello and later messages. */
 export interface NodeReport {
   readonly node: Node;
-  /** Later status messages, laid over `node.status` field by field. */
+  /** Later status messages, merged over `node.status` field by field. */
   readonly status: NodeStatus;
-  /** Conditions that the server observes. One that is `False` is written only over an earlier one: a healthy node costs no write for them. */
+  /**
+   * Conditions that the server observes. A `False` one only replaces an existing one, so that a healthy node causes no
+   * write.
+   */
   readonly observed?: readonly NodeCondition[];
 }
 
-/** The Node object for a node that joins. Only what an agent may decide about is taken over. */
+/** The Node object for a joining node. It includes only the fields that an agent may set. */
 export function newNode(name: string, report: NodeReport): Node {
   const { taints } = report.node.spec ?? {};
   return {
@@ -25,7 +28,7 @@ export function newNode(name: string, report: NodeReport): Node {
   };
 }
 
-/** `current` with the agent's labels and annotations laid over it; undefined when nothing changes. */
+/** Merges the agent's labels and annotations into `current`; undefined if nothing changes. */
 export function mergedNode<T extends Node>(current: T, report: NodeReport): T | undefined {
   const { metadata } = current;
   const { labels, annotations } = withLabelsOfAgent(metadata, saidBy(metadata.name ?? '', report));
@@ -55,7 +58,7 @@ export function mergedNodeStatus<T extends Node>(current: T, report: NodeReport,
   return isDeepStrictEqual(status, current.status) ? undefined : { ...current, status };
 }
 
-/** Resources such as `example.com/gpu` that somebody has written into the status stay: agents report none. */
+/** Keeps extended resources such as `example.com/gpu` that a client wrote to the status, because agents report none. */
 function withDevices(
   field: 'capacity' | 'allocatable',
   current: NodeStatus | undefined,
@@ -65,7 +68,7 @@ function withDevices(
   return devices.length === 0 ? {} : { [field]: { ...Object.fromEntries(devices), ...reported[field] } };
 }
 
-// Does not name the server: moving to another one is no change of the node, and no reason for a write.
+// The message does not name the server, so that switching servers causes no write.
 const agentReady: NodeCondition = {
   type: 'Ready',
   status: 'True',
@@ -73,7 +76,7 @@ const agentReady: NodeCondition = {
   message: "the node's agent is connected",
 };
 
-/** A condition that says the same as before is kept with its times: a heartbeat alone is no reason for a write. */
+/** An unchanged condition keeps its timestamps, so that a heartbeat alone causes no write. */
 function mergeConditions(
   current: readonly NodeCondition[],
   wanted: readonly NodeCondition[],

@@ -2,10 +2,12 @@ import { hostnameLabel, type Node, regionLabel, zoneLabel } from '@berth/api';
 
 type Texts = Readonly<Record<string, string>>;
 
-/** What the agent said last, so that a value which somebody has set since is told from one that the agent changes. */
+/** Records the labels that the agent last reported, to distinguish a user's edits from the agent's changes. */
 const saidAnnotation = 'berth.dev/labels-of-agent';
 
-/** Labels below kubernetes.io and k8s.io that a node may give itself: the list of Kubernetes' admission of nodes. */
+/**
+ * The labels under kubernetes.io and k8s.io that a node may set on itself, as in the NodeRestriction admission plugin.
+ */
 const ownLabels: ReadonlySet<string> = new Set([
   'beta.kubernetes.io/arch',
   'beta.kubernetes.io/instance-type',
@@ -22,13 +24,18 @@ const ownLabels: ReadonlySet<string> = new Set([
 const ownDomains = /^(?:.+\.)?(?:kubelet|node)\.kubernetes\.io$/;
 const guardedDomains = /^(?:.+\.)?(?:kubernetes|k8s)\.io$/;
 
-/** Whether a node may set the label itself; all others are given by administrators, so that no node can attract pods meant for others. */
+/**
+ * Whether a node may set the label on itself. Only administrators may set the others, so that a node cannot attract
+ * pods meant for other nodes.
+ */
 export function isOwnLabel(key: string): boolean {
   const domain = key.includes('/') ? key.slice(0, key.indexOf('/')) : '';
   return ownLabels.has(key) || !guardedDomains.test(domain) || ownDomains.test(domain);
 }
 
-/** Labels and annotations of a node after its agent has spoken: it changes only what it says anew. */
+/**
+ * Merges the agent's labels and annotations. A label is written only if it differs from the agent's previous report.
+ */
 export function withLabelsOfAgent(
   metadata: Node['metadata'],
   { labels: said, annotations: noted = {} }: { readonly labels: Texts; readonly annotations: Texts | undefined },

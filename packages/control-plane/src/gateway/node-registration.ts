@@ -26,13 +26,13 @@ export interface NodeRegistrationOptions {
   readonly node: Node;
   /** The conditions that this server observes. */
   observed?(): readonly NodeCondition[];
-  /** Aborted when the session ends: from then on another server may speak for this node. */
+  /** Aborted when the session ends, after which another server may write this node. */
   readonly signal: AbortSignal;
 }
 
 /**
- * Keeps the Node object as its agent says it is, for as long as the session lasts: made when missing, Ready whenever somebody
- * wrote otherwise. Level-triggered: `wake` it when something may have changed, it compares and writes.
+ * Keeps the Node object in sync with its agent for the duration of the session: creates it if missing, and restores
+ * Ready if it is overwritten. Level-triggered: call `wake` when something may have changed.
  */
 export class NodeRegistration {
   readonly #options: NodeRegistrationOptions;
@@ -45,7 +45,7 @@ export class NodeRegistration {
     this.wake();
   }
 
-  /** Takes in a later status message of the agent. */
+  /** Merges a later status message from the agent. */
   update(status: NodeStatus): void {
     this.#status = { ...this.#status, ...status };
     this.wake();
@@ -82,14 +82,14 @@ export class NodeRegistration {
     const current = cache.of(nodes).get(nodeName) ?? (await this.#create());
     if (current === undefined) return;
     const name = { name: nodeName };
-    // The cache decides whether a write is worth while; the write itself is made on what is stored.
+    // The cache decides whether to write. The write itself is applied to the stored object.
     if (mergedNode(current, this.#report()) !== undefined)
       await registry.modify(nodes, name, 'object', (stored) => mergedNode(stored, this.#report()), context);
     if (this.#withStatus(current) !== undefined)
       await registry.modify(nodes, name, 'status', (stored) => this.#withStatus(stored), context);
   }
 
-  /** Undefined when the object exists although the cache does not have it yet: its arrival there will wake us. */
+  /** Returns undefined if the object exists but is not cached yet. Its arrival in the cache calls `wake`. */
   async #create(): Promise<Stored<Node> | undefined> {
     const { context, nodeName, registry } = this.#options;
     try {

@@ -13,8 +13,8 @@ export interface PodKeyProofsOptions {
 const { podCertificateRequests, nodes, serviceAccounts } = resources;
 
 /**
- * The gRPC handler `RequestPodCertificate`: a node asks for certificates of its own pods, and only for such as their volumes want. What a request
- * says besides the key comes from the servers.
+ * The gRPC handler `RequestPodCertificate`. A node may request only the certificates that the volumes of its own pods
+ * specify. All fields of the request except the key are set by the server.
  */
 export function podKeyProofs({
   cache,
@@ -25,7 +25,7 @@ export function podKeyProofs({
     if (pod instanceof Refusal) return pod;
     const wanted = projectionOf(pod, proof);
     if (wanted === undefined)
-      return new Refusal(status.PERMISSION_DENIED, 'this volume of the pod asks for no certificate');
+      return new Refusal(status.PERMISSION_DENIED, 'this volume of the pod does not request a certificate');
     const { name: podName, namespace = '', uid: podUID } = pod.metadata;
     const { serviceAccountName = 'default' } = pod.spec;
     const account = cache.of(serviceAccounts).get(`${namespace}/${serviceAccountName}`);

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isFinalPhase, type Pod, type PodCondition, type PodStatus } from '@berth/api';
 
-/** Conditions that the node's agent writes; all others are the servers' or some controller's and stay. */
+/** The conditions that the agent owns. All others belong to servers or controllers and are kept. */
 const agentConditions: ReadonlySet<string> = new Set([
   'Initialized',
   'Ready',
@@ -15,8 +15,8 @@ const agentConditions: ReadonlySet<string> = new Set([
 const nodeLostReason = 'NodeLost';
 
 /**
- * `pod` with its agent's status; undefined when nothing changes, or when the pod has ended: an end is final, whatever a late
- * message says.
+ * Merges the agent's status into `pod`. Returns undefined if nothing changes, or if a late report would change a
+ * terminal phase.
  */
 export function mergedPodStatus<T extends Pod>(pod: T, reported: PodStatus): T | undefined {
   const current = pod.status ?? {};
@@ -30,12 +30,12 @@ export function mergedPodStatus<T extends Pod>(pod: T, reported: PodStatus): T |
   return isDeepStrictEqual(status, current) ? undefined : { ...pod, status };
 }
 
-/** True when a leader has taken the pod for lost and its agent has not spoken since. */
+/** Whether a leader has marked the pod as lost and its agent has not reported since. */
 export function isMarkedLost(pod: { readonly [field: string]: unknown } | undefined): boolean {
   return (pod?.['status'] as PodStatus | undefined)?.reason === nodeLostReason;
 }
 
-/** What the agent does not know; a reason such as NodeLost is not among them: whoever reports is not lost. */
+/** The fields that the agent does not know. The reason NodeLost is not kept, because a reporting node is not lost. */
 function serverFields({ qosClass, nominatedNodeName, resourceClaimStatuses }: PodStatus): PodStatus {
   return {
     ...(qosClass === undefined ? {} : { qosClass }),

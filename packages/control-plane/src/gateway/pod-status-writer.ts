@@ -9,11 +9,11 @@ export interface PodStatusWriterOptions {
   readonly registry: Registry;
   readonly world: World;
   readonly log: Logger;
-  /** Writes at work at once, of all nodes together. */
+  /** The maximum number of concurrent writes, across all nodes. */
   readonly concurrency?: number;
 }
 
-/** What an agent reported last about one of its pods. */
+/** An agent's latest report about one of its pods. */
 export interface PodReport {
   readonly namespace: string;
   readonly name: string;
@@ -23,18 +23,18 @@ export interface PodReport {
   readonly gone: boolean;
 }
 
-/** Who reports, and for how long. */
+/** The node and session that a report comes from. */
 export interface Reporter {
   readonly nodeName: string;
   readonly context: WriteContext;
-  /** Aborted when the session ends: what is still waiting then is dropped, the next session reports anew. */
+  /** Aborted when the session ends. Pending reports are then dropped, and the next session reports again. */
   readonly signal: AbortSignal;
 }
 
 interface Entry {
   readonly reporter: Reporter;
   report: PodReport;
-  /** There is something to write that no write has taken up. */
+  /** The report has changed since the last write started. */
   isWaiting: boolean;
   isWorking: boolean;
 }
@@ -44,7 +44,7 @@ const { pods } = resources;
 const defaultConcurrency = 64;
 
 /**
- * Brings the reports of agents into the store. Of each pod only the latest report waits, so that a burst costs one write per
+ * Writes agents' pod reports to the store. Only the latest report of each pod is queued, so a burst costs one write per
  * pod and memory is bounded by the number of pods.
  */
 export class PodStatusWriter {
@@ -69,7 +69,7 @@ export class PodStatusWriter {
       entry = { reporter, report, isWaiting: false, isWorking: false };
       this.#entries.set(key, entry);
     } else {
-      // `gone` comes without a status, and the one before it is still worth writing.
+      // A `gone` report has no status, so keep the previous one.
       entry.report = { ...report, status: report.status ?? entry.report.status };
     }
     if (!entry.isWaiting && !entry.isWorking) this.#waiting.push(entry);
@@ -123,12 +123,12 @@ export class PodStatusWriter {
       }
       const pod = (await registry.read(pods, { namespace, name }, { kind: 'linearizable' })).object();
       if (!isOf(pod, reporter, report) || pod.metadata.deletionTimestamp === undefined) return;
-      // Whoever holds the object with a finalizer wants to see how the pod ended.
+      // The owner of a finalizer needs to see the pod's final status.
       if ((pod.metadata.finalizers ?? []).length > 0) await this.#writeStatus(reporter, report);
       const request = { gracePeriodSeconds: 0, preconditions: { uid: report.uid } };
       await registry.delete(pods, { namespace, name }, request, reporter.context);
     } catch (error) {
-      // The pod, or the one of its name that was meant, no longer exists: there is nothing to report about.
+      // The pod no longer exists, so there is nothing to write.
       if (error instanceof ApiError && error.reason === 'NotFound') return;
       throw error;
     }
@@ -142,7 +142,7 @@ export class PodStatusWriter {
       { namespace, name },
       'status',
       (pod) => {
-        // Decided anew when another write came between: that may be what a later session has reported.
+        // Checked again on a conflict, because the other write may be a later session's report.
         if (reporter.signal.aborted || !isOf(pod, reporter, report)) return undefined;
         return mergedPodStatus(pod, status);
       },
@@ -151,7 +151,7 @@ export class PodStatusWriter {
   }
 }
 
-/** A node may speak about its own pods only, and about this very pod, not a later one of the same name. */
+/** A node may report only on its own pods, and not on a later pod with the same name. */
 function isOf(pod: Stored<Pod>, reporter: Reporter, report: PodReport): boolean {
   return pod.metadata.uid === report.uid && pod.spec.nodeName === reporter.nodeName;
 }

@@ -11,13 +11,16 @@ export interface PodTokensOptions {
 }
 
 /**
- * Pods that ask for a token of this life get it by themselves, and programs of old never read it again: theirs is good for a year, as with
- * Kubernetes, unless the pod goes.
+ * The lifetime in the automatically mounted token volume. Old programs never reload that token, so as in Kubernetes it
+ * is extended to a year, or until the pod is deleted.
  */
 const automaticSeconds = 3607;
 const automaticLifeSeconds = 365 * 24 * 3600;
 
-/** The gRPC handler `IssuePodToken`: a node gets tokens for its own pods, and only such as their volumes, or the drivers of these, ask for. */
+/**
+ * The gRPC handler `IssuePodToken`. A node gets only the tokens that its own pods' volumes or their CSI drivers
+ * request.
+ */
 export function podTokens({
   cache,
   tokens,
@@ -29,7 +32,7 @@ export function podTokens({
     if (!asksFor(pod, request) && !driverAsksFor(cache, pod, request))
       return new Refusal(
         status.PERMISSION_DENIED,
-        `no volume of the pod asks for a token for ${JSON.stringify(audience)}`,
+        `no volume of the pod requests a token for ${JSON.stringify(audience)}`,
       );
     const { name, namespace = '', uid } = pod.metadata;
     const account = cache.of(resources.serviceAccounts).get(`${namespace}/${pod.spec.serviceAccountName ?? 'default'}`);

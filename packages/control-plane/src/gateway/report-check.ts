@@ -17,9 +17,9 @@ import { parseNodeStatus, parsePodStatus } from './agent-message.ts';
 import { isOwnLabel } from './node-labels.ts';
 import { type LeftOut, soundFields } from './sound-fields.ts';
 
-/** One JSON text in a message of an agent. The largest, a status with 50 images, has a tenth of it. */
+/** The size limit for one JSON field of an agent's message. The largest, a status with 50 images, is a tenth of it. */
 const reportBytesMax = 256 * 1024;
-/** Different faults of one session that are told as events. */
+/** The maximum number of distinct errors per session that are recorded as events. */
 const toldMax = 20;
 const reasonLengthMax = 128;
 const messageLengthMax = 1_024;
@@ -37,8 +37,8 @@ export interface ReportCheckOptions {
 }
 
 /**
- * Everything that one agent says in a session comes through here. What it may not say, or what is no value at all, is left out, and
- * told in a warning event on its Node; the rest counts. So a node can harm what the others see of itself, and nothing else.
+ * Validates everything that one agent reports in a session. Forbidden or invalid values are dropped and recorded in a
+ * warning event on the Node; the rest is accepted. So a faulty node can affect only its own objects.
  */
 export class ReportCheck {
   readonly #options: ReportCheckOptions;
@@ -105,15 +105,18 @@ export class ReportCheck {
     const bootId = status.nodeInfo?.bootID ?? this.#self()?.status?.nodeInfo?.bootID ?? '';
     const good = addresses.filter(({ type, address }) => {
       if (type !== 'InternalIP' && type !== 'ExternalIP') return true;
-      const fault = isIPv4(address) ? this.#holder(address, bootId) : 'it is no IPv4 address';
+      const fault = isIPv4(address) ? this.#holder(address, bootId) : 'it is not an IPv4 address';
       if (fault !== undefined) this.#leftOut(`address ${JSON.stringify(address)}: ${fault}`);
       return fault === undefined;
     });
-    // Without a good one the node keeps those it has.
+    // Without a valid address, the node keeps its current ones.
     return good.length === 0 ? status : { ...status, addresses: good };
   }
 
-  /** Nodes of one machine share its address; the id of the boot is known to them alone. */
+  /**
+   * Reports another node that owns the address. Nodes on one machine may share it; they are recognized by their common
+   * boot ID.
+   */
   #holder(address: string, bootId: string): string | undefined {
     const { cache, nodeName } = this.#options;
     if (hasAddress(this.#self(), address)) return undefined;
@@ -131,14 +134,14 @@ export class ReportCheck {
     const isOwn = pod?.spec.hostNetwork === true && hasAddress(node, ip);
     const isInBlock = isIPv4(ip) && (block === undefined || containsAddress(parseIpv4Range(block), parseIpv4(ip)));
     if (isOwn || isInBlock) return true;
-    this.#leftOut(`pod address ${JSON.stringify(ip)}: it is not of the node's block ${block}`);
+    this.#leftOut(`pod address ${JSON.stringify(ip)}: it is not in the node's pod CIDR ${block}`);
     return false;
   }
 
   #ownLabels(labels: Readonly<Record<string, string>>): Readonly<Record<string, string>> {
     const entries = Object.entries(labels).filter(([key]) => {
       const isOwn = isOwnLabel(key);
-      if (!isOwn) this.#leftOut(`label ${key}: a node may not give it to itself, an administrator may`);
+      if (!isOwn) this.#leftOut(`label ${key}: only an administrator may set this label`);
       return isOwn;
     });
     return Object.fromEntries(entries);
@@ -146,7 +149,7 @@ export class ReportCheck {
 
   #isTooLong(bytes: Uint8Array, what: string): boolean {
     if (bytes.length <= reportBytesMax) return false;
-    this.#leftOut(`${what}: it has ${bytes.length} bytes, ${reportBytesMax} are allowed`);
+    this.#leftOut(`${what}: it has ${bytes.length} bytes, the limit is ${reportBytesMax}`);
     return true;
   }
 
@@ -160,18 +163,18 @@ export class ReportCheck {
     if (this.#told.size === 0)
       log.warn(
         { node: nodeName, first: what },
-        'the node says what it may not; events of its Node tell what was left out',
+        'the node reported invalid or forbidden values; its Node events list what was dropped',
       );
     this.#told.add(what);
     const about = { kind: 'Node', apiVersion: 'v1', name: nodeName, uid: this.#self()?.metadata.uid ?? nodeName };
-    const message = `left out of what the node reports: ${what}`.slice(0, messageLengthMax);
+    const message = `dropped from the node's report: ${what}`.slice(0, messageLengthMax);
     recordEvent({ about, type: 'Warning', reason: 'ReportLeftOut', message, component: 'berth-server' });
   };
 }
 
 function messageOf<T extends object>({ kind, message }: Pick<Kind, 'kind' | 'message'>, part: string): Message<T> {
   const type = message.fieldsByName.get(part)?.type;
-  if (type?.kind !== 'message') throw new Error(`${kind}.${part} is no message`);
+  if (type?.kind !== 'message') throw new Error(`${kind}.${part} is not a message`);
   return type.message as Message<T>;
 }
 

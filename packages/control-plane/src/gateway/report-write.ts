@@ -3,7 +3,7 @@ import type { Logger } from 'pino';
 import type { Reporter } from './pod-status-writer.ts';
 import { mayRetry, retryPause } from './retry-pause.ts';
 
-/** Until it is written, or the session ends: the next one hears it again. `about` is for the log. */
+/** Retries until the write succeeds or the session ends; the next session reports again. `about` is for the log. */
 export async function writeReport(
   { log, world }: { readonly log: Logger; readonly world: Pick<World, 'timers'> },
   { nodeName, signal }: Reporter,
@@ -15,7 +15,7 @@ export async function writeReport(
       await write();
       return;
     } catch (error) {
-      log.warn({ node: nodeName, about, err: error }, 'the report of a node was not written');
+      log.warn({ node: nodeName, about, err: error }, "failed to write a node's report");
       if (!mayRetry(error)) return;
       await retryPause(world.timers, attempt, signal).catch(() => undefined);
     }

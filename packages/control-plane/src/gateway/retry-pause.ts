@@ -4,7 +4,7 @@ import type { Timers } from '@berth/world';
 const firstPauseMs = 100;
 const longestPauseMs = 5_000;
 
-/** Whether the same write may succeed later. An error that is no `ApiError` is a fault of ours and not tried again. */
+/** Whether a retry may succeed. An error that is not an `ApiError` is a bug and is not retried. */
 export function mayRetry(error: unknown): boolean {
   return error instanceof ApiError && (error.reason === 'Conflict' || statusReasons[error.reason].retry);
 }

@@ -3,7 +3,7 @@ import type { ServerDuplexStream, ServerUnaryCall, status } from '@grpc/grpc-js'
 import { type Identity, identityOf, requesterOf } from '../security/identity.ts';
 import { certifiedKeyHash, issuedMsOf } from '../security/x509.ts';
 
-/** Who is at the other end of a call, as TLS has established it. */
+/** The caller's identity, as authenticated by TLS. */
 export interface RpcCaller {
   readonly identity: Identity;
   readonly keyHash: string;

@@ -10,12 +10,12 @@ import {
 } from '@berth/api';
 import type { ObjectCache } from '@berth/registry';
 
-/** Kinds of which a pod has objects by a rule, and not only by their names. */
+/** Whether pods can select objects of this kind by a rule, and not only by name. */
 export function isSelected(kind: ConfigKind): boolean {
   return kind === 'ClusterTrustBundle' || kind === 'PodCertificateRequest';
 }
 
-/** The trust bundles of signers that the pod's volumes select at this moment, and its own requests for certificates. */
+/** The trust bundles that the pod's volumes currently select by signer, and the pod's certificate requests. */
 export function selectedReferences(pod: Stored<Pod>, source: Pick<ObjectCache, 'of'>): readonly ConfigReference[] {
   const wanted = bundleProjections(pod).filter(({ name }) => name === undefined);
   const bundles = wanted.length === 0 ? [] : source.of(resources.clusterTrustBundles).list();

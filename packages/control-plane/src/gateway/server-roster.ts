@@ -5,7 +5,7 @@ interface RosterSource {
   authorities(): string;
 }
 
-/** The list of servers, and whom to trust, as agents are told it, and whether it has changed since it was looked at last. */
+/** The server list and CA bundle that agents are sent, with change detection. */
 export class ServerRoster {
   readonly #source: RosterSource;
   #current: agentV1.Servers;

@@ -7,7 +7,7 @@ import type { SessionCall } from './agent-session.ts';
 import { callerOf } from './rpc-caller.ts';
 
 export interface Refused {
-  readonly kind: 'refused';
+  readonly kind: 'rejected';
   readonly code: status;
   readonly message: string;
 }
@@ -27,14 +27,17 @@ export interface AdmissionOptions {
 }
 
 const protocolVersion = 1;
-/** It is passed on to other servers, together with those of all other nodes. */
+/** Limited because the IDs of all nodes are sent to the other servers in one message. */
 const processIdLengthMax = 64;
 
-/** Who calls, by its certificate alone, which the door has found good, and whether it may. The stream is paused afterwards: nothing is lost until somebody listens. */
+/**
+ * Identifies the caller by its already verified certificate and validates its hello. The stream is left paused, so that
+ * no message is lost before a listener is attached.
+ */
 export async function admitAgent(call: SessionCall, options: AdmissionOptions): Promise<Admitted | Refused> {
   const caller = callerOf(call);
   if (caller?.identity.kind !== 'node')
-    return refused(status.PERMISSION_DENIED, 'a session needs the certificate of a node');
+    return refused(status.PERMISSION_DENIED, 'a session requires a node certificate');
   const nodeName = caller.identity.name;
   const first = await firstMessage(call, options);
   if (first?.$case !== 'hello') return refused(status.INVALID_ARGUMENT, 'the first message must be hello');
@@ -42,22 +45,22 @@ export async function admitAgent(call: SessionCall, options: AdmissionOptions): 
   if (hello.nodeName !== nodeName)
     return refused(
       status.PERMISSION_DENIED,
-      `the certificate is of node ${nodeName}, the hello says ${hello.nodeName}`,
+      `the certificate belongs to node ${nodeName}, but the hello names ${hello.nodeName}`,
     );
   if (hello.protocolVersion !== protocolVersion)
     return refused(
       status.FAILED_PRECONDITION,
-      `this server speaks version ${protocolVersion} of the agent protocol, the agent ${hello.protocolVersion}`,
+      `this server supports version ${protocolVersion} of the agent protocol, but the agent uses version ${hello.protocolVersion}`,
     );
   if (hello.processId.length > processIdLengthMax)
     return refused(status.INVALID_ARGUMENT, `hello.process_id must have at most ${processIdLengthMax} characters`);
   const node = parseNode(hello.node);
   if (node === undefined) return refused(status.INVALID_ARGUMENT, 'hello.node must be a core/v1 Node as JSON');
-  if (!options.cache.synced) return refused(status.UNAVAILABLE, 'this server is still reading its state');
+  if (!options.cache.synced) return refused(status.UNAVAILABLE, 'this server is still loading its state');
   const process = {
     nodeName,
     processId: hello.processId,
-    // By the clock of a server, because that of a cloned machine may be wrong.
+    // Use the server's clock, because that of a cloned machine may be wrong.
     startedAtMs: Math.max(0, options.world.clock.wallMs() - (hello.processAgeMs ?? 0)),
     address: call.getPeer().replace(/:\d+$/, ''),
     messagesHeard: 0,
@@ -81,5 +84,5 @@ function firstMessage(
 }
 
 function refused(code: status, message: string): Refused {
-  return { kind: 'refused', code, message };
+  return { kind: 'rejected', code, message };
 }

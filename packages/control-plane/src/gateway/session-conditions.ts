@@ -4,7 +4,7 @@ import { silenceTickMs } from './gateway-limits.ts';
 
 /** Heartbeats per measurement of the clock. */
 const samplesPerMeasurement = 10;
-/** A rejected agent asks again every 5 to 10 seconds. */
+/** A rejected agent retries every 5 to 10 seconds. */
 const duplicateTicks = 60_000 / silenceTickMs;
 
 /**
@@ -28,7 +28,7 @@ export class SessionConditions {
     return [clock, this.#duplicate].filter((condition) => condition !== undefined);
   }
 
-  /** `offsetMs` is the agent's clock when it sent a heartbeat, less the server's when it read it. */
+  /** `offsetMs` is the agent's clock when it sent a heartbeat, minus the server's clock when it arrived. */
   noteClock(offsetMs: number): void {
     if (this.#samples.push(offsetMs) < samplesPerMeasurement) return;
     // Delays only lower a sample, so the highest is the most exact.
@@ -51,7 +51,7 @@ export class SessionConditions {
       type: 'DuplicateAgent',
       status: 'True',
       reason: 'IdentityCopied',
-      message: `a second agent at ${address} has the identity of this node and is rejected. On the machine that is the copy, stop the agent, empty its data directory and join with another name`,
+      message: `a second agent at ${address} has the identity of this node and is rejected. On the machine that is the clone, stop the agent, empty its data directory and join with another name`,
     };
     this.#onChange();
   }
@@ -68,7 +68,7 @@ export class SessionConditions {
   }
 }
 
-// The messages do not name the server: moving to another one is no change of the node.
+// The messages do not name the server, so that switching servers causes no write.
 function clockCondition(offsetMs: number): NodeCondition {
   const type = 'ClockSkew';
   if (offsetMs === 0)

@@ -4,18 +4,18 @@ export type Message = NonNullable<agentV1.ServerMessage['message']>;
 
 /** The writing side of a session's stream. */
 export interface MessageStream {
-  /** False when the stream is full: `drain` will say when to go on. */
+  /** Returns false if the stream is full; `drain` signals when to continue. */
   write(message: agentV1.ServerMessage): boolean;
   on(event: 'drain', listener: () => void): unknown;
 }
 
-/** Messages that wait beside the marks, e.g. requests for tunnels. */
+/** The maximum number of queued urgent messages, such as tunnel requests. */
 const urgentMax = 1_000;
 
 /**
- * What still has to be sent to one agent. It holds no messages but marks: names of things that changed. What a mark means is made
- * into messages at the moment the agent can take them, so a slow agent costs one mark per object and then
- * gets the latest state, however often it changed meanwhile.
+ * The outgoing queue of one agent. It holds marks, which are the names of changed objects, and renders them into
+ * messages only when the agent can receive them. So a slow agent costs one mark per object and gets the latest state,
+ * however often it changed.
  */
 export class SessionOutbox {
   readonly #stream: MessageStream;
@@ -33,7 +33,7 @@ export class SessionOutbox {
     });
   }
 
-  /** The agent does not read as fast as it is written to. */
+  /** Whether the stream is under backpressure. */
   get isBlocked(): boolean {
     return this.#isBlocked;
   }
@@ -42,7 +42,7 @@ export class SessionOutbox {
     return this.#marks.size + this.#urgent.length;
   }
 
-  /** Ahead of all marks. False when too much waits already; the message is dropped then. */
+  /** Sends a message ahead of all marks. Drops it and returns false if the queue is full. */
   send(message: Message): boolean {
     if (this.#urgent.length >= urgentMax) return false;
     this.#urgent.push(message);
@@ -51,8 +51,8 @@ export class SessionOutbox {
   }
 
   /**
-   * Sends later what each mark stands for then, in the order in which they were first made: a change of something that is
-   * waiting does not move it behind a later `synced`.
+   * Queues marks in the order in which they were first added, so that another change to a queued object does not move
+   * it behind a later `synced`.
    */
   mark(...marks: readonly string[]): void {
     for (const mark of marks) this.#marks.add(mark);
@@ -69,7 +69,7 @@ export class SessionOutbox {
       const [mark] = this.#marks;
       if (mark === undefined) return;
       this.#marks.delete(mark);
-      // One mark's messages belong together: what a pod refers to, then the pod.
+      // Write all messages of a mark together: a pod's references, then the pod.
       for (const message of this.#render(mark)) this.#write(message);
     }
   }

@@ -2,12 +2,12 @@ import { FaultList, faultText, type Message, type NodeStatus, structuralDecode, 
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** Told of each thing that was left out, and why. */
+/** Called with a description of each dropped value and the reason. */
 export type LeftOut = (what: string) => void;
 
 /**
- * What is good of a message from outside. Elements of lists and entries of maps are looked at one by one, so that a bad one takes
- * nothing else with it; what remains passes validation.
+ * Returns the valid fields of an untrusted message. List items and map entries are validated individually, so that an
+ * invalid one does not affect the others. The result passes validation.
  */
 export function soundFields<T extends object>(message: Message<T>, given: Fields, leftOut: LeftOut): Partial<T> {
   const whole = structuralDecode(message, given);
@@ -22,7 +22,7 @@ export function soundFields<T extends object>(message: Message<T>, given: Fields
     });
     if (good.length > 0) sound[name] = joined(kind, good);
   }
-  // What is wrong only together, such as the same element twice, goes as a whole.
+  // Drop a whole field whose parts are invalid only in combination, such as duplicates.
   for (const fault of faultsOf(message, sound)) {
     const name = Object.keys(sound).find((field) => isAt(fault, field));
     if (name === undefined) continue;

@@ -4,17 +4,17 @@ import type { World } from '@berth/world';
 import type { StreamRequest } from '../http/stream-port.ts';
 import { statusError, unreachable } from './tunnel-broker.ts';
 
-/** How long an agent may take to connect, from the question or from its last connection for another client. */
+/** The time that an agent has to connect, counted from the request or from its last connection for another client. */
 const connectMs = 10_000;
 
 interface Awaited {
   readonly nodeName: string;
-  /** When the agent was asked, or has last connected for somebody else. */
+  /** When the request was sent, or when the agent last connected for another client. */
   lastSignMs: number;
   connected(client: ChannelSocket): void;
 }
 
-/** Brings clients that wait here together with the agents that were asked for them. */
+/** Pairs clients that wait on this server with the connections that their agents open. */
 export class StreamExchange {
   readonly #world: World;
   readonly #awaited = new Map<string, Awaited>();
@@ -23,7 +23,7 @@ export class StreamExchange {
     this.#world = world;
   }
 
-  /** `ask` has the agent told, by whom ever; see `OpenStream` for the rest. */
+  /** `ask` delivers the request to the agent through any server; see `OpenStream` for the rest. */
   async open(
     nodeName: string,
     request: StreamRequest,
@@ -37,7 +37,7 @@ export class StreamExchange {
     if (signal.aborted) leave();
     try {
       let first = await node.messages.next();
-      // While a program takes its time to start, its agent says without a word that it is there.
+      // Skip the empty keep-alive messages that the agent sends while a program is starting.
       while (first.value?.bytes.length === 0) first = await node.messages.next();
       const refusal =
         first.value?.channel === channel.status ? failureOf(first.value.bytes) : unreachable(nodeName, why);
@@ -50,7 +50,7 @@ export class StreamExchange {
     }
   }
 
-  /** An agent has connected. False when nobody waits for it (any more). Whoever knows the id must also be the node that was asked. */
+  /** Accepts an agent's connection. Returns false if no client is waiting for this ID from this node. */
   accept(tunnelId: string, nodeName: string, take: () => Duplex): boolean {
     const awaited = this.#awaited.get(tunnelId);
     if (awaited?.nodeName !== nodeName) return false;
@@ -85,7 +85,7 @@ export class StreamExchange {
     }
   }
 
-  /** An agent that is asked for very much at once takes its time, but shows that it is at it. */
+  /** Times out only if the agent makes no progress, because an agent with many requests may be slow. */
   #whenSilent(awaited: Awaited, giveUp: () => void): Disposable {
     const { clock, timers } = this.#world;
     const look = (): void => {
@@ -98,7 +98,7 @@ export class StreamExchange {
   }
 }
 
-const why = 'its agent broke the stream off';
+const why = 'its agent closed the stream unexpectedly';
 
 function failureOf(bytes: Buffer): ReturnType<typeof statusError> {
   return (JSON.parse(bytes.toString()) as { readonly status?: string }).status === 'Success'

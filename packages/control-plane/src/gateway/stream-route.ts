@@ -11,7 +11,7 @@ export interface StreamRouteOptions {
   readonly exchange: Pick<StreamExchange, 'accept'>;
 }
 
-/** Where agents connect for a client that waits here: see `OpenTunnel.server_address` in agent.proto. */
+/** The route on which agents connect for a waiting client; see `OpenTunnel.server_address` in agent.proto. */
 export function streamRoute(app: FastifyInstance, { authenticate, exchange }: StreamRouteOptions): void {
   app.get<{ Params: { readonly id: string } }>('/berth/v1/streams/:id', async (request, reply) => {
     const socket = request.raw.socket as TLSSocket;

@@ -33,7 +33,7 @@ export class TunnelBroker {
     const onAbort = (): void => fail(signal.reason);
     const onEnded = (): void => fail(unreachable(session.nodeName, 'its agent lost the connection'));
     using _timeout = this.#world.timers.after(openTimeoutMs, () =>
-      fail(unreachable(session.nodeName, `its agent did not answer within ${openTimeoutMs / 1000} s`)),
+      fail(unreachable(session.nodeName, `its agent did not respond within ${openTimeoutMs / 1000} s`)),
     );
     this.#awaited.set(tunnelId, {
       nodeName: session.nodeName,
@@ -57,7 +57,7 @@ export class TunnelBroker {
     }
   }
 
-  /** The other end: an agent calls. Whoever knows the id of a tunnel must also be the node it was asked of. */
+  /** Handles the agent's call. The caller must be the node that the tunnel was requested from. */
   accept(call: TunnelCall): void {
     const caller = callerOf(call);
     call.on('error', () => undefined);
@@ -70,7 +70,7 @@ export class TunnelBroker {
       timeout[Symbol.dispose]();
       const awaited = this.#awaited.get(first.tunnelId);
       if (awaited === undefined || caller?.identity.kind !== 'node' || caller.identity.name !== awaited.nodeName) {
-        endWithStatus(call, status.NOT_FOUND, 'nobody waits for this tunnel (any more)');
+        endWithStatus(call, status.NOT_FOUND, 'no client is waiting for this tunnel');
         return;
       }
       this.#awaited.delete(first.tunnelId);
@@ -79,14 +79,14 @@ export class TunnelBroker {
   }
 }
 
-/** The bytes of a tunnel, read from the agent no faster than they are taken. Aborting ends it even if nobody has begun to read. */
+/** The bytes of a tunnel, with backpressure. Aborting closes it even if reading has not started. */
 function tunnelOutput(
   call: TunnelCall,
   first: agentV1.TunnelFrame,
   nodeName: string,
   signal: AbortSignal,
 ): AsyncIterable<Uint8Array> {
-  const stop = (): void => endWithStatus(call, status.CANCELLED, 'nobody wants the output any more');
+  const stop = (): void => endWithStatus(call, status.CANCELLED, 'the client has disconnected');
   signal.addEventListener('abort', stop, { once: true });
   call.once('close', () => signal.removeEventListener('abort', stop));
   if (signal.aborted) stop();
@@ -109,13 +109,13 @@ async function* readTunnel(
       if (failure !== undefined) throw failure;
       return;
     }
-    throw unreachable(nodeName, 'its agent broke the stream off');
+    throw unreachable(nodeName, 'its agent closed the stream unexpectedly');
   } catch (error) {
     signal.throwIfAborted();
     throw error instanceof ApiError ? error : unreachable(nodeName, 'its agent lost the connection', error);
   } finally {
     if (isComplete) call.end();
-    else endWithStatus(call, status.CANCELLED, 'nobody wants the output any more');
+    else endWithStatus(call, status.CANCELLED, 'the client has disconnected');
   }
 }
 
@@ -125,12 +125,12 @@ async function* framesOf(call: TunnelCall, first: agentV1.TunnelFrame): AsyncGen
   yield* call.iterator({ destroyOnReturn: false }) as AsyncIterable<agentV1.TunnelFrame>;
 }
 
-/** A `metav1.Status` as JSON becomes the error it tells of; no bytes mean success. */
+/** Converts a JSON `metav1.Status` to an error. Empty input means success. */
 export function statusError(bytes: Uint8Array): ApiError | undefined {
   if (bytes.length === 0) return undefined;
   const sent = JSON.parse(Buffer.from(bytes).toString()) as Status;
   const reason = (sent.reason ?? 'InternalError') as ApiError['reason'];
-  return new ApiError(reason, sent.message ?? 'the node refused without a reason', sent.details);
+  return new ApiError(reason, sent.message ?? 'the node rejected the request without a reason', sent.details);
 }
 
 export function unreachable(nodeName: string, why: string, cause?: unknown): ApiError {
@@ -148,7 +148,7 @@ export function openTunnelMessage(tunnelId: string, request: TunnelRequest): age
   };
 }
 
-/** The reverse, for a request that another server relays. Undefined for one of a kind that is unknown here. */
+/** The inverse of `openTunnelMessage`, for relayed requests. Undefined for an unknown kind of request. */
 export function tunnelRequestOf(message: agentV1.OpenTunnel): TunnelRequest | undefined {
   if (message.request?.$case !== 'logs') return undefined;
   const { podUid, container, follow, previous, timestamps, tailLines, sinceTime, limitBytes } = message.request.value;

@@ -18,22 +18,22 @@ export interface AdapterMetricsOptions {
   readonly extensions: Pick<ExtensionApis, 'all' | 'at' | 'ask'>;
   readonly kinds: Pick<KindDirectory, 'all'>;
   readonly world: World;
-  /** What is read where there is no adapter. */
+  /** The built-in metrics, used if no adapter is installed. */
   readonly own: MetricReadings;
 }
 
 const custom = 'custom.metrics.k8s.io';
 const external = 'external.metrics.k8s.io';
-/** Between the namespace and the name of the metric. */
+/** The path segment between the namespace and the metric name. */
 const places = { pods: '/pods/*', external: '' } as const;
 const askEveryMs = 10_000;
 const answerMs = 5_000;
-/** An answer says nothing about now after this, and a question that no autoscaler has is forgotten. */
+/** After this long, a response is stale and a query that no autoscaler reads is dropped. */
 const lifetimeMs = 60_000;
-/** Further ones get no answer. */
+/** Further queries get no result. */
 const questionsMax = 1_000;
 
-/** Adapters give their rights to the account of Kubernetes' autoscaler. */
+/** Adapters grant access to the service account of the Kubernetes autoscaler. */
 const requester: Requester = {
   user: 'system:serviceaccount:kube-system:horizontal-pod-autoscaler',
   groups: ['system:serviceaccounts', 'system:serviceaccounts:kube-system', 'system:authenticated'],
@@ -49,11 +49,14 @@ interface Question {
   readonly path: string;
   readMs: number;
   answer: { readonly items: readonly Item[]; readonly atMs: number } | undefined;
-  /** Of the last time it was asked. */
+  /** The error of the last request. */
   failure: string | undefined;
 }
 
-/** Metrics of the adapter that somebody has installed for an API, and else our own. What autoscalers follow is asked for again and again, so that they never wait. */
+/**
+ * Reads metrics from the adapter installed for an API, or else from the built-in source. The metrics that autoscalers
+ * use are polled in the background, so that reads never wait.
+ */
 export class AdapterMetrics implements MetricReadings, Disposable {
   readonly #options: AdapterMetricsOptions;
   readonly #questions = new Map<string, Question>();
@@ -67,7 +70,7 @@ export class AdapterMetrics implements MetricReadings, Disposable {
 
   [Symbol.dispose](): void {
     this.#asking[Symbol.dispose]();
-    this.#closing.abort(new Error('nobody scales here any more'));
+    this.#closing.abort(new Error('the autoscaler has stopped'));
   }
 
   ofPod(pod: Stored<Pod>, metric: MetricIdentifier, selector: LabelRequirements): number | undefined {
@@ -95,9 +98,9 @@ export class AdapterMetrics implements MetricReadings, Disposable {
     if (path === undefined) return 'the kind of the described object is not served';
     const question = this.#questions.get(path);
     if (question === undefined && this.#questions.size >= questionsMax)
-      return `adapters are asked for ${questionsMax} metrics already`;
+      return `the limit of ${questionsMax} adapter metrics has been reached`;
     if (question?.failure !== undefined) return `unable to fetch metrics from ${api.group}: ${question.failure}`;
-    if (question?.answer === undefined) return `the adapter of ${api.group} has not answered yet`;
+    if (question?.answer === undefined) return `the adapter of ${api.group} has not responded yet`;
     return `no metrics returned from ${api.group}`;
   }
 
@@ -107,7 +110,7 @@ export class AdapterMetrics implements MetricReadings, Disposable {
     return extensions.at(group, 'v1beta2') ?? extensions.at(group, 'v1beta1');
   }
 
-  /** Undefined for an object of a kind that nobody serves. */
+  /** Undefined for an object whose kind is not served. */
   #pathOf(
     api: ExtensionApi,
     namespace: string,
@@ -126,7 +129,7 @@ export class AdapterMetrics implements MetricReadings, Disposable {
     return `/apis/${api.group}/${api.version}/namespaces/${namespace}${place}/${encodeURIComponent(name)}${query}`;
   }
 
-  /** Whatever the version. A namespace is the autoscaler's own, whichever it names: it sees no other. */
+  /** Ignores the API version. A Namespace always means the autoscaler's own, because it may not read others. */
   #placeOf({ apiVersion = '', kind, name }: CrossVersionObjectReference): string | undefined {
     const { extensions, kinds } = this.#options;
     const group = apiVersion.slice(0, Math.max(0, apiVersion.indexOf('/')));
@@ -150,7 +153,7 @@ export class AdapterMetrics implements MetricReadings, Disposable {
     const known = this.#questions.get(path);
     if (known !== undefined) {
       known.readMs = nowMs;
-      // The APIService may name another service or authority by now.
+      // The APIService may now point to a different Service or CA.
       known.api = api;
       const { answer } = known;
       return answer !== undefined && nowMs - answer.atMs <= lifetimeMs ? answer.items : [];
@@ -169,11 +172,11 @@ export class AdapterMetrics implements MetricReadings, Disposable {
       else void this.#ask(question);
   }
 
-  /** What an adapter does not answer stays unknown, which the autoscaler tells. */
+  /** On failure, the metric stays unknown and the autoscaler reports the reason. */
   async #ask(question: Question): Promise<void> {
     const { extensions, world } = this.#options;
     const ending = new AbortController();
-    using _deadline = world.timers.after(answerMs, () => ending.abort(new Error('the adapter does not answer')));
+    using _deadline = world.timers.after(answerMs, () => ending.abort(new Error('the adapter did not respond in time')));
     try {
       const asked = { method: 'GET', path: question.path, headers: { accept: 'application/json' }, body: undefined };
       const signal = AbortSignal.any([ending.signal, this.#closing.signal]);
@@ -183,7 +186,7 @@ export class AdapterMetrics implements MetricReadings, Disposable {
       question.answer = { items: items ?? [], atMs: world.clock.monotonicMs() };
       question.failure = undefined;
     } catch (error) {
-      // The last answer holds until it is too old.
+      // The last response stays valid until it is stale.
       const cause: unknown = ending.signal.aborted ? ending.signal.reason : error;
       question.failure = messageOf(cause);
     }

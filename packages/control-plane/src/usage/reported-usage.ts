@@ -2,7 +2,7 @@ import { type Pod, resources, type Stored } from '@berth/api';
 import type { ObjectCache } from '@berth/registry';
 import type { agentV1 } from '@berth/wire';
 
-/** What an agent may tell of: its own node, and the containers of the pods that are bound to it. All else is left out. */
+/** Filters an agent's usage report to its own node and the containers of the pods bound to it. */
 export function reportedUsage(
   cache: Pick<ObjectCache, 'of'>,
   nodeName: string,
@@ -17,7 +17,7 @@ export function reportedUsage(
   const pods = usage.pods.flatMap(({ containers, uid }) => {
     const pod = own.get(uid);
     if (pod === undefined) return [];
-    // Whoever says it twice counts once.
+    // Ignore duplicate entries.
     own.delete(uid);
     const names = containerNames(pod);
     return [{ uid, containers: containers.filter(({ name }) => names.delete(name)) }];
@@ -25,7 +25,7 @@ export function reportedUsage(
   return { ...usage, pods, series: soundSeries(cache, nodeName, usage.series) };
 }
 
-/** What the agent keeps to as well. */
+/** The agent enforces the same limits. */
 const seriesPerPodMax = 200;
 const seriesPerNodeMax = 2_000;
 const seriesTextMax = 512;
@@ -44,7 +44,7 @@ function soundSeries(
   );
   let left = seriesPerNodeMax;
   return told.flatMap(({ series, uid }) => {
-    // Whoever says it twice counts once.
+    // Ignore duplicate entries.
     if (!waiting.delete(uid)) return [];
     const sound = series.slice(0, Math.min(left, seriesPerPodMax)).filter(isSound);
     left -= sound.length;

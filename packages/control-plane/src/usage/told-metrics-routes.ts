@@ -32,9 +32,9 @@ export interface ToldMetricsRoutesOptions {
 interface Place {
   readonly version: string;
   readonly namespace: string;
-  /** Plural, with the group behind it where there is one: `deployments.apps`. */
+  /** The plural, followed by the group if there is one: `deployments.apps`. */
   readonly resource: string;
-  /** `*` for all that the selector finds. */
+  /** `*` for all objects that match the selector. */
   readonly name: string;
   readonly metric: string;
 }
@@ -44,7 +44,8 @@ const customVersions = ['v1beta1', 'v1beta2'];
 const external = '/apis/external.metrics.k8s.io/v1beta1';
 
 /**
- * What pods tell of themselves, in the form that adapters give it to autoscalers: `custom.metrics.k8s.io` by object, `external.metrics.k8s.io` by series.
+ * Serves the metrics that pods expose through the adapter APIs: `custom.metrics.k8s.io` by object and
+ * `external.metrics.k8s.io` by series.
  */
 export function toldMetricsRoutes(app: FastifyInstance, options: ToldMetricsRoutesOptions): void {
   const { metrics } = options;
@@ -90,7 +91,10 @@ export function toldMetricsRoutes(app: FastifyInstance, options: ToldMetricsRout
   );
 }
 
-/** Everybody may read discovery documents, so they list only the metrics of namespaces in which the user may read metrics or pods. */
+/**
+ * Discovery documents are readable by all users, so they list only the metrics of namespaces in which the user may read
+ * metrics or pods.
+ */
 async function readableNames(
   { authorize, metrics }: ToldMetricsRoutesOptions,
   request: FastifyRequest,
@@ -122,7 +126,7 @@ function customValues(options: ToldMetricsRoutesOptions, place: Place, request: 
   if (found.length === 0 && name !== '*')
     throw new ApiError(
       'NotFound',
-      `the server could not find the metric ${metric} for ${place.resource} ${name}: nobody tells it`,
+      `the server could not find the metric ${metric} for ${place.resource} ${name}: no pod reports it`,
     );
   const items = found.map(({ name: object, told }) => ({
     describedObject: { kind: kind.kind, namespace, name: object, apiVersion: kind.apiVersion },

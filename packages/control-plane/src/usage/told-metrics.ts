@@ -14,13 +14,13 @@ import type { MetricReadings } from '@berth/controllers';
 import type { agentV1 } from '@berth/wire';
 import type { UsageDirectory } from './usage-directory.ts';
 
-/** Series of a name; with these labels. */
+/** Selects series by name and labels. */
 export interface SeriesQuery {
   readonly name: string;
   readonly labels: LabelRequirements;
 }
 
-/** Of a pod or another object, or a series by itself. */
+/** The value for a pod, another object or a single series. */
 export interface ToldValue {
   readonly value: number;
   readonly takenAtMs: number;
@@ -35,7 +35,7 @@ interface ObjectSource {
   };
 }
 
-/** What pods tell of themselves, as autoscalers and clients of the metrics APIs ask for it. */
+/** The metrics that pods expose, for autoscalers and clients of the metrics APIs. */
 export class ToldMetrics implements MetricReadings {
   readonly #cache: ObjectSource;
   readonly #directory: Pick<UsageDirectory, 'get'>;
@@ -57,14 +57,14 @@ export class ToldMetrics implements MetricReadings {
     return this.series(namespace, queryOf(metric)).map(({ value }) => value);
   }
 
-  /** All series of the pod with this name and these labels together. */
+  /** The sum of the pod's matching series. */
   podValue(pod: Stored<Pod>, query: SeriesQuery): ToldValue | undefined {
     return sum(this.#seriesOf(pod, query));
   }
 
   /**
-   * Series that carry the object's name under its kind, such as `ingress="web"`, whichever pod of the namespace tells them; where there are none, all that
-   * the pods behind a service tell.
+   * The sum of the series that are labelled with the object, such as `ingress="web"`, from any pod in the namespace.
+   * For a Service without such series, the sum over its pods.
    */
   objectValue(
     namespace: string,

@@ -1,15 +1,15 @@
 import type { agentV1 } from '@berth/wire';
 import type { World } from '@berth/world';
 
-/** What one node uses, as its agent told last. */
+/** The latest usage report of one node. */
 export interface KnownUsage {
   /** By the clock of the node. */
   readonly takenAtMs: number;
   /** The whole machine. */
   readonly node: agentV1.Usage | undefined;
-  /** By the uid of the pod; one that could not be measured is missing. */
+  /** By pod UID. Pods that could not be measured are missing. */
   readonly pods: ReadonlyMap<string, readonly agentV1.ContainerUsage[]>;
-  /** What pods tell of themselves, by their uid. */
+  /** The metrics that pods expose, by pod UID. */
   readonly series: ReadonlyMap<string, readonly agentV1.Series[]>;
 }
 
@@ -17,10 +17,10 @@ interface HeardUsage extends KnownUsage {
   readonly heardMs: number;
 }
 
-/** A node that has told nothing for so long: what it used then says nothing about now. */
+/** A node's report is stale after this long. */
 const usageLifetimeMs = 60_000;
 
-/** What every node of the cluster uses, in memory: each server hears of it from the agents or from the server that they talk to. */
+/** An in-memory store of all nodes' usage. Each server receives it from its own agents and from the other servers. */
 export class UsageDirectory implements Disposable {
   readonly #world: World;
   readonly #nodes = new Map<string, HeardUsage>();
@@ -37,13 +37,13 @@ export class UsageDirectory implements Disposable {
     this.#forgetting[Symbol.dispose]();
   }
 
-  /** Undefined: not heard of lately. */
+  /** Undefined if there is no recent report. */
   get(nodeName: string): KnownUsage | undefined {
     const usage = this.#nodes.get(nodeName);
     return usage !== undefined && this.#isRecent(usage) ? usage : undefined;
   }
 
-  /** Whether anything is known of any node. */
+  /** Whether no node has a recent report. */
   get isEmpty(): boolean {
     return !this.#nodes.values().some((usage) => this.#isRecent(usage));
   }

@@ -14,7 +14,7 @@ import type { UsageDirectory } from './usage-directory.ts';
 
 type Directory = Pick<UsageDirectory, 'get'>;
 
-/** Undefined while its node has told nothing of it. */
+/** Undefined until the pod's node has reported its usage. */
 export function usageOfPod({ metadata, spec }: Stored<Pod>, directory: Directory): PodUsage | undefined {
   const known = directory.get(spec.nodeName ?? '');
   const containers = known?.pods.get(metadata.uid) ?? [];

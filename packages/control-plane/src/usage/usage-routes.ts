@@ -48,7 +48,7 @@ interface Place {
 const base = `/apis/${podMetrics.apiVersion}`;
 const retryAfterSeconds = 5;
 
-/** What `kubectl top` asks for: `metrics.k8s.io`, answered by every server out of its memory. */
+/** Serves `metrics.k8s.io`, which `kubectl top` uses. Every server responds from memory. */
 export function usageRoutes(app: FastifyInstance, options: UsageRoutesOptions): void {
   const { cache, directory } = options;
   const pods = {
@@ -79,7 +79,7 @@ export function usageRoutes(app: FastifyInstance, options: UsageRoutesOptions): 
   app.get(`${base}/nodes/:name`, serve(nodes));
 }
 
-/** The objects that are asked about: selectors are those of pods and nodes themselves. */
+/** The pods or nodes that match the request's name and selectors. */
 function selected(cache: ObjectSource, kind: Kind, query: Query, { name, namespace }: Place): readonly object[] {
   const inNamespace = namespace === undefined ? {} : { namespace };
   const { selects } = selectionOf(kind, { ...parseListOptions(query), ...inNamespace });
@@ -90,16 +90,16 @@ function selected(cache: ObjectSource, kind: Kind, query: Query, { name, namespa
     .filter((object) => selects?.({ ...object }) ?? true);
 }
 
-/** An empty list is an answer, but not while nobody can know. */
+/** An empty list is a valid response, but not while no node has reported. */
 function refuseIfUnknown(directory: UsageDirectory, { group, plural }: Kind, name: string | undefined): void {
   if (directory.isEmpty)
     throw serviceUnavailable(
-      'no node has told what it uses yet: the first figures come within 10 seconds after its agent has connected',
+      'no node has reported its usage yet: the first metrics arrive within 10 seconds after an agent connects',
       retryAfterSeconds,
     );
   if (name === undefined) return;
   const { status } = notFound({ group, resource: plural }, name);
-  throw new ApiError('NotFound', `${status.message}: there is none, or it has not run for 5 seconds yet`, {
+  throw new ApiError('NotFound', `${status.message}: it does not exist or has been running for less than 5 seconds`, {
     ...status.details,
   });
 }

@@ -12,15 +12,15 @@ export interface UsageSharingOptions {
 
 const shareEveryMs = 1_000;
 const answerMs = 2_000;
-/** So that no message becomes too long, whatever runs on the nodes: what one node says is shorter by itself. */
+/** These limits bound the message size. A single node's report is always below them. */
 const nodesPerMessage = 32;
 const bytesPerMessage = 1024 * 1024;
 
-/** Passes on to all other servers what the agents of this one say they use. What does not arrive is made up for by the next report. */
+/** Forwards the usage reports of this server's agents to all other servers. The next report replaces a lost one. */
 export class UsageSharing implements Disposable {
   readonly #options: UsageSharingOptions;
   readonly #sharing: Disposable;
-  /** Of each node only the latest. */
+  /** The latest report of each node. */
   #waiting = new Map<string, agentV1.NodeUsage>();
 
   constructor(options: UsageSharingOptions) {

@@ -14,7 +14,7 @@ afterEach(async () => {
 });
 
 describe('changes', () => {
-  test('a new pod is sent, its status alone is not, a change of its metadata is', async () => {
+  test('a new pod and a metadata change are sent, but a status change is not', async () => {
     const agent = await bench.agent('n1');
     agent.hello();
     await agent.next('synced');
@@ -27,7 +27,7 @@ describe('changes', () => {
     expect(second.metadata.labels).toEqual({ a: 'b' });
   });
 
-  test('a pod is sent again when somebody opens or closes its readiness gate, but not for other conditions', async () => {
+  test('a pod is sent again when its readiness gate changes, but not for other conditions', async () => {
     const gate = 'example.com/registered';
     const agent = await bench.agent('n1');
     agent.hello();
@@ -48,7 +48,7 @@ describe('changes', () => {
     expect(objectOf<Pod>((await agent.next('pod')).pod).metadata.name).toBe('last');
   });
 
-  test('a deleted pod is gone, and with it what only it referred to', async () => {
+  test('a deleted pod is reported as gone, together with the objects that only it referred to', async () => {
     await putConfig(bench, 'secrets', 'password');
     await bench.registry.put(web, pod('n1', { imagePullSecrets: [{ name: 'password' }] }));
     await bench.cache.waitFor(bench.store.status().revision);
@@ -68,7 +68,7 @@ describe('changes', () => {
     expect(secrets).toHaveLength(1);
   });
 
-  test('a pod that was replaced under its name is gone before the new one is sent', async () => {
+  test('a pod that was replaced under the same name is reported as gone before the new one is sent', async () => {
     await bench.registry.put(web, pod('n1', {}, { uid: 'first' }));
     await bench.cache.waitFor(bench.store.status().revision);
     const agent = await bench.agent('n1');
@@ -97,7 +97,7 @@ describe('changes', () => {
     expect((await agent.next('config')).kind).toBe('ConfigMap');
   });
 
-  test('a deleted Node ends the session; the agent registers anew', async () => {
+  test('deleting the Node closes the session, and the agent registers again', async () => {
     const agent = await bench.agent('n1');
     agent.hello();
     await bench.settled<Node>('nodes', 'n1', ({ status }) => status?.conditions !== undefined);
@@ -110,7 +110,7 @@ describe('changes', () => {
 });
 
 describe('the status of pods', () => {
-  test('a pod that is marked as lost while its agent has a session is asked for again', async () => {
+  test('a pod that is marked as lost while its agent has a session is requested again', async () => {
     const { uid } = (await bench.registry.put(web, pod('n1'))).metadata;
     await bench.registry.put({ ...web, name: 'elsewhere' }, pod('n2'));
     const agent = await bench.agent('n1');
@@ -131,7 +131,7 @@ describe('the status of pods', () => {
     expect(agent.received.filter(({ $case }) => $case === 'reportPod')).toHaveLength(1);
   });
 
-  test('is written, keeps the conditions of others, and cannot concern pods of other nodes', async () => {
+  test("is written, keeps other writers' conditions, and cannot affect pods of other nodes", async () => {
     const scheduled = { type: 'PodScheduled', status: 'True' };
     const mine = await bench.registry.put(web, {
       ...pod('n1'),
@@ -154,7 +154,7 @@ describe('the status of pods', () => {
     expect(bench.cache.of('pods').get('default/other')).not.toHaveProperty('status');
   });
 
-  test('no longer tells of a resize once the agent does not', async () => {
+  test('drops the resize conditions once the agent stops reporting them', async () => {
     const conditions = ['PodResizePending', 'PodResizeInProgress'].map((type) => ({ type, status: 'True' }));
     const { uid } = (await bench.registry.put(web, { ...pod('n1'), status: { phase: 'Pending', conditions } }))
       .metadata;
@@ -167,7 +167,7 @@ describe('the status of pods', () => {
     expect(written.status?.conditions).toEqual([ready]);
   });
 
-  test('of a burst only the latest is written, and failed writes are tried again', async () => {
+  test('only the latest report of a burst is written, and failed writes are retried', async () => {
     const { uid } = (await bench.registry.put(web, pod('n1'))).metadata;
     const agent = await bench.agent('n1');
     agent.hello();
@@ -183,7 +183,7 @@ describe('the status of pods', () => {
     expect(bench.registry.writes.filter((entry) => entry === 'status pods/default/web')).toHaveLength(1);
   });
 
-  test('an end is final', async () => {
+  test('a terminal phase is final', async () => {
     const { uid } = (await bench.registry.put(web, { ...pod('n1'), status: { phase: 'Succeeded' } })).metadata;
     const agent = await bench.agent('n1');
     agent.hello();
@@ -193,7 +193,7 @@ describe('the status of pods', () => {
       if (resource === 'pods') seen.add((after as unknown as Pod | undefined)?.status?.phase);
     });
     agent.podStatus({ namespace: 'default', name: 'web', uid }, { phase: 'Running' });
-    // Taken up by a write of its own: only then can the next report not stand in for it.
+    // Wait for its own write, so that the next report cannot replace it.
     while (!bench.registry.writes.includes('status pods/default/web')) await agent.roundTrip();
     agent.podStatus({ namespace: 'default', name: 'web', uid }, { phase: 'Succeeded', message: 'done' });
     const written = await bench.settled<Pod>('pods', 'default/web', ({ status }) => status?.message === 'done');
@@ -201,7 +201,7 @@ describe('the status of pods', () => {
     expect([...seen]).toEqual(['Succeeded']);
   });
 
-  test('a pod that is being deleted goes when its agent says that nothing is left; others do not', async () => {
+  test('a terminating pod is deleted when its agent reports it gone; other pods are not', async () => {
     const { uid } = (await bench.registry.put(web, pod('n1'))).metadata;
     const agent = await bench.agent('n1');
     agent.hello();

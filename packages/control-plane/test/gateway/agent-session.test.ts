@@ -15,7 +15,7 @@ afterEach(async () => {
   await bench[Symbol.asyncDispose]();
 });
 
-describe('the beginning of a session', () => {
+describe('session start', () => {
   test('welcome, the node, its pods with what they refer to, the network, then synced', async () => {
     await putConfig(bench, 'configmaps', 'settings', { data: { a: '1' } });
     await putConfig(bench, 'secrets', 'password');
@@ -63,7 +63,7 @@ describe('the beginning of a session', () => {
     });
   });
 
-  test('all nodes hear of one that moves to another zone', async () => {
+  test('all nodes are notified when one moves to another zone', async () => {
     const agent = await bench.agent('n1');
     agent.keepAlive();
     agent.hello();
@@ -122,7 +122,7 @@ describe('the beginning of a session', () => {
     expect(bench.registry.writes.slice(written)).toEqual([]);
   });
 
-  test('Ready is written again when somebody else has taken it away', async () => {
+  test('Ready is written again after another client overwrites it', async () => {
     const agent = await bench.agent('n1');
     agent.hello();
     const isReady = ({ status }: Node): boolean => status?.conditions?.[0]?.status === 'True';
@@ -138,7 +138,7 @@ describe('the beginning of a session', () => {
 });
 
 describe('the servers of the cluster', () => {
-  test('a server that joins while a session runs is told to the agent', async () => {
+  test('a server that joins while a session runs is sent to the agent', async () => {
     const servers = [serverAddress('s1', '10.0.0.1')];
     await using growing = await openGatewayBench({ servers: () => servers });
     const agent = await growing.agent('n1');
@@ -165,25 +165,25 @@ describe('the servers of the cluster', () => {
   });
 });
 
-describe('who may open a session', () => {
+describe('session admission', () => {
   test.each([
     { what: 'a hello with another name', hello: { nodeName: 'n2' }, code: status.PERMISSION_DENIED },
     { what: 'another version of the protocol', hello: { protocolVersion: 9 }, code: status.FAILED_PRECONDITION },
     { what: 'a node that is no JSON', hello: { node: Buffer.from('{') }, code: status.INVALID_ARGUMENT },
-  ])('$what is refused', async ({ hello, code }) => {
+  ])('$what is rejected', async ({ hello, code }) => {
     const agent = await bench.agent('n1');
     agent.hello(hello);
     expect((await agent.end())?.code).toBe(code);
     expect(bench.gateway.sessions()).toEqual([]);
   });
 
-  test('a message before the hello is refused', async () => {
+  test('a message before the hello is rejected', async () => {
     const agent = await bench.agent('n1');
     agent.send({ $case: 'heartbeat', value: { sequence: 1 } });
     expect((await agent.end())?.code).toBe(status.INVALID_ARGUMENT);
   });
 
-  test('the key of another machine with the same name is refused', async () => {
+  test('the key of another machine with the same name is rejected', async () => {
     await bench.registrar.claim('node', 'n1', 'the hash of some other key', async () => false);
     const agent = await bench.agent('n1');
     agent.hello();
@@ -200,7 +200,7 @@ describe('who may open a session', () => {
     expect((await agent.end())?.code).toBe(status.UNAVAILABLE);
   });
 
-  test('the certificate of a server is not that of a node', async () => {
+  test('a server certificate is not accepted as a node certificate', async () => {
     const keys = await generateKeyPair();
     const certificate = await bench.authority.issue({ kind: 'server', name: 'n1' }, keys.publicKey);
     const caCertificate = bench.authority.certificate;
@@ -210,8 +210,8 @@ describe('who may open a session', () => {
   });
 });
 
-describe('the end of a session', () => {
-  test('a second session of the same node ends the first, and the node was never away', async () => {
+describe('session end', () => {
+  test('a second session of the same node replaces the first without a disconnect', async () => {
     const identity = await bench.identity('n1');
     const changes: boolean[] = [];
     bench.gateway.onSession(({ connected }) => void changes.push(connected));
@@ -226,7 +226,7 @@ describe('the end of a session', () => {
     expect(bench.gateway.sessions()).toEqual([{ nodeName: 'n1', processId: 'p2', connected: true }]);
   });
 
-  test('an agent that leaves is noticed at once', async () => {
+  test('a disconnecting agent is detected immediately', async () => {
     const agent = await bench.agent('n1');
     agent.hello();
     await agent.next('synced');
@@ -237,7 +237,7 @@ describe('the end of a session', () => {
     expect(bench.gateway.hasSession('n1')).toBe(false);
   });
 
-  test('at shutdown agents are sent away first', async () => {
+  test('at shutdown, agents are redirected first', async () => {
     const agent = await bench.agent('n1');
     agent.hello();
     await agent.next('synced');
@@ -248,7 +248,7 @@ describe('the end of a session', () => {
     expect(bench.gateway.sessions()).toEqual([]);
   });
 
-  test('a server that was removed from its cluster, but runs on, sends agents away and takes no others', async () => {
+  test('a removed server that keeps running redirects its agents and accepts no new ones', async () => {
     let removal: string | undefined;
     await using removed = await openGatewayBench({ removal: () => removal });
     const agent = await removed.agent('n1');
@@ -263,8 +263,8 @@ describe('the end of a session', () => {
   });
 });
 
-describe('silence', () => {
-  test('an agent that says nothing is cut off', async () => {
+describe('timeouts', () => {
+  test('an agent that sends no messages is disconnected', async () => {
     await using strict = await openGatewayBench({ limits: { silenceMs: 200 } });
     const agent = await strict.agent('n1');
     agent.hello();
@@ -274,7 +274,7 @@ describe('silence', () => {
   });
 });
 
-test('an agent that does not read what it is sent is cut off; it costs no more than its marks until then', async () => {
+test('an agent that does not read its messages is disconnected, and until then costs only its marks', async () => {
   await using strict = await openGatewayBench({ limits: { blockedMs: 400 } });
   const agent = await strict.agent('n1');
   agent.hello();
@@ -296,7 +296,7 @@ test('an agent that does not read what it is sent is cut off; it costs no more t
   expect((await agent.end())?.details).toBe('the agent does not read what it is sent');
 });
 
-test('without a quorum an agent gets what is known, and synced only when a quorum is back', async () => {
+test('without a quorum, an agent gets the known state, and synced only when the quorum returns', async () => {
   await bench.registry.put(web, pod('n1'));
   await bench.cache.waitFor(bench.store.status().revision);
   bench.store.elect({ leaderless: 'cut off' });

@@ -46,16 +46,16 @@ export interface GatewayBench extends AsyncDisposable {
 export interface GatewayBenchOptions {
   readonly name?: string;
   readonly limits?: Partial<GatewayLimits>;
-  /** To share with another bench: two servers of one cluster. */
+  /** Shared with another fixture to simulate two servers of one cluster. */
   readonly store?: MemoryStore;
   readonly authority?: CertificateAuthority;
   readonly tls?: TlsSource;
-  /** What the gateway writes through; default: a registry without rules. */
+  /** The registry that the gateway writes through; default: one without validation or admission. */
   readonly registryOver?: (store: MemoryStore) => Registry;
   readonly log?: Logger;
-  /** What the gateway is told of the servers of the cluster. */
+  /** The server list that the gateway is given. */
   readonly servers?: () => readonly agentV1.ServerAddress[];
-  /** Why this server belongs to no cluster any more. */
+  /** Why this server was removed from its cluster. */
   readonly removal?: () => string | undefined;
   /** Gateway addresses of the other servers. */
   readonly others?: () => readonly string[];
@@ -92,7 +92,7 @@ export async function openGatewayBench(options: GatewayBenchOptions = {}): Promi
     serverName: name,
     clusterDomain: 'cluster.local',
     servers: options.servers ?? (() => [serverAddress('s1', '10.0.0.1')]),
-    // Scripted agents send no heartbeats unless they are told to.
+    // Scripted agents send heartbeats only on request.
     limits: { silenceMs: 3_600_000, ...options.limits },
     otherServers: () =>
       (options.others?.() ?? []).map(

@@ -73,7 +73,7 @@ describe('services', () => {
     expect(services[0]?.ports[0]?.endpoints[0]).toMatchObject(wanted);
   });
 
-  test('a headless service has no address; without ports its endpoints stand under port 0', () => {
+  test('a headless service has no address; without ports its endpoints are listed under port 0', () => {
     const endpoints = [{ addresses: ['10.244.1.5'], hostname: 'db-0' }];
     const db = service('db', { clusterIP: 'None' });
     const [entry] = table({ services: [db], slices: [slice('db-1', 'db', { endpoints })] }).services;
@@ -105,7 +105,7 @@ describe('services', () => {
     expect(entry).toMatchObject({ externalName: 'a.example', clusterIp: '', ports: [] });
   });
 
-  test('a load balancer is told for each port where it answers; one of somebody else for none', () => {
+  test("Berth's load balancer addresses are listed for each port, and an external one's for none", () => {
     const ports = [
       { port: 80, protocol: 'TCP' },
       { port: 443, protocol: 'TCP', error: 'berth.dev/PortInUse' },
@@ -124,7 +124,7 @@ describe('services', () => {
     ]);
   });
 
-  test('affinity lasts three hours unless said otherwise', () => {
+  test('session affinity defaults to three hours', () => {
     const spec = { clusterIP: '10.96.0.10', sessionAffinity: 'ClientIP' };
     const services = [
       service('a', spec),
@@ -133,7 +133,7 @@ describe('services', () => {
     expect(table({ services }).services.map(({ affinitySeconds }) => affinitySeconds)).toEqual([10_800, 60]);
   });
 
-  test('an endpoint that stands in two slices during an update appears once; IPv6 slices are left out', () => {
+  test('an endpoint that is in two slices during an update appears once; IPv6 slices are left out', () => {
     const slices = [
       slice('web-1', 'web', { endpoints: [{ addresses: ['10.244.1.5'] }], ports: [{ port: 80 }] }),
       slice('web-2', 'web', { endpoints: [{ addresses: ['10.244.1.5'] }], ports: [{ port: 80 }] }),
@@ -177,7 +177,7 @@ describe('cluster DNS', () => {
   const metadata = { name: 'kube-dns', namespace: 'kube-system' };
   const spec = { clusterIP: '10.96.0.10', ports: [{ port: 53, protocol: 'UDP' }] };
 
-  test('kube-dns leads to the name server of the own node', () => {
+  test("kube-dns points to the name server of the client's own node", () => {
     const [entry] = table({ nodes, services: [{ ...service('', spec), metadata }] }).services;
     expect(entry?.internalTrafficPolicy).toBe('Local');
     expect(entry?.ports[0]?.endpoints).toMatchObject([

@@ -31,7 +31,7 @@ async function condition(type: string, value: string) {
 }
 
 test.each(['the same server', 'another server'])(
-  'a clone that asks %s is refused, and the node says so',
+  'a clone that connects to %s is rejected, and the node gets a condition',
   async (where) => {
     const original = await agentAt(first, 'original', 60);
     await original.next('synced');
@@ -55,12 +55,12 @@ test('a clone that got a session while the original was away loses it when the o
   await original.roundTrip();
 });
 
-test('a process that was refused as a duplicate does not take over when the original is away', async () => {
+test('a process that was rejected as a duplicate does not take over when the original is away', async () => {
   const clone = await agentAt(first, 'clone', 1, { isDuplicate: true });
   expect(await clone.end()).toMatchObject({ code: status.ALREADY_EXISTS });
 });
 
-test('a restarted agent is welcome although the session of its dead predecessor lingers on another server', async () => {
+test('a restarted agent is accepted although the session of its dead predecessor lingers on another server', async () => {
   const dead = await first.agent('n1');
   dead.hello({ processId: 'dead', processAgeMs: 3_600_000 });
   await dead.next('synced');
@@ -85,7 +85,7 @@ test('a node whose clock is off gets the condition ClockSkew until the clock is 
   await condition('ClockSkew', 'False');
 });
 
-test('delayed heartbeats are no skew, a drifting clock is not reported again, and a duplicate that is gone is cleared', () => {
+test('delayed heartbeats do not count as skew, a drifting clock is not reported again, and a duplicate that is gone is cleared', () => {
   let changes = 0;
   const conditions = new SessionConditions(() => changes++);
   const measure = (offsetMs: (nth: number) => number) => {

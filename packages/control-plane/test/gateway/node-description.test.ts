@@ -17,7 +17,7 @@ function merged(stored: NodeStatus, reported: NodeStatus): NodeStatus | undefine
 }
 
 test.each(['capacity', 'allocatable'] as const)(
-  'in %s the agent has the say, but devices that others wrote stay',
+  "the agent's values replace %s, but extended resources written by others are kept",
   (field) => {
     const stored = { cpu: '2', 'hugepages-2Mi': '2Mi', 'example.com/dongle': '4', 'example.com/gpu': '1' };
     const reported = { cpu: '8', 'example.com/gpu': '2' };
@@ -34,7 +34,7 @@ test.each([
   [{ message: 'other' }, now, earlier],
   [{ status: 'True' }, now, now],
 ])(
-  'a condition that changes by %j was heard at %s and has held since %s',
+  'a condition that changes by %j has the heartbeat time %s and the transition time %s',
   (change, lastHeartbeatTime, lastTransitionTime) => {
     const said = { type: 'DiskPressure', status: 'False', reason: 'Room', message: 'enough' };
     const ofOthers = { type: 'example.com/Fan', status: 'True' };

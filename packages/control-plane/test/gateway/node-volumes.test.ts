@@ -37,7 +37,7 @@ async function connected(nodeName: string): Promise<ScriptedAgent> {
   return agent;
 }
 
-test('before a pod its agent gets the volumes of its claims, and what mounting them needs', async () => {
+test("an agent receives the volumes of a pod's claims and their dependencies before the pod", async () => {
   const put = (resource: string, name: string, object: object, namespace?: string) =>
     bench.registry.put({ resource, name, ...(namespace === undefined ? {} : { namespace }) }, { ...object });
   await bench.registry.put(volumeRef, volume(disk));
@@ -56,7 +56,7 @@ test('before a pod its agent gets the volumes of its claims, and what mounting t
   expect(objectOf<PersistentVolume>(changed.object).spec?.csi?.fsType).toBe('ext4');
 });
 
-test('a folder that holds data is noted on its volume; its removal is ordered when nobody else holds it, and ends it', async () => {
+test('a created directory is recorded on its volume, and is deleted once no other finalizer remains', async () => {
   const finalizers = ['kubernetes.io/pv-protection', 'folder.berth.dev/data'];
   const { uid } = (await bench.registry.put(volumeRef, volume(folder, { finalizers }))).metadata;
   const [agent, other] = [await connected('n1'), await connected('n2')];
@@ -78,7 +78,7 @@ test('a folder that holds data is noted on its volume; its removal is ordered wh
   await bench.settled<PersistentVolume>('persistentvolumes', 'v', ({ metadata }) => metadata.finalizers === undefined);
 });
 
-test('the storage drivers of a node stand in its CSINode, and the places they reach in its labels', async () => {
+test("a node's CSI drivers are recorded in its CSINode, and their topology in its labels", async () => {
   const agent = await connected('n1');
   const topology = { 'topology.disk.example.com/rack': 'r1', 'node-restriction.kubernetes.io/team': 'a' };
   const driver = { name: 'disk.example.com', nodeId: 'i-7', volumesMax: 16, topology };
@@ -90,7 +90,7 @@ test('the storage drivers of a node stand in its CSINode, and the places they re
   expect(labels).not.toHaveProperty(['node-restriction.kubernetes.io/team']);
 });
 
-test('a claim says what came of its expansion on the node of its pod; other nodes, sizes and claims do not count', async () => {
+test("a claim records the expansion result from its pod's node; other nodes, sizes and claims are ignored", async () => {
   const resource = 'persistentvolumeclaims';
   const pending = { type: 'FileSystemResizePending', status: 'True' };
   const status = {
@@ -132,7 +132,7 @@ test('a claim says what came of its expansion on the node of its pod; other node
   expect(await statusAfter('NodeResizeInfeasible')).toEqual({ capacity: { storage: '3Gi' } });
 });
 
-test("a driver whose topology contradicts the node's zone is left out, and the node says so", async () => {
+test("a driver whose topology contradicts the node's zone is ignored, and the node gets a condition", async () => {
   const zone = 'topology.kubernetes.io/zone';
   const agent = await bench.agent('n1');
   agent.hello({}, { metadata: { labels: { [zone]: 'dc-1' } } });
@@ -153,7 +153,7 @@ test("a driver whose topology contradicts the node's zone is left out, and the n
   expect(refused(await report('dc-1', 2))).toBeUndefined();
 });
 
-test('an agent is told which volumes are directories of its node, and when that changes', async () => {
+test('an agent is sent the local volumes of its node, and again when they change', async () => {
   const { uid } = (await bench.registry.put(volumeRef, volume(folder))).metadata;
   const [agent, other] = [await connected('n1'), await connected('n2')];
   const lists = ({ received }: ScriptedAgent) =>

@@ -8,15 +8,17 @@ export interface PlainRegistry extends Registry {
   put(ref: ObjectRef, object: Readonly<Record<string, unknown>>): Promise<StoredObject>;
   /** Removes an object at once. */
   remove(ref: ObjectRef): Promise<void>;
-  /** Makes the next writes fail with this error; `undefined` ends it. */
+  /** Makes all later writes fail with this error, until it is called with `undefined`. */
   fail(error: ApiError | undefined): void;
   /** What was written through the registry, e.g. `status pods/default/web`. */
   readonly writes: readonly string[];
-  /** Objects that were read. */
+  /** The number of objects read. */
   readonly reads: number;
 }
 
-/** The registry without rules: objects go to the store as they are. What the gateway does can be tested without the engine. */
+/**
+ * A registry without validation or admission, which stores objects as they are, for testing the gateway in isolation.
+ */
 export function plainRegistry(store: Store): PlainRegistry {
   const writes: string[] = [];
   let failure: ApiError | undefined;
@@ -57,7 +59,7 @@ export function plainRegistry(store: Store): PlainRegistry {
   };
 
   const unused = (): never => {
-    throw new Error('the gateway has no use for this');
+    throw new Error('the gateway does not use this method');
   };
 
   return {

@@ -14,7 +14,7 @@ test.each<[string, string, object, boolean]>([
   ['192.0.2.1', 'its own, for another pod', {}, false],
   ['192.0.2.1', 'its own, for a pod of another node', { hostNetwork: true, nodeName: 'n2' }, false],
   ['192.0.2.2', 'that of another node', { hostNetwork: true }, false],
-])('a node may give a pod only an address that leads to it: %s, %s', (ip, _what, spec, isTaken) => {
+])('a node may report only a pod address that is routed to it: %s, %s', (ip, _what, spec, isTaken) => {
   const pod = { metadata: { uid: 'u' }, spec: { nodeName: 'n1', ...spec } };
   const events: unknown[] = [];
   const check = new ReportCheck({

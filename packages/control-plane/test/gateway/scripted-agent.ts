@@ -13,7 +13,7 @@ export interface AgentIdentity {
   readonly privateKey: string;
 }
 
-/** An agent that does what its test says, over real gRPC and mutual TLS. */
+/** An agent that is driven by its test, over real gRPC and mutual TLS. */
 export class ScriptedAgent implements Disposable {
   /** Everything received so far, in order. */
   readonly received: FromServer[] = [];
@@ -78,7 +78,7 @@ export class ScriptedAgent implements Disposable {
     this.send({ $case: 'podStatus', value: { ...pod, status: Buffer.from(JSON.stringify(status)), gone: false } });
   }
 
-  /** Resolves when the server has taken in everything that was sent before. */
+  /** Resolves when the server has processed all earlier messages. */
   async roundTrip(): Promise<void> {
     const sequence = ++this.#sequence;
     this.send({ $case: 'heartbeat', value: { sequence } });
@@ -113,7 +113,7 @@ export class ScriptedAgent implements Disposable {
     this.#session.resume();
   }
 
-  /** The next message of a kind that was not asked for before; others are skipped. */
+  /** The next unread message of a kind; other messages are skipped. */
   async next<Case extends FromServer['$case']>(
     kind: Case,
     matches: (value: Of<Case>) => boolean = () => true,

@@ -35,7 +35,7 @@ test('marks are sent in the order in which they were made', () => {
   expect(sent).toEqual(['a', 'b', 'c']);
 });
 
-test('what changes a thousand times while the agent does not read is sent once, in its latest state', () => {
+test('an object that changes a thousand times while the agent is blocked is sent once, in its latest state', () => {
   let version = 0;
   const { box, sent, state, drain } = outbox((mark) => gone(`${mark}-${version}`));
   state.accepts = 1;
@@ -56,7 +56,7 @@ test('a change never moves an object behind a mark that was made after it', () =
   expect(sent).toEqual(['first', 'pod', 'synced']);
 });
 
-test('urgent messages overtake marks; beyond the limit they are refused', () => {
+test('urgent messages overtake marks; beyond the limit they are rejected', () => {
   const { box, sent, state, drain } = outbox();
   state.accepts = 1;
   box.mark('first', 'second');

@@ -4,7 +4,7 @@ import { realWorld, type World } from '@berth/world';
 import { expect, test } from 'vitest';
 import { StreamExchange } from '../../src/gateway/stream-exchange.ts';
 
-/** A clock that the test turns; what is due runs in order. */
+/** A manually advanced clock that runs due timers in order. */
 class TurnedClock {
   #nowMs = 0;
   readonly #due = new Set<{ readonly atMs: number; readonly run: () => void }>();
@@ -34,7 +34,7 @@ class TurnedClock {
 const never = new AbortController().signal;
 const request = { kind: 'connect', podUid: 'u', port: 80 } as const;
 
-test('clients of an agent that is busy connecting for others are waited for; once it is silent they are refused', async () => {
+test('clients keep waiting while their agent connects for others, and time out once it stops', async () => {
   const clock = new TurnedClock();
   const exchange = new StreamExchange(clock.world);
   const asked: string[] = [];
@@ -60,7 +60,7 @@ test('clients of an agent that is busy connecting for others are waited for; onc
   expect(connect(asked[2])).toBe(false);
 });
 
-test('a program that takes its time to start is not taken for lost', async () => {
+test('a program that is slow to start does not time out', async () => {
   const exchange = new StreamExchange(realWorld);
   const opened = exchange.open('n1', request, never, async ({ tunnelId }) => {
     exchange.accept(tunnelId, 'n1', () => {

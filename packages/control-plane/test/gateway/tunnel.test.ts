@@ -29,7 +29,7 @@ afterEach(async () => {
   await near[Symbol.asyncDispose]();
 });
 
-/** As the HTTP edge of `server` would open it. */
+/** Opens tunnels as the HTTP layer of `server` does. */
 function router(server: GatewayBench): OpenTunnel {
   const otherGateways = (): readonly string[] =>
     [near, far].filter((bench) => bench !== server).map(({ address }) => address);
@@ -85,7 +85,7 @@ describe.each(['this server', 'another server'])('a tunnel to a node whose sessi
   const home = (): GatewayBench => (where === 'this server' ? near : far);
   const open = (signal = new AbortController().signal) => router(near)('n1', request, signal);
 
-  test('brings what the agent sends, to the end', async () => {
+  test('delivers everything that the agent sends', async () => {
     const agent = await connected(home());
     const opening = open();
     const tunnel = await answer(agent, data('one '));
@@ -95,14 +95,14 @@ describe.each(['this server', 'another server'])('a tunnel to a node whose sessi
     expect(await textOf(await opening)).toBe('one two');
   });
 
-  test('is refused with the words of the agent', async () => {
+  test("is rejected with the agent's message", async () => {
     const agent = await connected(home());
     const opening = open();
     await answer(agent, end({ reason: 'BadRequest', message: 'container c is waiting to start', code: 400 }));
     expect(await failure(opening)).toMatchObject({ reason: 'BadRequest', message: 'container c is waiting to start' });
   });
 
-  test('ends with an error when the agent breaks off', async () => {
+  test('fails when the agent closes the stream unexpectedly', async () => {
     const agent = await connected(home());
     const opening = open();
     const tunnel = await answer(agent, data('half'));
@@ -155,7 +155,7 @@ test('a node without a session anywhere cannot be reached, and the error says so
   });
 });
 
-test('an agent that loses its connection while it is asked', async () => {
+test('a request fails if the agent loses its connection before responding', async () => {
   const agent = await connected(near);
   const opening = router(near)('n1', request, new AbortController().signal);
   await agent.next('openTunnel');
@@ -163,7 +163,7 @@ test('an agent that loses its connection while it is asked', async () => {
   expect((await failure(opening)).message).toBe('node n1 cannot be reached: its agent lost the connection');
 });
 
-test('nobody but the node that was asked can open a tunnel', async () => {
+test('only the requested node can open a tunnel', async () => {
   const agent = await connected(near);
   const opening = router(near)('n1', request, new AbortController().signal);
   const { tunnelId } = await agent.next('openTunnel');

@@ -27,7 +27,7 @@ afterEach(() => bench[Symbol.asyncDispose]());
 
 const isReady = ({ status }: Node): boolean => status?.conditions?.some(({ type }) => type === 'Ready') === true;
 
-/** A node that says of itself what real ones say. */
+/** Joins a node with a realistic description. */
 async function join(
   name: string,
   address: string,
@@ -98,7 +98,7 @@ const podFields = [
   'x',
 ];
 
-test('a node that says a thousand wrong things harms nobody, and is named once', async () => {
+test('a node that reports a thousand invalid values affects no others, and is logged once', async () => {
   const seed = 20_260_502;
   const roll = dice(seed);
   const pick = <T>(from: readonly T[]): T => from[roll(from.length)] as T;
@@ -127,7 +127,7 @@ test('a node that says a thousand wrong things harms nobody, and is named once',
     if (said % 100 === 0) await liar.roundTrip();
   }
 
-  // What it says right still counts.
+  // Its valid values are still accepted.
   const liarIp = own.replace(/0\/24$/, '9');
   liar.podStatus(mine, ready(liarIp));
   liar.send({ $case: 'nodeStatus', value: { status: Buffer.from('{"capacity":{"cpu":"7"}}') } });
@@ -176,7 +176,7 @@ test('a node that says a thousand wrong things harms nobody, and is named once',
   expect(bench.events.filter(({ about }) => about.name === 'good')).toEqual([]);
 });
 
-test('a node gives itself no label that is for administrators, and leaves theirs alone', async () => {
+test('a node cannot set labels reserved for administrators, and does not change theirs', async () => {
   const labels = { 'node-role.kubernetes.io/control-plane': '', 'topology.kubernetes.io/zone': 'a', disk: 'ssd' };
   const { agent } = await join('n1', '10.1.0.1', { labels });
   const labelsNow = async (holds: (labels: Readonly<Record<string, string>>) => boolean) =>
@@ -198,12 +198,12 @@ test('a node gives itself no label that is for administrators, and leaves theirs
   );
   await labelsNow(({ disk }) => disk === 'slow');
   agent[Symbol.dispose]();
-  // Back with one label changed: that one is meant, the others are said as before.
+  // Reconnect with one label changed. Only that label is written, because the others are as reported before.
   await join('n1', '10.1.0.1', { labels: { ...labels, 'topology.kubernetes.io/zone': 'b' } });
   expect(await labelsNow((now) => now['topology.kubernetes.io/zone'] === 'b')).toMatchObject({ disk: 'slow' });
 });
 
-test('devices that somebody writes into the status of a node stay', async () => {
+test("extended resources that a client writes to a node's status are kept", async () => {
   const { agent } = await join('n1', '10.1.0.1');
   const stored = await bench.settled<Node>('nodes', 'n1', isReady);
   const devices = { 'example.com/gpu': '2' };

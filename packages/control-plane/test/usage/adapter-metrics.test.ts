@@ -39,7 +39,7 @@ function adapterFor(group: string, answers: Readonly<Record<string, object>>) {
   return { api, asked, askedApis, metrics, world };
 }
 
-test('an adapter that somebody has installed is asked instead of our own metrics, until it has said nothing for a minute', async () => {
+test('an installed adapter replaces the built-in metrics, and its values expire after a minute without a response', async () => {
   const path =
     '/apis/custom.metrics.k8s.io/v1beta1/namespaces/default/pods/*/requests?labelSelector=app%3Dweb&metricLabelSelector=path%3D%2F';
   const answers: Record<string, object> = {
@@ -60,7 +60,7 @@ test('an adapter that somebody has installed is asked instead of our own metrics
   expect(metrics.external('default', metric)).toEqual([1]);
 });
 
-test('series from outside are summed up by who asks, and a question that nobody has any more is forgotten', async () => {
+test('external series are returned for the caller to sum, and an unused query is dropped', async () => {
   const path = '/apis/external.metrics.k8s.io/v1beta1/namespaces/default/queue';
   const { asked, metrics, world } = adapterFor('external.metrics.k8s.io', {
     [path]: { items: [{ value: '3' }, { value: '1k' }] },
@@ -78,7 +78,7 @@ test.each([
   ['a namespace', { apiVersion: 'v1', kind: 'Namespace', name: 'default' }, 'metrics'],
   ['a kind in any version', { apiVersion: 'apps/v1beta2', kind: 'Deployment', name: 'a' }, 'deployments.apps/a'],
   ['a kind of another server', { apiVersion: 'example.com/v1', kind: 'Flunder', name: 'a' }, 'flunders.example.com/a'],
-])('a metric of %s is asked for where adapters serve it', async (_case, object, place) => {
+])('a metric of %s is requested at the path that adapters serve', async (_case, object, place) => {
   const path = `/apis/custom.metrics.k8s.io/v1beta1/namespaces/default/${place}/open%20orders`;
   const { metrics, world } = adapterFor('custom.metrics.k8s.io', { [path]: { items: [{ value: '7' }] } });
   using _closing = metrics;
@@ -87,7 +87,7 @@ test.each([
   expect(metrics.ofObject('default', object, { name: 'open orders' })).toBe(7);
 });
 
-test('why an adapter gives no figure is kept for the autoscaler to tell', async () => {
+test("an adapter's failure reason is kept for the autoscaler to report", async () => {
   const answers: Record<string, object> = {};
   const { metrics, world } = adapterFor('external.metrics.k8s.io', answers);
   using _closing = metrics;
@@ -102,7 +102,7 @@ test('why an adapter gives no figure is kept for the autoscaler to tell', async 
   expect(metrics.whyUntold('default', { kind: 'pods', selector }, metric)).toBeUndefined();
 });
 
-test('questions follow an APIService that is changed', async () => {
+test('queries follow a changed APIService', async () => {
   const { api, askedApis, metrics, world } = adapterFor('external.metrics.k8s.io', {});
   using _closing = metrics;
   metrics.external('default', metric);

@@ -15,7 +15,7 @@ const timestamp = '2026-05-02T09:59:50Z';
 
 let directory: UsageDirectory;
 let server: ServerFixture;
-/** Where the guest may read. */
+/** The namespace that the guest may read. */
 let guestNamespace = '';
 beforeEach(async () => {
   directory = new UsageDirectory(realWorld);
@@ -51,7 +51,7 @@ afterEach(async () => {
 
 type Told = readonly (readonly [name: string, labels: Readonly<Record<string, string>>, value: number])[];
 
-/** Pods of the service, on the node `n1`, which tells what they say. */
+/** Creates pods of the Service on node `n1` and reports their metrics. */
 async function tell(pods: Readonly<Record<string, Told>>): Promise<void> {
   const series = [];
   for (const [name, told] of Object.entries(pods)) {
@@ -65,7 +65,7 @@ async function tell(pods: Readonly<Record<string, Told>>): Promise<void> {
   directory.put('n1', reportedUsage(server.cache, 'n1', { takenAtMs, node: undefined, pods: [], series }));
 }
 
-test('a metric of pods is answered as adapters do, in both versions', async () => {
+test('a pod metric is served in the adapter format, in both versions', async () => {
   const { json } = await server.call('GET', `${custom}/namespaces/default/pods/*/requests?labelSelector=app%3Dshop`);
   const described = (name: string) => ({ kind: 'Pod', namespace: 'default', name, apiVersion: 'v1' });
   expect(json).toEqual({
@@ -84,7 +84,7 @@ test('a metric of pods is answered as adapters do, in both versions', async () =
   expect(newer.json.items[0].metric).toEqual({ name: 'requests', selector: null });
 });
 
-test('of a service it is the sum of its pods, of other objects what names them', async () => {
+test('a Service metric is the sum over its pods, and other objects use the series labelled with them', async () => {
   const amountOf = async (path: string) =>
     (await server.call('GET', `${custom}/namespaces/default/${path}`)).json.items?.[0]?.value;
   expect(await amountOf('services/shop/requests')).toBe('3500m');
@@ -122,7 +122,7 @@ test.each([custom, external])('%s lists only the metrics of namespaces that the 
   expect(await listed()).toMatchObject([{ name: expect.stringMatching(/requests$/) }]);
 });
 
-test('what nobody tells is not found, and a selector that is none is refused', async () => {
+test('an unreported metric is not found, and an invalid selector is rejected', async () => {
   const missing = await server.call('GET', `${custom}/namespaces/default/pods/shop-1/unheard`);
   expect([missing.code, missing.json.message]).toEqual([404, expect.stringContaining('nobody tells it')]);
   expect((await server.call('GET', `${custom}/namespaces/default/pods/*/requests?labelSelector=a%3D%3D%3D`)).code).toBe(
@@ -130,7 +130,7 @@ test('what nobody tells is not found, and a selector that is none is refused', a
   );
 });
 
-test('a node can tell of its own pods only, and no more than makes sense', () => {
+test('a node can report only on its own pods, and only valid series within the limits', () => {
   const { uid } = server.cache.of(resources.pods).get('default/shop-1')?.metadata ?? { uid: '' };
   const good = { name: 'fine', labels: {}, value: 1 };
   const long = { name: 'long', labels: { text: 'x'.repeat(600) }, value: 1 };

@@ -46,7 +46,7 @@ function usage(cpuNanocores: number, memoryMiB: number): agentV1.Usage {
   return { cpuNanocores, memoryBytes: memoryMiB * 2 ** 20, windowMs: 10_020 };
 }
 
-/** Node `n1` tells what it and these pods use. */
+/** Reports the usage of node `n1` and these pods. */
 async function tell(...names: readonly string[]): Promise<void> {
   const pods = await Promise.all(
     names.map(async (name) => {
@@ -59,7 +59,7 @@ async function tell(...names: readonly string[]): Promise<void> {
   directory.put('n1', reportedUsage(server.cache, 'n1', told));
 }
 
-test('a node and its pods are shown with what their agent has told', async () => {
+test('a node and its pods are served with the usage that their agent reported', async () => {
   await tell('web', 'db');
   const { json: node } = await server.call('GET', `${base}/nodes/n1`);
   expect(node).toMatchObject({
@@ -81,7 +81,7 @@ test('a node and its pods are shown with what their agent has told', async () =>
   });
 });
 
-test('before any node has told something the answer is 503 with the reason, and for one pod without figures 404', async () => {
+test('the response is 503 before any node has reported, and 404 for a pod without metrics', async () => {
   expect((await server.call('GET', `${base}/pods`)).json).toMatchObject({
     code: 503,
     message: expect.stringContaining('no node has told what it uses yet'),
@@ -94,13 +94,13 @@ test('before any node has told something the answer is 503 with the reason, and 
   expect((await server.call('GET', `${base}/namespaces/other/pods`)).json.items).toEqual([]);
 });
 
-test('figures of a node that has fallen silent are not shown as if they were of now', async () => {
+test('stale metrics of a node that stopped reporting are not served', async () => {
   await tell('web');
   nowMs = 61_000;
   expect((await server.call('GET', `${base}/nodes`)).code).toBe(503);
 });
 
-test('a node can tell of its own pods and their containers only', async () => {
+test('a node can report on its own pods and their containers only', async () => {
   const own = (await server.call('GET', '/api/v1/namespaces/default/pods/web')).json.metadata.uid as string;
   const pods = [
     { uid: 'of-another-node', containers: [{ name: 'main', usage: usage(1, 1) }] },
@@ -111,7 +111,7 @@ test('a node can tell of its own pods and their containers only', async () => {
   ]);
 });
 
-test('it is read only, and says so', async () => {
+test('the API is read-only and rejects writes', async () => {
   await tell('web');
   expect((await server.call('GET', `${base}/pods?watch=true`)).code).toBe(405);
   expect((await server.call('DELETE', `${base}/namespaces/default/pods/web`)).code).toBe(405);

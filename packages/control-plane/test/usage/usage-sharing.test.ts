@@ -26,7 +26,7 @@ function sharingWith(others: readonly string[]) {
   return { sent, world, sharing: new UsageSharing({ clients, world, otherGateways: () => others }) };
 }
 
-test('every other server hears the latest of each node, once, within a second', async () => {
+test('every other server receives the latest report of each node, once, within a second', async () => {
   const { sent, sharing, world } = sharingWith(['b', 'c']);
   sharing.offer('n1', usage(1));
   sharing.offer('n2', usage(2));
@@ -43,7 +43,7 @@ test('every other server hears the latest of each node, once, within a second', 
 test.each([
   { nodes: 65, bytes: 1, messages: [32, 32, 1] },
   { nodes: 5, bytes: 400_000, messages: [2, 2, 1] },
-  // With its frame a report is half a mebibyte to the byte.
+  // With its framing, a report is exactly half a mebibyte.
   { nodes: 3, bytes: 512 * 1024 - 10, messages: [2, 1] },
   { nodes: 2, bytes: 1_100_000, messages: [1, 1] },
 ])('$nodes reports of $bytes bytes go in messages of $messages', async ({ bytes, messages, nodes }) => {
@@ -54,7 +54,7 @@ test.each([
   expect(sent.map((message) => message.nodes.length)).toEqual(messages);
 });
 
-test('a server that joins is not told what was reported before', async () => {
+test('a server that joins does not receive earlier reports', async () => {
   const others: string[] = [];
   const { sent, sharing, world } = sharingWith(others);
   using _sharing = sharing;

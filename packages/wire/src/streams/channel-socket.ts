@@ -1,35 +1,44 @@
 import type { Duplex } from 'node:stream';
 
-/** Channels of a stream between a client and a container, as Kubernetes numbers them; `OpenTunnel` in agent.proto tells what goes over each. */
+/**
+ * The Kubernetes channel numbers of a stream between a client and a container. `OpenTunnel` in agent.proto describes
+ * each.
+ */
 export const channel = { input: 0, output: 1, errorOutput: 2, status: 3, size: 4, closed: 255 } as const;
 
 export interface ChannelMessage {
   readonly channel: number;
   readonly bytes: Buffer;
-  /** The same with the channel as its first byte: what other connections are sent without a copy. Absent where it did not come like that. */
+  /**
+   * The bytes including the leading channel byte, for forwarding without a copy. Absent if the message did not arrive
+   * in that form.
+   */
   readonly whole?: Buffer;
 }
 
-/** A connection that carries several streams of bytes. Nobody reads ahead: whoever does not take messages holds the sender back. */
+/**
+ * A connection that multiplexes several byte streams. It does not read ahead, so a slow reader applies backpressure to
+ * the sender.
+ */
 export interface ChannelEnd {
-  /** To be read once. Ends when the other side has ended, throws when the connection was lost. */
+  /** Can be iterated once. Finishes when the peer closes, and throws if the connection is lost. */
   readonly messages: AsyncIterable<ChannelMessage>;
-  /** Undefined when more may follow at once; otherwise a promise of when. Sent to nobody when the connection is over. */
+  /** Returns a promise to wait for if there is backpressure. Bytes sent after the connection has closed are dropped. */
   send(channel: number, bytes: Uint8Array): Promise<void> | undefined;
-  /** After what was sent. */
+  /** Closes the connection after flushing. */
   end(): void;
-  /** At once, whatever waits. */
+  /** Closes the connection immediately, discarding queued bytes. */
   destroy(): void;
 }
 
-/** Larger messages are refused: whoever sends them does not speak this protocol. */
+/** A larger message is a protocol error. */
 const messageBytesMax = 4 * 2 ** 20;
 const lengthBytes = 4;
 
-/** Messages over a connection between a server and an agent, framed as agent.proto says. */
+/** Messages over a connection between a server and an agent, framed as specified in agent.proto. */
 export class ChannelSocket implements ChannelEnd {
   readonly messages: AsyncGenerator<ChannelMessage, void>;
-  /** Resolves when the connection is over, which whoever waits for something else than messages would not see. */
+  /** Resolves when the connection closes, for callers that are not reading messages. */
   readonly closed: Promise<void>;
   readonly #socket: Duplex;
 
@@ -37,7 +46,7 @@ export class ChannelSocket implements ChannelEnd {
     this.#socket = socket;
     this.messages = messagesOf(socket);
     this.closed = new Promise((resolve) => socket.once('close', resolve));
-    // Whoever reads is told.
+    // Errors reach the reader through `messages`.
     socket.on('error', () => undefined);
   }
 
@@ -87,7 +96,7 @@ async function* messagesOf(socket: Duplex): AsyncGenerator<ChannelMessage, void>
   }
 }
 
-/** Resolves when a stream takes more, or never will. */
+/** Resolves when a stream drains or closes. */
 export function drained(stream: Duplex): Promise<void> {
   return new Promise((resolve) => {
     const done = (): void => {
@@ -104,5 +113,5 @@ export function drained(stream: Duplex): Promise<void> {
 function lengthAt(bytes: Buffer, at: number): number {
   const length = bytes.readUInt32BE(at);
   if (length >= 1 && length <= messageBytesMax) return length;
-  throw new Error(`a message of ${length} bytes: from 1 to ${messageBytesMax} are possible`);
+  throw new Error(`invalid message length ${length}: expected 1 to ${messageBytesMax} bytes`);
 }

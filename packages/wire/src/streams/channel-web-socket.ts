@@ -2,7 +2,7 @@ import type { Duplex } from 'node:stream';
 import { createWebSocketStream, type WebSocket } from 'ws';
 import type { ChannelEnd, ChannelMessage } from './channel-socket.ts';
 
-/** Waiting to be sent to one client, before whoever speaks to it is held back. */
+/** The number of bytes buffered for one client before backpressure applies. */
 const waitingBytesMax = 512 * 1024;
 
 /** The close code of a connection that ended without a close frame (RFC 6455, 7.4.1). */
@@ -16,16 +16,16 @@ export class ChannelWebSocket implements ChannelEnd {
   readonly #socket: WebSocket;
   readonly #isText: boolean;
 
-  /** `protocol`: the sub-protocol; those with `base64` in their name speak in text. */
+  /** `protocol` is the subprotocol. Those with `base64` in their name use text messages. */
   constructor(socket: WebSocket, protocol: string) {
     this.#socket = socket;
     this.#isText = protocol.includes('base64');
     this.closed = new Promise((resolve) =>
       socket.once('close', (code) => resolve(code === abnormalClosure ? 'lost' : 'orderly')),
     );
-    // Listens from now on, not only when somebody begins to read.
+    // Start listening now, so that no message is lost before the first read.
     const stream = createWebSocketStream(socket, { readableObjectMode: true });
-    // Whoever reads is told.
+    // Errors reach the reader through `messages`.
     stream.on('error', () => undefined);
     this.messages = readMessages(stream, this.#isText);
   }
@@ -34,7 +34,7 @@ export class ChannelWebSocket implements ChannelEnd {
     return this.#send(this.#isText ? `${channel}${Buffer.from(bytes).toString('base64')}` : prefixed(channel, bytes));
   }
 
-  /** The same for what came over another connection. */
+  /** Forwards a message from another connection, without a copy if possible. */
   pass({ bytes, channel, whole }: ChannelMessage): Promise<void> | undefined {
     return whole === undefined || this.#isText ? this.send(channel, bytes) : this.#send(whole);
   }

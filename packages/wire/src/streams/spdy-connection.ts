@@ -7,14 +7,20 @@ const frame = { open: 1, reply: 2, reset: 3, ping: 6, goAway: 7 } as const;
 const headBytes = 8;
 const lastFlag = 1;
 const cancelled = 5;
-/** Of one frame; clients send pieces of 32 KiB. */
+/** The maximum frame size. Clients send chunks of 32 KiB. */
 const frameBytesMax = 4 * 2 ** 20;
-/** Read from a connection and not taken by whom it is for. Then nothing more is read: the protocol cannot hold back one stream alone. */
+/**
+ * The limit for unread bytes across all streams. Above it the whole connection pauses, because there is no per-stream
+ * flow control.
+ */
 const unreadBytesMax = 32 * 2 ** 20;
 
-/** SPDY/3.1 as Kubernetes speaks it: streams with headers, without priorities, pushes or windows. Either side may open streams. */
+/**
+ * SPDY/3.1 as Kubernetes uses it: streams with headers, without priorities, server push or flow control. Either side
+ * may open streams.
+ */
 export class SpdyConnection {
-  /** Resolves when the connection is over, for whatever reason. */
+  /** Resolves when the connection closes for any reason. */
   readonly ended: Promise<void>;
   readonly #socket: Duplex;
   readonly #onStream: (stream: SpdyStream) => void;
@@ -42,7 +48,7 @@ export class SpdyConnection {
     return this.#add(id, headers);
   }
 
-  /** After what was sent. */
+  /** Closes the connection after flushing. */
   end(): void {
     this.#control(frame.goAway, Buffer.alloc(8));
     this.#socket.end();
@@ -61,7 +67,7 @@ export class SpdyConnection {
       let at = 0;
       while (pending.length - at >= headBytes) {
         const length = pending.readUIntBE(at + 5, 3);
-        if (length > frameBytesMax) throw new Error(`a frame of ${length} bytes`);
+        if (length > frameBytesMax) throw new Error(`a frame of ${length} bytes is too large`);
         if (pending.length - at - headBytes < length) break;
         const body = pending.subarray(at + headBytes, at + headBytes + length);
         await this.#take(pending.readUInt32BE(at), pending[at + 4] as number, body, headers);
@@ -144,7 +150,9 @@ export class SpdyConnection {
     this.#write(head, body);
   }
 
-  /** In one piece: inside of a WebSocket each write is a message, and TLS would copy both together itself. */
+  /**
+   * Writes one buffer, because each write inside a WebSocket is a message, and TLS would concatenate the parts anyway.
+   */
   #write(head: Buffer, body: Buffer): boolean {
     return !this.#socket.writable || this.#socket.write(Buffer.concat([head, body]));
   }

@@ -1,16 +1,16 @@
 import { Duplex } from 'node:stream';
 import type { SpdyHeaders } from './header-block.ts';
 
-/** What a stream asks of its connection. */
+/** The connection operations that a stream needs. */
 export interface SpdyStreamPort {
-  /** Undefined when more may follow at once; otherwise a promise of when. */
+  /** Returns a promise to wait for if there is backpressure. */
   send(bytes: Buffer, isLast: boolean): Promise<void> | undefined;
-  /** Somebody has read. */
+  /** Called when the reader has consumed data. */
   taken(): void;
   reset(): void;
 }
 
-/** One stream of a SPDY connection; each direction ends by itself. */
+/** One stream of a SPDY connection. Each direction closes independently. */
 export class SpdyStream extends Duplex {
   readonly headers: SpdyHeaders;
   readonly #port: SpdyStreamPort;
@@ -19,7 +19,7 @@ export class SpdyStream extends Duplex {
     super({ allowHalfOpen: true });
     this.headers = headers;
     this.#port = port;
-    // Whoever reads or writes is told.
+    // Readers and writers receive errors themselves.
     this.on('error', () => undefined);
   }
 

@@ -4,15 +4,15 @@ import { hostEngineSocket } from '../host-engine.ts';
 import { run } from '../machine-command.ts';
 import { machinePid } from './own-container.ts';
 
-/** What agents call and images often lack. */
+/** Programs that agents need and that images often lack. */
 const programs = ['nft', 'ip', 'conntrack', 'iptables', 'flock', 'mount', 'umount'];
-/** Of the container, in whose life it stays: agents go on calling what is in there. */
+/** Inside the container. It is never removed, because agents keep calling the wrappers in it. */
 const folder = '/run/berth-machine-tools';
 const machinePath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/run/current-system/sw/bin';
 
 /**
- * Puts programs of the machine on the path of this process and its children, for those that the image of its container lacks. They see the
- * machine's files, and the network of whoever calls them. Nothing to do outside of a container.
+ * Adds wrappers to PATH for the host programs that this container's image lacks. The programs run in the host's mount
+ * namespace and the caller's network namespace. Does nothing outside a container.
  */
 export async function borrowTools(): Promise<void> {
   const pid = await machinePid(hostEngineSocket());
@@ -20,7 +20,7 @@ export async function borrowTools(): Promise<void> {
   const missing = programs.filter((program) => !hasOwn(program));
   if (missing.length === 0) return;
   const search = `PATH=${machinePath}; for name do command -v "$name"; done; :`;
-  // By its full path: BusyBox would run its own, which finds BusyBox alone.
+  // Use the full path, or BusyBox would run its built-in shell, which finds only BusyBox applets.
   const shell = ['/bin/sh', '-c', search, 'sh'];
   const found = await run('nsenter', '--target', String(pid), '--mount', '--', ...shell, ...missing);
   mkdirSync(folder, { recursive: true });
@@ -34,7 +34,7 @@ export async function borrowTools(): Promise<void> {
   process.env['PATH'] = [folder, process.env['PATH'] ?? ''].join(delimiter);
 }
 
-/** BusyBox has an `ip` that knows no batches, and other small ones. */
+/** The `ip` of BusyBox does not count, because it has no batch mode. */
 function hasOwn(program: string): boolean {
   return (process.env['PATH'] ?? '').split(delimiter).some((place) => {
     try {

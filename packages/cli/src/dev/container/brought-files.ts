@@ -6,10 +6,10 @@ import type { ClusterState, DevFolder } from '../cluster-state.ts';
 import { removeEmptyFolder } from '../empty-folder.ts';
 import type { ClusterContainer } from './cluster-container.ts';
 
-/** What the cluster's container is needed for: nothing is there any more, data for the next `up`, or processes. */
+/** What remains in the cluster's container: nothing, data for the next `up`, or running processes. */
 export type ClusterPresence = 'gone' | 'kept' | 'runs';
 
-/** Copies what the user reads, kubeconfig and on demand logs, from the cluster's folder to his own. */
+/** Copies the kubeconfig, and optionally the logs, from the cluster's directory to the user's. */
 export async function bringFiles(
   cluster: ClusterContainer,
   folder: DevFolder,
@@ -35,7 +35,7 @@ export function forgetFiles(folder: DevFolder): void {
   if (basename(dirname(folder.path)) === '.berth') removeEmptyFolder(dirname(folder.path));
 }
 
-/** A file of the cluster's folder, or those below a folder in it, by their paths in there; none when there is no such thing. */
+/** Reads a file or subdirectory of the cluster's directory, keyed by relative path. Empty if it does not exist. */
 async function filesAt({ container, folder }: ClusterContainer, name: string): Promise<ReadonlyMap<string, Buffer>> {
   const files = new Map<string, Buffer>();
   let archive: NodeJS.ReadableStream;

@@ -7,32 +7,38 @@ import { installationFolder, usualDevFolder } from '../../installation.ts';
 import { boundingSet } from '../elevation/capabilities.ts';
 import { hostEngineSocket } from '../host-engine.ts';
 
-/** Of the container and the volume of a local cluster; the value is their name. */
+/** The label on the container and the volume of a local cluster. Its value is their name. */
 const label = 'berth.dev/local-cluster';
 const usualName = 'berth-dev';
-/** Where the engine's socket is in the container. */
+/** The path of the engine socket in the container. */
 const socketInside = '/var/run/docker.sock';
-/** Of the volume in it. Agents make the folders of their pods at the same path among the machine's files; `berth dev down` removes both. */
+/**
+ * The mount point of the volume. Agents create pod directories at the same path on the host; `berth dev down` removes
+ * both.
+ */
 const dataFolder = '/var/lib/.berth';
-/** Names the `berth` command in it. */
+/** The environment variable with the path of `berth` in the container. */
 export const programVariable = 'BERTH_PROGRAM';
-/** Nothing ends it but the engine; what runs the cluster is started in it. Every image with a shell has `sleep`. */
+/**
+ * Keeps the container running until the engine stops it; the cluster is started with exec. Every image with a shell has
+ * `sleep`.
+ */
 const idle = ['/bin/sh', '-c', 'while sleep 86400; do :; done'];
 
-/** One cluster for all containers that were given the same engine; each `BERTH_DEV_DIR` is another one. */
+/** All containers that use the same engine share one cluster for each `BERTH_DEV_DIR`. */
 export function nameOf(devFolder: string): string {
   if (devFolder === usualDevFolder) return usualName;
   return `${usualName}-${createHash('sha256').update(devFolder).digest('hex').slice(0, 8)}`;
 }
 
-/** A container beside the user's own which has what a local cluster needs of the machine, and the volume with the cluster's data. */
+/** A sibling container with the host privileges that a local cluster needs, and a volume with the cluster's data. */
 export interface ClusterContainer {
   readonly container: Docker.Container;
-  /** Of the cluster in it. */
+  /** The cluster's directory inside the container. */
   readonly folder: string;
 }
 
-/** Finds the container of a cluster, running; makes it anew where only the volume is left. Undefined when there is neither. */
+/** Finds and starts a cluster's container, recreating it if only the volume remains. Undefined if neither exists. */
 export async function findClusterContainer(
   engine: Docker,
   own: Docker.ContainerInspectInfo,
@@ -42,7 +48,7 @@ export async function findClusterContainer(
   return volume === undefined ? undefined : makeClusterContainer(engine, own, name);
 }
 
-/** The container of a cluster, running, made of the image and the installed package of the one that this process runs in. */
+/** Creates and starts a cluster's container from the image and the installed package of the current container. */
 export async function makeClusterContainer(
   engine: Docker,
   own: Docker.ContainerInspectInfo,
@@ -66,24 +72,24 @@ export async function makeClusterContainer(
       },
     });
     await copyPackage(engine.getContainer(own.Id), made);
-    // Whoever comes second finds it whole, or makes one in vain.
+    // Rename only when complete. A concurrent command then finds a complete container or discards its own.
     await made.rename({ name }).catch(async (error: unknown) => {
       await made.remove({ force: true, v: true });
       if ((error as { readonly statusCode?: number }).statusCode !== 409) throw error;
     });
   }
   const cluster = clusterContainer(engine, name);
-  // 304: it runs.
+  // 304 means that it is already running.
   await cluster.container.start().catch(unlessStatus(304));
   return cluster;
 }
 
-/** As it is when there is one. */
+/** A handle to the container, without checking that it exists. */
 export function clusterContainer(engine: Docker, name: string): ClusterContainer {
   return { container: engine.getContainer(name), folder: join(dataFolder, name) };
 }
 
-/** Takes the container away, and with `volume` the data of the cluster too. */
+/** Removes the container and, with `volume`, the cluster's data. */
 export async function removeClusterContainer(
   engine: Docker,
   name: string,
@@ -93,7 +99,10 @@ export async function removeClusterContainer(
   if (options.volume) await engine.getVolume(name).remove().catch(unlessStatus(404));
 }
 
-/** What `docker run --privileged` and the machine's namespaces stand for, as far as its root has it himself: an engine refuses to give more. */
+/**
+ * The equivalent of `--privileged` with host namespaces, limited to the capabilities of the host's root, because the
+ * engine cannot grant more.
+ */
 async function machineRights(engine: Docker, image: string): Promise<Docker.HostConfig> {
   const said: Buffer[] = [];
   const output = new Writable({ write: (chunk: Buffer, _, done) => done(void said.push(chunk)) });
@@ -120,14 +129,14 @@ async function machineRights(engine: Docker, image: string): Promise<Docker.Host
   return rights;
 }
 
-/** Among the machine's files: the socket that the user gave to his container, or a folder with it. */
+/** The host path of the engine socket, which the user mounted into this container directly or through its directory. */
 function socketOutside({ Mounts }: Docker.ContainerInspectInfo): string {
   const given = hostEngineSocket();
   for (const path of [given, realpathSync(given)]) {
     const mount = Mounts.find(({ Destination }) => path === Destination || path.startsWith(`${Destination}/`));
     if (mount !== undefined) return mount.Source + path.slice(mount.Destination.length);
   }
-  throw new Error(`${given} is no volume of this container: berth cannot give it to another one`);
+  throw new Error(`${given} is not mounted into this container, so berth cannot pass it to another container`);
 }
 
 async function copyPackage(from: Docker.Container, to: Docker.Container): Promise<void> {

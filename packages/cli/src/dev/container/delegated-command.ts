@@ -18,13 +18,13 @@ import {
 import { callerFolderVariable } from './container-caller.ts';
 import { ownContainer, worksOnMachine } from './own-container.ts';
 
-/** Variables of the caller that mean something to the commands. */
+/** The environment variables that are passed to the delegated command. */
 const passedVariables = ['TERM', 'NO_COLOR', 'LANG', 'http_proxy', 'https_proxy', 'no_proxy'];
 
 /**
- * Runs this very command line in the container that holds the cluster, for a caller in a container that was given the engine's socket and
- * nothing else of the machine; its exit code. Undefined when the command can do its work here: on a machine, in a container with all that a
- * cluster needs, or without a cluster unless `makesCluster`.
+ * Reruns the command line in the cluster's container and returns its exit code. This is for a caller in a container
+ * that has only the engine socket. Returns undefined if the command can run here: on the host, in a sufficiently
+ * privileged container, or when no cluster exists and `makesCluster` is false.
  */
 export async function delegate(
   { folder, steps }: Pick<DevContext, 'folder' | 'steps'>,
@@ -40,7 +40,7 @@ export async function delegate(
   const engine = new Docker({ socketPath });
   const name = nameOf(folder.path);
   const make = () =>
-    steps.run(`container ${name} holds the cluster: this one has not the machine's network and processes`, () =>
+    steps.run(`container ${name} for the cluster, because this container lacks the host's network and PID namespaces`, () =>
       makeClusterContainer(engine, own, name),
     );
   const cluster = (await findClusterContainer(engine, own, name)) ?? (options.makesCluster ? await make() : undefined);
@@ -48,13 +48,13 @@ export async function delegate(
   const code = await run(cluster, folder);
   const state = await bringFiles(cluster, folder, { logs: code !== 0 });
   if (state === 'gone') forgetFiles(folder);
-  // Who comes last puts out the light: another command may be at work in there.
+  // Only the last command removes the container, because another one may still be running in it.
   if (state !== 'runs' && !(await isBusy(cluster)))
     await removeClusterContainer(engine, name, { volume: state === 'gone' });
   return code;
 }
 
-/** For a container that was given the engine's socket only now: how to reach the cluster that another one has started, if there is one. */
+/** Fetches the kubeconfig of a cluster that was started from another container on the same engine, if there is one. */
 export async function bringKubeconfig(folder: DevFolder): Promise<void> {
   const socketPath = hostEngineSocket();
   if (!existsSync(socketPath)) return;
@@ -98,7 +98,7 @@ async function run({ container, folder }: ClusterContainer, caller: DevFolder): 
   }
 }
 
-/** The container sees the machine's processes, under the numbers that the engine gives. */
+/** The container shares the host's PID namespace, so the PID that the engine reports is valid in it. */
 async function send(container: Docker.Container, exec: Docker.Exec, signal: NodeJS.Signals): Promise<void> {
   const { Pid } = await exec.inspect();
   const Cmd = ['/bin/sh', '-c', `kill -s ${signal.slice('SIG'.length)} ${Pid}`];

@@ -3,7 +3,7 @@ import Docker from 'dockerode';
 import { boundingSet } from '../elevation/capabilities.ts';
 import { ownContainerId } from './container-caller.ts';
 
-/** The container of the engine that this process runs in; undefined when there is nothing between us and the engine's machine. */
+/** The container of this engine that the process runs in; undefined if it runs directly on the engine's host. */
 export async function ownContainer(socketPath: string): Promise<Docker.ContainerInspectInfo | undefined> {
   const id = ownContainerId();
   if (id === undefined) return undefined;
@@ -11,28 +11,28 @@ export async function ownContainer(socketPath: string): Promise<Docker.Container
     .getContainer(id)
     .inspect()
     .catch((error: { readonly statusCode?: number }) => {
-      // An engine within the container knows nothing of it.
+      // An engine that runs inside this container does not know the container.
       if (error.statusCode === 404) return undefined;
       throw error;
     });
 }
 
-/** Whether processes of a container can do to the machine what a local cluster does to it. */
+/** Whether the container has the host namespaces and capabilities that a local cluster needs. */
 export function worksOnMachine({ HostConfig: { NetworkMode, PidMode } }: Docker.ContainerInspectInfo): boolean {
   const rights = boundingSet(readFileSync('/proc/self/status', 'utf8'));
   return NetworkMode === 'host' && PidMode === 'host' && rights.includes('SYS_ADMIN') && rights.includes('NET_ADMIN');
 }
 
 /**
- * A process of the machine, when this one runs in a container of the engine that it uses: through it an agent sees the files that the engine
- * sees. Undefined when there is nothing between us and them.
+ * The PID of a host process, through which a containerized agent sees the same files as the engine. Undefined if this
+ * process does not run in a container of the engine.
  */
 export async function machinePid(socketPath: string): Promise<number | undefined> {
   const container = await ownContainer(socketPath);
   if (container === undefined) return undefined;
   if (!worksOnMachine(container))
     throw new Error(
-      'this container has neither the network nor the processes of its machine, nor the rights of its root',
+      "this container needs the host's network and PID namespaces and the SYS_ADMIN and NET_ADMIN capabilities",
     );
   const parent = /^PPid:\s+(\d+)$/m.exec(readFileSync(`/proc/${container.State.Pid}/status`, 'utf8'))?.[1];
   return Number(parent);

@@ -16,7 +16,7 @@ import { demoFile, nodeImageTar } from './node-image.ts';
 const answerTimeoutMs = 120_000;
 
 export interface DemoOptions {
-  /** Where it is to answer. */
+  /** The URL at which the demo must respond. */
   readonly url: string;
   readonly client: Pick<ApiClient, 'json'>;
   readonly signal: AbortSignal;
@@ -26,9 +26,9 @@ export interface DemoOptions {
 
 const importsAtATime = 2;
 
-/** Makes the image in every engine, so that no registry is needed. Engines that have it already are left alone. */
+/** Builds the image in every engine that lacks it, so that no registry is needed. */
 export async function buildHelloImage(fleet: Fleet, steps: Steps): Promise<void> {
-  await steps.run(`demo image ${helloImage} from files of this machine`, () =>
+  await steps.run(`demo image ${helloImage} from local files`, () =>
     inLimitedParallel(importsAtATime, fleet.engines(), importImage),
   );
 }
@@ -51,10 +51,10 @@ async function importImage(socketPath: string): Promise<void> {
     'EXPOSE 8080',
     `LABEL ${imageLabel}=demo`,
   ];
-  // A stream is what the engine takes; the types know only a path.
+  // The engine accepts a stream, although the type definitions allow only a path.
   const answer = await engine.importImage(archive as unknown as string, { repo, tag, changes });
   const output = await text(answer);
-  if (output.includes('"error"')) throw new Error(`the engine refused the image: ${output.trim()}`);
+  if (output.includes('"error"')) throw new Error(`the engine rejected the image: ${output.trim()}`);
 }
 
 export function helloUrl(plan: ClusterPlan): string {
@@ -62,16 +62,16 @@ export function helloUrl(plan: ClusterPlan): string {
   return `http://${node?.address ?? '127.0.0.1'}:${helloNodePort}/`;
 }
 
-/** Deploys the demo, whose image the engines have, and waits until it answers. */
+/** Deploys the demo, whose image must already be built, and waits until it responds. */
 export async function deployHello({ client, signal, steps, url, world }: DemoOptions): Promise<void> {
-  await steps.run('demo application answers', async () => {
+  await steps.run('demo application responds', async () => {
     for (const { path, object } of helloManifests) {
       await client.json({ method: 'POST', path, body: object }).catch((error: unknown) => {
         if (!(error instanceof ApiFailure) || error.reason !== 'AlreadyExists') throw error;
       });
     }
-    await waitFor(world, { what: `${url} answers`, timeoutMs: answerTimeoutMs, signal }, async () => {
-      // Until a node that has just joined has its rules, the demo of another local cluster answers at its address.
+    await waitFor(world, { what: `${url} responds`, timeoutMs: answerTimeoutMs, signal }, async () => {
+      // Until a new node has programmed its rules, the demo of another local cluster may respond at its address.
       await expectReadyCopy(client);
       return answers(url);
     });
@@ -89,7 +89,7 @@ function answers(url: string): Promise<true | undefined> {
       response.resume();
       resolve(response.statusCode === 200 ? true : undefined);
     });
-    asked.on('timeout', () => asked.destroy(new Error('no answer')));
+    asked.on('timeout', () => asked.destroy(new Error('no response')));
     asked.on('error', reject);
     asked.end();
   });

@@ -1,4 +1,4 @@
-/** Name and tag of the image that the demo builds from files of this machine. */
+/** The name and tag of the demo image, which is built from local files. */
 export const helloImage = 'berth.dev/hello:1';
 export const helloNodePort = 30_080;
 

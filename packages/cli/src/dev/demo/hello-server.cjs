@@ -1,4 +1,4 @@
-// The demo application: one page that shows which copy answers each request. Runs inside the demo's containers.
+// The demo application: one page that shows which replica serves each request. Runs inside the demo's containers.
 'use strict';
 const { createServer } = require('node:http');
 const { readFileSync } = require('node:fs');
@@ -7,7 +7,7 @@ const page = readFileSync('/app/page.html');
 const me = JSON.stringify({ pod: process.env.POD_NAME, node: process.env.NODE_NAME, address: process.env.POD_IP });
 
 const server = createServer((request, response) => {
-  // One request a connection, so that the service chooses a copy for each.
+  // One request per connection, so that the Service picks a replica for each request.
   response.setHeader('connection', 'close');
   if (request.url === '/whoami') {
     response.setHeader('content-type', 'application/json');

@@ -5,8 +5,8 @@ import { pipeline } from 'node:stream/promises';
 import { pack } from 'tar-stream';
 
 /**
- * The file system of an image that can run Node programs, as a tar stream: the pinned Node binary, the libraries that it is linked
- * with, and the given application below /app. Made of files of this machine only, since no registry can be assumed.
+ * The root file system of an image that runs Node programs, as a tar stream: the pinned Node binary, its shared
+ * libraries and the application under /app. Uses only local files, because no registry may be available.
  */
 export function nodeImageTar(application: Readonly<Record<string, string>>): Readable {
   const archive = pack();
@@ -33,16 +33,16 @@ async function addFile(archive: ReturnType<typeof pack>, path: string, name: str
   await pipeline(createReadStream(real, { highWaterMark: 1 << 20 }), entry);
 }
 
-/** Absolute paths as the loader has found them for this process, the loader itself among them; without add-ons of packages. */
+/** The absolute paths of this process's shared libraries, including the loader and excluding native add-ons. */
 function linkedLibraries(): readonly string[] {
   const { sharedObjects } = process.report.getReport() as { readonly sharedObjects: readonly string[] };
   const libraries = sharedObjects.filter((path) => /^\/.*\.so(?:\.[\d.]+)?$/.test(path));
   if (!libraries.some((path) => basename(path).startsWith('libc.')))
-    throw new Error(`this process has loaded no C library, but only ${sharedObjects.join(', ')}`);
+    throw new Error(`no C library found among the loaded libraries: ${sharedObjects.join(', ')}`);
   return [...new Set(libraries)];
 }
 
-/** A file that lies beside this one and travels with the demo. */
+/** Reads a demo file from this directory. */
 export function demoFile(name: string): string {
   return readFileSync(new URL(name, import.meta.url), 'utf8');
 }

@@ -1,6 +1,5 @@
 /**
- * Linux capabilities in the order of their bits (capability.h), as far as every engine knows them; those that came later
- * are parts of SYS_ADMIN.
+ * The Linux capabilities that every engine supports, in bit order (capability.h). Newer ones are subsets of SYS_ADMIN.
  */
 const names = [
   'CHOWN',
@@ -43,10 +42,13 @@ const names = [
   'AUDIT_READ',
 ] as const;
 
-/** What root may do on this machine, from the text of a `/proc/PID/status`: in a virtual machine or a container that may be less than all. */
+/**
+ * Parses the capability bounding set from `/proc/PID/status`. In a VM or a container, root may not have all
+ * capabilities.
+ */
 export function boundingSet(status: string): readonly string[] {
   const mask = /^CapBnd:\s*([0-9a-f]+)$/m.exec(status)?.[1];
-  if (mask === undefined) throw new Error('the kernel does not say which capabilities its processes may have (CapBnd)');
+  if (mask === undefined) throw new Error('the kernel does not report the capability bounding set (CapBnd)');
   const bits = BigInt(`0x${mask}`);
   return names.filter((_, bit) => ((bits >> BigInt(bit)) & 1n) === 1n);
 }

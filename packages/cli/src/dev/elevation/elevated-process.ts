@@ -1,28 +1,28 @@
 import { existsSync, lchownSync, lstatSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
-/** Tells a process that it was elevated, and for whom. */
+/** The environment variable that marks a process as elevated and identifies the caller. */
 export const elevationVariable = 'BERTH_ELEVATION';
 
 export interface Elevation {
-  /** Of the user who called. */
+  /** The calling user. */
   readonly uid: number;
   readonly gid: number;
-  /** The process that has started the container and waits for its end. */
+  /** The process that started the container and waits for it to exit. */
   readonly callerPid: number;
-  /** Where the user stands. */
+  /** The caller's working directory. */
   readonly folder: string;
 }
 
-/** What a process was elevated with; undefined for one that was started by root in the ordinary way. */
+/** The elevation of this process; undefined if root started it directly. */
 export function elevationOf(env: Readonly<Record<string, string | undefined>>): Elevation | undefined {
   const text = env[elevationVariable];
   return text === undefined ? undefined : (JSON.parse(text) as Elevation);
 }
 
 /**
- * Leaves the container's control groups for those of the caller: when the container ends, the engine kills whatever is in its groups, and
- * the cluster's processes are to live on.
+ * Moves this process from the container's cgroups to the caller's. The engine kills everything in the container's
+ * cgroups when it exits, but the cluster's processes must keep running.
  */
 export function leaveContainer({ callerPid, folder }: Elevation): void {
   process.chdir(folder);
@@ -31,21 +31,22 @@ export function leaveContainer({ callerPid, folder }: Elevation): void {
   }
 }
 
-/** Files to which a process writes its pid to enter the groups that `/proc/PID/cgroup` lists, for either version of the interface. */
+/** The `cgroup.procs` files of the groups that `/proc/PID/cgroup` lists, for cgroup v1 and v2. */
 export function groupFiles(listing: string, root: string): readonly string[] {
   return listing
     .split('\n')
     .filter((line) => line !== '')
     .map((line) => {
       const [, controllers = '', ...path] = line.split(':');
-      // Named hierarchies (name=systemd) are mounted by their name; version 2 stands at the root, or beside the others as `unified`.
+      // Named hierarchies (name=systemd) are mounted by name. The v2 hierarchy is at the root, or at `unified` in
+      // hybrid mode.
       const hybrid = existsSync(join(root, 'unified')) ? 'unified' : '';
       const mount = controllers === '' ? hybrid : controllers.replace(/^name=/, '');
       return join(root, mount, path.join(':'), 'cgroup.procs');
     });
 }
 
-/** Gives the files that the user reads back to him: the folder of the cluster without what servers and nodes keep. */
+/** Gives the user ownership of the cluster's directory, except for the data of servers and nodes. */
 export function handOver({ uid, gid }: Elevation, folder: string): void {
   if (!existsSync(folder)) return;
   lchownSync(folder, uid, gid);
@@ -57,7 +58,7 @@ export function handOver({ uid, gid }: Elevation, folder: string): void {
   }
 }
 
-/** Compiled code that was kept below `node_modules` goes to the user whose packages these are, so that he can remove them. */
+/** Gives the compile cache under `node_modules` to the user who owns the packages, so that the user can remove it. */
 export function handOverCache(elevation: Elevation, cache: string | undefined): void {
   if (cache === undefined || !existsSync(cache)) return;
   const above = dirname(cache);

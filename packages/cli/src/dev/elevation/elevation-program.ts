@@ -1,12 +1,12 @@
 export type Architecture = 'amd64' | 'arm64';
 
 /**
- * The program with which a privileged container becomes a process of the machine: three system calls, kept as machine code, since no
- * compiler and no registry can be assumed. Called as `elevate FILE PROGRAM ARGUMENT…`:
+  * The program that moves a privileged container into the host's mount namespace. It makes three system calls and is
+  * stored as machine code, because no compiler or registry may be available. Usage: `elevate FILE PROGRAM ARGUMENT…`
  *
- *     open(FILE)                      a mount namespace, /proc/PID/ns/mnt of a process of the machine
- *     setns(…, CLONE_NEWNS)           from here on its files are ours, root directory included
- *     execve(PROGRAM, ARGUMENT…)      with the environment that we were given
+ *     open(FILE)                      /proc/PID/ns/mnt of a host process
+ *     setns(…, CLONE_NEWNS)           enter that mount namespace, including its root directory
+ *     execve(PROGRAM, ARGUMENT…)      with the current environment
  *
  * The exit code is the error number of the call that failed.
  */
@@ -18,7 +18,7 @@ export function elevationProgram(architecture: Architecture): Uint8Array {
 
 const headerBytes = 120;
 
-/** The smallest executable that the kernel loads: one segment over the whole file, at 0x400000; execution begins behind this header. */
+/** A minimal ELF header: one segment maps the whole file at 0x400000, and execution starts right after the header. */
 const fileHeader = (machine: string, size: string): string => `
   7f454c4602010100 0000000000000000   ELF, 64 bits, little-endian
   0200${machine} 01000000                    executable, machine, version
@@ -33,7 +33,7 @@ const fileHeader = (machine: string, size: string): string => `
   0000010000000000                    alignment: the largest page size in use
 `;
 
-/** On entry the stack has the number of arguments, the arguments, zero, the environment. */
+/** On entry, the stack holds argc, the arguments, a null pointer and the environment. */
 const programs: Readonly<Record<Architecture, { readonly machine: string; readonly code: string }>> = {
   amd64: {
     machine: '3e00',
@@ -90,14 +90,14 @@ const programs: Readonly<Record<Architecture, { readonly machine: string; readon
   },
 };
 
-/** The leading hexadecimal words of each line; a comment is set off by two spaces. */
+/** Parses the leading hexadecimal words of each line. Two spaces start a comment. */
 function bytesOf(listing: string): Uint8Array {
   const hex = listing
     .split('\n')
     .map((line) => line.trim().split(/ {2,}/)[0] ?? '')
     .join('')
     .replaceAll(' ', '');
-  if (!/^(?:[0-9a-f]{2})*$/.test(hex)) throw new Error('the listing has something else than hexadecimal words in it');
+  if (!/^(?:[0-9a-f]{2})*$/.test(hex)) throw new Error('the listing contains non-hexadecimal words');
   return Uint8Array.from({ length: hex.length / 2 }, (_, index) =>
     Number.parseInt(hex.slice(2 * index, 2 * index + 2), 16),
   );

@@ -11,7 +11,7 @@ export interface RootCommand {
   readonly args: readonly string[];
 }
 
-/** Variables of the caller that mean something to the commands. */
+/** The environment variables that are passed to the elevated command. */
 const passedVariables = [
   'BERTH_DEV_DIR',
   'DOCKER_HOST',
@@ -23,12 +23,12 @@ const passedVariables = [
   'https_proxy',
   'no_proxy',
 ];
-/** An ordinary user's path often lacks the places of `ip` and `nft`. */
+/** A non-root user's PATH often lacks the directories of `ip` and `nft`. */
 const systemFolders = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
 /**
- * Runs a command as root on this machine for a user who may use its Docker Engine, and thereby is root's equal: in a privileged
- * container that shares every namespace with the machine. Terminal, signals and exit code pass through.
+ * Runs a command as root in a privileged container that shares all namespaces with the host. Access to the Docker
+ * Engine is already equivalent to root. The terminal, signals and exit code are passed through.
  */
 export async function runAsRoot({ program, args }: RootCommand): Promise<number> {
   const socketPath = hostEngineSocket();
@@ -36,7 +36,7 @@ export async function runAsRoot({ program, args }: RootCommand): Promise<number>
     accessSync(socketPath, constants.R_OK | constants.W_OK);
   } catch (error) {
     throw new Error(
-      `this needs root, or a user who may use the Docker Engine (group docker): ${(error as Error).message}`,
+      `this command requires root or access to the Docker Engine (group docker): ${(error as Error).message}`,
       { cause: error },
     );
   }
@@ -60,7 +60,7 @@ export async function runAsRoot({ program, args }: RootCommand): Promise<number>
       ...['--host', `unix://${socketPath}`, 'run', '--rm', ...(isTerminal ? ['-it'] : []), '--log-driver', 'none'],
       ...['--user', '0:0', '--userns', 'host', '--cgroupns', 'host'],
       ...['--network', 'host', '--pid', 'host', '--ipc', 'host', '--uts', 'host'],
-      // What `--privileged` stands for, as far as this machine's root has it himself: an engine refuses to give more.
+      // The equivalent of `--privileged`, limited to the capabilities of the host's root: the engine cannot grant more.
       ...boundingSet(readFileSync('/proc/1/status', 'utf8')).flatMap((name) => ['--cap-add', name]),
       ...['seccomp=unconfined', 'apparmor=unconfined', 'label=disable'].flatMap((option) => ['--security-opt', option]),
       ...set.flatMap(([name]) => ['--env', name]),

@@ -3,23 +3,23 @@ import { join } from 'node:path';
 import type { World } from '@berth/world';
 
 const usualRoot = '/sys/fs/cgroup';
-/** Of a thread beside groups, and of a new group with all that is in it. */
+/** The default CPU weight of both a single thread and a whole new cgroup. */
 const usualCpuShares = 1024;
 const legacyControllers = ['memory', 'cpu', 'cpuacct', 'cpuset', 'freezer', 'pids'];
 
 /**
- * Control groups of the isolated hosts, one subtree each, for either version of the kernel's interface. A host's processes
- * stand in `sys`, its containers below `pods`; freezing the subtree freezes both.
+ * The cgroups of the isolated hosts, one subtree each, for cgroup v1 and v2. A host's processes are in `sys` and its
+ * containers under `pods`, so freezing the subtree freezes both.
  */
 export interface CgroupTree {
-  /** Path of a host's subtree, as `dockerd --cgroup-parent` wants it. */
+  /** The path of a host's subtree, for `dockerd --cgroup-parent`. */
   pathOf(host: string): string;
   make(host: string): void;
   /** Files to which a process writes its pid to enter the host's `sys` group. */
   entrances(host: string): readonly string[];
   /** Does nothing for a host without a subtree. */
   freeze(host: string, frozen: boolean): void;
-  /** Pids of all processes in the subtree, as this namespace numbers them. */
+  /** The PIDs of all processes in the subtree, as seen from this PID namespace. */
   processes(host: string): readonly number[];
   /** Throws when a process is left in it. */
   remove(): void;
@@ -49,7 +49,7 @@ function legacyTree(root: string, tree: string): CgroupTree {
     },
     processes: (host) => processesBelow(group('pids', host)),
     remove() {
-      // Engines make groups in every hierarchy, also in those that we do not use.
+      // Engines create cgroups in every hierarchy, including those that we do not use.
       for (const hierarchy of readdirSync(root)) removeBelow(group(hierarchy));
     },
   };
@@ -74,13 +74,13 @@ function unifiedTree(root: string, tree: string): CgroupTree {
   };
 }
 
-/** Beside busy programs the hosts would get together what one thread of those gets: each is to count as one. */
+/** Gives each host the CPU weight of one thread. By default, all hosts together would get only that much. */
 function weigh(path: string): void {
   const hosts = readdirSync(path, { withFileTypes: true }).filter((entry) => entry.isDirectory());
   writeFileSync(join(path, 'cpu.shares'), String(usualCpuShares * hosts.length));
 }
 
-/** A new cpuset group is empty, and refuses processes until it has cores and memory nodes. */
+/** A new cpuset cgroup rejects processes until it has CPUs and memory nodes. */
 function inheritCpuset(path: string): void {
   for (const file of ['cpuset.cpus', 'cpuset.mems']) {
     if (readFileSync(join(path, file), 'utf8').trim() === '')
@@ -120,11 +120,11 @@ function removeBelow(path: string): void {
 
 const emptyTimeoutMs = 10_000;
 
-/** Waits until the kernel has let go of the last process of every host. */
+/** Waits until the last process of every host has exited. */
 export async function untilEmpty(cgroups: CgroupTree, hosts: readonly string[], world: World): Promise<void> {
   const deadline = world.clock.monotonicMs() + emptyTimeoutMs;
   while (hosts.some((host) => cgroups.processes(host).length > 0)) {
-    if (world.clock.monotonicMs() > deadline) throw new Error(`processes of ${hosts.join(', ')} do not end`);
+    if (world.clock.monotonicMs() > deadline) throw new Error(`processes of ${hosts.join(', ')} did not exit`);
     await world.timers.sleep(20);
   }
 }

@@ -19,7 +19,9 @@ export function namespaceOf(plan: ClusterPlan, host: string): string {
   return `${footprintOf(plan).namespacePrefix}${host}`;
 }
 
-/** The network namespace that holds every bridge and the router, apart from this machine's own rules and routes. */
+/**
+ * The network namespace for all bridges and the router, which keeps them separate from this machine's rules and routes.
+ */
 export function fabricNamespace(plan: ClusterPlan): string {
   return namespaceOf(plan, 'fabric');
 }
@@ -32,7 +34,7 @@ function routerAddress(plan: ClusterPlan, dataCenter: number): string {
   return `${plan.network}.${dataCenter}.1`;
 }
 
-/** One bridge per data center, a router between them, and one wire to this machine. Safe to call again. */
+/** Creates one bridge per data center, a router between them and a veth link to this machine. Idempotent. */
 export async function makeFabric(plan: ClusterPlan): Promise<void> {
   const namespace = fabricNamespace(plan);
   const { managementLink } = footprintOf(plan);
@@ -61,7 +63,7 @@ export async function makeFabric(plan: ClusterPlan): Promise<void> {
   await run('ip', 'route', 'replace', `${plan.network}.0.0/16`, 'via', `${plan.network}.0.1`);
 }
 
-/** Gives a host that boots a new network namespace, plugged into its data center. */
+/** Creates a network namespace for a booting host and connects it to its data center. */
 export async function plugIn(plan: ClusterPlan, host: HostPlan): Promise<void> {
   await unplug(plan, host);
   const namespace = namespaceOf(plan, host.name);
@@ -88,7 +90,7 @@ export async function plugIn(plan: ClusterPlan, host: HostPlan): Promise<void> {
   await runIn(namespace, 'ip', 'link', 'set', 'eth0', 'up');
   await runIn(namespace, 'ip', 'address', 'add', `${host.address}/24`, 'dev', 'eth0');
   await runIn(namespace, 'ip', 'route', 'add', 'default', 'via', routerAddress(plan, host.dataCenter));
-  // A new namespace takes ip_forward over from the machine; a fresh host starts with 0, and Docker's FORWARD policy follows from that.
+  // A new namespace inherits ip_forward, but a fresh host starts with 0, and Docker's FORWARD policy depends on it.
   await runIn(
     namespace,
     'sysctl',
@@ -99,26 +101,26 @@ export async function plugIn(plan: ClusterPlan, host: HostPlan): Promise<void> {
   );
 }
 
-/** Pulls the cable of a host, at once; it may be out already. */
+/** Deletes a host's veth link immediately, if it exists. */
 export async function cutWire(plan: ClusterPlan, host: HostPlan): Promise<void> {
   await inFabric(plan, 'ip', 'link', 'delete', wireOf(host)).catch(() => {});
 }
 
-/** Forgets a host's network with all that was set up in it: bridges, rules, routes. Nothing may run there any more. */
+/** Deletes a host's network namespace with its bridges, rules and routes. No process may still run in it. */
 export async function unplug(plan: ClusterPlan, host: HostPlan): Promise<void> {
   const namespace = namespaceOf(plan, host.name);
   if (!existsSync(`/run/netns/${namespace}`)) return;
-  // The wire would go with the namespace too, but not at once, and its name is needed again.
+  // Deleting the namespace removes the veth only asynchronously, and its name is needed again.
   await cutWire(plan, host);
   await run('ip', 'netns', 'delete', namespace);
 }
 
-/** Lets the router know where the pods of a node are, as a site's router would learn it. */
+/** Adds a route for a node's pod CIDR, as a data center's router would learn it. */
 export async function routePods(plan: ClusterPlan, host: HostPlan, podCidr: string): Promise<void> {
   await inFabric(plan, 'ip', 'route', 'replace', podCidr, 'via', host.address);
 }
 
-/** Cuts and loss between data centers, as one nftables table of the fabric that is replaced as a whole. */
+/** Applies partitions and packet loss between data centers by replacing one nftables table. */
 export async function applyLinkRules(
   plan: ClusterPlan,
   sites: SiteNetworks,
@@ -144,13 +146,13 @@ export async function applyLinkRules(
     '}',
     '',
   ].join('\n');
-  // nft cannot read the socket that a child's stdin is here: a file it must be.
+  // Use a file, because a child's stdin is a socket, which nft cannot read.
   const file = join(footprintOf(plan).runFolder, 'links.nft');
   await writeFile(file, table);
   await inFabric(plan, 'nft', '-f', file);
 }
 
-/** Only what comes from a bridge counts: a delayed packet passes here a second time, from the emulator. */
+/** Matches only packets from a bridge, because a delayed packet passes here again when it leaves the emulator. */
 function ruleFor(from: number, to: number, cut: boolean, lossPercent: number): string {
   const match = `    iifname "${bridgeOf(from)}" ip saddr @dc${from} ip daddr @dc${to}`;
   if (cut) return `${match} drop`;
@@ -160,7 +162,7 @@ function ruleFor(from: number, to: number, cut: boolean, lossPercent: number): s
 export async function removeFabric(plan: ClusterPlan): Promise<void> {
   for (const host of plan.hosts) await unplug(plan, host);
   if (existsSync(`/run/netns/${fabricNamespace(plan)}`)) await run('ip', 'netns', 'delete', fabricNamespace(plan));
-  // The wire to this machine goes with the fabric's namespace, but not at once.
+  // Deleting the namespace removes the veth to this machine only asynchronously.
   await run('ip', 'link', 'delete', footprintOf(plan).managementLink).catch(() => {});
 }
 
@@ -168,13 +170,13 @@ export function inFabric(plan: ClusterPlan, program: string, ...args: readonly s
   return runIn(fabricNamespace(plan), program, ...args);
 }
 
-/** The same after each boot, as of a network card: others remember it for up to a minute. */
+/** A MAC address that is stable across boots, because peers cache it for up to a minute. */
 function hardwareAddress({ address }: HostPlan): string {
   const octets = address.split('.').map((octet) => Number(octet).toString(16).padStart(2, '0'));
   return ['02', 'be', ...octets].join(':');
 }
 
-/** Interface names end at 15 characters. */
+/** Interface names are limited to 15 characters. */
 function wireOf(host: HostPlan): string {
   return `v-${host.name}`;
 }

@@ -1,8 +1,8 @@
 #!/bin/bash
-# First process of an isolated host, in its own network, mount, pid, uts and ipc namespaces. One SIGKILL to it ends
-# everything on the host at once, and the mount namespace takes all mounts along.
+# Init process of an isolated host, in its own network, mount, PID, UTS and IPC namespaces. A SIGKILL to it kills all
+# processes on the host, and all mounts disappear with the mount namespace.
 #   host-init.sh NAME RUN_DIR DATA_DIR ENGINE(yes|no) CGROUP
-# RUN_DIR is this host's folder as the outside sees it (it appears as /run/host inside); DATA_DIR is its disk.
+# RUN_DIR is the host's runtime directory as seen from outside (/run/host inside); DATA_DIR is its disk.
 set -eu
 name=$1 run=$2 data=$3 engine=$4 cgroup=$5
 
@@ -25,8 +25,8 @@ mount -n --bind "$data/hosts" /etc/hosts
 mkdir -p "$data/var-log"
 [ ! -d /var/log ] || mount -n --bind "$data/var-log" /var/log
 
-# A /var/lib on the host's disk: storage drivers keep their sockets and data there, by paths that their manifests fix. What the machine
-# has there shows through, since this disk, the cluster's folder or Berth itself may lie in it.
+# Put /var/lib on the host's disk: CSI drivers keep sockets and data there, at paths fixed by their manifests. The
+# machine's entries stay visible, because this disk, the cluster's directory or Berth itself may be among them.
 lib=$run/lib
 mkdir -p "$data/var-lib/kubelet" "$lib"
 mount -n --bind "$data/var-lib" "$lib"
@@ -37,22 +37,22 @@ for entry in /var/lib/*; do
     [ -e "$own" ] || [ -L "$own" ] || cp -P "$entry" "$own"
     continue
   fi
-  # What the host has filled stays its own when the machine gets something of that name.
+  # A directory that the host has written to is not hidden by a later machine entry with the same name.
   filled=("$own"/*)
   [ "$entry" != /var/lib/kubelet ] && [ ${#filled[@]} = 0 ] || continue
-  # Another cluster may take its disks away meanwhile.
+  # Another cluster may remove its disks concurrently.
   { [ -e "$own" ] || if [ -d "$entry" ]; then mkdir "$own"; else : >"$own"; fi; } && mount -n --rbind "$entry" "$own" || [ ! -e "$entry" ]
 done
 mount -n --move "$lib" /var/lib
 
-# An empty /run, as after a boot: stale pid files would look alive, since pids are small and come again.
+# An empty /run, as after a boot. Stale PID files would look alive, because small PIDs are reused.
 mkdir -p "$run/root"
 mount -n -t tmpfs tmpfs "$run/root"
 mkdir -p "$run/root/host"
 mount -n --bind "$run" "$run/root/host"
 mount -n --move "$run/root" /run
 
-# As systemd has it, so that what a container mounts can reach the host. These are new peer groups: the machine's were left above.
+# Shared mounts, as under systemd, so that container mounts propagate to the host. These are new peer groups.
 mount -n --make-rshared /
 
 if [ "$engine" = yes ]; then
@@ -61,7 +61,7 @@ if [ "$engine" = yes ]; then
 fi
 touch /run/host/booted
 
-# Reaps whatever was orphaned on this host; the host outlives its engine.
+# Reap orphaned processes. The host keeps running if its engine exits.
 trap 'exit 0' TERM
 while :; do
   sleep infinity &

@@ -16,13 +16,13 @@ import { startWan, stopWan } from './wan.ts';
 
 const bootsAtATime = 3;
 
-/** What survives between commands: the pods' networks and the links as they were set. */
+/** The state that persists between commands: pod CIDRs and link settings. */
 interface FabricState {
   readonly podCidrs: Readonly<Record<string, string>>;
   readonly links: readonly LinkState[];
 }
 
-/** Every host has namespaces, a Docker Engine and a disk of its own; data centers are bridges with a router between them. */
+/** Each host has its own namespaces, Docker Engine and disk. Data centers are bridges connected by a router. */
 export function isolatedFleet(plan: ClusterPlan, folder: DevFolder, world: World): Fleet {
   const { controlGroup, diskFolder: diskRoot, runFolder: runRoot } = footprintOf(plan);
   const cgroups = cgroupTree(controlGroup);
@@ -43,9 +43,9 @@ export function isolatedFleet(plan: ClusterPlan, folder: DevFolder, world: World
   };
   const endProcesses = async (host: HostPlan): Promise<void> => {
     await killHost(plan, host, foldersOf(host));
-    // Those that entered from outside, and hosts whose folder is gone, are known to their control group alone.
+    // Processes that entered from outside, and hosts whose directory is gone, can be found only by cgroup.
     for (const pid of cgroups.processes(host.name)) killQuietly(pid);
-    // A frozen process dies when it is woken up.
+    // A frozen process dies only when it is thawed.
     cgroups.freeze(host.name, false);
   };
   return {
@@ -55,7 +55,7 @@ export function isolatedFleet(plan: ClusterPlan, folder: DevFolder, world: World
         await makeFabric(plan);
         await applyFabric(readFabric());
       });
-      await steps.run(`${plan.hosts.length} hosts, each with namespaces of its own`, async (progress) => {
+      await steps.run(`${plan.hosts.length} hosts, each in its own namespaces`, async (progress) => {
         let up = 0;
         await inLimitedParallel(bootsAtATime, plan.hosts, async (host) => {
           if (initPid(foldersOf(host)) === undefined) await bootHost(plan, host, foldersOf(host), cgroups, world);
@@ -122,12 +122,12 @@ function networksOf(plan: ClusterPlan, state: FabricState): ReadonlyMap<number, 
   return networks;
 }
 
-/** The run-time folder says whose it is. */
+/** Records the owning cluster in the runtime directory. */
 function claimRunFolder(runFolder: string, owner: string): void {
   const present = runFolderOwner(runFolder);
   if (present !== undefined && present !== owner) {
     throw new Error(
-      `the isolated local cluster in ${present} has ${runFolder} on this machine: take it down first (BERTH_DEV_DIR=${present} berth dev down)`,
+      `the isolated local cluster in ${present} already uses ${runFolder}: remove it first (BERTH_DEV_DIR=${present} berth dev down)`,
     );
   }
   mkdirSync(runFolder, { recursive: true, mode: 0o755 });
@@ -144,10 +144,10 @@ interface HostLaunch {
   readonly world: World;
 }
 
-/** Enters the control groups that are named before `--`, then becomes the program behind it. */
+/** Enters the cgroups listed before `--`, then execs the command after it. */
 const enterGroups = 'while [ "$1" != -- ]; do echo $$ > "$1"; shift; done; shift; exec "$@"';
 
-/** Enters the host's control group and namespaces and starts the process there; its pid is the one this namespace sees. */
+/** Starts the process in the host's cgroup and namespaces. The returned PID is as seen from this namespace. */
 async function launchOn(
   { entrances, folder, host, init, world }: HostLaunch,
   args: readonly string[],

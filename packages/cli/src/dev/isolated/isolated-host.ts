@@ -11,13 +11,16 @@ import { cutWire, namespaceOf, plugIn } from './fabric.ts';
 const initScript = new URL('host-init.sh', import.meta.url).pathname;
 const bootTimeoutMs = 60_000;
 
-/** Folders of one host: `run` is empty after every boot, `disk` stays. */
+/** The directories of one host. `run` is emptied on every boot; `disk` persists. */
 export interface HostFolders {
   readonly run: string;
   readonly disk: string;
 }
 
-/** Boots a host: namespaces, control group, private /run, and its Docker Engine if it is a node. Returns when the engine answers. */
+/**
+ * Boots a host with its namespaces, cgroup, private /run and, for a node, its Docker Engine. Returns when the engine
+ * responds.
+ */
 export async function bootHost(
   plan: ClusterPlan,
   host: HostPlan,
@@ -40,14 +43,14 @@ export async function bootHost(
     host.role === 'node' ? () => engineAnswers(folders) : async () => existsSync(join(folders.run, 'booted'));
   const awaited = { what: `${host.name} boots`, timeoutMs: bootTimeoutMs };
   await waitFor(world, awaited, async () => {
-    if (initPid(folders) === undefined && existsSync(join(folders.run, 'booted'))) throw new Error('it is down again');
+    if (initPid(folders) === undefined && existsSync(join(folders.run, 'booted'))) throw new Error('the host stopped during boot');
     return (await answers()) ? true : undefined;
   }).catch((error: unknown) => {
     throw new Error(`${(error as Error).message}\n${endOfLogs(folders)}`, { cause: error });
   });
 }
 
-/** False for a host that an earlier version has booted: its `/var/lib` is the machine's. */
+/** False for a host booted by an older version, which shares the machine's `/var/lib`. */
 export function hasOwnVarLib({ run }: HostFolders): boolean {
   return existsSync(join(run, 'lib'));
 }
@@ -65,7 +68,7 @@ function endOfLogs(folders: HostFolders): string {
     .join('\n');
 }
 
-/** The script enters its control group first, then becomes the host by `unshare`. */
+/** The script enters its cgroup first, then creates the host's namespaces with `unshare`. */
 function startInit(plan: ClusterPlan, host: HostPlan, folders: HostFolders, cgroups: CgroupTree): number {
   const log = openSync(join(folders.run, 'init.log'), 'a');
   try {
@@ -83,11 +86,11 @@ function startInit(plan: ClusterPlan, host: HostPlan, folders: HostFolders, cgro
   }
 }
 
-/** Pid of the host's first process as this namespace numbers it; undefined when the host is down. */
+/** The PID of the host's init process as seen from this namespace; undefined if the host is down. */
 export function initPid(folders: HostFolders): number | undefined {
   try {
     const outer = Number(readFileSync(join(folders.run, 'outer.pid'), 'utf8'));
-    // The file outlives the host, and its pid is given away again: a stranger's child would be killed, or its namespaces entered.
+    // The file outlives the host and PIDs are reused, so check that this is not an unrelated process.
     if (!readFileSync(`/proc/${outer}/cmdline`, 'utf8').split('\0').includes(folders.run)) return undefined;
     const [child] = childrenOf(outer);
     return child;
@@ -103,7 +106,7 @@ export function childrenOf(pid: number): readonly number[] {
     .map(Number);
 }
 
-/** Power cut: the cable is out, then one SIGKILL ends every process of the host. */
+/** Simulates a power failure: disconnects the network, then kills all processes with one SIGKILL. */
 export async function killHost(plan: ClusterPlan, host: HostPlan, folders: HostFolders): Promise<void> {
   const pid = initPid(folders);
   await cutWire(plan, host);

@@ -9,17 +9,17 @@ export interface WanDelays {
 }
 
 export interface WanEmulator extends AsyncDisposable {
-  /** Loopback port that takes and gives back IP packets, one a datagram. */
+  /** The loopback UDP port that receives and returns IP packets, one per datagram. */
   readonly port: number;
   replace(delays: WanDelays): void;
 }
 
-/** Packets held at most; beyond that they are dropped, as a full router queue would. */
+/** The maximum number of queued packets. Further packets are dropped, as by a full router queue. */
 const heldMax = 20_000;
 
 /**
- * Holds IP packets for the time that their way between two data centers takes. The kernel routes what crosses sites into a
- * TUN device; socat carries its packets here as datagrams and back. User space, because not every kernel has netem.
+ * Delays IP packets by the latency between their data centers. The kernel routes cross-site traffic into a TUN device,
+ * and socat relays it here as datagrams and back. It runs in user space because not every kernel has netem.
  */
 export async function openWanEmulator(world: World, initial: WanDelays): Promise<WanEmulator> {
   let delayOf = compile(initial);
@@ -49,7 +49,7 @@ export async function openWanEmulator(world: World, initial: WanDelays): Promise
   };
 }
 
-/** Timers count from when their turn of the event loop began, so they may fire early; a packet is never early. */
+/** Timers count from the start of the event loop iteration and may fire early, so check the clock again. */
 function holdUntil(world: World, dueMs: number, pass: () => void): void {
   const restMs = dueMs - world.clock.monotonicMs();
   if (restMs <= 0) pass();
@@ -67,7 +67,7 @@ function bind(socket: Socket): Promise<void> {
   });
 }
 
-/** From an IPv4 packet to the milliseconds it is held; 0 for anything else and for pairs without a delay. */
+/** Builds a function from an IPv4 packet to its delay in milliseconds. Other packets and unlisted pairs get 0. */
 function compile(delays: WanDelays): (packet: Buffer) => number {
   const sites = delays.sites.map(({ dataCenter, networks }) => {
     const list = new BlockList();

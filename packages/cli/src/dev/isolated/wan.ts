@@ -18,7 +18,7 @@ interface WanProcesses {
   readonly carrier: LaunchedProcess;
 }
 
-/** Sends everything that crosses sites through the emulator, or tells a running one its new delays. */
+/** Routes all cross-site traffic through the emulator, or reloads the delays of a running emulator. */
 export async function startWan(
   plan: ClusterPlan,
   runFolder: string,

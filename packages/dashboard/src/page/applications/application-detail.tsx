@@ -12,12 +12,12 @@ import { ShellPanel } from './shell-panel.tsx';
 
 interface ApplicationDetailProps {
   readonly application: Application;
-  /** The copy that is looked at; undefined: all of them. */
+  /** The selected pod; undefined for all pods. */
   readonly podName: string | undefined;
   readonly routing: Routing;
 }
 
-/** One application: its copies, how it is reached, what it says, and a way into it. */
+/** One application with its replicas, Services, logs and shell. */
 export function ApplicationDetail({ application, podName, routing }: ApplicationDetailProps): ReactElement {
   const { copies, images, kind, name, namespace, services, wanted, word } = application;
   const { moment } = useViewing();
@@ -39,7 +39,7 @@ export function ApplicationDetail({ application, podName, routing }: Application
           {wanted === undefined || kind === 'daemonsets' ? null : <ScaleForm at={at} wanted={wanted} />}
           {hasTemplate ? (
             <>
-              <ActionButton question="Replace every copy?" act={() => restart(at, Date.now())}>
+              <ActionButton question='Restart all replicas?' act={() => restart(at, Date.now())}>
                 Restart
               </ActionButton>
               <a className="button" href={routing.href({ view: 'rollouts', chosen: [kind, namespace, name] })}>
@@ -50,7 +50,7 @@ export function ApplicationDetail({ application, podName, routing }: Application
         </div>
       </header>
       <section aria-labelledby="copies-title">
-        <h2 id="copies-title">Copies</h2>
+        <h2 id="copies-title">Replicas</h2>
         <CopyTable copies={copies} shown={shown} application={application} routing={routing} onShell={setShellPod} />
       </section>
       <ServiceTable services={services} />
@@ -78,7 +78,7 @@ function CopyTable({ application, copies, onShell, routing, shown }: CopyTablePr
   const nowMs = useClock();
   const { moment } = useViewing();
   const { kind, name, namespace } = application;
-  if (copies.length === 0) return <p>There are none.</p>;
+  if (copies.length === 0) return <p>There are no pods.</p>;
   return (
     <Wide>
       <table>
@@ -141,13 +141,13 @@ function ServiceTable({ services }: { readonly services: readonly Stored<Service
   if (services.length === 0) return null;
   return (
     <section aria-labelledby="services-title">
-      <h2 id="services-title">Reached by</h2>
+      <h2 id="services-title">Services</h2>
       <Wide>
         <table>
           <thead>
             <tr>
               <th scope="col">Service</th>
-              <th scope="col">Name for pods</th>
+              <th scope="col">DNS name</th>
               <th scope="col">Address</th>
               <th scope="col">Ports</th>
             </tr>
@@ -170,9 +170,9 @@ function ServiceTable({ services }: { readonly services: readonly Stored<Service
 
 type Port = NonNullable<Service['spec']['ports']>[number];
 
-/** `80`, or with the port that every node opens for it: `80 (30080 at every node)`. */
+/** `80`, or with its node port: `80 (30080 on every node)`. */
 function portText({ nodePort, port }: Port): string {
-  return nodePort === undefined ? String(port) : `${port} (${nodePort} at every node)`;
+  return nodePort === undefined ? String(port) : `${port} (${nodePort} on every node)`;
 }
 
 function ScaleForm({ at, wanted }: { readonly at: ObjectAt; readonly wanted: number }): ReactElement | null {
@@ -188,7 +188,7 @@ function ScaleForm({ at, wanted }: { readonly at: ObjectAt; readonly wanted: num
   return (
     <form className="together" onSubmit={(event) => void submit(event)}>
       <label className="together">
-        Copies
+        Replicas
         <input key={wanted} name="count" type="number" min={0} max={10_000} required defaultValue={wanted} />
       </label>
       <button type="submit">Scale</button>

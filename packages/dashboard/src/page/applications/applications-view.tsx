@@ -6,7 +6,7 @@ import type { Routing } from '../shell/routing.ts';
 import { ApplicationDetail } from './application-detail.tsx';
 import { useApplications } from './use-applications.ts';
 
-/** What runs, under the names that people gave it. */
+/** Lists the workloads by their top-level objects. */
 export function ApplicationsView({ routing }: { readonly routing: Routing }): ReactElement {
   const { applications, pods } = useApplications();
   const [sought, setSought] = useState('');
@@ -17,9 +17,9 @@ export function ApplicationsView({ routing }: { readonly routing: Routing }): Re
   if (notice !== undefined && applications.length === 0) return notice;
   if (applications.length === 0)
     return (
-      <Empty title="Nothing runs here yet">
+      <Empty title='No applications yet'>
         <p>
-          <code>berth apply -f FILE</code> makes an application out of a manifest.
+          <code>berth apply -f FILE</code> creates an application from a manifest.
         </p>
       </Empty>
     );
@@ -60,7 +60,7 @@ export function ApplicationsView({ routing }: { readonly routing: Routing }): Re
   );
 }
 
-/** More copies than these are counted, not drawn. */
+/** Replicas beyond this number are counted, not drawn. */
 const marksMax = 60;
 
 function ApplicationRow({
@@ -90,10 +90,10 @@ function ApplicationRow({
 function sentenceOf(applications: readonly Application[]): string {
   const ailing = applications.filter(({ health }) => health === 'bad' || health === 'unknown').length;
   const all = `${applications.length.toLocaleString('en')} application${applications.length === 1 ? '' : 's'}`;
-  return ailing === 0 ? `${all}, all well` : `${all}, ${ailing} in trouble`;
+  return ailing === 0 ? `${all}, all healthy` : `${all}, ${ailing} unhealthy`;
 }
 
-/** By its own name, or by that of one of its pods. */
+/** Finds an application by its own name or by the name of one of its pods. */
 function chosenAmong(
   applications: readonly Application[],
   [kind, namespace, name, podName]: readonly string[],

@@ -2,12 +2,12 @@ import { type ReactElement, useEffect, useMemo, useRef, useState } from 'react';
 import { followLogs, type LogLine } from '../cluster/log-stream.ts';
 import type { Copy } from '../model/applications.ts';
 
-/** More copies at once say too much to be read. */
+/** The maximum number of pods whose logs are shown together; more would be unreadable. */
 const sourcesMax = 8;
-/** Within so many pixels of the end one reads the newest lines, and goes on with them. */
+/** The log auto-scrolls while the view is within this many pixels of the end. */
 const nearEnd = 40;
 
-/** What the containers of some copies write, as they write it. */
+/** Streams the container logs of some replicas. */
 export function LogPanel({ copies }: { readonly copies: readonly Copy[] }): ReactElement | null {
   const running = copies.filter(({ pod }) => pod.spec.nodeName !== undefined).slice(0, sourcesMax);
   const containers = [...new Set(running.flatMap(({ pod }) => pod.spec.containers.map(({ name }) => name)))];
@@ -17,7 +17,7 @@ export function LogPanel({ copies }: { readonly copies: readonly Copy[] }): Reac
   const box = useRef<HTMLDivElement>(null);
   const follows = useRef(true);
   const shown = container ?? containers[0];
-  // The same pods are the same text: a watch gives new objects all the time.
+  // Memoize on the pod names, because a watch constantly produces new objects.
   const named = running.map(({ name, pod }) => `${pod.metadata.namespace}/${name}`).join(' ');
   const sources = useMemo(
     () =>
@@ -42,8 +42,8 @@ export function LogPanel({ copies }: { readonly copies: readonly Copy[] }): Reac
   return (
     <section className="logs" aria-labelledby="logs-title">
       <header>
-        <h2 id="logs-title">{sources.length === 1 ? `Output of ${sources[0]?.pod}` : 'Output'}</h2>
-        {copies.length > sourcesMax ? <small>of the first {sourcesMax} copies</small> : null}
+        <h2 id="logs-title">{sources.length === 1 ? `Logs of ${sources[0]?.pod}` : 'Logs'}</h2>
+        {copies.length > sourcesMax ? <small>of the first {sourcesMax} replicas</small> : null}
         {containers.length > 1 ? (
           <select aria-label="Container" value={shown} onChange={(event) => setContainer(event.currentTarget.value)}>
             {containers.map((name) => (
@@ -55,8 +55,8 @@ export function LogPanel({ copies }: { readonly copies: readonly Copy[] }): Reac
       <div
         ref={box}
         role="log"
-        aria-label="Output of the containers"
-        // biome-ignore lint/a11y/noNoninteractiveTabindex: it scrolls, which has to work with keys too.
+        aria-label='Container logs'
+        // biome-ignore lint/a11y/noNoninteractiveTabindex: a scrollable region must be keyboard accessible.
         tabIndex={0}
         onScroll={({ currentTarget: { clientHeight, scrollHeight, scrollTop } }) => {
           follows.current = scrollHeight - scrollTop - clientHeight < nearEnd;
@@ -72,7 +72,7 @@ export function LogPanel({ copies }: { readonly copies: readonly Copy[] }): Reac
         </ol>
       </div>
       <p className={fault === '' ? 'hint' : 'fault'} role="status">
-        {fault === '' && lines.length === 0 ? 'Nothing was written yet.' : fault}
+        {fault === '' && lines.length === 0 ? 'No logs yet.' : fault}
       </p>
     </section>
   );

@@ -15,7 +15,7 @@ export function ShellPanel({ namespace, onClose, pod }: ShellPanelProps): ReactE
     void import('./terminal.ts').then(({ openTerminal }) => {
       if (leaving.signal.aborted || place.current === null) return;
       const terminal = openTerminal(place.current, { namespace, pod, container: undefined }, (message) => {
-        if (!leaving.signal.aborted) setEnd(message === '' ? 'The shell has ended.' : message);
+        if (!leaving.signal.aborted) setEnd(message === '' ? 'The shell has exited.' : message);
       });
       leaving.signal.addEventListener('abort', () => terminal[Symbol.dispose]());
     });

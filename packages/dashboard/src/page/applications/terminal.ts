@@ -2,7 +2,7 @@ import { FitAddon } from '@xterm/addon-fit';
 import { Terminal } from '@xterm/xterm';
 import { openShell, type ShellTarget } from '../cluster/shell-connection.ts';
 
-/** Opens a shell in an element, as wide and high as it is. Loaded when somebody asks for one. */
+/** Opens a shell that fills an element. This module is loaded on demand. */
 export function openTerminal(place: HTMLElement, target: ShellTarget, onEnd: (message: string) => void): Disposable {
   const opening = new DisposableStack();
   opening.use(styledByScript());
@@ -30,8 +30,8 @@ export function openTerminal(place: HTMLElement, target: ShellTarget, onEnd: (me
 }
 
 /**
- * The terminal writes its styles into the document as texts, which the page's policy allows nobody. As long as there is one, the elements that are made
- * hand such texts to the page's own script, which may set them.
+ * xterm.js writes inline styles, which the Content Security Policy forbids. While a terminal is open, new elements
+ * redirect those styles to the CSSOM, which the policy allows.
  */
 function styledByScript(): Disposable {
   const sheets = new Set<CSSStyleSheet>();
@@ -44,7 +44,7 @@ function styledByScript(): Disposable {
   };
   document.createElement = (name: string, options?: ElementCreationOptions): HTMLElement => {
     const isStyle = name === 'style';
-    // A style element would be judged by itself, even an empty one.
+    // The policy rejects even an empty style element.
     const element = createElement(isStyle ? 'i' : name, options);
     if (isStyle) {
       const sheet = new CSSStyleSheet();

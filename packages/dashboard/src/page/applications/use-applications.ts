@@ -3,7 +3,7 @@ import type { Objects } from '../cluster/object-source.ts';
 import { useObjects } from '../cluster/viewing.ts';
 import { type Application, applicationsOf } from '../model/applications.ts';
 
-/** All applications at the moment that is shown; `pods` says how far they can be trusted. */
+/** All applications at the selected time. `pods` carries the loading state. */
 export function useApplications(): { readonly applications: readonly Application[]; readonly pods: Objects<unknown> } {
   const pods = useObjects('pods');
   const { items: deployments } = useObjects('deployments');

@@ -1,7 +1,7 @@
 import { ask } from './api-request.ts';
 import { type KindName, pathOfKind } from './kinds.ts';
 
-/** Which object. */
+/** Identifies an object. */
 export interface ObjectAt {
   readonly kind: KindName;
   readonly namespace?: string | undefined;
@@ -18,7 +18,7 @@ const patchTypes = {
   strategic: 'application/strategic-merge-patch+json',
 } as const;
 
-/** Changes an object as `kubectl patch` does, under the name of whoever looks at the page. */
+/** Patches an object as the signed-in user. */
 export async function patchObject(at: ObjectAt, form: keyof typeof patchTypes, body: unknown): Promise<void> {
   await ask(pathOfObject(at), { method: 'PATCH', contentType: patchTypes[form], body });
 }
@@ -27,7 +27,7 @@ export async function scale(at: ObjectAt, replicas: number): Promise<void> {
   await patchObject(at, 'merge', { spec: { replicas } });
 }
 
-/** As `kubectl rollout restart`: every copy is replaced, in the order of a rollout. */
+/** Replaces all replicas with a rollout, like `kubectl rollout restart`. */
 export async function restart(at: ObjectAt, nowMs: number): Promise<void> {
   const annotations = { 'kubectl.kubernetes.io/restartedAt': new Date(nowMs).toISOString() };
   await patchObject(at, 'merge', { spec: { template: { metadata: { annotations } } } });

@@ -1,23 +1,23 @@
 import { parseExactJson, type Status } from '@berth/api';
 
-/** The API has answered, and said no; the message is its own. */
+/** An error response from the API, with the server's message. */
 export class Refusal extends Error {
   readonly code: number;
   readonly reason: string;
 
   constructor(code: number, { message, reason }: Status) {
-    super(message ?? `the server answered ${code}`);
-    this.name = 'Refusal';
+    super(message ?? `the server responded with ${code}`);
+    this.name = 'ApiError';
     this.code = code;
     this.reason = reason ?? 'Unknown';
   }
 }
 
-/** Nobody has answered: the server is gone, or the way to it. */
+/** No response: the server or the network is down. */
 class Silence extends Error {
   constructor(cause: unknown) {
-    super('the server does not answer', { cause });
-    this.name = 'Silence';
+    super('the server is not responding', { cause });
+    this.name = 'ServerUnreachable';
   }
 }
 
@@ -28,7 +28,7 @@ export interface Asked {
   readonly signal?: AbortSignal;
 }
 
-/** Called when the session is over, whoever has noticed. */
+/** Called when any request finds that the session has expired. */
 type Leaver = () => void;
 const leavers = new Set<Leaver>();
 
@@ -37,7 +37,7 @@ export function onSessionOver(leaver: Leaver): () => void {
   return () => leavers.delete(leaver);
 }
 
-/** Asks this very server. Rejects with a `Refusal` or a `Silence`. */
+/** Sends a request to the server that served the page. Throws `ApiError` or `ServerUnreachable`. */
 export async function ask<T>(path: string, { body, contentType, method = 'GET', signal }: Asked = {}): Promise<T> {
   const response = await send(path, {
     method,

@@ -4,13 +4,13 @@ import type { Extent } from './object-pages.ts';
 import type { ObjectSource } from './object-source.ts';
 import { PastObjects } from './past-objects.ts';
 
-/** The present, or a time of the kept history. */
+/** The present, or a time in the retained history. */
 export type Moment = { readonly kind: 'now' } | { readonly kind: 'past'; readonly atMs: number };
 
-/** Past states that are kept of each kind: whoever drags the time to and fro sees them at once. */
+/** The number of past states cached for each kind, so that dragging the time slider back and forth is fast. */
 const pastMax = 12;
 
-/** What is known of the objects below one path. */
+/** The cached objects of one API path. */
 class KnownObjects<K extends KindName> {
   readonly #path: string;
   readonly #extent: Extent;
@@ -25,7 +25,7 @@ class KnownObjects<K extends KindName> {
     this.#latest = this.#live;
   }
 
-  /** Until a past state has come, what was shown last stays. */
+  /** The previous objects stay visible until a past state has loaded. */
   at(moment: Moment): ObjectSource<Shown<K>> {
     this.#latest = moment.kind === 'now' ? this.#live : this.#pastAt(moment.atMs);
     return this.#latest;
@@ -48,11 +48,11 @@ class KnownObjects<K extends KindName> {
 
 type KnownKinds = { [K in KindName]?: Map<string, KnownObjects<K>> };
 
-/** All that the page knows of the cluster. */
+/** The page's cache of cluster objects. */
 export class Cluster {
   readonly #known: KnownKinds = {};
 
-  /** Where to read all objects of a kind, in one namespace or in all of them. */
+  /** The source for all objects of a kind, in one namespace or in all. */
   source<K extends KindName>(
     kind: K,
     namespace: string | undefined,

@@ -15,7 +15,7 @@ import type {
   Stored,
 } from '@berth/api';
 
-/** The kinds that the page looks at, by the last word of their path. */
+/** The kinds that the page reads, by resource name. */
 export interface KindsShown {
   readonly controllerrevisions: ControllerRevision;
   readonly cronjobs: CronJob;
@@ -53,7 +53,7 @@ const groupPaths: Readonly<Record<KindName, string>> = {
 
 const clusterWide: ReadonlySet<KindName> = new Set(['namespaces', 'nodes']);
 
-/** Of all objects of a kind, or of those in one namespace. */
+/** The collection path of a kind, for one namespace or for all. */
 export function pathOfKind(kind: KindName, namespace: string | undefined): string {
   const within = namespace === undefined || clusterWide.has(kind) ? '' : `/namespaces/${encodeURIComponent(namespace)}`;
   return `${groupPaths[kind]}${within}/${kind}`;

@@ -3,10 +3,10 @@ import { openSocket, Refusal } from './api-request.ts';
 import { type Extent, listPages } from './object-pages.ts';
 import { type ObjectSource, type Objects, Published } from './object-source.ts';
 
-/** Changes that come within this time are shown together. */
+/** Changes within this interval are rendered together. */
 const gatherMs = 80;
 const pauseMs = { min: 500, max: 15_000 } as const;
-/** Nobody looks: the watch ends after so long, so that leafing through the views does not list anew each time. */
+/** How long a watch stays open without subscribers, so that switching views does not list again. */
 const lingerMs = 60_000;
 
 interface WatchEvent<T> {
@@ -14,7 +14,7 @@ interface WatchEvent<T> {
   readonly object: T;
 }
 
-/** All objects below a path, kept up to date as long as somebody reads them. */
+/** The objects of an API path, kept up to date by list and watch while there are subscribers. */
 export class LiveObjects<T extends Stored<ApiObject>> implements ObjectSource<T> {
   readonly #path: string;
   readonly #extent: Extent;
@@ -58,7 +58,7 @@ export class LiveObjects<T extends Stored<ApiObject>> implements ObjectSource<T>
       try {
         if (this.#revision === '') await this.#list(signal);
         const wasLive = await this.#watch(signal);
-        // A watch that never began has a reason, which a list tells.
+        // If the watch never opened, list again to find out why.
         if (!wasLive) this.#revision = '';
         if (wasLive) wait = pauseMs.min;
       } catch (error) {
@@ -73,11 +73,11 @@ export class LiveObjects<T extends Stored<ApiObject>> implements ObjectSource<T>
 
   async #list(signal: AbortSignal): Promise<void> {
     const objects = new Map<string, T>();
-    // What this server has, also while there is no quorum: the watch brings what is missing.
+    // Read the server's local state, which works without a quorum. The watch delivers what is missing.
     for await (const { items, metadata } of listPages<T>(this.#path, this.#extent, { resourceVersion: '0' }, signal)) {
       for (const item of items) objects.set(item.metadata.uid, item);
       this.#revision = metadata.resourceVersion ?? '';
-      // Whoever sees nothing yet need not wait for the rest.
+      // On the first load, show partial results instead of waiting for all pages.
       const isAll = (metadata.continue ?? '') === '';
       if (this.#objects.size === 0 && !isAll)
         this.#published.publish({ items: [...objects.values()], state: 'loading' });
@@ -86,7 +86,7 @@ export class LiveObjects<T extends Stored<ApiObject>> implements ObjectSource<T>
     this.#show();
   }
 
-  /** Resolves when the watch has ended: whether it had begun. */
+  /** Resolves when the watch closes, to whether it had opened. */
   #watch(signal: AbortSignal): Promise<boolean> {
     const query = { watch: 'true', allowWatchBookmarks: 'true', resourceVersion: this.#revision };
     const socket = openSocket(this.#path, query);
@@ -109,7 +109,7 @@ export class LiveObjects<T extends Stored<ApiObject>> implements ObjectSource<T>
 
   #take({ object, type }: WatchEvent<T>): void {
     if (type === 'ERROR') {
-      // Mostly 410: what came since is not kept any more. A new list has it all.
+      // Usually 410 Gone: the resourceVersion was compacted, so list again.
       this.#revision = '';
       return;
     }
@@ -130,7 +130,7 @@ export class LiveObjects<T extends Stored<ApiObject>> implements ObjectSource<T>
     const { items } = this.#published.read();
     const isRefused = error instanceof Refusal && error.code < 500 && error.code !== 429;
     const problem = error instanceof Error ? error.message : String(error);
-    this.#published.publish({ items: isRefused ? [] : items, state: isRefused ? 'refused' : 'behind', problem });
+    this.#published.publish({ items: isRefused ? [] : items, state: isRefused ? 'denied' : 'stale', problem });
   }
 }
 

@@ -10,21 +10,21 @@ export interface LogLine {
 export interface LogSource {
   readonly namespace: string;
   readonly pod: string;
-  /** Of a pod with several. */
+  /** Required for a pod with several containers. */
   readonly container?: string | undefined;
 }
 
-/** Lines of each pod from before, to begin with. */
+/** The number of existing lines to load for each pod. */
 const tailLines = 200;
-/** Older ones are dropped. */
+/** Older lines are dropped. */
 const linesMax = 3_000;
 const gatherMs = 100;
-/** Colours and the like, which terminals understand: CSI and OSC sequences, and other control characters. */
+/** Terminal escape sequences (CSI and OSC) and other control characters. */
 const controls =
-  // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for.
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: the pattern exists to find them.
   /\u001b(?:\[[0-?]*[ -/]*[@-~]|\][^\u0007\u001b]*(?:\u0007|\u001b\\))|[\u0000-\u0008\u000b-\u001f\u007f]/g;
 
-/** Follows what containers write, until it is stopped. `show` gets all lines that are kept, the oldest first. */
+/** Follows container logs until the returned function is called. `show` receives all retained lines, oldest first. */
 export function followLogs(
   sources: readonly LogSource[],
   show: (lines: readonly LogLine[]) => void,
@@ -53,7 +53,7 @@ export function followLogs(
       rest = parts.pop() ?? '';
       if (parts.length > 0) add(pod, parts);
     });
-    socket.addEventListener('error', () => complain(`The output of ${pod} cannot be read.`));
+    socket.addEventListener('error', () => complain(`The logs of ${pod} cannot be read.`));
     socket.addEventListener('close', () => {
       if (rest !== '') add(pod, [rest]);
       rest = '';

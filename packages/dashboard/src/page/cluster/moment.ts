@@ -1,11 +1,11 @@
 import type { Moment } from './cluster.ts';
 
-/** As it stands in an address; undefined for the present. */
+/** Formats a point in time for the URL; undefined for the present. */
 export function printMoment(moment: Moment): string | undefined {
   return moment.kind === 'now' ? undefined : new Date(moment.atMs).toISOString();
 }
 
-/** Now, for anything that is no time. */
+/** Text that is not a valid time means the present. */
 export function parseMoment(text: string | undefined): Moment {
   const atMs = Date.parse(text ?? '');
   return Number.isNaN(atMs) ? { kind: 'now' } : { kind: 'past', atMs };

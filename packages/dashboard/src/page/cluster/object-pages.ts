@@ -1,13 +1,13 @@
 import type { ObjectList } from '@berth/api';
 import { ask } from './api-request.ts';
 
-/** So many objects are read without the page standing still: whole ones, or glances. */
-const pageLengths = { whole: 500, glance: 5_000 } as const;
+/** Page sizes that can be parsed without freezing the page. */
+const pageLengths = { whole: 500, summary: 5_000 } as const;
 
-/** Glances have what shows objects among thousands, in a tenth of the bytes. */
+/** Summaries (`?glance=true`) have only the fields needed to draw thousands of objects, in a tenth of the bytes. */
 export type Extent = keyof typeof pageLengths;
 
-/** A list in pieces that all show one moment. */
+/** Yields the pages of one consistent list. */
 export async function* listPages<T>(
   path: string,
   extent: Extent,
@@ -17,7 +17,7 @@ export async function* listPages<T>(
   let next: string | undefined;
   do {
     const parameters = new URLSearchParams({ ...query, limit: String(pageLengths[extent]) });
-    if (extent === 'glance') parameters.set('glance', 'true');
+    if (extent === 'summary') parameters.set('glance', 'true');
     if (next !== undefined) parameters.set('continue', next);
     const page = await ask<ObjectList<T>>(`${path}?${parameters}`, { signal });
     yield page;

@@ -1,26 +1,26 @@
 import type { ApiObject } from '@berth/api';
 
-/** All objects of a kind as they are shown, and how far they can be trusted. */
+/** All objects of a kind, with their loading state. */
 export interface Objects<T> {
   readonly items: readonly T[];
   /**
    * - `loading`: not complete yet.
-   * - `current`: what there is now, or was at the moment that is shown.
-   * - `behind`: the server does not answer; this is what was known before.
-   * - `refused`: not to be seen by this user, or not kept any more.
+    * - `current`: the state now or at the selected time.
+    * - `stale`: the server is not responding; this is the last known state.
+    * - `denied`: the user lacks permission, or the history is no longer kept.
    */
-  readonly state: 'loading' | 'current' | 'behind' | 'refused';
-  /** Why, where it is not `current`. */
+  readonly state: 'loading' | 'current' | 'stale' | 'denied';
+  /** The reason if the state is not `current`. */
   readonly problem?: string;
 }
 
-/** Where a part of the page reads from; the same object as long as nothing has changed. */
+/** A store that components subscribe to. `read` returns the same object until something changes. */
 export interface ObjectSource<T> {
   subscribe(listener: () => void): () => void;
   read(): Objects<T>;
 }
 
-/** Keeps the last state and tells whoever listens. */
+/** Holds the latest state and notifies listeners. */
 export class Published<T extends ApiObject> implements ObjectSource<T> {
   readonly #listeners = new Set<() => void>();
   #objects: Objects<T>;

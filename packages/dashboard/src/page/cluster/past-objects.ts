@@ -2,7 +2,10 @@ import type { ApiObject, Stored } from '@berth/api';
 import { type Extent, listPages } from './object-pages.ts';
 import { type ObjectSource, type Objects, Published } from './object-source.ts';
 
-/** All objects below a path as they were at a time. Asked for when somebody first reads them; until then what was shown before stays. */
+/**
+ * The objects of an API path at a past time. They are fetched on first subscription; until then the previous objects
+ * stay visible.
+ */
 export class PastObjects<T extends Stored<ApiObject>> implements ObjectSource<T> {
   readonly #path: string;
   readonly #extent: Extent;
@@ -26,7 +29,7 @@ export class PastObjects<T extends Stored<ApiObject>> implements ObjectSource<T>
     if (this.#published.read().state === 'loading' && this.#asking === undefined) void this.#ask();
     return () => {
       leave();
-      // Whoever drags the time passes many moments: only where he stays counts.
+      // Dragging the slider passes many times, so cancel requests that are no longer needed.
       if (this.#published.isRead) return;
       this.#asking?.abort();
       this.#asking = undefined;
@@ -44,7 +47,7 @@ export class PastObjects<T extends Stored<ApiObject>> implements ObjectSource<T>
     } catch (error) {
       if (asking.signal.aborted) return;
       const problem = error instanceof Error ? error.message : String(error);
-      this.#published.publish({ items: [], state: 'refused', problem });
+      this.#published.publish({ items: [], state: 'denied', problem });
     }
   }
 }

@@ -1,10 +1,10 @@
 import { ask, Refusal } from './api-request.ts';
 
-/** Whom the server takes this browser for. */
+/** The user that this browser is authenticated as. */
 export interface Person {
   readonly user: string;
   readonly groups: readonly string[];
-  /** Name of the server that answered. */
+  /** The name of the server that responded. */
   readonly servedBy: string;
   /** Where a RoleBinding lets the user list pods. Empty for a user who may do so everywhere; absent with servers of earlier releases. */
   readonly namespaces?: readonly string[];
@@ -12,7 +12,7 @@ export interface Person {
 
 const path = '/berth/v1/session';
 
-/** Undefined when nobody has entered yet. */
+/** Undefined if the browser is not signed in. */
 export async function whoAmI(): Promise<Person | undefined> {
   try {
     return await ask<Person>(path);
@@ -22,7 +22,7 @@ export async function whoAmI(): Promise<Person | undefined> {
   }
 }
 
-/** With the code of a link of `berth dashboard`, or a bearer token. */
+/** Signs in with the code from a `berth dashboard` link, or with a bearer token. */
 export function enter(proof: { readonly code: string } | { readonly token: string }): Promise<Person> {
   return ask<Person>(path, { method: 'POST', body: proof });
 }
@@ -33,7 +33,7 @@ export async function leave(): Promise<void> {
 
 const linkMark = '#enter=';
 
-/** The code of the link that has led here; it is taken out of the address, where it would be good for nothing. */
+/** Returns the one-time code from the URL and removes it from the address bar. */
 export function takeLinkCode(): string | undefined {
   if (!location.hash.startsWith(linkMark)) return undefined;
   const code = location.hash.slice(linkMark.length);

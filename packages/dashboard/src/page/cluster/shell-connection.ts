@@ -1,10 +1,10 @@
 import type { Status } from '@berth/api';
 import { openSocket } from './api-request.ts';
 
-/** Kubernetes' numbers of the streams that go over one connection. */
+/** The channel numbers of the Kubernetes exec protocol. */
 const channel = { input: 0, output: 1, errorOutput: 2, status: 3, size: 4 } as const;
 
-/** The best shell that the container has. */
+/** Starts bash if the container has it, otherwise sh. */
 const command = ['/bin/sh', '-c', 'export TERM=xterm-256color; command -v bash >/dev/null && exec bash || exec sh'];
 
 export interface ShellTarget {
@@ -15,7 +15,7 @@ export interface ShellTarget {
 
 export interface ShellEvents {
   onOutput(bytes: Uint8Array): void;
-  /** `message` is empty when the shell has ended well. */
+  /** `message` is empty if the shell exited normally. */
   onEnd(message: string): void;
 }
 
@@ -43,7 +43,7 @@ export function openShell({ container, namespace, pod }: ShellTarget, events: Sh
     if (socket.readyState === WebSocket.OPEN) socket.send(message);
     else if (socket.readyState === WebSocket.CONNECTING) waiting.push(message);
   };
-  let outcome = 'The connection to the container was lost, or you may not open a shell there.';
+  let outcome = 'The connection to the container was lost, or you do not have permission to open a shell there.';
   socket.addEventListener('open', () => {
     for (const message of waiting.splice(0)) socket.send(message);
   });
@@ -60,7 +60,7 @@ export function openShell({ container, namespace, pod }: ShellTarget, events: Sh
   };
 }
 
-/** What the last command was is nobody's failure but its own. */
+/** A non-zero exit code belongs to the user's last command and is not reported as an error. */
 function outcomeOf(text: string): string {
   const { message = '', reason, status } = JSON.parse(text) as Status;
   return status === 'Success' || reason === 'NonZeroExitCode' ? '' : message;

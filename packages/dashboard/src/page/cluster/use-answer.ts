@@ -2,28 +2,28 @@ import { useEffect, useState } from 'react';
 import { ask, Refusal } from './api-request.ts';
 
 export interface Answer<T> {
-  /** The last one, also while another is asked for. */
+  /** The last response, which is kept during a refresh. */
   readonly value: T | undefined;
-  /** Why the last question was not answered. */
+  /** Why the last request failed. */
   readonly problem: string | undefined;
-  /** The user has no permission to ask. */
+  /** The request was denied. */
   readonly isForbidden?: boolean;
 }
 
 interface AnswerOptions {
-  /** Asked again when this changes, or after so long. */
+  /** The request is repeated when `of` changes, and every `everyMs`. */
   readonly of?: string | undefined;
   readonly everyMs?: number;
 }
 
-/** What the API answers to a GET; nothing is asked while the path is undefined. */
+/** Fetches a path with GET. No request is sent while the path is undefined. */
 export function useAnswer<T>(path: string | undefined, { everyMs, of }: AnswerOptions = {}): Answer<T> {
   const [answer, setAnswer] = useState<Answer<T> & { readonly path: string | undefined }>({
     path,
     value: undefined,
     problem: undefined,
   });
-  // biome-ignore lint/correctness/useExhaustiveDependencies: `of` is not sent, it says when the answer is old.
+  // biome-ignore lint/correctness/useExhaustiveDependencies: `of` is not sent, but a change of it triggers a refresh.
   useEffect(() => {
     if (path === undefined) return undefined;
     const leaving = new AbortController();

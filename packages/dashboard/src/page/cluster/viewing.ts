@@ -4,7 +4,7 @@ import type { KindName, Shown } from './kinds.ts';
 import type { Extent } from './object-pages.ts';
 import type { Objects } from './object-source.ts';
 
-/** Who looks at what: the same for the whole page. */
+/** The cluster, time and namespace that the whole page shows. */
 export interface Viewing {
   readonly cluster: Cluster;
   readonly moment: Moment;
@@ -16,11 +16,11 @@ export const ViewingProvider: Context<Viewing | undefined>['Provider'] = Viewing
 
 export function useViewing(): Viewing {
   const viewing = useContext(ViewingContext);
-  if (viewing === undefined) throw new Error('this part of the page is shown to nobody');
+  if (viewing === undefined) throw new Error('useViewing was called outside its provider');
   return viewing;
 }
 
-/** All objects of a kind at the moment that is shown; glances have only what the fleet shows. */
+/** All objects of a kind at the selected time. Summaries have only the fields that the fleet view shows. */
 export function useObjects<K extends KindName>(kind: K, extent: Extent = 'whole'): Objects<Shown<K>> {
   const { cluster, moment, namespace } = useViewing();
   const source = cluster.source(kind, namespace, moment, extent);
@@ -32,7 +32,7 @@ export function useObjects<K extends KindName>(kind: K, extent: Extent = 'whole'
 
 const tickMs = 5_000;
 
-/** The time from which ages are counted: it moves on in the present, and stands still in the past. */
+/** The reference time for ages. It advances in the present and is fixed in the past. */
 export function useClock(): number {
   const { moment } = useViewing();
   const [nowMs, setNow] = useState(Date.now);

@@ -10,10 +10,10 @@ import type { Routing } from '../shell/routing.ts';
 import { NodeDetail } from './node-detail.tsx';
 import { SiteChart, type Size } from './site-chart.tsx';
 
-/** Where everything runs: colour and form are health, size is use. */
+/** Shows all nodes and their pods. Colour and shape show health; size shows utilization. */
 export function FleetView({ routing }: { readonly routing: Routing }): ReactElement {
-  const nodes = useObjects('nodes', 'glance');
-  const pods = useObjects('pods', 'glance');
+  const nodes = useObjects('nodes', 'summary');
+  const pods = useObjects('pods', 'summary');
   const fleet = useMemo(() => fleetOf(nodes.items, pods.items), [nodes.items, pods.items]);
   const { moment } = useViewing();
   const [sizeName, setSizeName] = useState<SizeName>('cpu');
@@ -31,7 +31,7 @@ export function FleetView({ routing }: { readonly routing: Routing }): ReactElem
     return (
       <Empty title="No node has joined yet">
         <p>
-          On a server, <code>berth token create --role agent</code> makes a token; with it a machine joins by{' '}
+          On a server, <code>berth token create --role agent</code> creates a token. A machine then joins with{' '}
           <code>berth agent --server … --token …</code>
         </p>
       </Empty>
@@ -73,9 +73,9 @@ export function FleetView({ routing }: { readonly routing: Routing }): ReactElem
 }
 
 const healthWords: Readonly<Record<Health, string>> = {
-  good: 'well',
-  waiting: 'on its way',
-  bad: 'needs you',
+  good: 'healthy',
+  waiting: 'progressing',
+  bad: 'failing',
   unknown: 'unknown',
   ended: 'done',
 };
@@ -84,8 +84,8 @@ const nodeUsagePath = '/apis/metrics.k8s.io/v1beta1/nodes';
 const usageEveryMs = 15_000;
 
 const sizeTexts = {
-  cpu: 'CPU asked for',
-  memory: 'Memory asked for',
+  cpu: 'CPU requested',
+  memory: 'Memory requested',
   pods: 'Pods',
   'cpu used': 'CPU in use',
   'memory used': 'Memory in use',
@@ -101,7 +101,7 @@ function sizeOf(name: SizeName, usage: Usage): Size {
 
 interface SizeChoiceProps {
   readonly chosen: SizeName;
-  /** Why nobody knows what nodes use. */
+  /** Why node usage is unavailable. */
   readonly problem: string | undefined;
   onChoose(name: SizeName): void;
 }
@@ -127,7 +127,7 @@ function SizeChoice({ chosen, onChoose, problem }: SizeChoiceProps): ReactElemen
 
 function Legend(): ReactElement {
   return (
-    <ul className="legend" aria-label="What colours and forms mean">
+    <ul className="legend" aria-label='Legend of colours and shapes'>
       {healths.map((health) => (
         <li key={health}>
           <Mark health={health} />
@@ -140,13 +140,13 @@ function Legend(): ReactElement {
 
 const tilesMax = 40;
 
-/** How much room a node gets on the page: from a tile with its pods down to a dot. */
+/** How much space a node gets: from a tile with its pods down to a dot. */
 function densityOf(count: number): 'tiles' | 'marks' | 'dots' {
   if (count <= tilesMax) return 'tiles';
   return count <= 300 ? 'marks' : 'dots';
 }
 
-/** The state of the whole in one sentence. */
+/** A one-sentence summary of nodes and pods. */
 function sentenceOf({ nodes, podHealth }: Fleet): string {
   const troubled = nodes.filter(({ health }) => health === 'bad' || health === 'unknown').length;
   const running = podHealth.good + podHealth.waiting;
@@ -156,7 +156,7 @@ function sentenceOf({ nodes, podHealth }: Fleet): string {
       ? `${counted(nodes.length, 'node')} ready`
       : `${nodes.length - troubled} of ${counted(nodes.length, 'node')} ready`;
   const pods =
-    ailing === 0 ? `${counted(running, 'pod')} running` : `${counted(running, 'pod')} running, ${ailing} in trouble`;
+    ailing === 0 ? `${counted(running, 'pod')} running` : `${counted(running, 'pod')} running, ${ailing} unhealthy`;
   return `${ready}, ${pods}`;
 }
 
@@ -164,7 +164,7 @@ function counted(count: number, noun: string): string {
   return `${count.toLocaleString('en')} ${noun}${count === 1 ? '' : 's'}`;
 }
 
-/** Names of the nodes that are sought by their own name or that of a pod; undefined when nothing is sought. */
+/** The names of the nodes that match the search by their own name or a pod's; undefined for an empty search. */
 function foundIn(nodes: readonly FleetNode[], sought: string): ReadonlySet<string> | undefined {
   const text = sought.trim().toLowerCase();
   if (text === '') return undefined;

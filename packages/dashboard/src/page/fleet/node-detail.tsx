@@ -17,7 +17,7 @@ function cordon(unschedulable: boolean): object {
   return { spec: { unschedulable } };
 }
 
-/** What one node has, and what runs on it. */
+/** The resources and pods of one node. */
 export function NodeDetail({ node, routing }: { readonly node: FleetNode; readonly routing: Routing }): ReactElement {
   useEscape(() => {
     document.querySelector<HTMLElement>('a.node[aria-current="true"]')?.focus();
@@ -46,7 +46,7 @@ export function NodeDetail({ node, routing }: { readonly node: FleetNode; readon
             <div key={measure}>
               <dt>{title}</dt>
               <dd>
-                <meter min={0} max={1} value={shareInUse(node, measure)} aria-label={`${title} asked for`} />
+                <meter min={0} max={1} value={shareInUse(node, measure)} aria-label={`${title} requested`} />
                 {text(node.asked[measure])} of {text(node.room[measure])}
               </dd>
             </div>
@@ -69,7 +69,7 @@ export function NodeDetail({ node, routing }: { readonly node: FleetNode; readon
   );
 }
 
-/** Who writes into a field means that by it. */
+/** Handles the Escape key, except in input fields, where it has its own meaning. */
 function useEscape(act: () => void): void {
   useEffect(() => {
     const look = ({ key, target }: KeyboardEvent): void => {

@@ -11,10 +11,10 @@ export interface Size {
 interface SiteChartProps {
   readonly site: Site;
   readonly size: Size;
-  /** Names of the nodes that are sought; undefined: none is. */
+  /** The names of the nodes that match the search; undefined without a search. */
   readonly found: ReadonlySet<string> | undefined;
   readonly chosen: string | undefined;
-  /** Whether there is room for their pods. */
+  /** Whether nodes are drawn large enough to show their pods. */
   readonly areTiles: boolean;
   readonly routing: Routing;
 }
@@ -63,7 +63,7 @@ export function SiteChart({ areTiles, chosen, found, routing, site, size }: Site
   );
 }
 
-/** A rack is about as wide as it is high, so that many stand beside each other. */
+/** Makes a rack roughly square, so that many fit side by side. */
 function columnsFor(nodes: number): number {
   return Math.ceil(Math.sqrt(nodes));
 }
@@ -71,17 +71,17 @@ function columnsFor(nodes: number): number {
 interface NodeMarkProps {
   readonly node: FleetNode;
   readonly measure: Measure;
-  /** How full it is, from 0 to 1. */
+  /** Utilization from 0 to 1. */
   readonly use: number;
   readonly isFaded: boolean;
   readonly isChosen: boolean;
   readonly isTile: boolean;
-  /** Reached with the tabulator; from there the arrow keys lead to all others. */
+  /** Whether the Tab key stops at this node. The arrow keys reach all others. */
   readonly isEntrance: boolean;
   readonly href: string;
 }
 
-/** A node; with a thousand of them each is drawn anew only when it has changed. */
+/** A node. It is memoized, because there may be a thousand. */
 const NodeMark = memo(function NodeMark(props: NodeMarkProps): ReactElement {
   const { href, isChosen, isEntrance, isFaded, isTile, measure, node, use } = props;
   const percent = `${Math.round(use * 100)}%`;

@@ -1,4 +1,4 @@
-/** Thousandths of a core as people say them: `0.5`, `12`. */
+/** Formats millicores as cores: `0.5`, `12`. */
 export function coreText(millis: number): string {
   return (millis / 1000).toLocaleString('en', { maximumFractionDigits: millis < 10_000 ? 2 : 0 });
 }

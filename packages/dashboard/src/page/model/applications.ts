@@ -5,7 +5,7 @@ import { type Condition, type Health, healths, podCondition } from './health.ts'
 
 export type MakerKind = 'cronjobs' | 'daemonsets' | 'deployments' | 'jobs' | 'pods' | 'replicasets' | 'statefulsets';
 
-/** Kinds that make pods for somebody, as people call one of them. */
+/** The display names of the workload kinds. */
 const makers: Readonly<Record<MakerKind, string>> = {
   deployments: 'Deployment',
   statefulsets: 'StatefulSet',
@@ -22,15 +22,15 @@ export interface Copy extends Condition {
   readonly isReady: boolean;
 }
 
-/** What somebody has asked to run, with all that runs for it. */
+/** A top-level workload with all its pods. */
 export interface Application {
   readonly kind: MakerKind;
-  /** As people call it, e.g. Deployment. */
+  /** The display name of the kind, e.g. Deployment. */
   readonly word: string;
   readonly namespace: string;
   readonly name: string;
   readonly health: Health;
-  /** Undefined where the number of copies is not chosen. */
+  /** Undefined for kinds without a desired replica count. */
   readonly wanted: number | undefined;
   readonly copies: readonly Copy[];
   readonly images: readonly string[];
@@ -40,7 +40,7 @@ export interface Application {
 
 export type Makers = { readonly [K in MakerKind]: readonly Shown<K>[] };
 
-/** Everything that runs, under the name that its owner knows: pods and ReplicaSets stand for themselves only where nobody made them. */
+/** Groups pods by their top-level owner. Pods and ReplicaSets are applications only if they have no controller. */
 export function applicationsOf(all: Makers, services: readonly Stored<Service>[]): readonly Application[] {
   const owners = new Map<string, string>();
   for (const kind of ['replicasets', 'jobs'] as const)
@@ -107,7 +107,7 @@ function applicationOf(
   };
 }
 
-/** Only what the page reads: the shape of what pods are made from, wherever it stands. */
+/** The spec fields that the page reads from any workload kind. */
 interface MakerSpec {
   readonly replicas?: number;
   readonly template?: PodTemplateSpec;
@@ -131,7 +131,7 @@ function wantedBy(kind: MakerKind, { spec, status }: Maker): number | undefined 
     : undefined;
 }
 
-/** That of the worst copy; an application that lacks copies is on its way. */
+/** The health of the worst replica. An application with missing replicas is progressing. */
 function healthOf(copies: readonly Copy[], wanted: number | undefined): Health {
   const found = healths.find((health) => copies.some((copy) => copy.health === health));
   const isShort = wanted !== undefined && copies.filter(({ isReady }) => isReady).length < wanted;
@@ -148,7 +148,7 @@ function isFor(
   return metadata.namespace === namespace && wanted.length > 0 && wanted.every(([key, value]) => labels[key] === value);
 }
 
-/** `3 of 4 ready`, or that its work is done; what runs on a schedule is counted as it is. */
+/** `3 of 4 ready`, or `done`. Workloads without a desired replica count show their pod count. */
 export function readyText({ copies, wanted }: Pick<Application, 'copies' | 'wanted'>): string {
   const ready = copies.filter(({ isReady }) => isReady).length;
   if (ready > 0 && copies.every(({ health }) => health === 'ended')) return 'done';

@@ -13,18 +13,19 @@ export interface CauseList {
   readonly items: readonly ToldChange[];
 }
 
-/** A change with all that came of it, in the order in which it happened. */
+/** A change and the changes that it caused, in chronological order. */
 export interface Story {
   readonly change: ToldChange;
   readonly followed: readonly ToldChange[];
 }
 
-/** What is said of one object within this time belongs together: it was made, placed, started. */
+/** Changes to one object within this interval are grouped, such as creation, scheduling and start. */
 const togetherMs = 60_000;
 
 /**
- * Changes (newest first) as stories. What a control loop did belongs to what made it look; what nodes and the scheduler say of an object to what was said
- * of it just before. So a story begins with somebody's wish, a fault or a timer.
+ * Groups changes (newest first) by root cause. A controller's change belongs to the change that triggered it. A change
+ * by a node or the scheduler belongs to the previous change to the same object. So a group starts with a user's change,
+ * a failure or a timer.
  */
 export function storiesOf(changes: readonly ToldChange[]): readonly Story[] {
   const beginnings = new Map<ToldChange, ToldChange>();

@@ -11,7 +11,7 @@ import {
 } from '@berth/api';
 import { type Condition, type Health, nodeCondition, podCondition } from './health.ts';
 
-/** What pods take of a node. */
+/** The node resources that pods consume. */
 export const measures = ['cpu', 'memory', 'pods'] as const;
 export type Measure = (typeof measures)[number];
 
@@ -21,7 +21,7 @@ export interface FleetPod extends Condition {
   readonly uid: string;
   readonly namespace: string;
   readonly name: string;
-  /** What it asks for, in thousandths of a core, bytes, and pods. */
+  /** Its requests in millicores, bytes and pods. */
   readonly asks: Shares;
 }
 
@@ -29,14 +29,14 @@ export interface FleetNode extends Condition {
   readonly name: string;
   readonly isCordoned: boolean;
   readonly pods: readonly FleetPod[];
-  /** What pods may have of it. */
+  /** The allocatable resources. */
   readonly room: Shares;
-  /** What its pods ask for together. */
+  /** The sum of its pods' requests. */
   readonly asked: Shares;
 }
 
 export interface Rack {
-  /** Empty for nodes that name none. */
+  /** Empty for nodes without a rack label. */
   readonly name: string;
   readonly nodes: readonly FleetNode[];
 }
@@ -51,16 +51,16 @@ export interface Fleet {
   /** Ascending by region and zone. */
   readonly sites: readonly Site[];
   readonly nodes: readonly FleetNode[];
-  /** Of all pods, also of those without a node. */
+  /** Counts all pods, including unscheduled ones. */
   readonly podHealth: Readonly<Record<Health, number>>;
 }
 
-/** The first one that a node has. */
+/** The first of these labels that a node has is used. */
 const rackLabels = ['topology.kubernetes.io/rack', 'berth.dev/rack', 'rack'];
 
 const nothing: Shares = { cpu: 0, memory: 0, pods: 0 };
 
-/** Nodes by the places that their labels name, each with its pods. */
+/** Groups nodes by their topology labels, each with its pods. */
 export function fleetOf(nodes: readonly Stored<Node>[], pods: readonly Stored<Pod>[]): Fleet {
   const podHealth: Record<Health, number> = { good: 0, waiting: 0, bad: 0, unknown: 0, ended: 0 };
   const byNode = new Map<string, FleetPod[]>();
@@ -107,7 +107,7 @@ export function byName(left: string, right: string): number {
   return collator.compare(left, right);
 }
 
-/** How full a node is, from 0 to 1; 0 where it offers nothing. */
+/** The requested share of a node, from 0 to 1; 0 if nothing is allocatable. */
 export function shareInUse({ asked, room }: Pick<FleetNode, 'asked' | 'room'>, measure: Measure): number {
   return shareOf(asked[measure], room[measure]);
 }

@@ -1,12 +1,12 @@
 import { type Node, type Pod, podSummary } from '@berth/api';
 
 /**
- * What colours mean, everywhere on the page:
- * - `good`: does what it should
- * - `waiting`: on its way there, or away
- * - `bad`: needs somebody
- * - `unknown`: nobody can say
- * - `ended`: has done its work
+  * The health states that the colours show throughout the page:
+  * - `good`: healthy
+  * - `waiting`: starting or terminating
+  * - `bad`: failing and needs attention
+  * - `unknown`: no recent status
+  * - `ended`: completed
  */
 export type Health = 'good' | 'waiting' | 'bad' | 'unknown' | 'ended';
 
@@ -15,7 +15,7 @@ export const healths: readonly Health[] = ['bad', 'unknown', 'waiting', 'good', 
 
 export interface Condition {
   readonly health: Health;
-  /** In the words of kubectl. */
+  /** The status as kubectl prints it. */
   readonly word: string;
 }
 
@@ -30,7 +30,7 @@ const waitingWords: ReadonlySet<string> = new Set([
 
 const known = new WeakMap<Pod, Condition>();
 
-/** Of a pod; looked at once, as objects never change. */
+/** The condition of a pod. It is cached, because objects are immutable. */
 export function podCondition(pod: Pod): Condition {
   const before = known.get(pod);
   if (before !== undefined) return before;
@@ -49,7 +49,7 @@ function judgedPod(pod: Pod): Condition {
   return { health: waitingWords.has(word) || /^Init:\d/.test(word) ? 'waiting' : 'bad', word };
 }
 
-/** No node takes it: the scheduler has said so. */
+/** Whether the scheduler has marked the pod as unschedulable. */
 function isUnschedulable({ status }: Pod): boolean {
   return status?.conditions?.some(({ reason, type }) => type === 'PodScheduled' && reason === 'Unschedulable') === true;
 }

@@ -1,10 +1,10 @@
-/** What `GET /berth/v1/explain/NAMESPACE/POD` answers: every rule's word on every node. */
+/** The response of `GET /berth/v1/explain/NAMESPACE/POD`: each scheduling rule's result on each node. */
 export interface Explanation {
   readonly state: 'pending' | 'gated' | 'unschedulable' | 'assumed' | 'bound' | 'promised';
   readonly node?: string;
   readonly nodeCount: number;
   readonly fits: number;
-  /** How many nodes give which reason. */
+  /** The number of nodes for each rejection reason. */
   readonly reasons: Readonly<Record<string, number>>;
   readonly nodes: readonly NodeVerdict[];
   readonly suggestions: readonly { readonly node: string; readonly text: string }[];
@@ -16,20 +16,20 @@ interface NodeVerdict {
   readonly score?: number;
 }
 
-/** Nodes of which every rule says the same. */
+/** Nodes with the same result for every rule. */
 export interface VerdictGroup {
   readonly nodes: readonly string[];
-  /** By rule; a rule that is not there has nothing against them. */
+  /** Rejection reasons by rule. A rule that is absent accepts these nodes. */
   readonly reasons: ReadonlyMap<string, string>;
 }
 
 export interface VerdictTable {
   readonly rules: readonly string[];
-  /** Those that come nearest first. */
+  /** Sorted with the fewest rejections first. */
   readonly groups: readonly VerdictGroup[];
 }
 
-/** A thousand nodes in a few rows. */
+/** Groups nodes with equal results, so that a thousand nodes take a few rows. */
 export function verdictTable(nodes: readonly NodeVerdict[]): VerdictTable {
   const rules = new Set(nodes.flatMap(({ refusals }) => refusals.map(({ rule }) => rule)));
   const alike = Map.groupBy(nodes, ({ refusals }) => JSON.stringify(refusals));

@@ -1,6 +1,6 @@
 import type { ContainerStatus, Pod } from '@berth/api';
 
-/** Why a pod does not do what it should, in a sentence of whoever knows; undefined when nobody has said anything. */
+/** Why a pod is unhealthy, as reported in its status; undefined if no reason is reported. */
 export function troubleOf({ status }: Pod): string | undefined {
   const containers = [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])];
   const said = containers.map(containerTrouble).find((trouble) => trouble !== undefined);
@@ -12,7 +12,7 @@ export function troubleOf({ status }: Pod): string | undefined {
   return text === '' ? undefined : text;
 }
 
-/** Nothing is wrong with those yet. */
+/** Waiting reasons that are part of a normal start. */
 const beginnings: ReadonlySet<string> = new Set(['ContainerCreating', 'PodInitializing']);
 
 function containerTrouble({ lastState, name, state }: ContainerStatus): string | undefined {
@@ -20,10 +20,10 @@ function containerTrouble({ lastState, name, state }: ContainerStatus): string |
   if (waiting?.reason !== undefined && !beginnings.has(waiting.reason)) {
     const { message, reason } = waiting;
     const last = lastState?.terminated;
-    // Why it waits is known, and the message names the pod once more: how it ended tells more.
+    // The back-off message only repeats the pod name, so show how the container exited instead.
     const pause = /^back-off (\S+) restarting/.exec(message ?? '')?.[1];
     if (pause !== undefined && last !== undefined)
-      return `${reason}: ${name} ended with ${endingOf(last)} and is started again ${pause} later`;
+      return `${reason}: ${name} terminated with ${endingOf(last)} and restarts after ${pause}`;
     return message === undefined ? reason : `${reason}: ${message}`;
   }
   if (terminated === undefined || terminated.exitCode === 0) return undefined;

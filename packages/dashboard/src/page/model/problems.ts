@@ -1,7 +1,7 @@
 import { type HealthProblem, type Node, nodeProblems, type Pod, standalonePodProblems } from '@berth/api';
 import type { Route } from './route.ts';
 
-/** The server evaluates only the present. For a past moment, the same rules run here over that moment's nodes and pods. */
+/** The server evaluates only the present. For a past time, the same rules run here on that time's nodes and pods. */
 export function pastProblems(nodes: readonly Node[], pods: readonly Pod[], atMs: number): readonly HealthProblem[] {
   return [...nodeProblems(nodes), ...standalonePodProblems(pods, atMs)];
 }

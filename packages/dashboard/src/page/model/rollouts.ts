@@ -16,18 +16,18 @@ import { troubleOf } from './pod-trouble.ts';
 
 export type RolledKind = 'deployments' | 'statefulsets' | 'daemonsets';
 
-/** A change that makes an application what it was at a revision. */
+/** A patch that rolls a workload back to a revision. */
 export type WayBack =
   | { readonly form: 'json'; readonly body: readonly object[] }
   | { readonly form: 'strategic'; readonly body: unknown };
 
-/** One state that an application was told to have, and the copies that have it. */
+/** One revision of a workload, and the replicas that run it. */
 export interface Revision {
   readonly number: number;
   readonly name: string;
   readonly madeAt: string;
   readonly images: readonly string[];
-  /** What was different in the revision before. */
+  /** The differences from the previous revision. */
   readonly changes: readonly FieldDifference[];
   readonly copies: readonly Copy[];
   readonly wayBack: WayBack;
@@ -38,20 +38,20 @@ export interface Rollout {
   readonly word: string;
   readonly namespace: string;
   readonly name: string;
-  /** `stuck`: nothing has moved for longer than it may take. */
+  /** `stuck`: the progress deadline was exceeded, or the rollout was rolled back. */
   readonly state: 'done' | 'moving' | 'stuck' | 'paused';
   readonly wanted: number;
   readonly current: Revision | undefined;
-  /** Newest first; some may still have copies. */
+  /** Newest first; some may still have replicas. */
   readonly earlier: readonly Revision[];
-  /** What has to happen before it goes on; empty when it is done. */
+  /** What the rollout is waiting for; empty when it is done. */
   readonly waitsFor: readonly string[];
 }
 
-/** As people say it. */
+/** The display text of each state. */
 export const stateTexts: Readonly<Record<Rollout['state'], string>> = {
   done: 'done',
-  moving: 'on its way',
+  moving: 'in progress',
   stuck: 'stuck',
   paused: 'paused',
 };
@@ -68,10 +68,10 @@ export interface RolloutParts {
 const revisionAnnotation = 'deployment.kubernetes.io/revision';
 const revisionLabel = 'controller-revision-hash';
 const hashLabel = 'pod-template-hash';
-/** More changed fields are told in `berth diff`. */
+/** The maximum number of changed fields to list; `berth diff` shows all. */
 const fieldsMax = 8;
 
-/** What is on its way first, then by name. */
+/** Sorted with unfinished rollouts first, then by name. */
 export function rolloutsOf(parts: RolloutParts): readonly Rollout[] {
   const podsOf = Map.groupBy(parts.pods, ({ metadata }) => controllerOf(metadata) ?? '');
   const setsOf = Map.groupBy(parts.replicasets, ({ metadata }) => controllerOf(metadata) ?? '');
@@ -122,7 +122,7 @@ const order: Readonly<Record<Rollout['state'], number>> = { stuck: 0, moving: 1,
 
 interface Counts {
   readonly wanted: number;
-  /** Copies of the newest revision. */
+  /** Replicas of the newest revision. */
   readonly updated: number;
   readonly available: number;
   readonly all: number;
@@ -153,7 +153,7 @@ function rolloutOf(
 interface Waiting extends Pick<Rollout, 'current' | 'earlier' | 'wanted'> {
   readonly isPaused: boolean;
   readonly isSeen: boolean;
-  /** What the control loop itself says, with what it will do if that does not come. */
+  /** The message of the controller's Waiting condition, including what it does on timeout. */
   readonly told: string | undefined;
 }
 
@@ -165,13 +165,13 @@ function reasonsToWait({ current, earlier, isPaused, isSeen, told, wanted }: Wai
   const missing = wanted - fresh.length;
   return [
     ...(told === undefined ? [] : [`It waits ${told}.`]),
-    ...(isPaused ? ['Somebody has paused it.'] : []),
-    ...(isSeen ? [] : ['The control loop has not seen the last change yet.']),
+    ...(isPaused ? ['The rollout is paused.'] : []),
+    ...(isSeen ? [] : ['The controller has not observed the latest change yet.']),
     ...[...troubles].map(
-      ([trouble, copies]) => `${counted(copies.length, 'new copy', 'new copies')} not ready: ${trouble}`,
+      ([trouble, copies]) => `${counted(copies.length, 'new replica', 'new replicas')} not ready: ${trouble}`,
     ),
-    ...(missing > 0 && !isPaused ? [`${counted(missing, 'new copy', 'new copies')} still to be made.`] : []),
-    ...(old.length > 0 ? [`${counted(old.length, 'old copy', 'old copies')} still to go.`] : []),
+    ...(missing > 0 && !isPaused ? [`${counted(missing, 'new replica', 'new replicas')} still to be created.`] : []),
+    ...(old.length > 0 ? [`${counted(old.length, 'old replica', 'old replicas')} still to be terminated.`] : []),
   ];
 }
 
@@ -195,7 +195,7 @@ function revisionOfSet(set: Stored<ReplicaSet>, pods: readonly Stored<Pod>[]): U
   };
 }
 
-/** As the Deployment had it: the label is the mark of its ReplicaSet. */
+/** The template as the Deployment had it, without the ReplicaSet's hash label. */
 function withoutHash({ metadata, ...template }: Partial<PodTemplateSpec>): PodTemplateSpec {
   const { [hashLabel]: _, ...labels } = metadata?.labels ?? {};
   return { ...template, metadata: { ...metadata, labels } } as PodTemplateSpec;

@@ -2,14 +2,14 @@
 export const viewNames = ['fleet', 'applications', 'rollouts', 'why', 'timeline'] as const;
 export type ViewName = (typeof viewNames)[number];
 
-/** What is shown, as the address says: it can be kept, sent to others, and left with the browser's own way back. */
+/** The view state, stored in the URL so that bookmarks, links and the Back button work. */
 export interface Route {
   readonly view: ViewName;
-  /** What is chosen in the view, e.g. `['node', 'node-1']`. */
+  /** The selection in the view, e.g. `['node', 'node-1']`. */
   readonly chosen: readonly string[];
-  /** Undefined: all of them. */
+  /** Undefined for all namespaces. */
   readonly namespace: string | undefined;
-  /** A time of the past; absent: now. */
+  /** A past time; undefined for the present. */
   readonly at: string | undefined;
 }
 

@@ -9,7 +9,7 @@ export interface NodeUsageList {
   }[];
 }
 
-/** What nodes really use, by their names. */
+/** The measured usage of each node, by name. */
 export type Usage = ReadonlyMap<string, Pick<Shares, 'cpu' | 'memory'>>;
 
 export function usageOf(list: NodeUsageList | undefined): Usage {

@@ -9,7 +9,7 @@ import type { Routing } from '../shell/routing.ts';
 import { withClockTimes } from '../timeline/change-sentence.tsx';
 import { Sides } from './sides.tsx';
 
-/** One rollout: both sides, what it waits for, and the way back. */
+/** One rollout with its old and new replicas, what it is waiting for, and rollback actions. */
 export function RolloutDetail({
   rollout,
   routing,
@@ -32,19 +32,19 @@ export function RolloutDetail({
         </h1>
         <div className="tools">
           {before === undefined ? null : (
-            <ActionButton question={`Go back to revision ${before.number}?`} act={() => goBack(before)}>
-              Undo
+            <ActionButton question={`Roll back to revision ${before.number}?`} act={() => goBack(before)}>
+              Roll back
             </ActionButton>
           )}
           <a className="button" href={routing.href({ view: 'applications', chosen: [kind, namespace, name] })}>
-            Copies and output
+            Replicas and logs
           </a>
         </div>
       </header>
       <Sides rollout={rollout} />
       {waitsFor.length === 0 ? null : (
         <section aria-labelledby="waits-title">
-          <h2 id="waits-title">Waits for</h2>
+          <h2 id="waits-title">Waiting for</h2>
           <ul className="sentences">
             {waitsFor.map((sentence) => (
               <li key={sentence}>{withClockTimes(sentence)}</li>
@@ -76,15 +76,15 @@ function RevisionEntry({ goBack, isCurrent, revision }: RevisionEntryProps): Rea
     <li>
       <h3>
         {revision.number}
-        <small>{isCurrent ? 'wanted now' : `made ${formatAge(revision.madeAt, nowMs)} ago`}</small>
+        <small>{isCurrent ? 'current' : `created ${formatAge(revision.madeAt, nowMs)} ago`}</small>
       </h3>
       <div>
         <p className="images">{revision.images.join(', ')}</p>
         <FieldChanges fields={revision.changes} />
       </div>
       {isCurrent ? null : (
-        <ActionButton question={`Go back to revision ${revision.number}?`} act={() => goBack(revision)}>
-          Go back to this
+        <ActionButton question={`Roll back to revision ${revision.number}?`} act={() => goBack(revision)}>
+          Roll back to this revision
         </ActionButton>
       )}
     </li>

@@ -7,7 +7,7 @@ import { withClockTimes } from '../timeline/change-sentence.tsx';
 import { RolloutDetail } from './rollout-detail.tsx';
 import { Sides } from './sides.tsx';
 
-/** What is being replaced by what, and why it takes as long as it does. */
+/** Lists rollouts with their progress and what they are waiting for. */
 export function RolloutsView({ routing }: { readonly routing: Routing }): ReactElement {
   const seen = useObjects('deployments');
   const { items: statefulsets } = useObjects('statefulsets');
@@ -27,8 +27,8 @@ export function RolloutsView({ routing }: { readonly routing: Routing }): ReactE
   if (notice !== undefined && rollouts.length === 0) return notice;
   if (rollouts.length === 0)
     return (
-      <Empty title="Nothing to roll out yet">
-        <p>Deployments, StatefulSets and DaemonSets appear here, with every state they had.</p>
+      <Empty title='No rollouts yet'>
+        <p>Deployments, StatefulSets and DaemonSets appear here, with their revisions.</p>
       </Empty>
     );
   const open = rollouts.filter(({ state }) => state !== 'done');
@@ -60,7 +60,7 @@ export function RolloutsView({ routing }: { readonly routing: Routing }): ReactE
 
 function sentenceOf(open: readonly Rollout[]): string {
   const stuck = open.filter(({ state }) => state === 'stuck').length;
-  if (open.length === 0) return 'Every rollout is done';
-  const all = `${open.length} rollout${open.length === 1 ? '' : 's'} on the way`;
+  if (open.length === 0) return 'All rollouts are done';
+  const all = `${open.length} rollout${open.length === 1 ? '' : 's'} in progress`;
   return stuck === 0 ? all : `${all}, ${stuck} stuck`;
 }

@@ -3,7 +3,7 @@ import type { Copy } from '../model/applications.ts';
 import type { Rollout } from '../model/rollouts.ts';
 import { Mark } from '../shell/mark.tsx';
 
-/** Old and new copies beside each other, as long as there are old ones. */
+/** Shows old and new replicas side by side while old ones remain. */
 export function Sides({ rollout: { current, earlier, name, wanted } }: { readonly rollout: Rollout }): ReactElement {
   const old = earlier.filter(({ copies }) => copies.length > 0);
   const fresh = current?.copies ?? [];
@@ -35,14 +35,14 @@ interface SideProps {
   readonly of: string;
   readonly images: readonly string[];
   readonly copies: readonly Copy[];
-  /** Copies that are wanted and not made yet. */
+  /** Desired replicas that have not been created yet. */
   readonly missing: number;
 }
 
 function Side({ copies, images, missing, of, title }: SideProps): ReactElement {
   const ready = copies.filter(({ isReady }) => isReady).length;
   return (
-    <section aria-label={`${title} copies of ${of}`}>
+    <section aria-label={`${title} replicas of ${of}`}>
       <p>
         <strong>{title}</strong> <small>{copies.length === 0 ? 'none' : `${ready} of ${copies.length} ready`}</small>
       </p>

@@ -3,12 +3,12 @@ import { useViewing } from '../cluster/viewing.ts';
 
 interface ActionButtonProps {
   readonly children: ReactNode;
-  /** What is asked before it is done; absent for what is easily undone. */
+  /** The confirmation question; absent for actions that are easy to revert. */
   readonly question?: string;
   act(): Promise<void>;
 }
 
-/** Does something to the cluster, and says when it was refused. Of the past nothing can be changed. */
+/** A button that changes the cluster and shows any error. It is hidden while a past state is shown. */
 export function ActionButton({ act, children, question }: ActionButtonProps): ReactElement | null {
   const { moment } = useViewing();
   const [state, setState] = useState<'idle' | 'asking' | 'busy'>('idle');
@@ -32,7 +32,7 @@ export function ActionButton({ act, children, question }: ActionButtonProps): Re
           {children}
         </button>
         <button type="button" onClick={() => setState('idle')}>
-          Leave it
+          Cancel
         </button>
       </fieldset>
     );

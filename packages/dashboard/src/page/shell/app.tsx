@@ -22,21 +22,21 @@ import { PageFrame } from './page-frame.tsx';
 import { type Routing, useRouting } from './routing.ts';
 
 type Access =
-  | { readonly kind: 'asking' }
-  | { readonly kind: 'outside'; readonly problem: string | undefined }
-  | { readonly kind: 'inside'; readonly person: Person };
+  | { readonly kind: 'loading' }
+  | { readonly kind: 'signedOut'; readonly problem: string | undefined }
+  | { readonly kind: 'signedIn'; readonly person: Person };
 
 const retryMs = 2_000;
 
-/** Lets somebody in, and shows the page to those who are. */
+/** Shows the sign-in form, or the dashboard once the user is signed in. */
 export function App(): ReactElement {
-  const [access, setAccess] = useState<Access>({ kind: 'asking' });
+  const [access, setAccess] = useState<Access>({ kind: 'loading' });
   useEffect(() => {
     const asking = new AbortController();
     void find(asking.signal, setAccess);
     const forget = onSessionOver(() =>
       setAccess((before) =>
-        before.kind === 'inside' ? { kind: 'outside', problem: 'Your session has ended.' } : before,
+        before.kind === 'signedIn' ? { kind: 'signedOut', problem: 'Your session has expired.' } : before,
       ),
     );
     return () => {
@@ -44,33 +44,33 @@ export function App(): ReactElement {
       forget();
     };
   }, []);
-  const onEnter = useCallback((person: Person) => setAccess({ kind: 'inside', person }), []);
+  const onEnter = useCallback((person: Person) => setAccess({ kind: 'signedIn', person }), []);
   const onLeave = useCallback(() => {
-    void leave().finally(() => setAccess({ kind: 'outside', problem: undefined }));
+    void leave().finally(() => setAccess({ kind: 'signedOut', problem: undefined }));
   }, []);
   switch (access.kind) {
-    case 'asking':
+    case 'loading':
       return <Loading what="the cluster" />;
-    case 'outside':
+    case 'signedOut':
       return <Entrance problem={access.problem} onEnter={onEnter} />;
     default:
       return <Inside person={access.person} onLeave={onLeave} />;
   }
 }
 
-/** By a link that was followed, or as the one who has entered before; asks on while nobody answers. */
+/** Signs in with the link's code or resumes an existing session, retrying while the server is unreachable. */
 async function find(signal: AbortSignal, tell: (access: Access) => void): Promise<void> {
   const code = takeLinkCode();
   for (;;) {
     try {
       const person = code === undefined ? await whoAmI() : await enter({ code });
       if (!signal.aborted)
-        tell(person === undefined ? { kind: 'outside', problem: undefined } : { kind: 'inside', person });
+        tell(person === undefined ? { kind: 'signedOut', problem: undefined } : { kind: 'signedIn', person });
       return;
     } catch (error) {
       if (signal.aborted) return;
       if (code !== undefined) {
-        tell({ kind: 'outside', problem: error instanceof Error ? error.message : String(error) });
+        tell({ kind: 'signedOut', problem: error instanceof Error ? error.message : String(error) });
         return;
       }
       await new Promise((resolve) => setTimeout(resolve, retryMs));
@@ -116,7 +116,7 @@ function momentAt(atMs: number | undefined): Moment {
 
 type View = ComponentType<{ readonly routing: Routing }>;
 
-/** The fleet is what most see first; the others come when they are wanted. */
+/** The fleet view is the start page; the other views are loaded on demand. */
 const views: Readonly<Record<ViewName, View>> = {
   fleet: FleetView,
   applications: later(async () => (await import('../applications/applications-view.tsx')).ApplicationsView),

@@ -3,12 +3,12 @@ import { enter, type Person } from '../cluster/session.ts';
 import { Wordmark } from './wordmark.tsx';
 
 interface EntranceProps {
-  /** Why the last attempt came to nothing. */
+  /** Why the last attempt failed. */
   readonly problem: string | undefined;
   onEnter(person: Person): void;
 }
 
-/** For whoever is not known yet. */
+/** The sign-in form. */
 export function Entrance({ onEnter, problem }: EntranceProps): ReactElement {
   const field = useId();
   const [fault, setFault] = useState(problem);
@@ -29,15 +29,14 @@ export function Entrance({ onEnter, problem }: EntranceProps): ReactElement {
         <Wordmark />
       </h1>
       <p>
-        Run <code>berth dashboard</code> where your kubeconfig is, and open the link that it prints. It lets this
-        browser in as you.
+        Run <code>berth dashboard</code> on a machine with your kubeconfig, and open the link that it prints to sign in.
       </p>
       <form onSubmit={(event) => void submit(event)}>
-        <label htmlFor={field}>Or enter with a token</label>
+        <label htmlFor={field}>Or sign in with a token</label>
         <div className="together">
           <input id={field} name="token" type="password" autoComplete="off" spellCheck={false} required />
           <button type="submit" className="strong" disabled={isBusy}>
-            Enter
+            Sign in
           </button>
         </div>
         <p className="fault" role="alert">

@@ -3,7 +3,7 @@ import type { ReactElement } from 'react';
 
 interface FieldChangesProps {
   readonly fields: readonly FieldDifference[];
-  /** Others that are not told. */
+  /** The number of further changed fields that are not listed. */
   readonly more?: number;
 }
 
@@ -24,7 +24,7 @@ export function FieldChanges({ fields, more = 0 }: FieldChangesProps): ReactElem
   );
 }
 
-/** Where every change stands below the same parents, they say nothing. */
+/** Strips the prefix that all container fields share. */
 function shortField(field: string): string {
   return field.replace(/^(?:spec\.template\.)?spec\.(?=containers\[)/, '');
 }

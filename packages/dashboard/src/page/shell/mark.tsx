@@ -1,12 +1,12 @@
 import type { ReactElement } from 'react';
 import type { Condition, Health } from '../model/health.ts';
 
-/** The sign of a health: its form says the same as its colour. The word beside it, or a label, says it to those who see neither. */
+/** A health icon whose shape and colour carry the same meaning. Adjacent text or a label serves screen readers. */
 export function Mark({ health }: { readonly health: Health }): ReactElement {
   return <i className="mark" data-health={health} aria-hidden="true" />;
 }
 
-/** A condition as one reads it in lists. */
+/** A health icon with its status text. */
 export function ConditionText({ health, word }: Condition): ReactElement {
   return (
     <span className="condition">

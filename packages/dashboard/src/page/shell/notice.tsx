@@ -1,7 +1,7 @@
 import type { ReactElement, ReactNode } from 'react';
 import type { Objects } from '../cluster/object-source.ts';
 
-/** Where there is nothing to show: what that means, and what to do. */
+/** An empty state with an explanation and next steps. */
 export function Empty({ children, title }: { readonly title: string; readonly children?: ReactNode }): ReactElement {
   return (
     <div className="empty">
@@ -14,25 +14,25 @@ export function Empty({ children, title }: { readonly title: string; readonly ch
 export function Loading({ what }: { readonly what: string }): ReactElement {
   return (
     <p className="loading" role="status">
-      Reading {what}…
+      Loading {what}…
     </p>
   );
 }
 
-/** What to say instead of objects; undefined when they can be shown. */
+/** The notice to show instead of the objects; undefined if they can be shown. */
 export function noticeOf(what: string, { items, problem, state }: Objects<unknown>): ReactElement | undefined {
-  if (state === 'refused')
+  if (state === 'denied')
     return (
       <Empty title={`You cannot see ${what} here`}>
         <p>{problem}</p>
         <p>
           {what === 'nodes'
-            ? 'What runs in your namespace is under Applications.'
-            : 'If you may see a single namespace, name it above.'}
+            ? 'The workloads of your namespace are under Applications.'
+            : 'If you have access to a single namespace, enter it above.'}
         </p>
       </Empty>
     );
   if (items.length > 0) return undefined;
   if (state === 'loading') return <Loading what={what} />;
-  return state === 'behind' ? <Empty title="No connection yet">{problem}</Empty> : undefined;
+  return state === 'stale' ? <Empty title="No connection yet">{problem}</Empty> : undefined;
 }

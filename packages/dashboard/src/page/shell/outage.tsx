@@ -6,20 +6,20 @@ interface ServerList {
   readonly items: readonly { readonly name: string; readonly apiAddress: string }[];
 }
 
-/** Says that what is shown is old, and who else may know more. The other servers are asked for while all is well. */
+/** Warns that the data is stale and links to the other servers, whose list was fetched before the outage. */
 export function Outage(): ReactElement | null {
   const { moment } = useViewing();
   const { state } = useObjects('namespaces');
   const { value } = useAnswer<ServerList>('/berth/v1/servers');
-  if (state !== 'behind' || moment.kind === 'past') return null;
+  if (state !== 'stale' || moment.kind === 'past') return null;
   const others = (value?.items ?? []).filter(({ apiAddress }) => apiAddress !== location.host);
   return (
     <p className="outage" role="alert">
-      The server does not answer. This is what was known last; the page goes on by itself when it is back.
+      The server is not responding. This is the last known state; the page reconnects automatically.
       {others.length === 0 ? null : (
         <>
           {' '}
-          Others may answer:{' '}
+          Try another server:{' '}
           {others.map(({ apiAddress, name }) => (
             <a key={name} href={`https://${apiAddress}/dashboard/`}>
               {name}

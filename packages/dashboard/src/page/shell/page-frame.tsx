@@ -22,7 +22,7 @@ interface PageFrameProps {
   onLeave(): void;
 }
 
-/** What stands around every view. */
+/** The header and navigation around every view. */
 export function PageFrame({ children, onLeave, person, routing }: PageFrameProps): ReactElement {
   const { href, route } = routing;
   const { namespaces = [] } = person;
@@ -31,10 +31,10 @@ export function PageFrame({ children, onLeave, person, routing }: PageFrameProps
   return (
     <>
       <button type="button" className="skip" onClick={() => document.getElementById('view')?.focus()}>
-        To the content
+        Skip to content
       </button>
       <header className="bar">
-        <a href={href({ view: 'fleet', chosen: [] })} aria-label="Berth, to the fleet">
+        <a href={href({ view: 'fleet', chosen: [] })} aria-label="Berth home">
           <Wordmark />
         </a>
         <nav aria-label="Views">
@@ -53,10 +53,10 @@ export function PageFrame({ children, onLeave, person, routing }: PageFrameProps
           <summary>{person.user}</summary>
           <div className="menu">
             <p>
-              Entered as <strong>{person.user}</strong>, served by {person.servedBy}.
+              Signed in as <strong>{person.user}</strong>, served by {person.servedBy}.
             </p>
             <button type="button" onClick={onLeave}>
-              Leave
+              Sign out
             </button>
           </div>
         </details>
@@ -70,10 +70,10 @@ export function PageFrame({ children, onLeave, person, routing }: PageFrameProps
   );
 }
 
-/** A user who may not see every namespace is shown one of their own. */
+/** Redirects a user who may not see all namespaces to one of their own. */
 function OwnNamespace({ own, routing: { go, route } }: { readonly own: string; readonly routing: Routing }): null {
-  const { state } = useObjects('pods', 'glance');
-  const isLost = state === 'refused' && route.namespace === undefined;
+  const { state } = useObjects('pods', 'summary');
+  const isLost = state === 'denied' && route.namespace === undefined;
   useEffect(() => {
     if (isLost) go({ namespace: own, view: route.view === 'fleet' ? 'applications' : route.view }, { replace: true });
   });

@@ -1,11 +1,11 @@
 import { useSyncExternalStore } from 'react';
 import { parseRoute, printRoute, type Route } from '../model/route.ts';
 
-/** The route, and ways to others that keep what they do not name. */
+/** The current route, and navigation that keeps all fields that are not changed. */
 export interface Routing {
   readonly route: Route;
   href(change: Partial<Route>): string;
-  /** `replace` leaves no trace in the browser's history. */
+  /** `replace` adds no entry to the browser's history. */
   go(change: Partial<Route>, options?: { readonly replace: boolean }): void;
 }
 

@@ -1,9 +1,9 @@
 import type { ReactElement, ReactNode } from 'react';
 
-/** Around a table that may be wider than the page: it scrolls by itself, with keys too. */
+/** A keyboard-accessible scroll container for a table that may be wider than the page. */
 export function Wide({ children }: { readonly children: ReactNode }): ReactElement {
   return (
-    // biome-ignore lint/a11y/noNoninteractiveTabindex: what scrolls has to be reached.
+    // biome-ignore lint/a11y/noNoninteractiveTabindex: a scrollable region must be keyboard accessible.
     <div className="wide" tabIndex={0}>
       {children}
     </div>

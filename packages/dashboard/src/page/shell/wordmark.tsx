@@ -1,6 +1,6 @@
 import type { ReactElement } from 'react';
 
-/** A quay, and what lies at it. */
+/** The logo: a container in a berth. */
 export function Wordmark(): ReactElement {
   return (
     <span className="wordmark">

@@ -9,15 +9,15 @@ export function ChangeSentence({ change }: { readonly change: ToldChange }): Rea
   const { by, moreFields, object, time, type } = change;
   const isRemoval = beginsRemoval(change);
   const fields = isRemoval ? [] : change.fields;
-  // What a person changed is worth a line; of what the cluster reports the first words tell enough.
+  // Show all fields of a user's change, but only the first few of an automatic one.
   const shown = by.kind === 'user' ? fields : fields.slice(0, reportedMax);
   const more = isRemoval ? 0 : moreFields + fields.length - shown.length;
   return (
     <>
       <p className="change">
         <time dateTime={time}>{timeText(time)}</time> <strong>{writerText(by)}</strong>{' '}
-        {isRemoval ? 'began to delete' : type} {object.kind}{' '}
-        <span className="name">{object.name ?? 'that you may not see'}</span>
+        {isRemoval ? 'started deleting' : type} {object.kind}{' '}
+        <span className="name">{object.name ?? 'that you do not have permission to view'}</span>
         {object.namespace === undefined ? null : <small> in {object.namespace}</small>}
         {change.valuesDropped === true ? <small> (the values are no longer kept)</small> : null}
       </p>
@@ -37,7 +37,7 @@ export function timeText(time: string | number): string {
   return clock.format(new Date(time));
 }
 
-/** Control loops write times for machines: `2026-03-29T02:13:00Z`. */
+/** Replaces the RFC 3339 times in controller messages, such as `2026-03-29T02:13:00Z`, with local times. */
 export function withClockTimes(text: string): string {
   return text.replaceAll(/\b\d{4}-\d\d-\d\dT[\d:.]+Z/g, timeText);
 }
@@ -45,7 +45,7 @@ export function withClockTimes(text: string): string {
 /** `jane`, `the deployment controller`, `node node-1`. */
 function writerText({ client, kind, name }: ToldChange['by']): string {
   if (kind === 'user')
-    return client === undefined || client === 'unknown' ? (name ?? 'somebody') : `${name} (${client})`;
+    return client === undefined || client === 'unknown' ? (name ?? 'unknown user') : `${name} (${client})`;
   if (kind === 'controller') return `the ${name} controller`;
-  return kind === '' ? 'somebody' : [kind, name].filter((part) => part !== undefined).join(' ');
+  return kind === '' ? 'unknown client' : [kind, name].filter((part) => part !== undefined).join(' ');
 }

@@ -9,23 +9,23 @@ const spans = [
   { minutes: 15, text: '15 min' },
   { minutes: 60, text: '1 hour' },
   { minutes: 360, text: '6 hours' },
-  { minutes: 1_440, text: 'a day' },
+  { minutes: 1_440, text: '1 day' },
 ] as const;
 
-/** Places on the rail: fine enough for a hand, few enough that a moment passed twice is known. */
+/** Slider positions: enough for smooth dragging, few enough that revisited times hit the cache. */
 const steps = 600;
-/** While it is dragged the page follows at this pace. */
+/** The throttle interval for page updates during a drag. */
 const paceMs = 120;
 const marksEveryMs = 15_000;
 
 interface TimeRailProps {
-  /** Undefined: the present. The page shows it at once. */
+  /** Called during a drag; undefined means the present. */
   onDrag(atMs: number | undefined): void;
-  /** Where it is left. */
+  /** Called when the slider is released. */
   onSettle(atMs: number | undefined): void;
 }
 
-/** The kept history as a line. Drag the time, and the whole page shows that moment. */
+/** A slider over the retained history. The whole page shows the selected time. */
 export function TimeRail({ onDrag, onSettle }: TimeRailProps): ReactElement {
   const { moment, namespace } = useViewing();
   const [minutes, setMinutes] = useState<number>(spans[1].minutes);
@@ -47,7 +47,7 @@ export function TimeRail({ onDrag, onSettle }: TimeRailProps): ReactElement {
   return (
     <footer className="rail">
       <select
-        aria-label="How far back the line of time goes"
+        aria-label='Time range'
         value={minutes}
         onChange={(event) => setMinutes(Number(event.currentTarget.value))}
       >
@@ -61,7 +61,7 @@ export function TimeRail({ onDrag, onSettle }: TimeRailProps): ReactElement {
         <PeoplesMarks startMs={startMs} spanMs={spanMs} namespace={namespace} />
         <input
           type="range"
-          aria-label="Moment that the page shows"
+          aria-label='Time shown'
           aria-valuetext={text}
           min={0}
           max={steps}
@@ -86,7 +86,7 @@ export function TimeRail({ onDrag, onSettle }: TimeRailProps): ReactElement {
   );
 }
 
-/** The right end of the line: it moves on, but not under somebody's hand. */
+/** The time at the right end of the slider. It advances unless `isHeld` is set. */
 function useEnd(stepMs: number, isHeld: boolean): number {
   const [endMs, setEnd] = useState(Date.now);
   useEffect(() => {
@@ -98,7 +98,7 @@ function useEnd(stepMs: number, isHeld: boolean): number {
   return endMs;
 }
 
-/** Calls at most once in `paceMs`, and always with what came last. */
+/** Throttles `run` to one call per `paceMs`, always with the latest value. */
 function usePace(run: (atMs: number | undefined) => void): {
   call(atMs: number | undefined): void;
   stop(): void;
@@ -127,12 +127,12 @@ interface PeoplesMarksProps {
   readonly namespace: string | undefined;
 }
 
-/** What people did, as marks on the line: mostly one looks for the moment before one of them. */
+/** Marks changes by users on the slider, because one usually looks for the time just before one. */
 function PeoplesMarks({ namespace, spanMs, startMs }: PeoplesMarksProps): ReactElement {
   const query = new URLSearchParams({
     by: 'user',
     limit: '500',
-    // Asked anew when the line has moved by a part of it, not with every step.
+    // Round the start, so that the query changes only after the range has moved by a twentieth.
     since: new Date(Math.floor(startMs / (spanMs / 20)) * (spanMs / 20)).toISOString(),
     ...(namespace === undefined ? {} : { namespace }),
   });

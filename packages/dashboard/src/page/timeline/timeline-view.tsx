@@ -6,7 +6,7 @@ import type { Routing } from '../shell/routing.ts';
 import { ChangeSentence, timeText } from './change-sentence.tsx';
 import { useChanges } from './use-changes.ts';
 
-/** Every change with its cause, up to the moment that is shown. */
+/** Lists all changes with their causes, up to the selected time. */
 export function TimelineView({ routing }: { readonly routing: Routing }): ReactElement {
   const [onlyPeople, setOnlyPeople] = useState(false);
   const { items, more, problem, state } = useChanges(onlyPeople ? 'user' : undefined);
@@ -14,7 +14,7 @@ export function TimelineView({ routing }: { readonly routing: Routing }): ReactE
   return (
     <>
       <header className="opening">
-        <h1>What happened</h1>
+        <h1>Change history</h1>
         <div className="tools">
           <label className="together">
             <input
@@ -22,7 +22,7 @@ export function TimelineView({ routing }: { readonly routing: Routing }): ReactE
               checked={onlyPeople}
               onChange={(event) => setOnlyPeople(event.currentTarget.checked)}
             />
-            Only what people did
+            Only changes by users
           </label>
         </div>
       </header>
@@ -33,8 +33,8 @@ export function TimelineView({ routing }: { readonly routing: Routing }): ReactE
       )}
       {state === 'loading' && problem === undefined ? <Loading what="the history" /> : null}
       {state === 'current' && items.length === 0 ? (
-        <Empty title="Nothing has happened">
-          <p>What changes from now on appears here.</p>
+        <Empty title='No changes yet'>
+          <p>New changes appear here.</p>
         </Empty>
       ) : null}
       <ol className="stories">
@@ -46,7 +46,7 @@ export function TimelineView({ routing }: { readonly routing: Routing }): ReactE
       </ol>
       {more === undefined ? null : (
         <button type="button" onClick={() => void more()}>
-          What came before
+          Load earlier changes
         </button>
       )}
     </>
@@ -72,7 +72,7 @@ function StoryEntry({ routing, story }: { readonly story: Story; readonly routin
   );
 }
 
-/** Told when somebody wants to know: a rollout is hundreds of changes. */
+/** Rendered only when expanded, because a rollout has hundreds of changes. */
 function Followed({ changes }: { readonly changes: readonly ToldChange[] }): ReactElement {
   const [isOpen, setOpen] = useState(false);
   return (

@@ -4,17 +4,17 @@ import { ask } from '../cluster/api-request.ts';
 import { useViewing } from '../cluster/viewing.ts';
 import type { ChangeList } from '../model/change.ts';
 
-/** Enough that most of what belongs together comes together. */
+/** Large enough that related changes usually arrive in one page. */
 const pageLength = 300;
 const everyMs = 2_000;
-/** One look back may bring so many; whoever was away longer begins anew. */
+/** The maximum number of new changes fetched in one poll. */
 const newestMax = 500;
 
 export interface Changes {
   readonly items: readonly ToldChange[];
   readonly state: 'loading' | 'current';
   readonly problem: string | undefined;
-  /** Undefined when this is all that is kept. */
+  /** Loads older changes; undefined at the start of the retained history. */
   readonly more: (() => Promise<void>) | undefined;
 }
 
@@ -26,7 +26,7 @@ interface Known {
 
 const nothing: Known = { items: [], before: undefined, isRead: false };
 
-/** What happened up to the moment that is shown, newest first; in the present it goes on. */
+/** The changes up to the selected time, newest first. In the present, it polls for new ones. */
 export function useChanges(by: string | undefined): Changes {
   const { moment, namespace } = useViewing();
   const [known, setKnown] = useState<Known>(nothing);
@@ -67,7 +67,7 @@ export function useChanges(by: string | undefined): Changes {
 
 type Read = (query: Readonly<Record<string, string>>, signal?: AbortSignal) => Promise<ChangeList>;
 
-/** A page is empty when the server has only searched through changes of others. The search then goes on. */
+/** A page is empty if the server's scan found no matching change, so continue with the next page. */
 async function firstChanges(read: Read, until: string | undefined, signal: AbortSignal): Promise<ChangeList> {
   let list = await read(until === undefined ? {} : { until }, signal);
   while (list.items.length === 0 && list.before !== undefined)

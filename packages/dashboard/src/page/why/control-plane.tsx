@@ -4,10 +4,10 @@ import type { Health } from '../model/health.ts';
 import { ConditionText } from '../shell/mark.tsx';
 import { Wide } from '../shell/wide.tsx';
 
-/** What `GET /berth/v1/servers` answers, also without a quorum. */
+/** The response of `GET /berth/v1/servers`, which works without a quorum. */
 interface ServerList {
   readonly servedBy: string;
-  /** Empty when nobody leads. */
+  /** Empty if there is no leader. */
   readonly leader: string;
   readonly reason?: string;
   readonly revision: number;
@@ -20,44 +20,44 @@ interface ServerList {
   }[];
 }
 
-/** How far each member has come, as the leader knows it. */
+/** The replication progress of each member, as known to the leader. */
 interface MemberList {
   readonly log?: { readonly lastIndex: number };
   readonly items: readonly { readonly name: string; readonly matchIndex?: number }[];
 }
 
 const everyMs = 3_000;
-/** Entries that a member may lack while it keeps up. */
+/** The number of entries that a healthy follower may lag behind. */
 const lagMax = 1_000;
 
-/** The servers, who leads them, and whether anything can be changed. Not shown to users who may not list the servers. */
+/** Shows the servers, the leader and whether writes are possible. Hidden from users who may not list the servers. */
 export function ControlPlane(): ReactElement | null {
   const { isForbidden, problem, value } = useAnswer<ServerList>('/berth/v1/servers', { everyMs });
   const { value: members } = useAnswer<MemberList>(value === undefined ? undefined : '/berth/v1/members', { everyMs });
   const lastIndex = members?.log?.lastIndex;
   const matches = new Map(members?.items.map(({ matchIndex, name }) => [name, matchIndex]));
   const stateOf = (name: string): { readonly health: Health; readonly word: string } => {
-    if (name === value?.leader) return { health: 'good', word: 'leads' };
+    if (name === value?.leader) return { health: 'good', word: 'leader' };
     const match = matches.get(name);
     if (match === undefined || lastIndex === undefined)
-      return { health: 'good', word: name === value?.servedBy ? 'answers' : 'member' };
+      return { health: 'good', word: name === value?.servedBy ? 'responding' : 'member' };
     const lag = lastIndex - match;
     return lag > lagMax
       ? { health: 'bad', word: `${lag.toLocaleString('en')} entries behind` }
-      : { health: 'good', word: 'keeps up' };
+      : { health: 'good', word: 'up to date' };
   };
   if (isForbidden === true) return null;
   return (
     <section className="control-plane" aria-labelledby="servers-title">
       <h2 id="servers-title">Control plane</h2>
       {value === undefined ? (
-        <p>{problem ?? 'Asking…'}</p>
+        <p>{problem ?? 'Loading…'}</p>
       ) : (
         <>
           <p>
             {value.leader === ''
-              ? `No server leads, so nothing can be changed: ${value.reason ?? 'an election is under way'}.`
-              : `${value.leader} leads. ${value.servedBy} answers you, at revision ${value.revision.toLocaleString('en')}.`}
+              ? `There is no leader, so writes are not possible: ${value.reason ?? 'an election is in progress'}.`
+              : `${value.leader} is the leader. You are connected to ${value.servedBy}, at revision ${value.revision.toLocaleString('en')}.`}
           </p>
           <Wide>
             <table>

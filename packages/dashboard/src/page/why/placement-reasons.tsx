@@ -4,21 +4,21 @@ import { useAnswer } from '../cluster/use-answer.ts';
 import { type Explanation, type VerdictGroup, verdictTable } from '../model/placement.ts';
 import { Wide } from '../shell/wide.tsx';
 
-/** Nodes of which every rule is told: all of a large cluster. */
+/** The number of nodes to request results for, enough for a whole large cluster. */
 const nodesMax = 2_000;
 
-/** Why no node takes a pod, rule by rule, and what would change that. */
+/** Shows why a pod is unschedulable, rule by rule, and what would make it fit. */
 export function PlacementReasons({ pod }: { readonly pod: Stored<Pod> }): ReactElement {
   const { name, namespace = '', resourceVersion } = pod.metadata;
   const path = `/berth/v1/explain/${encodeURIComponent(namespace)}/${encodeURIComponent(name)}?nodes=${nodesMax}`;
   const { problem, value } = useAnswer<Explanation>(path, { of: resourceVersion });
   const table = useMemo(() => verdictTable(value?.nodes ?? []), [value]);
-  if (value === undefined) return <p role="status">{problem ?? 'Asking the scheduler…'}</p>;
+  if (value === undefined) return <p role="status">{problem ?? 'Querying the scheduler…'}</p>;
   return (
     <>
       {value.suggestions.length === 0 ? null : (
         <section aria-labelledby="help-title">
-          <h3 id="help-title">What would help</h3>
+          <h3 id="help-title">Suggestions</h3>
           <ul className="sentences">
             {value.suggestions.map(({ text }) => (
               <li key={text}>It {text}.</li>
@@ -28,7 +28,7 @@ export function PlacementReasons({ pod }: { readonly pod: Stored<Pod> }): ReactE
       )}
       <section aria-labelledby="rules-title">
         <h3 id="rules-title">
-          {value.fits} of {value.nodeCount} nodes would take it
+          {value.fits} of {value.nodeCount} nodes can run this pod
         </h3>
         <Wide>
           <table className="verdicts">
@@ -73,7 +73,7 @@ function NodeNames({ group: { nodes } }: { readonly group: VerdictGroup }): Reac
   );
 }
 
-/** `NodeResourcesFit` as one reads it: `Node resources fit`. */
+/** Turns `NodeResourcesFit` into `Node resources fit`. */
 function wordsOf(rule: string): string {
   const words = rule.replaceAll(/(?<=[a-z])(?=[A-Z])/g, ' ').toLowerCase();
   return words.charAt(0).toUpperCase() + words.slice(1);

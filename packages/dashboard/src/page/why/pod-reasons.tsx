@@ -11,7 +11,7 @@ import type { Routing } from '../shell/routing.ts';
 import { ChangeSentence } from '../timeline/change-sentence.tsx';
 import { PlacementReasons } from './placement-reasons.tsx';
 
-/** Everything that is known of why a pod is as it is. */
+/** Explains the state of a pod: its problem, scheduling results, causes and events. */
 export function PodReasons({ pod, routing }: { readonly pod: Stored<Pod>; readonly routing: Routing }): ReactElement {
   const { name, namespace = '' } = pod.metadata;
   const { moment } = useViewing();
@@ -26,10 +26,10 @@ export function PodReasons({ pod, routing }: { readonly pod: Stored<Pod>; readon
         </a>
       </header>
       <ConditionText health={condition.health} word={condition.word} />
-      <p>{troubleOf(pod) ?? 'Nobody has said anything against it.'}</p>
+      <p>{troubleOf(pod) ?? 'No problem was reported.'}</p>
       <p>
         <a href={routing.href({ view: 'applications', chosen: ['pods', namespace, name] })}>
-          Its output and its siblings
+          Logs and other replicas
         </a>
       </p>
       {isUnplaced && moment.kind === 'now' ? <PlacementReasons pod={pod} /> : null}
@@ -39,7 +39,7 @@ export function PodReasons({ pod, routing }: { readonly pod: Stored<Pod>; readon
   );
 }
 
-/** The chain of causes back to a person, a fault or a timer. */
+/** The chain of causes back to a user, a failure or a timer. */
 function Causes({ pod }: { readonly pod: Stored<Pod> }): ReactElement | null {
   const { moment } = useViewing();
   const { name, namespace, resourceVersion } = pod.metadata;
@@ -50,7 +50,7 @@ function Causes({ pod }: { readonly pod: Stored<Pod> }): ReactElement | null {
   const { items, origin } = value;
   return (
     <section aria-labelledby="causes-title">
-      <h3 id="causes-title">How it came to this</h3>
+      <h3 id="causes-title">Chain of causes</h3>
       <ol className="causes">
         {withoutEcho(items).map((change) => (
           <li key={`${change.revision} ${change.object.name}`}>
@@ -63,7 +63,7 @@ function Causes({ pod }: { readonly pod: Stored<Pod> }): ReactElement | null {
   );
 }
 
-/** One that says the same of the same object again and again is told once, as it was last. */
+/** Collapses consecutive changes by the same writer to the same object into the latest one. */
 function withoutEcho(items: readonly ToldChange[]): readonly ToldChange[] {
   const isSame = (one: ToldChange, other: ToldChange | undefined): boolean =>
     one.object.kind === other?.object.kind && one.object.name === other.object.name && one.by.name === other.by.name;
@@ -71,10 +71,10 @@ function withoutEcho(items: readonly ToldChange[]): readonly ToldChange[] {
 }
 
 const originTexts: Readonly<Partial<Record<CauseList['origin']['kind'], string>>> = {
-  forgotten: 'What came before is not kept any more.',
-  person: 'That was somebody’s wish.',
-  server: 'The cluster itself began it.',
-  timer: 'Its time had come.',
+  forgotten: 'The earlier history is no longer kept.',
+  person: 'This was caused by a user.',
+  server: 'This was started by the cluster automatically.',
+  timer: 'This was caused by a timer.',
 };
 
 function Events({ pod }: { readonly pod: Stored<Pod> }): ReactElement | null {
