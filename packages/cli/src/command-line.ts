@@ -4,6 +4,7 @@ import { messageOf, realWorld } from '@berth/world';
 import { Command, type Option } from 'commander';
 import { ApiClient, ApiFailure } from './client/api-client.ts';
 import { findKubeconfig, hasKubeconfig, loadKubeconfig } from './client/kubeconfig.ts';
+import { accountCommands } from './commands/account-commands.ts';
 import { caCommand } from './commands/ca-command.ts';
 import type { CleanupFlags } from './commands/cleanup.ts';
 import { failureLine } from './commands/failure-line.ts';
@@ -13,7 +14,6 @@ import { imageCommand } from './commands/image-command.ts';
 import { memberCommand } from './commands/member-command.ts';
 import { nodeCommand } from './commands/node-command.ts';
 import { type ObjectCommands, objectCommands } from './commands/object-commands.ts';
-import { personCommands } from './commands/person-commands.ts';
 import { recoverCommand } from './commands/recover-command.ts';
 import { secretsCommand } from './commands/secrets-command.ts';
 import { serviceCommands } from './commands/service-commands.ts';
@@ -22,7 +22,7 @@ import { stackCommand } from './commands/stack-command.ts';
 import { tokenCommand } from './commands/token-command.ts';
 import { devFolder } from './dev/cluster-state.ts';
 import { ownContainerId } from './dev/container/container-caller.ts';
-import { usualDevFolder } from './installation.ts';
+import { defaultDevDirectory } from './installation.ts';
 import { processTerminal, type Terminal } from './terminal/terminal.ts';
 
 interface ClusterFlags {
@@ -31,7 +31,7 @@ interface ClusterFlags {
 }
 
 /** The directory of the local development cluster. */
-const devFolderPath: string = resolve(process.env['BERTH_DEV_DIR'] || usualDevFolder);
+const devDirectoryPath: string = resolve(process.env['BERTH_DEV_DIR'] || defaultDevDirectory);
 
 /** Runs the `berth` command. Sets exit code 0 on success, or 1 with a message on stderr. */
 export async function runCommandLine(args: readonly string[]): Promise<void> {
@@ -47,19 +47,19 @@ export async function runCommandLine(args: readonly string[]): Promise<void> {
       return await (await import('@berth/node-agent')).runAgent(args.slice(1));
     await (await berthCommand(terminal)).parseAsync(args, { from: 'user' });
   } catch (error) {
-    terminal.error(error instanceof ApiFailure ? failureLine(error) : `berth: ${sentence(error)}`);
+    terminal.error(error instanceof ApiFailure ? failureLine(error) : `berth: ${errorMessage(error)}`);
     process.exitCode = 1;
   }
 }
 
 /** Fetches the kubeconfig when the CLI runs in a container and the local cluster was started from another container. */
-async function bringLocalKubeconfig(flag: string | undefined): Promise<void> {
-  const folder = devFolder(devFolderPath);
-  if (ownContainerId() === undefined || hasKubeconfig(flag, folder.kubeconfig)) return;
-  await (await import('./dev/container/delegated-command.ts')).bringKubeconfig(folder);
+async function fetchLocalKubeconfig(flag: string | undefined): Promise<void> {
+  const directory = devFolder(devDirectoryPath);
+  if (ownContainerId() === undefined || hasKubeconfig(flag, directory.kubeconfig)) return;
+  await (await import('./dev/container/delegated-command.ts')).fetchKubeconfig(directory);
 }
 
-function sentence(error: unknown): string {
+function errorMessage(error: unknown): string {
   return messageOf(error);
 }
 
@@ -72,18 +72,18 @@ export async function berthCommand(terminal: Terminal): Promise<Command> {
     .option('--kubeconfig <file>', 'kubeconfig file to use; default: KUBECONFIG, the local cluster, ~/.kube/config')
     .option('--context <name>', 'kubeconfig context to use')
     .enablePositionalOptions()
-    .configureHelp({ optionDescription: flagMeaning })
+    .configureHelp({ optionDescription: flagDescription })
     .configureOutput({ outputError: (text, write) => write(text.replace(/^error: /, 'berth: ')) })
     .showHelpAfterError('(run with `--help` for usage)');
   const kubeconfig = (): string => {
     const flags = berth.opts<ClusterFlags>();
-    return findKubeconfig(flags.kubeconfig, `${devFolderPath}/kubeconfig`);
+    return findKubeconfig(flags.kubeconfig, `${devDirectoryPath}/kubeconfig`);
   };
   const commands: ObjectCommands = {
     terminal,
     world: realWorld,
     async withClient(work) {
-      await bringLocalKubeconfig(berth.opts<ClusterFlags>().kubeconfig);
+      await fetchLocalKubeconfig(berth.opts<ClusterFlags>().kubeconfig);
       const access = loadKubeconfig(kubeconfig(), berth.opts<ClusterFlags>().context);
       using client = new ApiClient(access, { warn: (message) => terminal.error(`Warning: ${message}`) });
       process.exitCode = await work(client);
@@ -93,7 +93,7 @@ export async function berthCommand(terminal: Terminal): Promise<Command> {
   const agent = berth.command('agent').description('run a node agent (see `berth agent --help`)');
   serviceCommands({ berth, server, agent }, terminal, realWorld);
   const { addDevCommands } = await import('./commands/dev.ts');
-  addDevCommands(berth.command('dev'), terminal, devFolderPath);
+  addDevCommands(berth.command('dev'), terminal, devDirectoryPath);
   objectCommands(berth, commands);
   healthCommand(berth.command('health'), commands);
   stackCommand(berth.command('stack'), commands);
@@ -105,12 +105,12 @@ export async function berthCommand(terminal: Terminal): Promise<Command> {
     .option('--server <url>', 'server address to write into the kubeconfig, e.g. https://127.0.0.1:6443')
     .action(async (flags: { dataDir?: string; server?: string }) => {
       const { kubeconfigText } = await import('./commands/kubeconfig.ts');
-      await bringLocalKubeconfig(berth.opts<ClusterFlags>().kubeconfig);
+      await fetchLocalKubeconfig(berth.opts<ClusterFlags>().kubeconfig);
       terminal.line(kubeconfigText(kubeconfig, flags).trimEnd());
     });
   tokenCommand(berth.command('token'), commands);
-  personCommands(berth, 'admin', commands);
-  personCommands(berth, 'user', commands);
+  accountCommands(berth, 'admin', commands);
+  accountCommands(berth, 'user', commands);
   nodeCommand(berth.command('node'), commands);
   caCommand(berth.command('ca'), commands);
   secretsCommand(berth.command('secrets'), commands);
@@ -122,15 +122,20 @@ export async function berthCommand(terminal: Terminal): Promise<Command> {
     .description('remove the containers, networks, firewall rules and mounts of a stopped agent (requires root)')
     .requiredOption('--name <name>', 'name of the node')
     .requiredOption('--data-dir <dir>', "data directory of the agent; the node's identity is kept")
-    .option('--machine-pid <pid>', "when run in a container: PID of a process in the host's mount namespace", wholeNumber)
+    .option(
+      '--machine-pid <pid>',
+      "when run in a container: PID of a process in the host's mount namespace",
+      wholeNumber,
+    )
     .action(async (flags: CleanupFlags) => (await import('./commands/cleanup.ts')).cleanUpAfterAgent(flags));
   return berth;
 }
 
 /** Appends the default value, except for boolean flags and descriptions that already state it. */
-function flagMeaning({ defaultValue, description }: Option): string {
-  const isTold = defaultValue === undefined || typeof defaultValue === 'boolean' || description.includes('default');
-  return isTold ? description : `${description} (default ${defaultValue})`;
+function flagDescription({ defaultValue, description }: Option): string {
+  const omitsDefault =
+    defaultValue === undefined || typeof defaultValue === 'boolean' || description.includes('default');
+  return omitsDefault ? description : `${description} (default ${defaultValue})`;
 }
 
 function version(): string {

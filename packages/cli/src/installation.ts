@@ -2,18 +2,18 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 
 /** The directory of the `berth` launcher: a checkout or the installed npm package. Ends with a slash. */
-export const installationFolder: string = new URL('../../../', import.meta.url).pathname;
+export const installationDirectory: string = new URL('../../../', import.meta.url).pathname;
 /** An installed package runs compiled code; a checkout runs its sources. */
 const isInstalled = new URL('.', import.meta.url).pathname.endsWith('/lib/');
 
 /** The path of the `berth` launcher, for starting processes that outlive this one. */
-export const berthProgram: string = `${installationFolder}berth`;
+export const berthProgram: string = `${installationDirectory}berth`;
 
 /**
  * In a checkout, the local cluster is stored in the checkout. An installed package uses the home directory, because an
  * upgrade replaces the package directory.
  */
-export const usualDevFolder: string = join(isInstalled ? homedir() : installationFolder, '.berth/dev');
+export const defaultDevDirectory: string = join(isInstalled ? homedir() : installationDirectory, '.berth/dev');
 
 /** The commands to suggest in messages. */
 export const typed: { readonly berth: string; readonly down: string } = isInstalled

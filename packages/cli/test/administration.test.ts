@@ -4,13 +4,13 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { ApiClient } from '../src/client/api-client.ts';
 import { findKubeconfig, loadKubeconfig } from '../src/client/kubeconfig.ts';
+import { addAccount, listAccounts, revokeAccount } from '../src/commands/account.ts';
 import { dashboard } from '../src/commands/dashboard.ts';
 import { kubeconfigText } from '../src/commands/kubeconfig.ts';
 import { removeNode } from '../src/commands/node-removal.ts';
-import { addPerson, listPeople, revokePerson } from '../src/commands/person.ts';
 import { status } from '../src/commands/status.ts';
 import { createToken, listTokens, revokeToken } from '../src/commands/token.ts';
-import { type ClusterFixture, openCluster, paper } from './cluster-fixture.ts';
+import { type ClusterFixture, openCluster, recordingTerminal } from './cluster-fixture.ts';
 
 // These tests use processes and sockets, and the machine may be busy.
 
@@ -24,7 +24,7 @@ afterAll(async () => {
 
 test('a token is shown once, listed without its secret, and gone when revoked', async () => {
   const { id, token } = await createToken(cluster.client, { role: 'agent', ttlSeconds: 600, description: 'rack 7' });
-  const terminal = paper();
+  const terminal = recordingTerminal();
   await listTokens(cluster.client, terminal);
   const listed = terminal.take().out;
   expect(listed[0]).toMatch(/^ID +ROLE +EXPIRES +STATE +DESCRIPTION$/);
@@ -38,7 +38,7 @@ test('a token is shown once, listed without its secret, and gone when revoked', 
 });
 
 test('a dashboard link signs in one browser and prints the certificate fingerprint', async () => {
-  const terminal = paper();
+  const terminal = recordingTerminal();
   await dashboard(cluster.client, terminal);
   const { err, out } = terminal.take();
   expect(out).toEqual([
@@ -48,11 +48,11 @@ test('a dashboard link signs in one browser and prints the certificate fingerpri
 });
 
 test("an administrator's kubeconfig is shown once and is valid until it is revoked", async () => {
-  const terminal = paper();
-  await addPerson(
+  const terminal = recordingTerminal();
+  await addAccount(
     cluster.client,
     terminal,
-    { name: 'jane', rank: 'admin' },
+    { name: 'jane', accountType: 'admin' },
     { ttl: 3_600, server: 'https://127.0.0.1:6443' },
   );
   const made = terminal.take();
@@ -60,18 +60,18 @@ test("an administrator's kubeconfig is shown once and is valid until it is revok
   const file = await cluster.file('jane.kubeconfig', made.out.join('\n'));
   expect(loadKubeconfig(file).server).toBe('https://127.0.0.1:6443');
   using jane = new ApiClient({ ...loadKubeconfig(file), server: cluster.client.server });
-  expect(await status(jane, paper())).toBe(0);
+  expect(await status(jane, recordingTerminal())).toBe(0);
   const states = async (): Promise<readonly string[]> => {
-    await listPeople(cluster.client, terminal, 'admin');
+    await listAccounts(cluster.client, terminal, 'admin');
     return terminal.take().out.map((line) => line.split(/ +/).slice(0, 2).join(' '));
   };
   await expect.poll(states).toEqual(['NAME STATE', 'berth-admin@server-1 valid', 'jane valid']);
-  await revokePerson(cluster.client, terminal, { name: 'jane', rank: 'admin' });
+  await revokeAccount(cluster.client, terminal, { name: 'jane', accountType: 'admin' });
   expect(terminal.take().out[0]).toContain('jane is shut out');
   using again = new ApiClient({ ...loadKubeconfig(file), server: cluster.client.server });
-  await expect(status(again, paper())).rejects.toThrow(/^the kubeconfig of jane was revoked at 20/);
+  await expect(status(again, recordingTerminal())).rejects.toThrow(/^the kubeconfig of jane was revoked at 20/);
   await expect.poll(states).toEqual(['NAME STATE', 'berth-admin@server-1 valid', 'jane revoked']);
-  await expect(revokePerson(cluster.client, terminal, { name: 'joe', rank: 'admin' })).rejects.toThrow(
+  await expect(revokeAccount(cluster.client, terminal, { name: 'joe', accountType: 'admin' })).rejects.toThrow(
     'there is no administrator "joe"',
   );
 });
@@ -82,7 +82,9 @@ test.each([
   ['jane', { ttl: 1 }, 'ttlSeconds: must be a whole number from 60 to 31536000, got 1'],
   ['jane', { server: '10.0.0.1' }, '--server must look like https://10.0.0.1:6443, got "10.0.0.1"'],
 ])('admin add %s with %j reports the error', async (name, flags, message) => {
-  await expect(addPerson(cluster.client, paper(), { name, rank: 'admin' }, flags)).rejects.toThrow(message);
+  await expect(addAccount(cluster.client, recordingTerminal(), { name, accountType: 'admin' }, flags)).rejects.toThrow(
+    message,
+  );
 });
 
 test('kubeconfig prints the one in use or the one in a data directory, optionally with another address', () => {
@@ -103,7 +105,7 @@ test.each([
 });
 
 test('status reports servers, nodes and pods, and that the cluster is healthy', async () => {
-  const terminal = paper();
+  const terminal = recordingTerminal();
   expect(await status(cluster.client, terminal)).toBe(0);
   const { out } = terminal.take();
   expect(out[0]).toMatch(/^Cluster \S+, revision \d+, reported by server-1$/);
@@ -124,8 +126,8 @@ test('status exits with 1 and reports an unschedulable pod and a node without he
     path: '/api/v1/namespaces/default/pods',
     body: { metadata: { name: 'homeless' }, spec: { containers: [{ name: 'a', image: 'a:1' }] } },
   });
-  await untilRefused();
-  const terminal = paper();
+  await untilUnschedulable();
+  const terminal = recordingTerminal();
   expect(await status(cluster.client, terminal)).toBe(1);
   const { out } = terminal.take();
   expect(out).toContain('Nodes: 0 of 1 ready');
@@ -139,7 +141,7 @@ test('status exits with 1 and reports an unschedulable pod and a node without he
 });
 
 /** The scheduler reports this shortly after the pod is created. */
-async function untilRefused(): Promise<void> {
+async function untilUnschedulable(): Promise<void> {
   const path = '/api/v1/namespaces/default/pods';
   const stream = await cluster.client.open({ path, query: { watch: true, fieldSelector: 'metadata.name=homeless' } });
   for await (const chunk of stream) if (String(chunk).includes('"PodScheduled"')) break;
@@ -152,7 +154,7 @@ test('node remove drains and removes a node, and lists the join tokens that are 
   const spec = { nodeName: 'old', containers: [{ name: 'a', image: 'a:1' }], terminationGracePeriodSeconds: 0 };
   await client.json({ method: 'POST', path: pods, body: { metadata: { name: 'moving' }, spec } });
   const { id } = await createToken(client, { role: 'agent' });
-  const terminal = paper();
+  const terminal = recordingTerminal();
   expect(await removeNode(client, terminal, realWorld, 'old', { drain: true, timeout: 60 })).toBe(0);
   const { err, out } = terminal.take();
   expect(out).toEqual(['default/moving evicted', expect.stringMatching(/^old is shut out: /)]);
@@ -165,7 +167,9 @@ test('node remove drains and removes a node, and lists the join tokens that are 
 
 test('an unreachable server is named in the error', async () => {
   using client = new ApiClient({ ...loadKubeconfig(cluster.kubeconfig), server: 'https://127.0.0.1:1' });
-  await expect(status(client, paper())).rejects.toThrow(/^https:\/\/127\.0\.0\.1:1 does not answer: .*ECONNREFUSED/);
+  await expect(status(client, recordingTerminal())).rejects.toThrow(
+    /^https:\/\/127\.0\.0\.1:1 does not answer: .*ECONNREFUSED/,
+  );
 });
 
 const kubeconfig = (user: string): string =>
@@ -210,7 +214,7 @@ test('removing a node that holds the only copy of a volume lists the claim and r
     nodeAffinity: { required: { nodeSelectorTerms: [{ matchExpressions: [onNode] }] } },
   };
   await client.json({ method: 'POST', path: '/api/v1/persistentvolumes', body: { metadata: { name: 'db' }, spec } });
-  const terminal = paper();
+  const terminal = recordingTerminal();
   const flags = { drain: true, timeout: 60 };
   await expect(removeNode(client, terminal, realWorld, 'holder', flags)).rejects.toThrow('--yes');
   expect(terminal.take().out).toContain('  claim default/data-db-0 (volume db, 5Gi)');

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ApiClient } from '../src/client/api-client.ts';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';
 import { apply } from '../src/commands/apply.ts';
-import { type ClusterFixture, openCluster, paper } from './cluster-fixture.ts';
+import { type ClusterFixture, openCluster, recordingTerminal } from './cluster-fixture.ts';
 
 // These tests use processes and sockets, and the machine may be busy.
 
@@ -26,7 +26,7 @@ async function applied(
   content: string,
   options: { readonly dryRun?: boolean; readonly namespace?: string } = {},
 ): Promise<Applied> {
-  const terminal = paper();
+  const terminal = recordingTerminal();
   const file = await cluster.file(name, content);
   const code = await apply(cluster.client, terminal, realWorld, { filename: [file], dryRun: false, ...options });
   const { err, out } = terminal.take();
@@ -196,7 +196,7 @@ test('each server warning is printed once', async () => {
   const pod = (name: string): string =>
     `{apiVersion: v1, kind: Pod, metadata: {name: ${name}}, spec: {nodeSelector: {beta.kubernetes.io/os: linux}, containers: [{name: a, image: a}]}}`;
   const filename = [await cluster.file('warned.yaml', `${pod('warned-1')}\n---\n${pod('warned-2')}\n`)];
-  expect(await apply(client, paper(), realWorld, { filename, dryRun: false })).toBe(0);
+  expect(await apply(client, recordingTerminal(), realWorld, { filename, dryRun: false })).toBe(0);
   expect(warnings).toEqual([expect.stringContaining('beta.kubernetes.io/os')]);
 });
 
@@ -221,7 +221,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata: { name: after }
 `;
-  const terminal = paper();
+  const terminal = recordingTerminal();
   const filename = [await cluster.file('broken.yaml', 'a: [\n'), await cluster.file('kinds.yaml', kinds)];
   expect(await apply(cluster.client, terminal, realWorld, { filename, dryRun: false })).toBe(1);
   const { err, out } = terminal.take();

@@ -8,7 +8,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
  * Like npm, it empties node_modules before it fetches anything. The Node that it installs prints which packages are in
  * use.
  */
-const npmStandIn = `#!/bin/sh
+const fakeNpm = `#!/bin/sh
 if [ "$1" = ping ]; then [ -z "$PING_FAULT" ] && exit; echo "npm error code $PING_FAULT" >&2; exit 1; fi
 rm -rf node_modules
 case "$*" in *--offline*) has=$CACHE_HAS ;; *) has=$REGISTRY_HAS ;; esac
@@ -42,7 +42,7 @@ beforeEach(() => {
   checkout = mkdtempSync(join(tmpdir(), 'berth-checkout-'));
   cpSync(join(import.meta.dirname, '../../../scripts'), join(checkout, 'scripts'), { recursive: true });
   for (const file of ['package.json', 'package-lock.json', 'packages/cli/package.json']) write(file, '{}');
-  write('bin/npm', npmStandIn);
+  write('bin/npm', fakeNpm);
   write('node_modules/.berth-lock', 'of an earlier lock file');
   write('node_modules/.bin/node', '#!/bin/sh\necho "old packages: $3"');
 });

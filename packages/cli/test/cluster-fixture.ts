@@ -11,14 +11,14 @@ import { loadKubeconfig } from '../src/client/kubeconfig.ts';
 import { streamTerminal, type Terminal } from '../src/terminal/terminal.ts';
 
 /** A terminal that records its output. */
-export interface Paper extends Terminal {
+export interface RecordingTerminal extends Terminal {
   /** The lines of stdout and stderr since the last call. */
   take(): { readonly out: readonly string[]; readonly err: readonly string[] };
   /** Resolves when standard output has this many lines. */
   until(count: number): Promise<readonly string[]>;
 }
 
-export function paper(): Paper {
+export function recordingTerminal(): RecordingTerminal {
   const texts = { out: '', err: '' };
   const waiting = new Set<() => void>();
   const sink = (name: 'out' | 'err') =>
@@ -73,8 +73,8 @@ export async function openCluster({
   storeFaults,
   ...environment
 }: ClusterSetup = {}): Promise<ClusterFixture> {
-  const folder = await mkdtemp(join(tmpdir(), 'berth-cli-'));
-  const dataDir = join(folder, 'data');
+  const directory = await mkdtemp(join(tmpdir(), 'berth-cli-'));
+  const dataDir = join(directory, 'data');
   const [api, gateway, peer] = await freePorts(3);
   const address = (port: number | undefined): string => `127.0.0.1:${port}`;
   const flags = {
@@ -110,13 +110,13 @@ export async function openCluster({
     dataDir,
     kubeconfig: server.kubeconfigPath,
     async file(name, content) {
-      await writeFile(join(folder, name), content);
-      return join(folder, name);
+      await writeFile(join(directory, name), content);
+      return join(directory, name);
     },
     async [Symbol.asyncDispose]() {
       client[Symbol.dispose]();
       await server[Symbol.asyncDispose]();
-      await rm(folder, { recursive: true, force: true });
+      await rm(directory, { recursive: true, force: true });
     },
   };
 }

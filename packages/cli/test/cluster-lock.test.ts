@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { clusterLock, type LockContext } from '../src/dev/cluster-lock.ts';
-import { planCluster, usualShape } from '../src/dev/cluster-plan.ts';
+import { defaultTopology, planCluster } from '../src/dev/cluster-plan.ts';
 import { devFolder, emptyState, readState, writeState } from '../src/dev/cluster-state.ts';
 import { processOf } from '../src/dev/launched-process.ts';
 import type { Steps } from '../src/terminal/steps.ts';
@@ -19,7 +19,7 @@ const steps: Steps = {
     return work(() => undefined);
   },
 };
-const contextOf = (name: string): LockContext => ({ folder: devFolder(join(path, name)), steps, world: realWorld });
+const contextOf = (name: string): LockContext => ({ directory: devFolder(join(path, name)), steps, world: realWorld });
 
 beforeAll(async () => {
   path = await mkdtemp(join(tmpdir(), 'berth-lock-'));
@@ -52,17 +52,17 @@ test('concurrent state changes are all kept', async () => {
   const self = processOf(process.pid);
   if (self === undefined) throw new Error('this process has no entry in /proc');
   const networks = { hosts: '10.89', podCidr: '10.244.0.0/16', serviceCidr: '10.96.0.0/16' };
-  writeState(context.folder, emptyState(planCluster(usualShape, networks)));
+  writeState(context.directory, emptyState(planCluster(defaultTopology, networks)));
   const hosts = ['node-1', 'node-2', 'node-3', 'node-4'];
   const change = async (host: string): Promise<void> => {
     await using _ = await clusterLock(context);
-    const state = readState(context.folder);
+    const state = readState(context.directory);
     if (state === undefined) throw new Error('the state is there');
     await realWorld.timers.sleep(1);
-    writeState(context.folder, { ...state, processes: { ...state.processes, [host]: self } });
+    writeState(context.directory, { ...state, processes: { ...state.processes, [host]: self } });
   };
   await Promise.all(hosts.map(change));
-  expect(Object.keys(readState(context.folder)?.processes ?? {}).sort()).toEqual(hosts);
+  expect(Object.keys(readState(context.directory)?.processes ?? {}).sort()).toEqual(hosts);
 });
 
 test('the lock is released when its holder is killed', async () => {
@@ -70,7 +70,7 @@ test('the lock is released when its holder is killed', async () => {
   const source = new URL('../src/dev/cluster-lock.ts', import.meta.url).href;
   const program = `
     const { clusterLock } = await import(${JSON.stringify(source)});
-    await clusterLock({ folder: { path: ${JSON.stringify(context.folder.path)} } });
+    await clusterLock({ folder: { path: ${JSON.stringify(context.directory.path)} } });
     process.stdout.write('held');
     setInterval(() => {}, 1000);`;
   const holder = spawn(process.execPath, ['--input-type=module', '--eval', program], {

@@ -1,13 +1,20 @@
 import { networkInterfaces } from 'node:os';
 import { expect, test } from 'vitest';
-import { expectShape, type HostPlan, hostNamed, planCluster, shapeOf, usualShape } from '../src/dev/cluster-plan.ts';
+import {
+  defaultTopology,
+  expectTopology,
+  type HostPlan,
+  hostNamed,
+  planCluster,
+  topologyOf,
+} from '../src/dev/cluster-plan.ts';
 import { blocksInUse, freeNetworks, parseBlock, routedBlocks } from '../src/dev/free-networks.ts';
 import { processArguments } from '../src/dev/process-arguments.ts';
 
 const networks = { hosts: '10.89', podCidr: '10.244.0.0/16', serviceCidr: '10.96.0.0/16' };
 
 test('the default cluster: three servers and four nodes in two data centers', () => {
-  const { hosts } = planCluster(usualShape, networks);
+  const { hosts } = planCluster(defaultTopology, networks);
   expect(hosts.map(({ address, dataCenter, name }) => `${name} dc-${dataCenter} ${address}`)).toEqual([
     'server-1 dc-1 10.89.1.11',
     'server-2 dc-2 10.89.2.12',
@@ -23,8 +30,8 @@ test.each([
   [{ servers: 3, dataCenters: 3 }, [1, 2, 3]],
   [{ servers: 5, dataCenters: 3 }, [1, 2, 3, 1, 2]],
   [{ servers: 1, dataCenters: 2 }, [1]],
-])('%j: servers are spread round-robin over the data centers', (shape, dataCenters) => {
-  const { hosts } = planCluster({ ...usualShape, ...shape }, networks);
+])('%j: servers are spread round-robin over the data centers', (topology, dataCenters) => {
+  const { hosts } = planCluster({ ...defaultTopology, ...topology }, networks);
   expect(hosts.filter(({ role }) => role === 'server').map(({ dataCenter }) => dataCenter)).toEqual(dataCenters);
 });
 
@@ -38,23 +45,23 @@ test.each([
   [{ dataCenters: 0 }, '--dcs must be a whole number from 1 to 24, got 0'],
   [{ nodesPerDataCenter: 101 }, '--nodes must be a whole number from 1 to 100, got 101'],
   [{ servers: 8 }, '--servers must be a whole number from 1 to 7, got 8'],
-])('%j is rejected', (shape, message) => {
-  expect(() => planCluster({ ...usualShape, ...shape }, networks)).toThrow(message);
+])('%j is rejected', (topology, message) => {
+  expect(() => planCluster({ ...defaultTopology, ...topology }, networks)).toThrow(message);
 });
 
 test('a plan reports its topology and rejects a different one', () => {
-  const plan = planCluster(usualShape, networks);
-  expect(shapeOf(plan)).toEqual(usualShape);
-  expect(() => expectShape(plan, {})).not.toThrow();
-  expect(() => expectShape(plan, { servers: 3, dataCenters: 2 })).not.toThrow();
-  expect(() => expectShape(plan, { dataCenters: 3 })).toThrow('was made with --dcs 2, not 3');
-  expect(() => expectShape(plan, { isolated: true })).toThrow('has no isolated hosts');
+  const plan = planCluster(defaultTopology, networks);
+  expect(topologyOf(plan)).toEqual(defaultTopology);
+  expect(() => expectTopology(plan, {})).not.toThrow();
+  expect(() => expectTopology(plan, { servers: 3, dataCenters: 2 })).not.toThrow();
+  expect(() => expectTopology(plan, { dataCenters: 3 })).toThrow('was made with --dcs 2, not 3');
+  expect(() => expectTopology(plan, { isolated: true })).toThrow('has no isolated hosts');
 });
 
 test('the scheduler profiles are passed to every server, also after a restart, and to no agent', () => {
-  const shape = { ...usualShape, schedulerConfig: '/etc/profiles.yaml' };
-  const plan = planCluster(shape, networks);
-  expect(shapeOf(plan)).toEqual(shape);
+  const topology = { ...defaultTopology, schedulerConfig: '/etc/profiles.yaml' };
+  const plan = planCluster(topology, networks);
+  expect(topologyOf(plan)).toEqual(topology);
   const files = { dataDir: '/data', engineSocket: '/run/docker.sock' };
   const flagged = plan.hosts.filter((host) => {
     const argv = processArguments(plan, host, files, undefined);
@@ -62,13 +69,13 @@ test('the scheduler profiles are passed to every server, also after a restart, a
   });
   expect(flagged.map(({ name }) => name)).toEqual(['server-1', 'server-2', 'server-3']);
   expect(
-    processArguments(planCluster(usualShape, networks), plan.hosts[0] as HostPlan, files, undefined),
+    processArguments(planCluster(defaultTopology, networks), plan.hosts[0] as HostPlan, files, undefined),
   ).not.toContain('--scheduler-config');
-  expect(() => expectShape(plan, { schedulerConfig: '/etc/other.yaml' })).toThrow('with another --scheduler-config');
+  expect(() => expectTopology(plan, { schedulerConfig: '/etc/other.yaml' })).toThrow('with another --scheduler-config');
 });
 
 test('the error for an unknown host lists the existing hosts', () => {
-  expect(() => hostNamed(planCluster(usualShape, networks), 'node-9')).toThrow(
+  expect(() => hostNamed(planCluster(defaultTopology, networks), 'node-9')).toThrow(
     'no host is called "node-9"; there are server-1,',
   );
 });

@@ -4,13 +4,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { adminKubeconfigPath } from '@berth/control-plane';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { planCluster, usualShape } from '../src/dev/cluster-plan.ts';
+import { defaultTopology, planCluster } from '../src/dev/cluster-plan.ts';
 import {
   type ClusterState,
-  type DevFolder,
+  type DevDirectory,
   devFolder,
   emptyState,
-  expectRoom,
+  expectEmptyDirectories,
   isComplete,
   isRunning,
   readState,
@@ -22,60 +22,61 @@ import { processOf } from '../src/dev/launched-process.ts';
 import { processArguments } from '../src/dev/process-arguments.ts';
 
 const networks = { hosts: '10.89', podCidr: '10.244.0.0/16', serviceCidr: '10.96.0.0/16' };
-const plan = planCluster({ ...usualShape, servers: 1, dataCenters: 1, nodesPerDataCenter: 1 }, networks);
+const plan = planCluster({ ...defaultTopology, servers: 1, dataCenters: 1, nodesPerDataCenter: 1 }, networks);
 const living = processOf(process.pid);
 const dead = living === undefined ? undefined : { ...living, startTicks: 1 };
 if (living === undefined || dead === undefined) throw new Error('this process has no entry in /proc');
 
-let folder: DevFolder;
+let directory: DevDirectory;
 beforeEach(async () => {
-  folder = devFolder(join(await mkdtemp(join(tmpdir(), 'berth-state-')), 'dev'));
+  directory = devFolder(join(await mkdtemp(join(tmpdir(), 'berth-state-')), 'dev'));
 });
-afterEach(() => rm(join(folder.path, '..'), { recursive: true, force: true }));
+afterEach(() => rm(join(directory.path, '..'), { recursive: true, force: true }));
 
 test('the state is undefined at first and is read back after a write', () => {
-  expect(readState(folder)).toBeUndefined();
+  expect(readState(directory)).toBeUndefined();
   const state = { ...emptyState(plan), processes: { 'node-1': living } };
-  writeState(folder, state);
-  expect(readState(folder)).toEqual(state);
+  writeState(directory, state);
+  expect(readState(directory)).toEqual(state);
 });
 
 test('a corrupt file or one from another version is rejected with its path', () => {
-  writeState(folder, emptyState(plan));
-  writeFileSync(join(folder.path, 'cluster.json'), '{"version": 2}');
-  expect(() => readState(folder)).toThrow(`${folder.path}/cluster.json was written by another version`);
-  writeFileSync(join(folder.path, 'cluster.json'), '{"ver');
-  expect(() => readState(folder)).toThrow(`${folder.path}/cluster.json is damaged`);
+  writeState(directory, emptyState(plan));
+  writeFileSync(join(directory.path, 'cluster.json'), '{"version": 2}');
+  expect(() => readState(directory)).toThrow(`${directory.path}/cluster.json was written by another version`);
+  writeFileSync(join(directory.path, 'cluster.json'), '{"ver');
+  expect(() => readState(directory)).toThrow(`${directory.path}/cluster.json is damaged`);
 });
 
 test('removing leaves nothing; keeping data leaves data and plan', () => {
   const state: ClusterState = { ...emptyState(plan), processes: { 'node-1': dead }, demoUrl: 'http://a/' };
-  writeState(folder, state);
-  for (const file of [folder.kubeconfig, folder.logOf('node-1'), folder.tokenOf('agent')]) writeFileSync(file, 'x');
-  mkdirSync(folder.dataOf('node-1'));
-  removeState(folder, { keepData: true });
-  expect(readState(folder)).toEqual(emptyState(plan));
-  expect(readdirSync(folder.path).sort()).toEqual(['cluster.json', 'data', 'logs']);
-  expect(readdirSync(join(folder.path, 'logs'))).toEqual([]);
-  expect(existsSync(folder.dataOf('node-1'))).toBe(true);
-  removeState(folder, { keepData: false });
-  expect(existsSync(folder.path)).toBe(false);
+  writeState(directory, state);
+  for (const file of [directory.kubeconfig, directory.logOf('node-1'), directory.tokenOf('agent')])
+    writeFileSync(file, 'x');
+  mkdirSync(directory.dataOf('node-1'));
+  removeState(directory, { keepData: true });
+  expect(readState(directory)).toEqual(emptyState(plan));
+  expect(readdirSync(directory.path).sort()).toEqual(['cluster.json', 'data', 'logs']);
+  expect(readdirSync(join(directory.path, 'logs'))).toEqual([]);
+  expect(existsSync(directory.dataOf('node-1'))).toBe(true);
+  removeState(directory, { keepData: false });
+  expect(existsSync(directory.path)).toBe(false);
 });
 
 test("the user's files in the directory are kept, and a new cluster is rejected if it would delete them", () => {
-  mkdirSync(join(folder.path, 'data'), { recursive: true });
-  expect(() => expectRoom(folder)).not.toThrow();
-  writeState(folder, emptyState(plan));
-  const own = join(folder.path, 'notes.txt');
+  mkdirSync(join(directory.path, 'data'), { recursive: true });
+  expect(() => expectEmptyDirectories(directory)).not.toThrow();
+  writeState(directory, emptyState(plan));
+  const own = join(directory.path, 'notes.txt');
   writeFileSync(own, 'mine');
   for (const keepData of [true, false]) {
-    removeState(folder, { keepData });
+    removeState(directory, { keepData });
     expect(readFileSync(own, 'utf8')).toBe('mine');
   }
-  expect(readdirSync(folder.path)).toEqual(['notes.txt']);
-  mkdirSync(join(folder.path, 'data'));
-  writeFileSync(join(folder.path, 'data/photos'), '');
-  expect(() => expectRoom(folder)).toThrow(`${folder.path}/data holds files of no local cluster`);
+  expect(readdirSync(directory.path)).toEqual(['notes.txt']);
+  mkdirSync(join(directory.path, 'data'));
+  writeFileSync(join(directory.path, 'data/photos'), '');
+  expect(() => expectEmptyDirectories(directory)).toThrow(`${directory.path}/data holds files of no local cluster`);
 });
 
 test('a cluster is complete only if all its processes are running, including the API proxy', () => {
@@ -93,7 +94,7 @@ test('a cluster is complete only if all its processes are running, including the
 });
 
 test('a host is a member only once the last file of the join is written', () => {
-  const dataDir = folder.dataOf('server-1');
+  const dataDir = directory.dataOf('server-1');
   mkdirSync(join(dataDir, 'identity'), { recursive: true });
   expect([isMember('server', dataDir), isMember('node', dataDir)]).toEqual([false, false]);
   writeFileSync(join(dataDir, 'server.json'), '{}');

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { boundingSet } from '../src/dev/elevation/capabilities.ts';
-import { groupFiles, handOver } from '../src/dev/elevation/elevated-process.ts';
+import { chownToCaller, groupFiles } from '../src/dev/elevation/elevated-process.ts';
 import { type Architecture, elevationProgram } from '../src/dev/elevation/elevation-program.ts';
 
 let folder: string;
@@ -92,7 +92,7 @@ test('the user gets ownership of the kubeconfig and logs, but not of server and 
   const isRoot = process.geteuid?.() === 0;
   const [uid, gid] = isRoot ? [4242, 4243] : [process.getuid?.() ?? 0, process.getgid?.() ?? 0];
   const dataOwner = statSync(join(dev, 'data')).uid;
-  handOver({ uid, gid, callerPid: process.pid, folder }, dev);
+  chownToCaller({ uid, gid, callerPid: process.pid, folder }, dev);
   for (const path of ['', 'kubeconfig', 'logs', 'logs/server-1.log']) {
     const { gid: group, uid: user } = statSync(join(dev, path));
     expect([path, user, group]).toEqual([path, uid, gid]);
@@ -100,6 +100,6 @@ test('the user gets ownership of the kubeconfig and logs, but not of server and 
   for (const path of ['data', 'data/server-1', 'data/server-1/ca.key']) {
     expect(statSync(join(dev, path)).uid).toBe(dataOwner);
   }
-  handOver({ uid, gid, callerPid: process.pid, folder }, join(folder, 'gone'));
+  chownToCaller({ uid, gid, callerPid: process.pid, folder }, join(folder, 'gone'));
   expect(existsSync(join(folder, 'gone'))).toBe(false);
 });

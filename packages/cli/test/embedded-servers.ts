@@ -9,12 +9,12 @@ import { loadKubeconfig } from '../src/client/kubeconfig.ts';
 
 /** Real servers with disks on free loopback ports, in one temporary directory. */
 export class EmbeddedServers implements AsyncDisposable {
-  readonly folder: string;
+  readonly directory: string;
   readonly #ports = new Map<string, readonly number[]>();
   readonly #running = new Map<string, Server>();
 
-  private constructor(folder: string) {
-    this.folder = folder;
+  private constructor(directory: string) {
+    this.directory = directory;
   }
 
   static async open(): Promise<EmbeddedServers> {
@@ -22,7 +22,7 @@ export class EmbeddedServers implements AsyncDisposable {
   }
 
   dataDir(name: string): string {
-    return join(this.folder, name);
+    return join(this.directory, name);
   }
 
   /** Starts it, for the first time or again; `flags` as on the command line. Does not wait for a leader. */
@@ -58,6 +58,6 @@ export class EmbeddedServers implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     // Stop one at a time, or the leader would wait for a successor that is also stopping.
     for (const name of [...this.#running.keys()]) await this.stop(name);
-    await rm(this.folder, { recursive: true, force: true });
+    await rm(this.directory, { recursive: true, force: true });
   }
 }

@@ -41,7 +41,7 @@ test('a directory is copied with its contents, executable bits, symlinks and emp
 test('nothing is written outside the target, by path or through an existing symlink', async () => {
   await using temporary = await mkdtempDisposable(join(tmpdir(), 'file-archive-'));
   const at = (name: string): string => join(temporary.path, name);
-  for (const folder of ['to', 'outside']) await mkdir(at(folder));
+  for (const directory of ['to', 'outside']) await mkdir(at(directory));
   await writeFile(at('file'), 'x');
   await symlink(at('outside'), at('to/link'));
   const copied = (name: string) => unpackFiles(packFiles(at('file'), name), 'copy', at('to'));

@@ -8,7 +8,7 @@ import { scale } from '../src/commands/scale.ts';
 import { why } from '../src/commands/why.ts';
 import { restore } from '../src/restore/restore.ts';
 import type { Terminal } from '../src/terminal/terminal.ts';
-import { type ClusterFixture, openCluster, paper } from './cluster-fixture.ts';
+import { type ClusterFixture, openCluster, recordingTerminal } from './cluster-fixture.ts';
 
 interface Named {
   readonly metadata: { readonly name: string; readonly resourceVersion: string };
@@ -34,7 +34,7 @@ beforeAll(async () => {
   });
   first = deployment.metadata.resourceVersion;
   await pods(1);
-  await scale(cluster.client, paper(), ['deployment/web'], { replicas: 2 });
+  await scale(cluster.client, recordingTerminal(), ['deployment/web'], { replicas: 2 });
   await pods(2);
 });
 afterAll(async () => {
@@ -52,12 +52,12 @@ async function pods(count: number): Promise<readonly Named[]> {
 }
 
 async function printed(run: (terminal: Terminal) => Promise<number>) {
-  const terminal = paper();
+  const terminal = recordingTerminal();
   const code = await run(terminal);
   return { code, ...terminal.take() };
 }
 
-const told = (words: readonly string[], options: Partial<HistoryOptions> = {}) =>
+const historyOutput = (words: readonly string[], options: Partial<HistoryOptions> = {}) =>
   printed((terminal) => history(cluster.client, terminal, words, { limit: 100, ...options }));
 
 test('get and describe show objects as they were', async () => {
@@ -71,11 +71,13 @@ test('get and describe show objects as they were', async () => {
   );
   expect(described.out).toContain('  replicas: 1');
   expect(described.out).toContain('Events: <none>');
-  await expect(get(client, paper(), ['pods'], { at: first, watch: true })).rejects.toThrow('leave --at away');
+  await expect(get(client, recordingTerminal(), ['pods'], { at: first, watch: true })).rejects.toThrow(
+    'leave --at away',
+  );
 });
 
 test('history lists each version with its time, author and changes', async () => {
-  const { code, out } = await told(['deployment/web']);
+  const { code, out } = await historyOutput(['deployment/web']);
   expect(code).toBe(0);
   expect(out[0]).toMatch(/^REVISION +WHEN +WHO +WHAT$/);
   expect(out.at(-1)).toMatch(new RegExp(`^${first} .*berth-admin@server-1 \\(kubectl-create\\) +created$`));
@@ -84,15 +86,17 @@ test('history lists each version with its time, author and changes', async () =>
 });
 
 test('history without arguments names the objects; an empty result says where the history starts', async () => {
-  const everything = await told([], { limit: 500 });
+  const everything = await historyOutput([], { limit: 500 });
   expect(everything.out[0]).toMatch(/^REVISION +WHEN +OBJECT +WHO +WHAT$/);
   expect(everything.out.some((line) => /pod\/web-\S+ +replica-set controller +created$/.test(line))).toBe(true);
-  const nothing = await told(['cm/nothing']);
+  const nothing = await historyOutput(['cm/nothing']);
   expect(nothing).toMatchObject({ code: 1, out: [] });
   expect(nothing.err[0]).toMatch(
     /^Nothing is known of configmap\/nothing in namespace default; the history is kept since 20/,
   );
-  expect((await told(['deploy/web'], { limit: 1 })).err[0]).toMatch(/^There is more: --limit 2, or --until \d+\.$/);
+  expect((await historyOutput(['deploy/web'], { limit: 1 })).err[0]).toMatch(
+    /^There is more: --limit 2, or --until \d+\.$/,
+  );
 });
 
 test('a deletion that waits for finalizers is shown as marked for deletion', async () => {
@@ -100,7 +104,7 @@ test('a deletion that waits for finalizers is shown as marked for deletion', asy
   const body = { metadata: { name: 'held', finalizers: ['example.com/held'] } };
   await cluster.client.json({ method: 'POST', path, body });
   await cluster.client.json({ method: 'DELETE', path: `${path}/held` });
-  const { out } = await told(['configmap/held']);
+  const { out } = await historyOutput(['configmap/held']);
   expect(out[1]).toMatch(/berth-admin\S* +is to be deleted$/);
 });
 
@@ -165,9 +169,9 @@ test('restore reverts changes and deletions, and shows the diff first', async ()
 test('an object that a controller manages is not restored', async () => {
   const [pod] = await pods(2);
   const at = pod?.metadata.resourceVersion ?? '';
-  await expect(restore(cluster.client, paper(), [`pod/${pod?.metadata.name}`], { at, yes: true })).rejects.toThrow(
-    /is managed by replicaset\/web-\S+, which would change it back: restore that instead/,
-  );
+  await expect(
+    restore(cluster.client, recordingTerminal(), [`pod/${pod?.metadata.name}`], { at, yes: true }),
+  ).rejects.toThrow(/is managed by replicaset\/web-\S+, which would change it back: restore that instead/);
 });
 
 test('a Secret shows which keys differ, not what is in them', async () => {
@@ -179,7 +183,7 @@ test('a Secret shows which keys differ, not what is in them', async () => {
     diff(cluster.client, terminal, ['secret/key'], { at: metadata.resourceVersion }),
   );
   expect(out).toContain('-  password: "*** (before)"');
-  const line = (await told(['secret/key'])).out[1];
+  const line = (await historyOutput(['secret/key'])).out[1];
   expect(line).toContain('data.password (4 characters) → (8 characters)');
   expect([...out, line].join()).not.toMatch(/b2xk|bmV3ZXI/);
 });

@@ -15,23 +15,23 @@ const mayBoot = spawnSync('unshare', [...namespaces, '--fork', '--mount-proc', '
 /** A machine as systemd leaves it, with shared mounts, and with a `/var/lib` that the test has filled. */
 const machineScript = 'mount -n --bind "$0/lib" /var/lib; mount -n --make-rshared /; "$@"';
 
-function machineFolder(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'host-init-'));
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+function machineDirectory(): string {
+  const directory = mkdtempSync(join(tmpdir(), 'host-init-'));
+  onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
   for (const made of ['lib/disk/etc-docker', 'lib/kubelet/pods', 'lib/tool'])
-    mkdirSync(join(folder, made), { recursive: true });
+    mkdirSync(join(directory, made), { recursive: true });
   for (const file of ['lib/disk/hosts', 'lib/disk/resolv.conf', 'lib/tool/file', 'lib/state'])
-    writeFileSync(join(folder, file), basename(file));
-  return folder;
+    writeFileSync(join(directory, file), basename(file));
+  return directory;
 }
 
 /** A host without an engine. Disposing of it kills it. */
-async function boot(folder: string) {
-  const run = mkdtempSync(join(folder, 'run-'));
+async function boot(directory: string) {
+  const run = mkdtempSync(join(directory, 'run-'));
   const watcher = watch(run);
   const host = ['unshare', ...namespaces, '--propagation=unchanged', '--fork', '--kill-child'];
   const init = ['bash', script, 'node-1', run, '/var/lib/disk', 'no', ''];
-  const machine = spawn('unshare', ['--mount', 'sh', '-ec', machineScript, folder, ...host, ...init]);
+  const machine = spawn('unshare', ['--mount', 'sh', '-ec', machineScript, directory, ...host, ...init]);
   const said = text(machine.stderr);
   const ended = once(machine, 'exit');
   while (!existsSync(join(run, 'booted')) && machine.exitCode === null)
@@ -56,7 +56,7 @@ describe('an isolated host', () => {
   });
 
   test('shares mounts with its containers, and none with the machine', async () => {
-    await using host = await boot(machineFolder());
+    await using host = await boot(machineDirectory());
     await host.type(`mkdir -p /var/lib/kubelet/volume
       unshare --mount --propagation unchanged mount -n -t tmpfs of-a-driver /var/lib/kubelet/volume`);
     expect(await host.type('cat /proc/self/mountinfo')).toContain('of-a-driver');
@@ -64,15 +64,15 @@ describe('an isolated host', () => {
   });
 
   test("stores its own /var/lib files on its disk, and sees the machine's except for the kubelet's", async () => {
-    const folder = machineFolder();
+    const directory = machineDirectory();
     {
-      await using host = await boot(folder);
+      await using host = await boot(directory);
       expect(await host.type('cat /var/lib/tool/file /var/lib/state; ls /var/lib/kubelet')).toBe('filestate');
       await host.type('mkdir /var/lib/driver; echo kept > /var/lib/driver/data');
     }
-    expect(readdirSync(join(folder, 'lib'))).toEqual(['disk', 'kubelet', 'state', 'tool']);
-    mkdirSync(join(folder, 'lib/driver'));
-    await using host = await boot(folder);
+    expect(readdirSync(join(directory, 'lib'))).toEqual(['disk', 'kubelet', 'state', 'tool']);
+    mkdirSync(join(directory, 'lib/driver'));
+    await using host = await boot(directory);
     expect(await host.type('cat /var/lib/driver/data /var/lib/tool/file')).toBe('kept\nfile');
   });
 });

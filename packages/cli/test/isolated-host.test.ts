@@ -4,9 +4,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { type HostFolders, initPid } from '../src/dev/isolated/isolated-host.ts';
+import { type HostDirectories, initPid } from '../src/dev/isolated/isolated-host.ts';
 
-function hostFolders(): HostFolders {
+function hostDirectories(): HostDirectories {
   const run = mkdtempSync(join(tmpdir(), 'berth-host-'));
   onTestFinished(() => rmSync(run, { recursive: true, force: true }));
   return { run, disk: '' };
@@ -15,7 +15,7 @@ function hostFolders(): HostFolders {
 /**
  * Starts a process with this argument and one child, and records it as the host's launcher. Returns the child's PID.
  */
-async function noteProcess({ run }: HostFolders, argument: string): Promise<number> {
+async function noteProcess({ run }: HostDirectories, argument: string): Promise<number> {
   const outer = spawn('sh', ['-c', `sh -c 'echo $$; read line'; true`, 'outer', argument]);
   onTestFinished(() => void outer.stdin.end());
   const [said] = await once(outer.stdout, 'data');
@@ -24,14 +24,14 @@ async function noteProcess({ run }: HostFolders, argument: string): Promise<numb
 }
 
 test('the init process of a host is the child of the process that booted it', async () => {
-  const folders = hostFolders();
-  expect(initPid(folders)).toBeUndefined();
-  const child = await noteProcess(folders, folders.run);
-  expect(initPid(folders)).toBe(child);
+  const directories = hostDirectories();
+  expect(initPid(directories)).toBeUndefined();
+  const child = await noteProcess(directories, directories.run);
+  expect(initPid(directories)).toBe(child);
 });
 
 test('a host is down if its PID was reused, even by another host', async () => {
-  const folders = hostFolders();
-  await noteProcess(folders, `${folders.run}0`);
-  expect(initPid(folders)).toBeUndefined();
+  const directories = hostDirectories();
+  await noteProcess(directories, `${directories.run}0`);
+  expect(initPid(directories)).toBeUndefined();
 });

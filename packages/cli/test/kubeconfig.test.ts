@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';
 
-let folder: string;
+let directory: string;
 beforeAll(() => {
-  folder = mkdtempSync(join(tmpdir(), 'kubeconfig-'));
-  writeFileSync(join(folder, 'beside.pem'), 'in a file');
+  directory = mkdtempSync(join(tmpdir(), 'kubeconfig-'));
+  writeFileSync(join(directory, 'beside.pem'), 'in a file');
 });
-afterAll(() => rmSync(folder, { recursive: true }));
+afterAll(() => rmSync(directory, { recursive: true }));
 
 /** Of two contexts the second is the current one; its cluster and its user both get these fields. */
 function load(fields: object, context?: string) {
@@ -28,8 +28,8 @@ function load(fields: object, context?: string) {
       { name: 'b', user: fields },
     ],
   };
-  writeFileSync(join(folder, 'config'), JSON.stringify(config));
-  return loadKubeconfig(join(folder, 'config'), context);
+  writeFileSync(join(directory, 'config'), JSON.stringify(config));
+  return loadKubeconfig(join(directory, 'config'), context);
 }
 
 test('the current context is used unless another is given', () => {
@@ -44,10 +44,13 @@ test.each([
   ['client-key', 'clientKey'],
 ] as const)('%s stands in the kubeconfig, or else in a file that is looked for from there', (name, field) => {
   expect(load({ [name]: 'beside.pem' })[field]).toBe('in a file');
-  expect(load({ [name]: join(folder, 'beside.pem') })[field]).toBe('in a file');
+  expect(load({ [name]: join(directory, 'beside.pem') })[field]).toBe('in a file');
   expect(load({ [name]: 'beside.pem', [`${name}-data`]: btoa('inline') })[field]).toBe('inline');
 });
 
-test.each(['exec', 'auth-provider'])('a user that requires %s causes an error instead of an anonymous request', (plugIn) => {
-  expect(() => load({ [plugIn]: {} })).toThrow('needs a plug-in');
-});
+test.each(['exec', 'auth-provider'])(
+  'a user that requires %s causes an error instead of an anonymous request',
+  (connectHost) => {
+    expect(() => load({ [connectHost]: {} })).toThrow('needs a plug-in');
+  },
+);

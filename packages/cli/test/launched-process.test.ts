@@ -7,16 +7,16 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { isAlive, launch, processOf, signal, terminate } from '../src/dev/launched-process.ts';
 import { waitFor } from '../src/dev/waiting.ts';
 
-let folder: string;
+let directory: string;
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'berth-launch-'));
+  directory = await mkdtemp(join(tmpdir(), 'berth-launch-'));
 });
-afterAll(() => rm(folder, { recursive: true, force: true }));
+afterAll(() => rm(directory, { recursive: true, force: true }));
 
 const script = (name: string, text: string) => ({
   program: 'sh',
   args: ['-c', text],
-  logFile: join(folder, `${name}.log`),
+  logFile: join(directory, `${name}.log`),
 });
 const graceMs = 10_000;
 
@@ -25,7 +25,7 @@ const printed = (name: string): Promise<string> =>
   waitFor(
     realWorld,
     { what: 'a line', timeoutMs: graceMs },
-    async () => readFileSync(join(folder, `${name}.log`), 'utf8') || undefined,
+    async () => readFileSync(join(directory, `${name}.log`), 'utf8') || undefined,
   );
 
 test('a launched process runs in the root directory and writes to its log', async () => {
@@ -50,7 +50,7 @@ test('a stopped process is resumed so that it can exit', async () => {
   await printed('stopped');
   signal(launched, 'SIGSTOP');
   await terminate(launched, graceMs, realWorld);
-  expect(readFileSync(join(folder, 'stopped.log'), 'utf8')).toContain('ended');
+  expect(readFileSync(join(directory, 'stopped.log'), 'utf8')).toContain('ended');
 });
 
 test('a reused PID or a PID from an earlier boot is not treated as our process', async () => {
@@ -67,13 +67,13 @@ test('a reused PID or a PID from an earlier boot is not treated as our process',
 });
 
 test('a program that does not exist is named', () => {
-  expect(() => launch({ program: '/nowhere/berth', args: [], logFile: join(folder, 'none.log') })).toThrow(
+  expect(() => launch({ program: '/nowhere/berth', args: [], logFile: join(directory, 'none.log') })).toThrow(
     '/nowhere/berth could not be started',
   );
 });
 
 test('waitFor fails with the log of a process that has exited', async () => {
-  const go = join(folder, 'go');
+  const go = join(directory, 'go');
   const command = script('ends', `until [ -e ${go} ]; do sleep 0.01; done; echo no such port >&2; exit 1`);
   const launched = launch(command);
   writeFileSync(go, '');

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { planCluster, usualShape } from '../src/dev/cluster-plan.ts';
+import { defaultTopology, planCluster } from '../src/dev/cluster-plan.ts';
 import { devFolder, emptyState, writeState } from '../src/dev/cluster-state.ts';
 import { freeNetworks } from '../src/dev/free-networks.ts';
 import { localKubeconfig } from '../src/dev/local-kubeconfig.ts';
@@ -15,13 +15,13 @@ import {
   networksOf,
 } from '../src/dev/machine-footprint.ts';
 
-let folder: string;
+let directory: string;
 const usual = { hosts: '10.89', podCidr: '10.244.0.0/16', serviceCidr: '10.96.0.0/16' };
 
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'berth-footprint-'));
+  directory = await mkdtemp(join(tmpdir(), 'berth-footprint-'));
 });
-afterAll(() => rm(folder, { recursive: true, force: true }));
+afterAll(() => rm(directory, { recursive: true, force: true }));
 
 test('a second cluster shares no name with the first, which keeps the default names', () => {
   const [first, second] = [footprintOf({ number: 0 }), footprintOf({ number: 1 })];
@@ -32,44 +32,44 @@ test('a second cluster shares no name with the first, which keeps the default na
 });
 
 test('a new cluster gets the lowest number that is free', () => {
-  const numbered = (...numbers: number[]) => numbers.map((number) => ({ number, folder: '' }));
+  const numbered = (...numbers: number[]) => numbers.map((number) => ({ number, directory: '' }));
   expect(freeNumber([])).toBe(0);
   expect(freeNumber(numbered(0, 0, 1, 3))).toBe(2);
   expect(freeNumber(numbered(1))).toBe(0);
 });
 
 test('a new cluster does not reuse the number of an isolated cluster of which only the disks are visible', async () => {
-  const [runs, disks] = [join(folder, 'run'), join(folder, 'lib')];
+  const [runs, disks] = [join(directory, 'run'), join(directory, 'lib')];
   await mkdir(join(runs, 'berth-dev1'), { recursive: true });
   await writeFile(join(runs, 'berth-dev1', 'owner'), '/srv/ann');
   for (const name of ['berth-dev', 'berth-dev1', 'berth']) await mkdir(join(disks, name), { recursive: true });
   const present = isolatedClusters(runs, disks);
   expect(present).toEqual([
-    { number: 1, folder: '/srv/ann' },
-    { number: 0, folder: '' },
+    { number: 1, directory: '/srv/ann' },
+    { number: 0, directory: '' },
   ]);
   expect(freeNumber(present)).toBe(2);
-  expect(isolatedClusters(join(folder, 'none'), join(folder, 'none'))).toEqual([]);
+  expect(isolatedClusters(join(directory, 'none'), join(directory, 'none'))).toEqual([]);
 });
 
 test('a new cluster gets networks that no other cluster uses, including Service CIDRs', () => {
-  writeState(devFolder(folder), emptyState(planCluster(usualShape, usual)));
+  writeState(devFolder(directory), emptyState(planCluster(defaultTopology, usual)));
   const taken = networksOf([
-    { number: 0, folder },
-    { number: 1, folder: join(folder, 'gone') },
-    { number: 2, folder: '' },
+    { number: 0, directory },
+    { number: 1, directory: join(directory, 'gone') },
+    { number: 2, directory: '' },
   ]);
   expect(freeNetworks(taken)).toEqual({ hosts: '10.90', podCidr: '10.245.0.0/16', serviceCidr: '10.97.0.0/16' });
 });
 
 test('a stopped cluster does not restart if another cluster has taken its networks', () => {
-  const kept = planCluster(usualShape, usual);
+  const kept = planCluster(defaultTopology, usual);
   const free = { hosts: '10.90', podCidr: '10.245.0.0/16', serviceCidr: '10.97.0.0/16' };
   const beside = (networks: typeof usual) => () => {
-    writeState(devFolder(folder), emptyState(planCluster({ ...usualShape, isolated: true }, networks)));
-    expectNetworksFree(kept, [{ number: 0, folder }]);
+    writeState(devFolder(directory), emptyState(planCluster({ ...defaultTopology, isolated: true }, networks)));
+    expectNetworksFree(kept, [{ number: 0, directory }]);
   };
-  expect(beside(usual)).toThrow(`needs the network 10.89.0.0/16, which the local cluster in ${folder} has taken`);
+  expect(beside(usual)).toThrow(`needs the network 10.89.0.0/16, which the local cluster in ${directory} has taken`);
   expect(beside({ ...free, serviceCidr: usual.serviceCidr })).toThrow('needs the network 10.96.0.0/16');
   expect(beside(free)).not.toThrow();
 });

@@ -107,37 +107,37 @@ const object = (name: string): string => `{"apiVersion": "v1", "kind": "ConfigMa
 
 interface Loaded {
   readonly names: readonly string[];
-  readonly faults: readonly string[];
+  readonly errors: readonly string[];
   readonly warnings: readonly string[];
 }
 
 /** Loads from a directory that is first filled with `files`. Paths are relative to it. */
 async function loaded(
   files: Readonly<Record<string, string | Uint8Array>>,
-  choose: (folder: string) => ManifestChoice,
+  choose: (directory: string) => ManifestChoice,
   input = '',
 ): Promise<Loaded> {
-  const folder = await mkdtemp(join(tmpdir(), 'berth-manifests-'));
+  const directory = await mkdtemp(join(tmpdir(), 'berth-manifests-'));
   try {
     for (const [name, content] of Object.entries(files)) {
-      await mkdir(dirname(join(folder, name)), { recursive: true });
-      await writeFile(join(folder, name), content);
+      await mkdir(dirname(join(directory, name)), { recursive: true });
+      await writeFile(join(directory, name), content);
     }
     const warnings: string[] = [];
-    const plain = (texts: readonly string[]) => texts.map((text) => text.replaceAll(`${folder}/`, ''));
-    const { faults, manifests } = await loadManifests(
-      choose(folder),
+    const plain = (texts: readonly string[]) => texts.map((text) => text.replaceAll(`${directory}/`, ''));
+    const { errors, manifests } = await loadManifests(
+      choose(directory),
       (message) => warnings.push(message),
       Readable.from([Buffer.from(input)]),
     );
     const names = manifests.map(({ object: { metadata } }) => metadata.name);
-    return { names, faults: plain(faults), warnings: plain(warnings) };
+    return { names, errors: plain(errors), warnings: plain(warnings) };
   } finally {
-    await rm(folder, { recursive: true, force: true });
+    await rm(directory, { recursive: true, force: true });
   }
 }
 
-const folders = {
+const directories = {
   '2.yaml': object('second'),
   '1.json': object('first'),
   'notes.txt': 'nothing',
@@ -146,13 +146,17 @@ const folders = {
 
 test('a directory expands to its manifests in name order, and with -R includes subdirectories', async () => {
   const names = async (choice: ManifestChoice): Promise<readonly string[]> =>
-    (await loaded(folders, (folder) => ({ filename: [folder], ...choice }))).names;
+    (await loaded(directories, (directory) => ({ filename: [directory], ...choice }))).names;
   expect(await names({})).toEqual(['first', 'second']);
   expect(await names({ recursive: true })).toEqual(['first', 'second', 'third']);
 });
 
 test('- reads standard input, and a glob pattern is expanded', async () => {
-  const { names } = await loaded(folders, (folder) => ({ filename: [`${folder}/*.yaml`, '-'] }), object('typed'));
+  const { names } = await loaded(
+    directories,
+    (directory) => ({ filename: [`${directory}/*.yaml`, '-'] }),
+    object('typed'),
+  );
   expect(names).toEqual(['second', 'typed']);
 });
 
@@ -163,9 +167,9 @@ test('an unreadable file is reported and does not stop the others', async () => 
     'kustomization.yaml': 'apiVersion: kustomize.config.k8s.io/v1beta1\nkind: Kustomization\n',
     'latin.yaml': Uint8Array.from([0x61, 0x3a, 0x20, 0xe9]),
   };
-  expect(await loaded(files, (folder) => ({ filename: [folder, `${folder}/none.yaml`] }))).toEqual({
+  expect(await loaded(files, (directory) => ({ filename: [directory, `${directory}/none.yaml`] }))).toEqual({
     names: ['good'],
-    faults: [
+    errors: [
       '1.yaml:2:7: the closing ] is missing',
       'kustomization.yaml:1:1: a Kustomization is no object of a cluster: its folder is what -k takes',
       'latin.yaml:1:4: this is not UTF-8: save the file in that encoding',
@@ -178,9 +182,9 @@ test('an unreadable file is reported and does not stop the others', async () => 
 test('a file from Windows is read, and a duplicate key causes a warning', async () => {
   const text = 'apiVersion: v1\r\nkind: ConfigMap\r\nmetadata:\r\n  name: windows\r\n  name: windows\r\n';
   const bytes = Buffer.concat([Buffer.from([0xff, 0xfe]), Buffer.from(text, 'utf16le')]);
-  expect(await loaded({ 'w.yaml': bytes }, (folder) => ({ filename: [folder] }))).toEqual({
+  expect(await loaded({ 'w.yaml': bytes }, (directory) => ({ filename: [directory] }))).toEqual({
     names: ['windows'],
-    faults: [],
+    errors: [],
     warnings: ['w.yaml:5:3: metadata.name stands twice, the last one counts'],
   });
 });
@@ -195,7 +199,7 @@ test('a URL is read like a file, and an HTTP error is reported', async () => {
     const base = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
     expect(await loaded({}, () => ({ filename: [`${base}/app.yaml`, `${base}/gone.yaml`] }))).toEqual({
       names: ['far'],
-      faults: [`${base}/gone.yaml: 404 Not Found`],
+      errors: [`${base}/gone.yaml: 404 Not Found`],
       warnings: [],
     });
   } finally {
@@ -211,13 +215,13 @@ test('a kustomization is built by kubectl, and its errors are reported', async (
     'broken/kustomization.yaml': 'resources: [none.yaml]\n',
   };
   expect((await loaded(files, (kustomize) => ({ kustomize }))).names).toEqual(['my-settings']);
-  const { faults } = await loaded(files, (folder) => ({ kustomize: `${folder}/broken` }));
-  expect(faults).toEqual([expect.stringMatching(/^broken: .*none\.yaml/)]);
+  const { errors } = await loaded(files, (directory) => ({ kustomize: `${directory}/broken` }));
+  expect(errors).toEqual([expect.stringMatching(/^broken: .*none\.yaml/)]);
 });
 
 test('files without objects are an error, and so is combining -f and -k', async () => {
   await expect(loaded({}, () => ({ filename: ['-'] }), '# nothing\n')).rejects.toThrow('-: no objects');
-  await expect(loaded({}, (folder) => ({ filename: ['-'], kustomize: folder }))).rejects.toThrow('not both');
+  await expect(loaded({}, (directory) => ({ filename: ['-'], kustomize: directory }))).rejects.toThrow('not both');
 });
 
 test.each([

@@ -4,13 +4,13 @@ import { expect, test } from 'vitest';
 import { ApiClient } from '../src/client/api-client.ts';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';
 import { apply } from '../src/commands/apply.ts';
-import { openCluster, paper } from './cluster-fixture.ts';
+import { openCluster, recordingTerminal } from './cluster-fixture.ts';
 
 const manifests = fileURLToPath(new URL('../../../deploy/monitoring/monitoring.yaml', import.meta.url));
 
 test('the Prometheus and Grafana manifests are accepted, and their account can read metrics and discover targets', async () => {
   await using cluster = await openCluster();
-  const terminal = paper();
+  const terminal = recordingTerminal();
   const options = { filename: [manifests], namespace: 'monitoring', dryRun: false };
   expect(await apply(cluster.client, terminal, realWorld, options)).toBe(0);
   expect(terminal.take().err).toEqual(['8 objects: 8 created']);

@@ -7,7 +7,7 @@ import { get } from '../src/commands/get.ts';
 import type { GetOptions } from '../src/commands/get-options.ts';
 import { logs } from '../src/commands/logs.ts';
 import { scale } from '../src/commands/scale.ts';
-import { type ClusterFixture, openCluster, paper } from './cluster-fixture.ts';
+import { type ClusterFixture, openCluster, recordingTerminal } from './cluster-fixture.ts';
 
 // These tests use processes and sockets, and the machine may be busy.
 
@@ -46,7 +46,7 @@ interface Printed {
 }
 
 async function got(words: readonly string[], options: GetOptions = {}): Promise<Printed> {
-  const terminal = paper();
+  const terminal = recordingTerminal();
   const code = await get(cluster.client, terminal, words, options);
   return { code, ...terminal.take() };
 }
@@ -122,7 +122,7 @@ test('an unknown type is rejected with the available types', async () => {
 });
 
 test('get -w prints the current objects, then every change', async () => {
-  const terminal = paper();
+  const terminal = recordingTerminal();
   const watching = get(cluster.client, terminal, ['cm'], { watch: true, selector: 'watched' }).catch(() => undefined);
   expect(firstCells(await terminal.until(1))).toEqual(['NAME']);
   const path = '/api/v1/namespaces/default/configmaps';
@@ -134,7 +134,7 @@ test('get -w prints the current objects, then every change', async () => {
 });
 
 async function described(...words: string[]): Promise<Printed> {
-  const terminal = paper();
+  const terminal = recordingTerminal();
   const code = await describeObjects(cluster.client, terminal, realWorld, words, {});
   return { code, ...terminal.take() };
 }
@@ -199,7 +199,7 @@ test('describe continues after a missing name', async () => {
 });
 
 test('scale changes the desired replicas', async () => {
-  const terminal = paper();
+  const terminal = recordingTerminal();
   expect(await scale(cluster.client, terminal, ['deploy/web'], { replicas: 3 })).toBe(0);
   expect(terminal.take().out).toEqual(['deployment.apps/web scaled']);
   const { out } = await got(['deploy', 'web'], { output: 'json' });
@@ -210,7 +210,7 @@ test('scale changes the desired replicas', async () => {
 });
 
 test('logs of an owner are those of one of its pods', async () => {
-  const terminal = paper();
+  const terminal = recordingTerminal();
   const labels = { app: 'idle' };
   await create('/apis/apps/v1/namespaces/default/deployments', {
     metadata: { name: 'idle' },
@@ -236,7 +236,7 @@ async function deleted(
   words: readonly string[],
   options: Partial<Parameters<typeof deleteObjects>[3]>,
 ): Promise<Printed> {
-  const terminal = paper();
+  const terminal = recordingTerminal();
   const code = await deleteObjects(cluster.client, terminal, words, { wait: true, ...options });
   return { code, ...terminal.take() };
 }

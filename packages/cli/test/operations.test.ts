@@ -7,7 +7,7 @@ import type { ApiClient } from '../src/client/api-client.ts';
 import { addMember, changeMember, listMembers, readMembers } from '../src/commands/member.ts';
 import { lookForSurvivors, recover } from '../src/commands/recover.ts';
 import { inspect, restore, save, verify } from '../src/commands/snapshot.ts';
-import { paper } from './cluster-fixture.ts';
+import { recordingTerminal } from './cluster-fixture.ts';
 import { EmbeddedServers } from './embedded-servers.ts';
 
 // Complete servers with their own threads. The tests form one scenario and depend on their order.
@@ -49,7 +49,7 @@ async function untilVoters(client: ApiClient, count: number): Promise<void> {
 
 test('member add prints the start command, and the new member becomes a voter automatically', async () => {
   using client = servers.client('s1');
-  const terminal = paper();
+  const terminal = recordingTerminal();
   await addMember(client, terminal, 's2', 600);
   const { out, err } = terminal.take();
   expect(out).toEqual([
@@ -64,7 +64,7 @@ test('member add prints the start command, and the new member becomes a voter au
 
 test('member list shows roles, zones and replication lag', async () => {
   using client = servers.client('s1');
-  const terminal = paper();
+  const terminal = recordingTerminal();
   await listMembers(client, terminal);
   const { out } = terminal.take();
   expect(out[0]).toMatch(/^MEMBER +ID +ROLE +ZONE +ADDRESS +BEHIND +STATE$/);
@@ -74,7 +74,7 @@ test('member list shows roles, zones and replication lag', async () => {
 
 test('members change roles, and invalid changes are rejected with a message', async () => {
   using client = servers.client('s1');
-  const terminal = paper();
+  const terminal = recordingTerminal();
   await changeMember(client, terminal, 'transfer', 's2');
   expect(terminal.take().out).toEqual(['s2 leads']);
   await until(() => changeMember(client, terminal, 'transfer', 's1'));
@@ -89,8 +89,8 @@ test('a snapshot is saved, inspected and verified, and a corrupt one is detected
     path: secrets,
     body: { metadata: { name: 'db' }, stringData: { word: 'open' } },
   });
-  const terminal = paper();
-  const file = join(servers.folder, 'a.snapshot');
+  const terminal = recordingTerminal();
+  const file = join(servers.directory, 'a.snapshot');
   await save(client, terminal, file, 'linearizable');
   const saved = terminal.take().out;
   expect(saved.join('\n')).toMatch(
@@ -100,21 +100,21 @@ test('a snapshot is saved, inspected and verified, and a corrupt one is detected
   expect(terminal.take().out).toEqual(saved);
   await verify(terminal, file);
   expect(terminal.take().out.at(-1)).toBe('whole: every record and the state hash verify');
-  await writeFile(join(servers.folder, 'b.snapshot'), 'not a snapshot');
-  await expect(verify(terminal, join(servers.folder, 'b.snapshot'))).rejects.toThrow(/snapshot/);
+  await writeFile(join(servers.directory, 'b.snapshot'), 'not a snapshot');
+  await expect(verify(terminal, join(servers.directory, 'b.snapshot'))).rejects.toThrow(/snapshot/);
 });
 
 test('a snapshot is restored as a single-server cluster that existing clients still trust', async () => {
-  const terminal = paper();
+  const terminal = recordingTerminal();
   const dataDir = servers.dataDir('s3');
   await mkdir(join(dataDir, 'pki'), { recursive: true });
   for (const name of ['ca.crt', 'ca.key', 'secret-keys.json'])
     await cp(join(servers.dataDir('s1'), 'pki', name), join(dataDir, 'pki', name));
-  await restore(terminal, realWorld, join(servers.folder, 'a.snapshot'), { dataDir, name: 's3' });
+  await restore(terminal, realWorld, join(servers.directory, 'a.snapshot'), { dataDir, name: 's3' });
   expect(terminal.take().out).toEqual([
     expect.stringMatching(/^restored at revision \d+; start it: berth server --name s3 --data-dir /),
   ]);
-  await expect(restore(terminal, realWorld, join(servers.folder, 'a.snapshot'), { dataDir })).rejects.toThrow(
+  await expect(restore(terminal, realWorld, join(servers.directory, 'a.snapshot'), { dataDir })).rejects.toThrow(
     'holds a store already',
   );
   const server = await servers.start('s3');
@@ -128,10 +128,10 @@ test('a snapshot is restored as a single-server cluster that existing clients st
 });
 
 test('a restore without the Secret encryption key reports the missing key, and can discard the Secrets', async () => {
-  const terminal = paper();
+  const terminal = recordingTerminal();
   const dataDir = servers.dataDir('s3');
   await rm(join(dataDir, 'pki', 'secret-keys.json'));
-  const snapshot = join(servers.folder, 'a.snapshot');
+  const snapshot = join(servers.directory, 'a.snapshot');
   await restore(terminal, realWorld, snapshot, { dataDir, replace: true });
   expect(terminal.take().out.at(-1)).toMatch(
     /^its Secrets are encrypted with key [0-9a-f]{16}, .*: put secret-keys\.json of the old cluster into .*pki, or restore again with --replace --without-secrets/,
@@ -156,16 +156,16 @@ test('a restore without the Secret encryption key reports the missing key, and c
 });
 
 test('restore --replace sets the old store aside', async () => {
-  const terminal = paper();
+  const terminal = recordingTerminal();
   const dataDir = servers.dataDir('s3');
-  await restore(terminal, realWorld, join(servers.folder, 'a.snapshot'), { dataDir, replace: true });
+  await restore(terminal, realWorld, join(servers.directory, 'a.snapshot'), { dataDir, replace: true });
   const aside = (terminal.take().out[0] ?? '').replace('the old store is set aside: ', '');
   expect(existsSync(aside)).toBe(true);
 });
 
 test('without a quorum, recover queries the running servers, prints the steps and changes nothing', async () => {
   using client = servers.client('s1');
-  const terminal = paper();
+  const terminal = recordingTerminal();
   expect(await lookForSurvivors(client, terminal)).toBe(0);
   expect(terminal.take().out.at(-1)).toBe('There is a leader: nothing is to be recovered.');
   await servers.stop('s2');
@@ -182,7 +182,7 @@ test('without a quorum, recover queries the running servers, prints the steps an
 });
 
 test('a running server cannot be recovered, and nothing happens without confirmation', async () => {
-  const terminal = paper();
+  const terminal = recordingTerminal();
   const flags = { dataDir: [servers.dataDir('s1')] };
   await expect(recover(terminal, realWorld, { ...flags, yes: true })).rejects.toThrow(
     'another process uses the data directory',
@@ -192,7 +192,7 @@ test('a running server cannot be recovered, and nothing happens without confirma
 });
 
 test('recover makes the most up-to-date survivor a single-server cluster with all acknowledged writes', async () => {
-  const terminal = paper();
+  const terminal = recordingTerminal();
   const dataDir = [servers.dataDir('s2'), servers.dataDir('s1')];
   expect(await recover(terminal, realWorld, { dataDir, yes: true })).toBe(0);
   const { out } = terminal.take();

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { explain } from '../src/commands/explain.ts';
 import { rebalance } from '../src/commands/rebalance.ts';
-import { type ClusterFixture, openCluster, paper } from './cluster-fixture.ts';
+import { type ClusterFixture, openCluster, recordingTerminal } from './cluster-fixture.ts';
 
 let cluster: ClusterFixture;
 beforeAll(async () => {
@@ -28,7 +28,7 @@ afterAll(async () => {
 });
 
 test('explain lists why each node was rejected, and what would make the pod fit', async () => {
-  const terminal = paper();
+  const terminal = recordingTerminal();
   expect(await explain(cluster.client, terminal, 'pod', 'wide', {})).toBe(0);
   const { out } = terminal.take();
   expect(out[0]).toMatch(/^pod default\/wide is \w+; it fits on 0 of 2 nodes$/);
@@ -38,12 +38,12 @@ test('explain lists why each node was rejected, and what would make the pod fit'
 });
 
 test('only pods are explained', async () => {
-  const asked = explain(cluster.client, paper(), 'service', 'web', {});
+  const asked = explain(cluster.client, recordingTerminal(), 'service', 'web', {});
   await expect(asked).rejects.toThrow('only pods have a place: berth explain pod NAME, not service');
 });
 
 test('rebalance prints the plan, or that there is nothing to do', async () => {
-  const terminal = paper();
+  const terminal = recordingTerminal();
   expect(await rebalance(cluster.client, terminal, {})).toBe(0);
   expect(terminal.take().out).toEqual(['every pod is where it should be']);
 });

@@ -1,7 +1,7 @@
 import type { Job, PersistentVolumeClaim, Secret, Service, Stored } from '@berth/api';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type RestoreOptions, restore } from '../src/restore/restore.ts';
-import { type ClusterFixture, openCluster, paper } from './cluster-fixture.ts';
+import { type ClusterFixture, openCluster, recordingTerminal } from './cluster-fixture.ts';
 
 let cluster: ClusterFixture;
 beforeAll(async () => {
@@ -29,7 +29,7 @@ async function newNamespace(name: string): Promise<string> {
 }
 
 async function restored(words: readonly string[], options: RestoreOptions) {
-  const terminal = paper();
+  const terminal = recordingTerminal();
   const code = await restore(cluster.client, terminal, words, { yes: true, ...options });
   const { err, out } = terminal.take();
   return { code, text: [...out, ...err].join('\n') };

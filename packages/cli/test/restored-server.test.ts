@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ApiClient } from '../src/client/api-client.ts';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';
 import { restore, save } from '../src/commands/snapshot.ts';
-import { paper } from './cluster-fixture.ts';
+import { recordingTerminal } from './cluster-fixture.ts';
 import { EmbeddedServers } from './embedded-servers.ts';
 
 // The tests form one ordered scenario: the cluster of s1 is restored on the new machine s2.
@@ -17,16 +17,16 @@ const fileOf = (name: string): string => join(servers.dataDir('s2'), name);
 
 beforeAll(async () => {
   servers = await EmbeddedServers.open();
-  snapshot = join(servers.folder, 'a.snapshot');
+  snapshot = join(servers.directory, 'a.snapshot');
   const flags = ['--pod-cidr', '10.50.0.0/16', '--service-cidr', '10.60.0.0/16', '--cluster-domain', 'shop.test'];
   await (await servers.start('s1', flags)).ready();
   using client = servers.client('s1');
   await client.json({ method: 'POST', path: '/berth/v1/tokens', body: { role: 'agent' } });
-  await save(client, paper(), snapshot, 'linearizable');
+  await save(client, recordingTerminal(), snapshot, 'linearizable');
   await servers.stop('s1');
   for (const name of ['ca.crt', 'ca.key', 'secret-keys.json'])
     await cp(join(servers.dataDir('s1'), 'pki', name), fileOf(`pki/${name}`));
-  await restore(paper(), realWorld, snapshot, { dataDir: servers.dataDir('s2'), name: 's2' });
+  await restore(recordingTerminal(), realWorld, snapshot, { dataDir: servers.dataDir('s2'), name: 's2' });
 });
 afterAll(() => servers[Symbol.asyncDispose]());
 
@@ -63,7 +63,7 @@ test('a server whose own settings differ from those of its store does not start'
 });
 
 test('a restore replaces the settings of another cluster in the data directory', async () => {
-  await restore(paper(), realWorld, snapshot, { dataDir: servers.dataDir('s2'), replace: true });
+  await restore(recordingTerminal(), realWorld, snapshot, { dataDir: servers.dataDir('s2'), replace: true });
   expect(await settingsOfJoin('n2')).toEqual(settings);
 });
 

@@ -9,13 +9,13 @@ import { ServiceManager } from '../src/service/service-manager.ts';
 
 /** A fake machine with its own directories and fake system programs. */
 export class TestMachine implements AsyncDisposable {
-  readonly folder: string = mkdtempSync(join(tmpdir(), 'berth-service-'));
-  readonly units: string = join(this.folder, 'units');
-  readonly settings: string = join(this.folder, 'settings');
+  readonly directory: string = mkdtempSync(join(tmpdir(), 'berth-service-'));
+  readonly units: string = join(this.directory, 'units');
+  readonly settings: string = join(this.directory, 'settings');
   readonly #formerPath = process.env['PATH'];
 
   constructor() {
-    const programs = join(this.folder, 'bin');
+    const programs = join(this.directory, 'bin');
     for (const made of [programs, this.units]) mkdirSync(made);
     process.env['PATH'] = `${programs}:${this.#formerPath}`;
     this.enter();
@@ -25,22 +25,22 @@ export class TestMachine implements AsyncDisposable {
   /** Points the fake `systemctl` at this machine. */
   enter(): void {
     process.env['UNIT_FOLDER'] = this.units;
-    process.env['UNIT_STATE'] = join(this.folder, 'running');
+    process.env['UNIT_STATE'] = join(this.directory, 'running');
   }
 
   /** Installs a fake program that always prints `text`. */
   answers(program: string, text: string): void {
-    const path = join(this.folder, 'bin', program);
+    const path = join(this.directory, 'bin', program);
     writeFileSync(path, `#!/bin/sh\ncat <<'END'\n${text}\nEND\n`);
     chmodSync(path, 0o755);
   }
 
   /** As the commands see it. */
   view({ hasSystemd = true }: { readonly hasSystemd?: boolean } = {}): ServiceMachine {
-    const { folder, settings, units } = this;
+    const { directory, settings, units } = this;
     return {
-      files: new ServiceFiles({ units, packagedUnits: join(folder, 'packaged'), settings }),
-      manager: new ServiceManager(join(folder, hasSystemd ? 'units' : 'nowhere')),
+      files: new ServiceFiles({ units, packagedUnits: join(directory, 'packaged'), settings }),
+      manager: new ServiceManager(join(directory, hasSystemd ? 'units' : 'nowhere')),
       program: berthProgram,
       isRoot: true,
     };
@@ -51,6 +51,6 @@ export class TestMachine implements AsyncDisposable {
     const { manager } = this.view();
     for (const role of ['server', 'agent'] as const) await manager.stop(role);
     process.env['PATH'] = this.#formerPath;
-    rmSync(this.folder, { recursive: true, force: true });
+    rmSync(this.directory, { recursive: true, force: true });
   }
 }

@@ -12,7 +12,7 @@ import { type InstallFlags, install } from '../src/service/install.ts';
 import { checkFirewall } from '../src/service/network-checks.ts';
 import type { ServiceRole } from '../src/service/service-files.ts';
 import { uninstall } from '../src/service/uninstall.ts';
-import { paper } from './cluster-fixture.ts';
+import { recordingTerminal } from './cluster-fixture.ts';
 import { TestMachine } from './service-machine.ts';
 
 /** Flags for a server on free ports. */
@@ -23,7 +23,7 @@ async function serverFlags(machine: TestMachine, name: string): Promise<readonly
     `--gateway-listen=127.0.0.1:${gateway}`,
     `--peer-listen=127.0.0.1:${peer}`,
   ];
-  return ['--name', name, '--data-dir', join(machine.folder, name), ...listen];
+  return ['--name', name, '--data-dir', join(machine.directory, name), ...listen];
 }
 
 async function installed(
@@ -32,7 +32,7 @@ async function installed(
   flags: readonly string[],
   options: InstallFlags & { readonly hasSystemd?: boolean } = {},
 ) {
-  const terminal = paper();
+  const terminal = recordingTerminal();
   const code = await install(machine.view(options), terminal, realWorld, role, flags, options);
   const { err, out } = terminal.take();
   return { code, out: out.join('\n'), err: err.join('\n') };
@@ -47,18 +47,18 @@ test('a server is installed, prints the next steps, lets another server join, an
   expect(out).toMatch(/✓ berth-server\.service starts [\s\S]*✓ server-1 is ready /);
   expect(code).toBe(0);
   expect(readFileSync(join(machine.units, 'berth-server.service.d/data-dir.conf'), 'utf8')).toContain(
-    `RequiresMountsFor=${machine.folder}/server-1/store`,
+    `RequiresMountsFor=${machine.directory}/server-1/store`,
   );
   const url = /berth server install --join (\S+) --token-file/.exec(out)?.[1] ?? '';
   expect(url).toBe(`https://${flags[4]?.split('=')[1]}`);
 
-  using client = new ApiClient(loadKubeconfig(join(machine.folder, 'server-1/admin.kubeconfig')));
+  using client = new ApiClient(loadKubeconfig(join(machine.directory, 'server-1/admin.kubeconfig')));
   const { token } = await client.json<{ token: string }>({
     method: 'POST',
     path: '/berth/v1/tokens',
     body: { role: 'server' },
   });
-  const tokenFile = join(second.folder, 'server.token');
+  const tokenFile = join(second.directory, 'server.token');
   writeFileSync(tokenFile, token);
   second.enter();
   const joining = [...(await serverFlags(second, 'server-2')), '--join', url, '--token-file', tokenFile];
@@ -69,12 +69,12 @@ test('a server is installed, prints the next steps, lets another server join, an
   expect(readFileSync(join(second.settings, 'server.env'), 'utf8')).not.toContain(token);
   expect(statSync(join(second.settings, 'server.token')).mode & 0o777).toBe(0o600);
 
-  const terminal = paper();
+  const terminal = recordingTerminal();
   await expect(uninstall(second.view(), terminal, realWorld, {})).rejects.toThrow('nothing was changed: say --yes');
   expect(await uninstall(second.view(), terminal, realWorld, { yes: true })).toBe(0);
   expect(terminal.take().out.at(-1)).toContain('on another server, berth member remove server-2');
   expect(readdirSync(second.units)).toEqual([]);
-  for (const gone of [second.settings, join(second.folder, 'server-2'), join(second.folder, 'server-2.marker')])
+  for (const gone of [second.settings, join(second.directory, 'server-2'), join(second.directory, 'server-2.marker')])
     expect(existsSync(gone)).toBe(false);
   expect(await uninstall(second.view(), terminal, realWorld, {})).toBe(1);
 });
@@ -103,7 +103,7 @@ test('without systemd, the command to run is printed', async () => {
 
 test('an agent requires a container engine, and an invalid flag is rejected as the agent would reject it', async () => {
   await using machine = new TestMachine();
-  const socket = join(machine.folder, 'no.sock');
+  const socket = join(machine.directory, 'no.sock');
   const { code, out } = await installed(machine, 'agent', ['--engine-socket', socket], { check: true });
   expect(code).toBe(1);
   expect(out).toContain(`✗ container engine   none answers at ${socket}`);

@@ -10,8 +10,8 @@ import { localImage } from '../src/image/local-images.ts';
 import type { NodeImages } from '../src/image/node-images.ts';
 import { measure, outgoingCopy } from '../src/stack/directory-copies.ts';
 import { buildImages } from '../src/stack/image-builds.ts';
-import type { StackPlace } from '../src/stack/stack-objects.ts';
-import { paper } from './cluster-fixture.ts';
+import type { StackContext } from '../src/stack/stack-objects.ts';
+import { recordingTerminal } from './cluster-fixture.ts';
 
 const digest = `sha256:${'d'.repeat(64)}`;
 /** Behaves like Docker with the containerd image store, where an attestation gives every build a new ID. */
@@ -25,23 +25,23 @@ case $1 in
 esac
 `;
 
-let folder: string;
-const terminal = paper();
+let directory: string;
+const terminal = recordingTerminal();
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'berth-builds-'));
-  await writeFile(join(folder, 'docker'), dockerScript, { mode: 0o755 });
-  await writeFile(join(folder, 'id'), 'first');
-  vi.stubEnv('PATH', `${folder}${delimiter}${process.env['PATH']}`);
+  directory = await mkdtemp(join(tmpdir(), 'berth-builds-'));
+  await writeFile(join(directory, 'docker'), dockerScript, { mode: 0o755 });
+  await writeFile(join(directory, 'id'), 'first');
+  vi.stubEnv('PATH', `${directory}${delimiter}${process.env['PATH']}`);
   terminal.take();
 });
 afterEach(async () => {
   vi.unstubAllEnvs();
-  await rm(folder, { recursive: true });
+  await rm(directory, { recursive: true });
 });
 
 async function built(image: string, push: boolean): Promise<string | undefined> {
   const plan = { image, args: [], context: '.', dockerfile: undefined, environment: { TOKEN: 'from-file' } };
-  return (await buildImages({ namespace: 'team', terminal } as unknown as StackPlace, [plan], { push })).get(image)
+  return (await buildImages({ namespace: 'team', terminal } as unknown as StackContext, [plan], { push })).get(image)
     ?.reference;
 }
 
@@ -49,7 +49,7 @@ test('an unchanged build has the same name in the namespace every time, and gets
   expect(await built('registry.example:5000/web:1', false)).toBe(
     'berth.local/team/registry.example_5000/web:0123456789ab',
   );
-  expect(await readFile(join(folder, 'token'), 'utf8')).toBe('from-file\n');
+  expect(await readFile(join(directory, 'token'), 'utf8')).toBe('from-file\n');
 });
 
 test('a pushed image is named by the digest of that push, whatever the engine calls its repository', async () => {
@@ -87,7 +87,7 @@ test('an archive that docker save does not finish is an error', async () => {
 });
 
 test('a directory is sent with its modes, links and empty directories, and its digest follows them', async () => {
-  const path = join(folder, 'site');
+  const path = join(directory, 'site');
   await mkdir(join(path, 'empty'), { recursive: true });
   await writeFile(join(path, 'run'), 'x'.repeat(200_000));
   await writeFile(join(path, 'zero'), '');

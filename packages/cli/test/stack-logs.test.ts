@@ -24,7 +24,7 @@ async function printed(
     status: { containerStatuses: [{ name: 'web', restartCount: restarts[looks++], state: { running: {} } }] },
   });
   const client = {
-    patient: () => client,
+    withRetries: () => client,
     json: async ({ path }: ApiRequest) => {
       if (!path.endsWith('/pods'))
         return { items: path.endsWith('/daemonsets') ? [{ metadata: { name: 'web' } }] : [] };

@@ -2,7 +2,7 @@ import { type Dependency, serviceLabel, type Workload } from '@berth/compose';
 import { expect, test } from 'vitest';
 import type { ApiRequest } from '../src/client/api-client.ts';
 import { rollOut } from '../src/stack/rollout.ts';
-import type { StackPlace } from '../src/stack/stack-objects.ts';
+import type { StackContext } from '../src/stack/stack-objects.ts';
 
 const rolledBack = { conditions: [{ type: 'RolledBack', status: 'True', message: 'Crash: revision 2 failed' }] };
 const statuses = {
@@ -74,19 +74,19 @@ async function rolledOut(scripts: Readonly<Record<string, Script>>) {
   const world = { clock: { monotonicMs: () => second * 1000 }, timers: { sleep } };
   const terminal = { line: (text: string) => lines.push(text) };
   const client = { json, text: async () => '' };
-  const place = { client, terminal, world, stack: 'shop', namespace: 'shop' } as unknown as StackPlace;
+  const place = { client, terminal, world, stack: 'shop', namespace: 'shop' } as unknown as StackContext;
   const services = Object.entries(scripts).map(([name, script]) => ({
     name,
     workload: workloadOf(name, script) as unknown as Workload,
     waitsFor: script.waitsFor ?? [],
   }));
-  const { ending } = await rollOut(place, services, { timeoutMs: 60_000 });
-  return { ending, second, lines };
+  const { outcome } = await rollOut(place, services, { timeoutMs: 60_000 });
+  return { outcome, second, lines };
 }
 
 const healthy = (service: string): Dependency => ({ service, condition: 'service_healthy', isRequired: true });
 const failing: Script = { from: { 1: 'failed' } };
-const undone: Script = { from: { 1: 'failed', 3: 'rolling back', 4: 'rolled back' }, hasRollback: true };
+const rolledBackScript: Script = { from: { 1: 'failed', 3: 'rolling back', 4: 'rolled back' }, hasRollback: true };
 
 test('a waiting service names its dependencies, except those without their own pod', async () => {
   const web: Script = { from: { 0: 'gated', 4: 'ready' }, waitsFor: ['db', 'cache', 'sidecar'].map(healthy) };
@@ -99,21 +99,18 @@ test('a waiting service names its dependencies, except those without their own p
 
 test.each([
   ['failed', failing],
-  ['rolledBack', undone],
-])(
-  'a service that is %s blocks its direct and indirect dependents, but not optional ones',
-  async (ending, db) => {
-    const result = await rolledOut({
-      db,
-      api: { from: { 0: 'gated' }, waitsFor: [healthy('db')] },
-      web: { from: { 0: 'gated' }, waitsFor: [healthy('api')] },
-      help: { from: { 0: 'gated', 9: 'ready' }, waitsFor: [{ ...healthy('db'), isRequired: false }] },
-    });
-    expect(result).toMatchObject({ ending, second: 9 });
-    expect(result.lines).toContain('✗ web: not started: api failed');
-    expect(result.lines).toContain('✓ help: 1/1 ready');
-  },
-);
+  ['rolledBack', rolledBackScript],
+])('a service that is %s blocks its direct and indirect dependents, but not optional ones', async (outcome, db) => {
+  const result = await rolledOut({
+    db,
+    api: { from: { 0: 'gated' }, waitsFor: [healthy('db')] },
+    web: { from: { 0: 'gated' }, waitsFor: [healthy('api')] },
+    help: { from: { 0: 'gated', 9: 'ready' }, waitsFor: [{ ...healthy('db'), isRequired: false }] },
+  });
+  expect(result).toMatchObject({ outcome, second: 9 });
+  expect(result.lines).toContain('✗ web: not started: api failed');
+  expect(result.lines).toContain('✓ help: 1/1 ready');
+});
 
 test.each<[string, Script, string, number]>([
   ['a server counts as soon as it is ready', { from: { 1: 'ready' } }, 'ready', 1],
@@ -128,30 +125,35 @@ test.each<[string, Script, string, number]>([
   ['a job that fails within them fails the stack', { kind: 'Job', from: { 1: 'ready', 5: 'failed' } }, 'failed', 5],
   ['who never gets ready is late', { from: { 1: 'running' } }, 'timedOut', 60.5],
   ['who is ready at the last look is not', { from: { 60.5: 'ready' } }, 'ready', 60.5],
-  ['an update is rolled back when the earlier revision is ready again', undone, 'rolledBack', 4],
-  ['no rollback is awaited unless the file asks for it', { ...undone, hasRollback: false }, 'failed', 1],
-  ['a first start has nothing to go back to', { ...undone, generation: 1 }, 'failed', 1],
-  ['a rollback that does not begin is not awaited for ever', { ...undone, ...failing }, 'failed', 36.5],
-  ['the earlier revision may fail too', { ...undone, from: { 1: 'rolling back', 2: 'old one crashes' } }, 'failed', 2],
-])('%s', async (_, web, ending, second) => {
-  expect(await rolledOut({ web })).toMatchObject({ ending, second });
+  ['an update is rolled back when the earlier revision is ready again', rolledBackScript, 'rolledBack', 4],
+  ['no rollback is awaited unless the file asks for it', { ...rolledBackScript, hasRollback: false }, 'failed', 1],
+  ['a first start has nothing to go back to', { ...rolledBackScript, generation: 1 }, 'failed', 1],
+  ['a rollback that does not begin is not awaited for ever', { ...rolledBackScript, ...failing }, 'failed', 36.5],
+  [
+    'the earlier revision may fail too',
+    { ...rolledBackScript, from: { 1: 'rolling back', 2: 'old one crashes' } },
+    'failed',
+    2,
+  ],
+])('%s', async (_, web, outcome, second) => {
+  expect(await rolledOut({ web })).toMatchObject({ outcome, second });
 });
 
 test.each<[string, Script, Script, string]>([
-  ['a failure outweighs an update that was undone', undone, failing, 'failed'],
+  ['a failure outweighs an update that was undone', rolledBackScript, failing, 'failed'],
   [
     'a failure stays one though a restart succeeds',
     { from: { 1: 'failed', 2: 'ready' } },
     { from: { 9: 'ready' } },
     'failed',
   ],
-  ['what was undone stays so while others start', undone, { from: { 9: 'ready' } }, 'rolledBack'],
+  ['what was undone stays so while others start', rolledBackScript, { from: { 9: 'ready' } }, 'rolledBack'],
   [
     'who was ready and is no more is waited for again',
     { from: { 1: 'ready', 2: 'running', 5: 'failed' } },
     { from: { 3: 'ready' } },
     'failed',
   ],
-])('%s', async (_, db, web, ending) => {
-  expect(await rolledOut({ db, web })).toMatchObject({ ending });
+])('%s', async (_, db, web, outcome) => {
+  expect(await rolledOut({ db, web })).toMatchObject({ outcome });
 });

@@ -6,22 +6,22 @@ import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import { ApiClient, type ApiRequest } from '../src/client/api-client.ts';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';
 import { type DeployOptions, deploy } from '../src/stack/deploy.ts';
-import { areLocal } from '../src/stack/image-survey.ts';
+import { areLocal } from '../src/stack/image-inspection.ts';
 import { showChanges } from '../src/stack/stack-changes.ts';
-import type { StackPlace } from '../src/stack/stack-objects.ts';
+import type { StackContext } from '../src/stack/stack-objects.ts';
 import { readStack } from '../src/stack/stack-project.ts';
 import { removeStack } from '../src/stack/stack-removal.ts';
 import { restartStack } from '../src/stack/stack-restart.ts';
 import { scaleStack } from '../src/stack/stack-scaling.ts';
-import { type ClusterFixture, openCluster, paper } from './cluster-fixture.ts';
-import { type PodState, playNodes } from './played-nodes.ts';
+import { type ClusterFixture, openCluster, recordingTerminal } from './cluster-fixture.ts';
+import { fakeNodes, type PodState } from './fake-nodes.ts';
 
 /** Responds in place of the agent of node n1, on which every pod appears to run. */
 class ClientWithImages extends ApiClient {
   readonly images = new Map<string, InspectedImage>();
   readonly inspections: ImageInspection[] = [];
 
-  override patient(): ApiClient {
+  override withRetries(): ApiClient {
     return this;
   }
 
@@ -40,7 +40,7 @@ class ClientWithImages extends ApiClient {
 
 let cluster: ClusterFixture;
 let client: ClientWithImages;
-const terminal = paper();
+const terminal = recordingTerminal();
 beforeAll(async () => {
   cluster = await openCluster();
   client = new ClientWithImages(loadKubeconfig(cluster.kubeconfig));
@@ -51,12 +51,12 @@ afterAll(async () => {
   await cluster[Symbol.asyncDispose]();
 });
 
-const placeOf = (stack: string): StackPlace => ({ client, terminal, world: realWorld, stack, namespace: stack });
+const contextOf = (stack: string): StackContext => ({ client, terminal, world: realWorld, stack, namespace: stack });
 const waiting = { wait: true, timeoutSeconds: 60 };
 const atOnce = { ...waiting, wait: false };
 const check = 'healthcheck: {test: "true"}';
 const nodes = (namespace: string, stateOf: (pod: Pod) => PodState = () => 'healthy') =>
-  playNodes(cluster.client, namespace, stateOf, (image) => client.images.get(image)?.id ?? image);
+  fakeNodes(cluster.client, namespace, stateOf, (image) => client.images.get(image)?.id ?? image);
 
 async function read(stack: string, content: string, profile: readonly string[] = []) {
   const flags = { composeFile: [await cluster.file(`${stack}.yaml`, content)], profile };
@@ -68,7 +68,7 @@ async function read(stack: string, content: string, profile: readonly string[] =
 async function deployed(stack: string, content: string, options: Partial<DeployOptions> & { profile?: string[] } = {}) {
   terminal.take();
   const project = await read(stack, content, options.profile);
-  const code = await deploy(placeOf(stack), project, { dryRun: false, push: false, ...waiting, ...options });
+  const code = await deploy(contextOf(stack), project, { dryRun: false, push: false, ...waiting, ...options });
   return { code, ...terminal.take() };
 }
 
@@ -89,7 +89,7 @@ volumes: {rows: ${volume}}
 secrets: {word: ${content}, unused: ${content}}`;
   await deployed('external', file('{}', '{environment: HOME}'), atOnce);
   await deployed('external', file('{external: true}', '{external: true}'), atOnce);
-  await removeStack(placeOf('external'), { volumes: true });
+  await removeStack(contextOf('external'), { volumes: true });
   expect([await names('external', 'secrets'), await names('external', 'persistentvolumeclaims')]).toEqual([
     ['unused', 'word'],
     ['rows'],
@@ -146,7 +146,7 @@ secrets: {key: {environment: CONTENT}}`;
   const working = [{ app: 'good' }, { key: btoa('good') }];
   vi.stubEnv('CONTENT', 'good');
   expect((await deployed('back', file)).code).toBe(0);
-  expect(await showChanges(placeOf('back'), await read('back', file))).toBe(0);
+  expect(await showChanges(contextOf('back'), await read('back', file))).toBe(0);
 
   vi.stubEnv('CONTENT', 'broken');
   expect((await deployed('back', file)).code).toBe(3);
@@ -196,9 +196,9 @@ test('a VOLUME of the image becomes a claim, which stays when no node can inspec
   client.images.set('postgres', { id: 'p', digests: [], volumes: ['/data'] });
   await deployed('volume', 'services: {db: {image: postgres}}', atOnce);
   expect(await names('volume', 'persistentvolumeclaims')).toEqual([expect.stringMatching(/^db-data-/)]);
-  const withoutNodes = { ...placeOf('volume'), client: cluster.client };
+  const withoutNodes = { ...contextOf('volume'), client: cluster.client };
   expect(await showChanges(withoutNodes, await read('volume', 'services: {db: {image: postgres}}'))).toBe(0);
-  await expect(scaleStack(placeOf('volume'), ['db=2'], atOnce)).rejects.toThrow(
+  await expect(scaleStack(contextOf('volume'), ['db=2'], atOnce)).rejects.toThrow(
     'would share the anonymous volume /data',
   );
 });
@@ -245,12 +245,12 @@ test('restart replaces pods and runs a named Job again; a deploy afterwards chan
   await deployed('restart', file);
   const replaced = async (services: readonly string[]) => {
     const before = await uids('restart', 'pods');
-    expect(await restartStack(placeOf('restart'), services, waiting)).toBe(0);
+    expect(await restartStack(contextOf('restart'), services, waiting)).toBe(0);
     const pods = await listed<Pod>('restart', 'pods');
     return pods.filter(({ metadata }) => !before.includes(metadata.uid)).map(({ spec }) => spec.containers[0]?.image);
   };
   expect([await replaced([]), await replaced(['seed'])]).toEqual([['web'], ['seed']]);
-  expect(await showChanges(placeOf('restart'), await read('restart', file))).toBe(0);
+  expect(await showChanges(contextOf('restart'), await read('restart', file))).toBe(0);
   await expect(replaced(['my_web', 'none'])).rejects.toThrow(
     'the stack restart has no service none; it has my-web, seed',
   );
@@ -259,7 +259,7 @@ test('restart replaces pods and runs a named Job again; a deploy afterwards chan
 test('scale sets the replicas of some services, or multiplies those of all', async () => {
   await deployed('scale', 'services: {a: {image: a}, b: {image: b, scale: 4}, job: {image: c, restart: "no"}}', atOnce);
   const scaled = async (words: readonly string[], factor?: number) => {
-    await scaleStack(placeOf('scale'), words, { ...atOnce, ...(factor !== undefined && { factor }) });
+    await scaleStack(contextOf('scale'), words, { ...atOnce, ...(factor !== undefined && { factor }) });
     return (await listed<Deployment>('scale', 'deployments')).map(({ spec }) => spec.replicas);
   };
   expect([await scaled([], 2), await scaled([], 0.2), await scaled(['a=3', 'b=0'])]).toEqual([

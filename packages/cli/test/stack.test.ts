@@ -6,22 +6,22 @@ import { freePort } from '../../store/test/free-port.ts';
 import { deploy } from '../src/stack/deploy.ts';
 import { serviceState } from '../src/stack/service-state.ts';
 import { showChanges } from '../src/stack/stack-changes.ts';
-import type { StackPlace } from '../src/stack/stack-objects.ts';
+import type { StackContext } from '../src/stack/stack-objects.ts';
 import { checkStackName, convertStack, readStack } from '../src/stack/stack-project.ts';
 import { removeStack } from '../src/stack/stack-removal.ts';
 import { listStacks, showStack } from '../src/stack/stack-tables.ts';
-import { type ClusterFixture, openCluster, type Paper, paper } from './cluster-fixture.ts';
-import { type PodState, playNodes } from './played-nodes.ts';
+import { type ClusterFixture, openCluster, type RecordingTerminal, recordingTerminal } from './cluster-fixture.ts';
+import { fakeNodes, type PodState } from './fake-nodes.ts';
 
 let cluster: ClusterFixture;
-let terminal: Paper;
+let terminal: RecordingTerminal;
 beforeAll(async () => {
   cluster = await openCluster();
-  terminal = paper();
+  terminal = recordingTerminal();
 });
 afterAll(() => cluster[Symbol.asyncDispose]());
 
-function placeOf(stack: string): StackPlace {
+function contextOf(stack: string): StackContext {
   return { client: cluster.client, terminal, world: realWorld, stack, namespace: stack };
 }
 
@@ -35,12 +35,12 @@ const usual = { dryRun: false, push: false, timeoutSeconds: 60, wait: true };
 async function deployed(stack: string, content: string, options: Partial<typeof usual> = {}, world = realWorld) {
   terminal.take();
   const project = await read(stack, content);
-  const place = { ...placeOf(stack), world };
+  const place = { ...contextOf(stack), world };
   const code = project === undefined ? 'refused' : await deploy(place, project, { ...usual, ...options });
   return { code, ...terminal.take() };
 }
 
-const nodes = (namespace: string, stateOf: (pod: Pod) => PodState) => playNodes(cluster.client, namespace, stateOf);
+const nodes = (namespace: string, stateOf: (pod: Pod) => PodState) => fakeNodes(cluster.client, namespace, stateOf);
 
 /** Resolves when a line of stdout starts with the given text. */
 async function said(beginning: string): Promise<void> {
@@ -50,7 +50,7 @@ async function said(beginning: string): Promise<void> {
 }
 
 /** A proxy to the server that can be closed. */
-async function openDoor({ hostname, port: serverPort }: URL) {
+async function startProxy({ hostname, port: serverPort }: URL) {
   const clients = new Set<Socket>();
   const server = createServer((client) => {
     const upstream = connect(Number(serverPort), hostname);
@@ -85,7 +85,7 @@ test('services start in dependency order, and the stack is ready when all are', 
   const steps = out.filter((line) => line.startsWith('✓')).map((line) => line.replace(/:.*/, ''));
   expect(steps).toEqual(['✓ db', '✓ seed', '✓ web']);
   expect(out).toContain('✓ seed: done');
-  expect(await showStack(placeOf('shop'))).toBe(0);
+  expect(await showStack(contextOf('shop'))).toBe(0);
   expect(
     terminal
       .take()
@@ -97,7 +97,7 @@ test('services start in dependency order, and the stack is ready when all are', 
     ['web', 'ready', '1/1 ready', '8080→80'],
     ['seed', 'ready', 'done', 'seed:1'],
   ]);
-  await listStacks(placeOf('shop'));
+  await listStacks(contextOf('shop'));
   expect(terminal.take().out[1]).toMatch(/^shop +shop +3\/3$/);
 });
 
@@ -105,7 +105,7 @@ test('the diff is shown, and objects that are no longer in the file are deleted'
   const smaller = `services: {web: {image: "web:2", ${check}, ports: ["8080:80"]}}`;
   const project = await read('shop', smaller);
   if (project === undefined) throw new Error('refused');
-  expect(await showChanges(placeOf('shop'), project)).toBe(1);
+  expect(await showChanges(contextOf('shop'), project)).toBe(1);
   const { out } = terminal.take();
   expect(out).toContain('-          image: web:1');
   expect(out).toContain('+          image: web:2');
@@ -115,7 +115,7 @@ test('the diff is shown, and objects that are no longer in the file are deleted'
   const result = await deployed('shop', smaller);
   expect(result.code).toBe(0);
   expect(result.out).toContain('deployment.apps/db deleted: it is no longer in the file');
-  expect(await showChanges(placeOf('shop'), project)).toBe(0);
+  expect(await showChanges(contextOf('shop'), project)).toBe(0);
 });
 
 test('a built image counts as unchanged until it is rebuilt', async () => {
@@ -126,7 +126,7 @@ test('a built image counts as unchanged until it is rebuilt', async () => {
   const changesOf = async (more: string): Promise<readonly string[]> => {
     const project = await read('built', file(more));
     if (project === undefined) throw new Error('refused');
-    await showChanges(placeOf('built'), project);
+    await showChanges(contextOf('built'), project);
     return terminal.take().out.filter((line) => /^[-+] /.test(line));
   };
   expect(await changesOf('')).toEqual([]);
@@ -166,7 +166,7 @@ test('a service without a restart policy is done when it exits successfully', as
 });
 
 test('without nodes, the deploy times out', async () => {
-  const { code, err } = await deployed('timedOut', 'services: {web: {image: a}}', { timeoutSeconds: 1 });
+  const { code, err } = await deployed('late', 'services: {web: {image: a}}', { timeoutSeconds: 1 });
   expect([code, err.at(-1)]).toEqual([
     4,
     'berth: not ready within 1 s; it goes on by itself, see `berth stack ps late`',
@@ -203,27 +203,27 @@ test('on timeout, the last health check failure is printed', async () => {
 });
 
 test('a temporary server outage does not abort a deploy or a removal', async () => {
-  await using door = await openDoor(new URL(cluster.client.server));
+  await using proxy = await startProxy(new URL(cluster.client.server));
   const project = await read('patient', `services: {web: {image: a, ${check}}}`);
   if (project === undefined) throw new Error('refused');
   terminal.take();
-  const place = { ...placeOf('patient'), client: cluster.client.at(`https://127.0.0.1:${door.port}`) };
+  const place = { ...contextOf('patient'), client: cluster.client.at(`https://127.0.0.1:${proxy.port}`) };
   const code = deploy(place, project, usual);
   await said('… web: ');
-  await door.shut();
+  await proxy.shut();
   await said('… the cluster: ');
-  await door.open();
+  await proxy.open();
   using _nodes = nodes('patient', () => 'healthy');
   expect(await code).toBe(0);
   expect(terminal.take().out).toContain('✓ web: 1/1 ready');
-  await door.shut();
+  await proxy.shut();
   const removal = removeStack(place, { volumes: false });
-  await door.open();
+  await proxy.open();
   expect(await removal).toBe(0);
 });
 
 test('a dry run changes nothing', async () => {
-  const { code, out } = await deployed('timedOut', 'services: {web: {image: b}, other: {image: c}}', { dryRun: true });
+  const { code, out } = await deployed('late', 'services: {web: {image: b}, other: {image: c}}', { dryRun: true });
   expect(code).toBe(0);
   expect(out).toEqual([
     'service/web unchanged (dry run)',
@@ -231,7 +231,7 @@ test('a dry run changes nothing', async () => {
     'deployment.apps/web configured (dry run)',
     'deployment.apps/other created (dry run)',
   ]);
-  expect((await deployed('timedOut', 'services: {web: {image: a}}', { dryRun: true })).out).toContain(
+  expect((await deployed('late', 'services: {web: {image: a}}', { dryRun: true })).out).toContain(
     'deployment.apps/web unchanged (dry run)',
   );
 });
@@ -255,15 +255,15 @@ test('an object with the same name that does not belong to the stack is not chan
   });
   const project = await read('mine', 'services: {web: {image: a}}');
   if (project === undefined) throw new Error('refused');
-  await expect(deploy({ ...placeOf('mine'), namespace: 'default' }, project, usual)).rejects.toThrow(
+  await expect(deploy({ ...contextOf('mine'), namespace: 'default' }, project, usual)).rejects.toThrow(
     'service/web in the namespace default does not belong to a stack: use another namespace with -n',
   );
 });
 
 test('removing a stack deletes its namespace, and a second removal finds no stack', async () => {
-  expect(await removeStack(placeOf('shop'), { volumes: false })).toBe(0);
+  expect(await removeStack(contextOf('shop'), { volumes: false })).toBe(0);
   expect(terminal.take().out).toContain('namespace/shop deleted');
-  await expect(removeStack(placeOf('none'), { volumes: false })).rejects.toThrow('there is no stack none');
+  await expect(removeStack(contextOf('none'), { volumes: false })).rejects.toThrow('there is no stack none');
 });
 
 test.each([
@@ -276,7 +276,7 @@ test.each([
     await deployed(plural, 'services: {web: {image: a}}', { wait: false });
     const body = { apiVersion: root.replace(/^\/apis?\//, ''), kind, metadata: { name: 'theirs' } };
     await cluster.client.json({ method: 'POST', path: `${root}/namespaces/${plural}/${plural}`, body });
-    expect(await removeStack(placeOf(plural), { volumes: true })).toBe(0);
+    expect(await removeStack(contextOf(plural), { volumes: true })).toBe(0);
     expect(terminal.take().out.at(-1)).toBe(`namespace/${plural} stays: it still holds ${name}`);
     const { metadata } = await cluster.client.json<{ metadata: object }>({ path: `/api/v1/namespaces/${plural}` });
     expect(metadata).not.toHaveProperty('deletionTimestamp');

@@ -8,11 +8,11 @@ import { ApiClient as TestClient } from '../../control-plane/test/server/running
 import type { ApiClient } from '../src/client/api-client.ts';
 import { reportSubject, sendHealthReport } from '../src/commands/health-report.ts';
 import { status } from '../src/commands/status.ts';
-import { type ClusterFixture, openCluster, paper } from './cluster-fixture.ts';
+import { type ClusterFixture, openCluster, recordingTerminal } from './cluster-fixture.ts';
 import { EmbeddedServers } from './embedded-servers.ts';
 
 /** A cluster of one server whose clock, disk, heap and store report what the test sets. */
-interface Scene extends ClusterFixture {
+interface Fixture extends ClusterFixture {
   readonly machine: Machine;
   create(path: string, body: object): Promise<Named>;
   setStatus(path: string, status: object): Promise<unknown>;
@@ -37,7 +37,7 @@ function shiftedWorld(aheadMs: () => number): World {
   return { ...realWorld, clock: { ...realWorld.clock, wallMs: () => realWorld.clock.wallMs() + aheadMs() } };
 }
 
-async function openScene(): Promise<Scene> {
+async function openFixture(): Promise<Fixture> {
   const machine: Machine = { aheadMs: 0, freeBytes: 50 * gibibyte, heapUsedBytes: 0, damage: [] };
   const cluster = await openCluster({
     // Nodes without an agent keep the status that the test gives them.
@@ -71,20 +71,20 @@ function deployment(spec: object = {}, annotations: object = {}): object {
   return { metadata: { name: 'web', annotations }, spec: { selector: { matchLabels: labels }, template, ...spec } };
 }
 
-async function podWith(scene: Scene, status: object): Promise<Named> {
-  await scene.create('/api/v1/nodes', { metadata: { name: 'n1' } });
-  const pod = await scene.create(`${core}/pods`, boundPod);
-  await scene.setStatus(`${core}/pods/web`, status);
+async function podWith(fixture: Fixture, status: object): Promise<Named> {
+  await fixture.create('/api/v1/nodes', { metadata: { name: 'n1' } });
+  const pod = await fixture.create(`${core}/pods`, boundPod);
+  await fixture.setStatus(`${core}/pods/web`, status);
   return pod;
 }
 
-async function firstPod({ client }: Scene): Promise<string> {
+async function firstPod({ client }: Fixture): Promise<string> {
   const list = () => client.json<{ readonly items: readonly Named[] }>({ path: `${core}/pods` });
   await expect.poll(async () => (await list()).items).not.toEqual([]);
   return `${core}/pods/${(await list()).items[0]?.metadata.name}`;
 }
 
-async function report({ client }: Scene, about: string, spec: object): Promise<void> {
+async function report({ client }: Fixture, about: string, spec: object): Promise<void> {
   const { namespace, subject } = await reportSubject(client, about, undefined);
   const defaults = { subject, state: 'Critical', ttlSeconds: 60, whenExpired: 'Remove' };
   await sendHealthReport(client, namespace, 'check', { ...defaults, ...spec });
@@ -119,7 +119,7 @@ const provocations = {
   ],
   AdmissionBlocked: [
     /^! Critical cluster: admission rejects CREATE of configmaps in namespace default: .*"gate.example.com"/,
-    async (scene) => {
+    async (fixture) => {
       const webhook = {
         name: 'gate.example.com',
         admissionReviewVersions: ['v1'],
@@ -129,9 +129,9 @@ const provocations = {
         objectSelector: { matchLabels: { gated: 'yes' } },
       };
       const path = '/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations';
-      await scene.create(path, { metadata: { name: 'gate' }, webhooks: [webhook] });
+      await fixture.create(path, { metadata: { name: 'gate' }, webhooks: [webhook] });
       const metadata = { generateName: 'any-', labels: { gated: 'yes' } };
-      await expect.poll(() => scene.create(`${core}/configmaps`, { metadata }).catch(({ code }) => code)).toBe(500);
+      await expect.poll(() => fixture.create(`${core}/configmaps`, { metadata }).catch(({ code }) => code)).toBe(500);
     },
   ],
   ServerNotReady: [
@@ -174,8 +174,8 @@ const provocations = {
   ],
   APIServiceUnavailable: [
     /^! Warning apiservice v1.example.com: the API is unavailable: /,
-    (scene) =>
-      scene.create('/apis/apiregistration.k8s.io/v1/apiservices', {
+    (fixture) =>
+      fixture.create('/apis/apiregistration.k8s.io/v1/apiservices', {
         metadata: { name: 'v1.example.com' },
         spec: {
           group: 'example.com',
@@ -188,46 +188,46 @@ const provocations = {
   ],
   ZoneDown: [
     /^! Critical zone eu-1: 0 of 1 nodes are ready/,
-    (scene) =>
-      scene.create('/api/v1/nodes', { metadata: { name: 'n1', labels: { 'topology.kubernetes.io/zone': 'eu-1' } } }),
+    (fixture) =>
+      fixture.create('/api/v1/nodes', { metadata: { name: 'n1', labels: { 'topology.kubernetes.io/zone': 'eu-1' } } }),
   ],
   NodeNotReady: [
     /^! Warning node n1: the node is not ready: /,
-    (scene) => scene.create('/api/v1/nodes', { metadata: { name: 'n1' } }),
+    (fixture) => fixture.create('/api/v1/nodes', { metadata: { name: 'n1' } }),
   ],
   NodeCondition: [
     /^! Warning node n1: DiskPressure: 2 % free \(for /,
-    async (scene) => {
-      await scene.create('/api/v1/nodes', { metadata: { name: 'n1' } });
+    async (fixture) => {
+      await fixture.create('/api/v1/nodes', { metadata: { name: 'n1' } });
       const lastTransitionTime = '2026-01-01T00:00:00Z';
       const conditions = [{ type: 'DiskPressure', status: 'True', message: '2 % free', lastTransitionTime }];
-      await scene.setStatus('/api/v1/nodes/n1', { conditions });
+      await fixture.setStatus('/api/v1/nodes/n1', { conditions });
     },
   ],
   WorkloadUnavailable: [
     /^! Critical deployment default\/web: 0 of 2 replicas are ready/,
-    (scene) => scene.create(deployments, deployment({ replicas: 2 })),
+    (fixture) => fixture.create(deployments, deployment({ replicas: 2 })),
   ],
   ReplicasNotCreated: [
     /^! Warning deployment default\/web: .*exceeded quota/,
-    async (scene) => {
-      await scene.create(`${core}/resourcequotas`, { metadata: { name: 'none' }, spec: { hard: { pods: '0' } } });
-      await scene.create(deployments, deployment());
+    async (fixture) => {
+      await fixture.create(`${core}/resourcequotas`, { metadata: { name: 'none' }, spec: { hard: { pods: '0' } } });
+      await fixture.create(deployments, deployment());
     },
   ],
   RolloutStalled: [
     /^! Warning deployment default\/web: .*timed out progressing/,
-    (scene) => scene.create(deployments, deployment({ progressDeadlineSeconds: 1 })),
+    (fixture) => fixture.create(deployments, deployment({ progressDeadlineSeconds: 1 })),
   ],
   RolledBack: [
     /^! Warning deployment default\/web: .*revision 1/,
-    async (scene) => {
-      const { client } = scene;
+    async (fixture) => {
+      const { client } = fixture;
       const status = { conditions: [{ type: 'Ready', status: 'True' }] };
-      await scene.create('/api/v1/nodes', { metadata: { name: 'n1' }, status });
+      await fixture.create('/api/v1/nodes', { metadata: { name: 'n1' }, status });
       const template = { metadata: { labels: { app: 'web' } }, spec: boundPod.spec };
-      await scene.create(deployments, deployment({ template }, { 'berth.dev/auto-rollback': 'true' }));
-      await scene.setStatus(await firstPod(scene), {
+      await fixture.create(deployments, deployment({ template }, { 'berth.dev/auto-rollback': 'true' }));
+      await fixture.setStatus(await firstPod(fixture), {
         phase: 'Running',
         conditions: [{ type: 'Ready', status: 'True', lastTransitionTime: '2026-01-01T00:00:00Z' }],
       });
@@ -235,87 +235,87 @@ const provocations = {
       await expect.poll(() => client.json({ path })).toMatchObject({ status: { availableReplicas: 1 } });
       const body = [{ op: 'replace', path: '/spec/template/spec/containers/0/image', value: 'app:2' }];
       await client.json({ method: 'PATCH', path, contentType: 'application/json-patch+json', body });
-      await failNewPod(scene);
+      await failNewPod(fixture);
     },
   ],
   JobFailed: [
     /^! Warning job default\/export: job export failed: .*backoff limit/,
-    async (scene) => {
+    async (fixture) => {
       const spec = { backoffLimit: 0, template: { spec: { restartPolicy: 'Never', containers } } };
-      await scene.create('/apis/batch/v1/namespaces/default/jobs', { metadata: { name: 'export' }, spec });
-      await scene.setStatus(await firstPod(scene), { phase: 'Failed' });
+      await fixture.create('/apis/batch/v1/namespaces/default/jobs', { metadata: { name: 'export' }, spec });
+      await fixture.setStatus(await firstPod(fixture), { phase: 'Failed' });
     },
   ],
   PodUnschedulable: [
     /^! Warning deployment default\/web: pod web-\S+ cannot be scheduled: .* \(and 2 more with this problem\)/,
-    (scene) => scene.create(deployments, deployment({ replicas: 3 })),
+    (fixture) => fixture.create(deployments, deployment({ replicas: 3 })),
   ],
   ContainerFailing: [
     /^! Warning pod default\/web: pod web is not running: CrashLoopBackOff: container app exited with code 3/,
-    (scene) => podWith(scene, crashing),
+    (fixture) => podWith(fixture, crashing),
   ],
   PodNotReady: [
     /^! Warning pod default\/web: pod web is not ready: FailedMount: secret "db" not found \(for /,
-    async (scene) => {
-      const { metadata } = await podWith(scene, { phase: 'Pending' });
+    async (fixture) => {
+      const { metadata } = await podWith(fixture, { phase: 'Pending' });
       const involvedObject = { kind: 'Pod', namespace: 'default', name: 'web', uid: metadata.uid };
       const warning = { type: 'Warning', reason: 'FailedMount', message: 'secret "db" not found' };
-      await scene.create(`${core}/events`, { metadata: { name: 'web.1' }, involvedObject, ...warning });
-      scene.machine.aheadMs = 30_000;
+      await fixture.create(`${core}/events`, { metadata: { name: 'web.1' }, involvedObject, ...warning });
+      fixture.machine.aheadMs = 30_000;
     },
   ],
   PodFailed: [
     /^! Warning pod default\/web: pod web failed: Evicted/,
-    (scene) => podWith(scene, { phase: 'Failed', reason: 'Evicted' }),
+    (fixture) => podWith(fixture, { phase: 'Failed', reason: 'Evicted' }),
   ],
   PodNodeLost: [
     /^! Warning pod default\/web: pod web is on node n1, which is not reachable/,
-    (scene) => podWith(scene, { phase: 'Running', reason: 'NodeLost' }),
+    (fixture) => podWith(fixture, { phase: 'Running', reason: 'NodeLost' }),
   ],
   PodStuckTerminating: [
     /^! Warning pod default\/web: pod web is terminating: it has the finalizers example.com\/hold/,
-    async (scene) => {
-      await scene.create(`${core}/pods`, {
+    async (fixture) => {
+      await fixture.create(`${core}/pods`, {
         metadata: { name: 'web', finalizers: ['example.com/hold'] },
         spec: { containers },
       });
-      await scene.client.json({ method: 'DELETE', path: `${core}/pods/web` });
-      scene.machine.aheadMs = 600_000;
+      await fixture.client.json({ method: 'DELETE', path: `${core}/pods/web` });
+      fixture.machine.aheadMs = 600_000;
     },
   ],
   ClaimLost: [
     /^! Critical persistentvolumeclaim default\/data: volume gone no longer exists/,
-    (scene) =>
-      scene.create(`${core}/persistentvolumeclaims`, {
+    (fixture) =>
+      fixture.create(`${core}/persistentvolumeclaims`, {
         metadata: { name: 'data', annotations: { 'pv.kubernetes.io/bind-completed': 'yes' } },
         spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Mi' } }, volumeName: 'gone' },
       }),
   ],
   Reported: [
     /^! Critical node n1: health report check: the fan has stopped/,
-    (scene) => report(scene, 'node/n1', { message: 'the fan has stopped' }),
+    (fixture) => report(fixture, 'node/n1', { message: 'the fan has stopped' }),
   ],
   ReportExpired: [
     /^! Warning deployment default\/web: health report check was not renewed/,
-    async (scene) => {
-      await report(scene, 'deploy/web', { state: 'Healthy', whenExpired: 'Warn' });
-      scene.machine.aheadMs = 120_000;
+    async (fixture) => {
+      await report(fixture, 'deploy/web', { state: 'Healthy', whenExpired: 'Warn' });
+      fixture.machine.aheadMs = 120_000;
     },
   ],
-} satisfies Partial<Record<ProblemCode, readonly [RegExp, (scene: Scene) => unknown]>>;
+} satisfies Partial<Record<ProblemCode, readonly [RegExp, (fixture: Fixture) => unknown]>>;
 
-async function failNewPod(scene: Scene): Promise<void> {
+async function failNewPod(fixture: Fixture): Promise<void> {
   type Pods = { readonly items: readonly (Named & { readonly spec: { readonly containers: typeof containers } })[] };
   const find = async () =>
-    (await scene.client.json<Pods>({ path: `${core}/pods` })).items.find(
+    (await fixture.client.json<Pods>({ path: `${core}/pods` })).items.find(
       ({ spec }) => spec.containers[0]?.image === 'app:2',
     );
   await expect.poll(find).toBeDefined();
-  await scene.setStatus(`${core}/pods/${(await find())?.metadata.name}`, crashing);
+  await fixture.setStatus(`${core}/pods/${(await find())?.metadata.name}`, crashing);
 }
 
 async function printed(client: ApiClient): Promise<{ readonly exitCode: number; readonly lines: readonly string[] }> {
-  const terminal = paper();
+  const terminal = recordingTerminal();
   return { exitCode: await status(client, terminal), lines: terminal.take().out };
 }
 
@@ -328,10 +328,10 @@ async function expectProblem(client: ApiClient, code: string, line: RegExp): Pro
 }
 
 test.each(Object.entries(provocations))('berth status reports %s', async (code, [line, provoke]) => {
-  await using scene = await openScene();
-  expect(await printed(scene.client)).toMatchObject({ exitCode: 0 });
-  await provoke(scene);
-  await expectProblem(scene.client, code, line);
+  await using fixture = await openFixture();
+  expect(await printed(fixture.client)).toMatchObject({ exitCode: 0 });
+  await provoke(fixture);
+  await expectProblem(fixture.client, code, line);
 });
 
 const onSeveralServers = {
@@ -366,35 +366,35 @@ test('every problem of the health model is provoked by a test', () => {
 });
 
 test('a health check changes no revision, and a report disappears after its time to live', async () => {
-  await using scene = await openScene();
-  await report(scene, 'cluster', { ttlSeconds: 1 });
+  await using fixture = await openFixture();
+  await report(fixture, 'cluster', { ttlSeconds: 1 });
   const path = '/apis/berth.dev/v1/namespaces/kube-system/healthreports/check';
-  await expect.poll(() => scene.client.json({ path }).catch(({ code }) => code)).toBe(404);
+  await expect.poll(() => fixture.client.json({ path }).catch(({ code }) => code)).toBe(404);
   const changedRevision = async (): Promise<boolean> => {
-    const before = scene.store.status().revision;
-    expect(await printed(scene.client)).toMatchObject({ exitCode: 0 });
-    return scene.store.status().revision !== before;
+    const before = fixture.store.status().revision;
+    expect(await printed(fixture.client)).toMatchObject({ exitCode: 0 });
+    return fixture.store.status().revision !== before;
   };
   await expect.poll(changedRevision).toBe(false);
 });
 
 test('a user of one namespace sees its problems, but not those of other namespaces, nodes or servers', async () => {
-  await using scene = await openScene();
-  await scene.create('/api/v1/namespaces', { metadata: { name: 'other' } });
-  await scene.create('/api/v1/nodes', { metadata: { name: 'secret-node' } });
+  await using fixture = await openFixture();
+  await fixture.create('/api/v1/namespaces', { metadata: { name: 'other' } });
+  await fixture.create('/api/v1/nodes', { metadata: { name: 'secret-node' } });
   for (const [namespace, name] of [
     ['default', 'own-report'],
     ['other', 'secret-report'],
   ] as const) {
     const spec = { subject: { kind: 'Node', name: 'x' }, state: 'Warning', ttlSeconds: 600, whenExpired: 'Remove' };
-    await sendHealthReport(scene.client, namespace, name, spec);
+    await sendHealthReport(fixture.client, namespace, name, spec);
   }
-  await scene.create('/apis/rbac.authorization.k8s.io/v1/namespaces/default/rolebindings', {
+  await fixture.create('/apis/rbac.authorization.k8s.io/v1/namespaces/default/rolebindings', {
     metadata: { name: 'ed' },
     roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind: 'ClusterRole', name: 'view' },
     subjects: [{ kind: 'User', name: 'ed' }],
   });
-  const admin = await TestClient.admin(scene.server);
+  const admin = await TestClient.admin(fixture.server);
   const asEd = async (query: Record<string, string>) => {
     const path = `/berth/v1/health?${new URLSearchParams(query)}`;
     return JSON.stringify((await admin.send(path, { headers: { 'impersonate-user': 'ed' } })).body);

@@ -2,8 +2,8 @@ import { PassThrough } from 'node:stream';
 import { expect, test } from 'vitest';
 import { objectDiff, printDiff } from '../src/commands/object-difference.ts';
 import { outline } from '../src/commands/outline.ts';
-import { terminalBoard } from '../src/terminal/board.ts';
 import { cellText } from '../src/terminal/plain-text.ts';
+import { progressDisplay } from '../src/terminal/progress-display.ts';
 import { terminalSteps } from '../src/terminal/steps.ts';
 import { columnWidths, formatRow, formatTable } from '../src/terminal/table.ts';
 import { streamTerminal } from '../src/terminal/terminal.ts';
@@ -123,22 +123,22 @@ test('a message of several lines takes one row', () => {
 
 test('concurrent tasks each have a line that is updated in place', () => {
   const { terminal, text } = screen({ isTTY: true, columns: 20, env: { NO_COLOR: '1' } });
-  const board = terminalBoard(terminal);
-  board.show([
+  const display = progressDisplay(terminal);
+  display.show([
     { name: 'db', note: 'starts', mark: 'running' },
     { name: 'cache', note: 'ready', mark: 'done' },
   ]);
   expect(text()).toBe('… db     starts\n✓ cache  ready');
-  board.show([{ name: 'db', note: 'has been ready for long', mark: 'done' }]);
+  display.show([{ name: 'db', note: 'has been ready for long', mark: 'done' }]);
   expect(text()).toBe('\r\u001b[2K\u001b[1A\u001b[2K✓ db  has been rea…');
-  board.end();
+  display.end();
   expect(text()).toBe('\r\u001b[2K✓ db  has been ready for long\n');
 });
 
 test('without a terminal, each change is printed on its own line', () => {
   const { terminal, text } = screen({ isTTY: false });
-  const board = terminalBoard(terminal);
-  for (const note of ['starts', 'starts', 'ready']) board.show([{ name: 'db', note, mark: 'running' }]);
-  board.end();
+  const display = progressDisplay(terminal);
+  for (const note of ['starts', 'starts', 'ready']) display.show([{ name: 'db', note, mark: 'running' }]);
+  display.end();
   expect(text()).toBe('… db: starts\n… db: ready\n');
 });

@@ -1,7 +1,7 @@
 import { appendFile, chmod, mkdir, mkdtemp, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { build } from 'vite';
-import { builtFolder, sourceFolder, sourcesHash, stampName } from './built-page.ts';
+import { builtDirectory, sourceDirectory, sourcesHash, stampName } from './built-page.ts';
 
 // Builds the browser bundle. It runs as a separate program: on the first dashboard request in a checkout, and when a
 // package or image is built. Always use React's smaller production build, whatever the caller's NODE_ENV is.
@@ -10,11 +10,11 @@ process.env['NODE_ENV'] = 'production';
 const licencesName = 'licences.md';
 
 const stamp = await sourcesHash();
-await mkdir(dirname(builtFolder), { recursive: true });
+await mkdir(dirname(builtDirectory), { recursive: true });
 // Several servers may build at once, so each builds in a temporary directory and renames it into place.
-const fresh = await mkdtemp(join(dirname(builtFolder), 'page-'));
+const fresh = await mkdtemp(join(dirname(builtDirectory), 'page-'));
 await build({
-  root: sourceFolder,
+  root: sourceDirectory,
   base: '/dashboard/',
   configFile: false,
   logLevel: 'warn',
@@ -39,8 +39,8 @@ for (const font of [
 }
 await chmod(fresh, 0o755);
 await writeFile(join(fresh, stampName), stamp);
-await rm(builtFolder, { recursive: true, force: true });
-await rename(fresh, builtFolder).catch(async (error: NodeJS.ErrnoException) => {
+await rm(builtDirectory, { recursive: true, force: true });
+await rename(fresh, builtDirectory).catch(async (error: NodeJS.ErrnoException) => {
   await rm(fresh, { recursive: true, force: true });
   // Another process finished first.
   if (error.code !== 'ENOTEMPTY' && error.code !== 'EEXIST') throw error;

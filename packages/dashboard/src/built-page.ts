@@ -6,10 +6,10 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
-const folder = fileURLToPath(new URL('..', import.meta.url));
+const directory = fileURLToPath(new URL('..', import.meta.url));
 /** The browser bundle. Installed packages and images include it; a checkout builds it on the first request. */
-export const builtFolder: string = join(folder, 'lib/page');
-export const sourceFolder: string = join(folder, 'src/page');
+export const builtDirectory: string = join(directory, 'lib/page');
+export const sourceDirectory: string = join(directory, 'src/page');
 /** The file in the bundle that holds the hash of its sources. */
 export const stampName = 'sources.sha256';
 
@@ -18,21 +18,21 @@ const buildMsMax = 120_000;
 /** Returns the directory of the bundle, rebuilding it if the sources have changed. */
 export async function builtPage(): Promise<string> {
   const program = fileURLToPath(new URL('build-page.ts', import.meta.url));
-  if (!existsSync(sourceFolder) || !existsSync(program)) return builtFolder;
-  const stamp = await readFile(join(builtFolder, stampName), 'utf8').catch(() => '');
-  if (stamp === (await sourcesHash())) return builtFolder;
+  if (!existsSync(sourceDirectory) || !existsSync(program)) return builtDirectory;
+  const stamp = await readFile(join(builtDirectory, stampName), 'utf8').catch(() => '');
+  if (stamp === (await sourcesHash())) return builtDirectory;
   // Build in a separate process, so that the server keeps serving requests.
   await promisify(execFile)(process.execPath, [program], { timeout: buildMsMax });
-  return builtFolder;
+  return builtDirectory;
 }
 
 export async function sourcesHash(): Promise<string> {
-  const entries = await readdir(sourceFolder, { recursive: true, withFileTypes: true });
+  const entries = await readdir(sourceDirectory, { recursive: true, withFileTypes: true });
   const paths = entries.filter((entry) => entry.isFile()).map(({ name, parentPath }) => join(parentPath, name));
   const hash = createHash('sha256');
-  for (const path of [...paths.sort(), join(folder, 'package.json')])
+  for (const path of [...paths.sort(), join(directory, 'package.json')])
     hash
-      .update(path.slice(folder.length))
+      .update(path.slice(directory.length))
       .update('\0')
       .update(await readFile(path))
       .update('\0');

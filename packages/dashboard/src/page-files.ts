@@ -37,12 +37,12 @@ export class PageFiles {
 }
 
 async function readPage(): Promise<ReadonlyMap<string, PageFile>> {
-  const folder = await builtPage();
-  const entries = await readdir(folder, { recursive: true, withFileTypes: true });
+  const directory = await builtPage();
+  const entries = await readdir(directory, { recursive: true, withFileTypes: true });
   const paths = entries.filter((entry) => entry.isFile()).map(({ name, parentPath }) => join(parentPath, name));
   const files = await Promise.all(
     paths.map(async (path) => {
-      const name = relative(folder, path);
+      const name = relative(directory, path);
       const contentType = contentTypes[extname(name)];
       if (contentType === undefined) return [];
       const bytes = await readFile(path);

@@ -1,9 +1,9 @@
 import type { Deployment, ReplicaSet, Service, Stored } from '@berth/api';
 import { expect, test } from 'vitest';
-import { applicationsOf, type Makers, readyText } from '../src/page/model/applications.ts';
+import { applicationsOf, readyText, type Workloads } from '../src/page/model/applications.ts';
 import { metadata, pod, template } from './objects.ts';
 
-const none: Makers = {
+const none: Workloads = {
   cronjobs: [],
   daemonsets: [],
   deployments: [],
@@ -35,7 +35,7 @@ function service(name: string, labels: Readonly<Record<string, string>> | undefi
 test('pods belong to their top-level owner, however many controllers are in between', () => {
   const pods = [pod('web-1-b', { owner: set }), pod('web-1-a', { owner: set }), pod('alone')];
   const found = applicationsOf({ ...none, deployments: [web], replicasets: [set], pods }, []);
-  expect(found.map(({ copies, name, word }) => [word, name, copies.map((copy) => copy.name)])).toEqual([
+  expect(found.map(({ replicas, name, label }) => [label, name, replicas.map((replica) => replica.name)])).toEqual([
     ['Pod', 'alone', ['alone']],
     ['Deployment', 'web', ['web-1-a', 'web-1-b']],
   ]);
@@ -48,7 +48,7 @@ test('a Service belongs to an application if it selects its pods; one without a 
 });
 
 test('an application has the health of its worst replica, and is progressing while replicas are missing', () => {
-  const health = (pods: Makers['pods']) =>
+  const health = (pods: Workloads['pods']) =>
     applicationsOf({ ...none, deployments: [web], replicasets: [set], pods }, [])[0]?.health;
   const good = () => pod('good', { owner: set });
   expect(health([])).toBe('waiting');
@@ -58,7 +58,7 @@ test('an application has the health of its worst replica, and is progressing whi
 });
 
 test('a completed workload is shown as done, not ready', () => {
-  const ready = { pod: pod('a'), name: 'a', word: 'Completed', health: 'ended', isReady: true } as const;
-  expect(readyText({ copies: [ready], wanted: 1 })).toBe('done');
-  expect(readyText({ copies: [{ ...ready, health: 'good' }, ready], wanted: 2 })).toBe('2 of 2 ready');
+  const ready = { pod: pod('a'), name: 'a', label: 'Completed', health: 'ended', isReady: true } as const;
+  expect(readyText({ replicas: [ready], wanted: 1 })).toBe('done');
+  expect(readyText({ replicas: [{ ...ready, health: 'good' }, ready], wanted: 2 })).toBe('2 of 2 ready');
 });

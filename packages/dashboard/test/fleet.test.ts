@@ -77,14 +77,14 @@ test('summaries produce the same fleet as whole objects', () => {
   const nodes = [node('n1', labels), node('n2', { rack: '2' }, 'False'), node('n3', {}, 'Unknown')];
   const waiting = pod('e', 'n2', '1', 'Pending');
   const pods = [pod('a', 'n1', '1'), pod('b', 'n1', '500m', 'Succeeded'), pod('c', undefined, '2', 'Pending'), waiting];
-  const glances = <T extends object>(kind: string, objects: readonly T[]): readonly T[] =>
+  const summaries = <T extends object>(kind: string, objects: readonly T[]): readonly T[] =>
     objects.map((object) => (glanceFor(kind)?.(object) ?? object) as T);
-  expect(fleetOf(glances('Node', nodes), glances('Pod', pods))).toEqual(fleetOf(nodes, pods));
+  expect(fleetOf(summaries('Node', nodes), summaries('Pod', pods))).toEqual(fleetOf(nodes, pods));
 });
 
 test('a node without heartbeats is unknown, not failing', () => {
   const { nodes } = fleetOf([node('n1', {}, 'Unknown'), node('n2', {}, 'False')], []);
-  expect(nodes.map(({ health, word }) => [health, word])).toEqual([
+  expect(nodes.map(({ health, label }) => [health, label])).toEqual([
     ['unknown', 'Unknown'],
     ['bad', 'NotReady'],
   ]);

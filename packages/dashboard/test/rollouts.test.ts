@@ -50,7 +50,7 @@ test('a rollout shows old and new replicas, what changed, and what it waits for'
   expect(state).toBe('moving');
   expect(current).toMatchObject({ number: 2, images: ['web:2'] });
   expect(current?.changes).toEqual([{ field: 'spec.containers[main].image', before: 'web:1', after: 'web:2' }]);
-  expect([current, ...earlier].map((each) => each?.copies.map(({ name }) => name))).toEqual([
+  expect([current, ...earlier].map((each) => each?.replicas.map(({ name }) => name))).toEqual([
     ['c', 'd'],
     ['a', 'b'],
   ]);
@@ -79,7 +79,7 @@ test('the rollback patch has the template as the Deployment had it', () => {
   const web = deployment({ replicas: 3, updatedReplicas: 3, availableReplicas: 3 });
   const { earlier, state } = rollout(web, [set(web, 1, 'web:1'), set(web, 2, 'web:2')], []);
   expect(state).toBe('done');
-  expect(earlier[0]?.wayBack).toEqual({
+  expect(earlier[0]?.rollbackPatch).toEqual({
     form: 'json',
     body: [{ op: 'replace', path: '/spec/template', value: template('web:1') }],
   });

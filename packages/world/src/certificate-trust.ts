@@ -40,28 +40,31 @@ export class CertificateTrust {
     const place = { host, port, servername, socket } as ConnectionOptions;
     const secured = connect({ ...place, secureContext: this.secureContext, rejectUnauthorized: false });
     secured.once('secureConnect', () => {
-      const fault = secured.authorized ? undefined : this.#faultOf(secured, servername || host || 'localhost');
-      if (fault !== undefined) secured.destroy(fault);
+      const error = secured.authorized
+        ? undefined
+        : this.#verificationError(secured, servername || host || 'localhost');
+      if (error !== undefined) secured.destroy(error);
     });
     return secured;
   }
 
-  #faultOf(socket: TLSSocket, name: string): Error | undefined {
-    const shown = socket.getPeerX509Certificate();
+  #verificationError(socket: TLSSocket, name: string): Error | undefined {
+    const presented = socket.getPeerX509Certificate();
     const code = String(socket.authorizationError);
-    if (shown === undefined) return untrusted(code, 'the server sent no certificate');
-    const namesakes = (this.#bundle ?? []).filter(({ subject }) => subject === shown.subject);
-    const isSigned = code === wrongName || namesakes.some((authority) => isIssuedByNamesake(shown, authority));
-    if (!isSigned) return untrusted(code, this.#reason(code, shown));
-    if (checkServerIdentity(name, shown.toLegacyObject()) === undefined) return undefined;
-    return untrusted(wrongName, `it is valid for ${shown.subjectAltName ?? 'no name'}, not for ${name}`);
+    if (presented === undefined) return untrusted(code, 'the server sent no certificate');
+    const sameSubject = (this.#bundle ?? []).filter(({ subject }) => subject === presented.subject);
+    const isSigned =
+      code === wrongName || sameSubject.some((caCertificate) => isIssuedBySameSubject(presented, caCertificate));
+    if (!isSigned) return untrusted(code, this.#reason(code, presented));
+    if (checkServerIdentity(name, presented.toLegacyObject()) === undefined) return undefined;
+    return untrusted(wrongName, `it is valid for ${presented.subjectAltName ?? 'no name'}, not for ${name}`);
   }
 
-  #reason(code: string, shown: X509Certificate): string {
-    if (!isCurrent(shown)) return `it is valid from ${shown.validFrom} to ${shown.validTo}`;
+  #reason(code: string, presented: X509Certificate): string {
+    if (!isCurrent(presented)) return `it is valid from ${presented.validFrom} to ${presented.validTo}`;
     if (this.#bundle?.length === 0) return 'the CA bundle contains no certificate in PEM format';
     const where = this.#bundle === undefined ? "this machine's certificate authorities" : 'the CA bundle';
-    return `its issuer ${JSON.stringify(shown.issuer ?? '')} cannot be verified with ${where} (${code})`;
+    return `its issuer ${JSON.stringify(presented.issuer ?? '')} cannot be verified with ${where} (${code})`;
   }
 }
 
@@ -92,13 +95,13 @@ function certificatesIn(bundle: string): readonly X509Certificate[] {
  * self-signed and does not look for its issuer. Name constraints are not evaluated here, so a CA that has them is not
  * accepted.
  */
-function isIssuedByNamesake(shown: X509Certificate, authority: X509Certificate): boolean {
+function isIssuedBySameSubject(presented: X509Certificate, caCertificate: X509Certificate): boolean {
   return (
-    shown.issuer === authority.subject &&
-    authority.ca &&
-    !authority.raw.includes(nameConstraints) &&
-    [shown, authority].every((certificate) => isCurrent(certificate) && allowsServers(certificate)) &&
-    shown.verify(authority.publicKey)
+    presented.issuer === caCertificate.subject &&
+    caCertificate.ca &&
+    !caCertificate.raw.includes(nameConstraints) &&
+    [presented, caCertificate].every((certificate) => isCurrent(certificate) && allowsServers(certificate)) &&
+    presented.verify(caCertificate.publicKey)
   );
 }
 

@@ -18,13 +18,13 @@ const program = (use: string): string => `
   setTimeout(() => execFileSync('kill', ['-KILL', String(process.pid)]), 50);
 `;
 
-let folder = '';
+let directory = '';
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'berth-compiled-code-'));
+  directory = mkdtempSync(join(tmpdir(), 'berth-compiled-code-'));
 });
-afterEach(() => rmSync(folder, { recursive: true }));
+afterEach(() => rmSync(directory, { recursive: true }));
 
-function kept(use: string, cache = join(folder, 'cache')): number {
+function kept(use: string, cache = join(directory, 'cache')): number {
   const env = { ...process.env, NODE_COMPILE_CACHE: cache };
   const { signal, status } = spawnSync(process.execPath, ['--input-type=module', '-e', program(use), source], { env });
   expect({ signal, status }).toEqual({ signal: 'SIGKILL', status: null });

@@ -31,11 +31,11 @@ export class ApiFailure extends Error {
 }
 
 /** The server did not respond at all, so further requests are likely to fail too. */
-export class ServerSilence extends Error {}
+export class ServerUnreachable extends Error {}
 
 /** Whether a retry may succeed, for example after a server restart or a leader election. */
-export function isPassing(error: unknown): error is Error {
-  if (error instanceof ServerSilence) return true;
+export function isTransient(error: unknown): error is Error {
+  if (error instanceof ServerUnreachable) return true;
   const facts: Readonly<Record<string, StatusReasonFacts>> = statusReasons;
   // An internal error may be permanent, so report it immediately.
   return error instanceof ApiFailure && error.reason !== 'InternalError' && facts[error.reason]?.retry === true;
@@ -54,15 +54,15 @@ export interface ApiRequest {
 }
 
 /** The clock and timers that a client needs to retry. */
-type Patience = Pick<World, 'clock' | 'timers'>;
+type RetryTiming = Pick<World, 'clock' | 'timers'>;
 
-const patienceMs = 30_000;
-const pauseMs = 100;
+const retryTimeoutMs = 30_000;
+const retryDelayMs = 100;
 
 interface ApiClientOptions {
   readonly agent?: Agent;
   /** See `withRetries`. */
-  readonly patience?: Patience;
+  readonly retryTiming?: RetryTiming;
   /** See `asOf`. */
   readonly moment?: string;
   /** Called once for each distinct Warning header. */
@@ -86,15 +86,15 @@ export class ApiClient implements Disposable {
   readonly #warn: (message: string) => void;
   readonly #warned = new Set<string>();
   readonly #moment: string | undefined;
-  readonly #patience: Patience | undefined;
-  #shownMs: number | undefined;
+  readonly #retryTiming: RetryTiming | undefined;
+  #asOfMs: number | undefined;
 
   constructor(
     access: ClusterAccess,
-    { agent = agentOf(access), moment, patience, warn = () => undefined }: ApiClientOptions = {},
+    { agent = agentOf(access), moment, retryTiming, warn = () => undefined }: ApiClientOptions = {},
   ) {
     this.#moment = moment;
-    this.#patience = patience;
+    this.#retryTiming = retryTiming;
     this.#warn = warn;
     this.namespace = access.namespace;
     this.#access = access;
@@ -123,59 +123,61 @@ export class ApiClient implements Disposable {
    * A client that retries for 30 seconds during server restarts and leader elections, using this client's connections.
    * A request may arrive twice, so a create can find its object present and a delete can find it gone.
    */
-  patient(patience: Patience): ApiClient {
-    return new ApiClient(this.#access, { agent: this.#agent, warn: this.#warn, patience });
+  withRetries(retryTiming: RetryTiming): ApiClient {
+    return new ApiClient(this.#access, { agent: this.#agent, warn: this.#warn, retryTiming });
   }
 
   /** The time of the state that an `asOf` client has read; undefined before the first response. */
-  get shownMs(): number | undefined {
-    return this.#shownMs;
+  get asOfMs(): number | undefined {
+    return this.#asOfMs;
   }
 
   /** The parsed JSON response; throws `ApiFailure` for a non-2xx status. */
-  async json<T>(wanted: ApiRequest): Promise<T> {
-    return parseExactJson(await this.text(wanted)) as T;
+  async json<T>(apiRequest: ApiRequest): Promise<T> {
+    return parseExactJson(await this.text(apiRequest)) as T;
   }
 
   /** The response as text; throws `ApiFailure` for a non-2xx status. */
-  async text(wanted: ApiRequest): Promise<string> {
-    return this.#patiently(wanted, async () => {
-      const response = await this.#open(wanted);
+  async text(apiRequest: ApiRequest): Promise<string> {
+    return this.#retrying(apiRequest, async () => {
+      const response = await this.#open(apiRequest);
       return text(response).catch((error: Error) => {
-        throw new ServerSilence(`${this.server} closed the connection during the response: ${error.message}`, { cause: error });
+        throw new ServerUnreachable(`${this.server} closed the connection during the response: ${error.message}`, {
+          cause: error,
+        });
       });
     });
   }
 
   /** The response as a stream, once a 2xx status has arrived. Used for logs and watches. */
-  async open(wanted: ApiRequest): Promise<IncomingMessage> {
-    return this.#patiently(wanted, () => this.#open(wanted));
+  async open(apiRequest: ApiRequest): Promise<IncomingMessage> {
+    return this.#retrying(apiRequest, () => this.#open(apiRequest));
   }
 
-  async #patiently<T>({ signal, stream }: ApiRequest, ask: () => Promise<T>): Promise<T> {
+  async #retrying<T>({ signal, stream }: ApiRequest, ask: () => Promise<T>): Promise<T> {
     // A streamed body cannot be sent twice.
-    if (this.#patience === undefined || stream !== undefined) return ask();
-    const { clock, timers } = this.#patience;
-    const end = clock.monotonicMs() + patienceMs;
+    if (this.#retryTiming === undefined || stream !== undefined) return ask();
+    const { clock, timers } = this.#retryTiming;
+    const end = clock.monotonicMs() + retryTimeoutMs;
     for (;;) {
       try {
         return await ask();
       } catch (error) {
-        if (!isPassing(error) || signal?.aborted === true || clock.monotonicMs() > end) throw error;
+        if (!isTransient(error) || signal?.aborted === true || clock.monotonicMs() > end) throw error;
       }
-      await timers.sleep(pauseMs);
+      await timers.sleep(retryDelayMs);
     }
   }
 
-  async #open(wanted: ApiRequest): Promise<IncomingMessage> {
-    const response = await this.#send(wanted);
+  async #open(apiRequest: ApiRequest): Promise<IncomingMessage> {
+    const response = await this.#send(apiRequest);
     for (const message of warningsIn(response.headers['warning'])) {
       if (!this.#warned.has(message)) this.#warn(message);
       this.#warned.add(message);
     }
     const code = response.statusCode ?? 0;
     if (code < 200 || code >= 300) throw failure(code, await text(response));
-    if (this.#moment !== undefined) this.#shownMs = momentShown(response.headers['berth-moment'], this.server);
+    if (this.#moment !== undefined) this.#asOfMs = parseMomentHeader(response.headers['berth-moment'], this.server);
     return response;
   }
 
@@ -206,43 +208,48 @@ export class ApiClient implements Disposable {
   }
 
   /** A keep-alive connection may have been closed, so a GET is retried once on a new connection. */
-  async #send(wanted: ApiRequest): Promise<IncomingMessage> {
+  async #send(apiRequest: ApiRequest): Promise<IncomingMessage> {
     try {
-      return await this.#sendOnce(wanted);
+      return await this.#sendOnce(apiRequest);
     } catch (error) {
-      const { method = 'GET', signal } = wanted;
-      const isCut = error instanceof ServerSilence && (error.cause as NodeJS.ErrnoException).code === 'ECONNRESET';
+      const { method = 'GET', signal } = apiRequest;
+      const isCut = error instanceof ServerUnreachable && (error.cause as NodeJS.ErrnoException).code === 'ECONNRESET';
       if (!isCut || method !== 'GET' || signal?.aborted === true) throw error;
-      return this.#sendOnce(wanted);
+      return this.#sendOnce(apiRequest);
     }
   }
 
-  #sendOnce(wanted: ApiRequest): Promise<IncomingMessage> {
-    const url = new URL(this.#access.server + wanted.path);
-    for (const [name, value] of Object.entries(wanted.query ?? {})) {
+  #sendOnce(apiRequest: ApiRequest): Promise<IncomingMessage> {
+    const url = new URL(this.#access.server + apiRequest.path);
+    for (const [name, value] of Object.entries(apiRequest.query ?? {})) {
       if (value !== undefined) url.searchParams.set(name, String(value));
     }
     if (this.#moment !== undefined) url.searchParams.set('at', this.#moment);
-    const body = wanted.body === undefined ? undefined : JSON.stringify(wanted.body);
+    const body = apiRequest.body === undefined ? undefined : JSON.stringify(apiRequest.body);
     const options: RequestOptions = {
       agent: this.#agent,
-      method: wanted.method ?? 'GET',
+      method: apiRequest.method ?? 'GET',
       headers: {
-        accept: wanted.accept ?? 'application/json',
+        accept: apiRequest.accept ?? 'application/json',
         ...(this.#access.token === undefined ? {} : { authorization: `Bearer ${this.#access.token}` }),
-        ...(wanted.stream === undefined ? {} : { 'content-type': wanted.contentType ?? 'application/octet-stream' }),
+        ...(apiRequest.stream === undefined
+          ? {}
+          : { 'content-type': apiRequest.contentType ?? 'application/octet-stream' }),
         ...(body === undefined
           ? {}
-          : { 'content-type': wanted.contentType ?? 'application/json', 'content-length': Buffer.byteLength(body) }),
+          : {
+              'content-type': apiRequest.contentType ?? 'application/json',
+              'content-length': Buffer.byteLength(body),
+            }),
       },
-      ...(wanted.signal === undefined ? {} : { signal: wanted.signal }),
+      ...(apiRequest.signal === undefined ? {} : { signal: apiRequest.signal }),
     };
     return new Promise((resolve, reject) => {
       const sent = request(url, options, resolve);
       sent.on('error', (error) =>
-        reject(new ServerSilence(`${this.#access.server} is not responding: ${error.message}`, { cause: error })),
+        reject(new ServerUnreachable(`${this.#access.server} is not responding: ${error.message}`, { cause: error })),
       );
-      const { stream } = wanted;
+      const { stream } = apiRequest;
       if (stream === undefined) sent.end(body);
       else {
         stream.on('error', (error) => sent.destroy(error));
@@ -253,7 +260,7 @@ export class ApiClient implements Disposable {
 }
 
 /** Parses `Berth-Moment: 1042 2026-03-29T02:13:00.000Z`. */
-function momentShown(header: string | readonly string[] | undefined, server: string): number {
+function parseMomentHeader(header: string | readonly string[] | undefined, server: string): number {
   const [, time] = String(header ?? '').split(' ');
   if (time === undefined) throw new Error(`${server} does not support reading past states of the cluster`);
   return Date.parse(time);
@@ -278,7 +285,7 @@ async function openedSocket(socket: WebSocket, server: string): Promise<WebSocke
     text(response).then((body) => reject(failure(response.statusCode ?? 0, body)), reject);
   });
   socket.on('error', (error) =>
-    reject(new ServerSilence(`${server} is not responding: ${error.message}`, { cause: error })),
+    reject(new ServerUnreachable(`${server} is not responding: ${error.message}`, { cause: error })),
   );
   return promise;
 }

@@ -57,7 +57,9 @@ export function loadKubeconfig(path: string, contextName?: string): ClusterAcces
   const server = textOf(cluster, 'server');
   if (server === undefined) throw new Error(`${path}: cluster "${context['cluster']}" has no server`);
   if (user['exec'] !== undefined || user['auth-provider'] !== undefined)
-    throw new Error(`${path}: user "${context['user']}" requires an authentication plugin; berth supports only client certificates and tokens`);
+    throw new Error(
+      `${path}: user "${context['user']}" requires an authentication plugin; berth supports only client certificates and tokens`,
+    );
   return {
     server: server.replace(/\/+$/, ''),
     ca: inlineOrFile(cluster, 'certificate-authority', base),

@@ -1,7 +1,7 @@
 import type { Pod } from '@berth/api';
 import type { Terminal } from '../terminal/terminal.ts';
 import type { ApiClient } from './api-client.ts';
-import { podOf, podPath, usualContainer } from './pod-choice.ts';
+import { defaultContainer, podOf, podPath } from './pod-choice.ts';
 
 export interface LogChoice {
   /** POD, or TYPE/NAME for one of its pods. */
@@ -41,6 +41,6 @@ function containersOf(pod: Pod, { allContainers, container }: LogChoice): readon
   const { containers, ephemeralContainers = [], initContainers = [] } = pod.spec;
   if (allContainers) return [...initContainers, ...containers, ...ephemeralContainers].map(({ name }) => name);
   if (container !== undefined) return [container];
-  const usual = usualContainer(pod);
+  const usual = defaultContainer(pod);
   return usual === undefined ? [] : [usual];
 }

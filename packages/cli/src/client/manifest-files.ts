@@ -20,11 +20,11 @@ export interface ManifestChoice {
 export interface LoadedManifests {
   readonly manifests: readonly Manifest[];
   /** One message for each file that could not be read. The other files are still loaded. */
-  readonly faults: readonly string[];
+  readonly errors: readonly string[];
 }
 
 /** The timeout for downloading a manifest from a URL. */
-const answerMs = 30_000;
+const downloadTimeoutMs = 30_000;
 const kustomizedBytesMax = 256 * 1024 * 1024;
 
 /** Reads all sources in the given order. `warn` is called for likely mistakes. */
@@ -37,23 +37,23 @@ export async function loadManifests(
   if (kustomize !== undefined && filename.length > 0)
     throw new Error('specify files with -f or a directory with -k, not both');
   const manifests: Manifest[] = [];
-  const faults: string[] = [];
+  const errors: string[] = [];
   const read = async (source: string, open: () => Uint8Array | Promise<Uint8Array>): Promise<void> => {
     try {
       manifests.push(...parseManifests(source, decoded(source, await open()), warn));
     } catch (error) {
-      faults.push(messageOf(error));
+      errors.push(messageOf(error));
     }
   };
   if (kustomize !== undefined) await read(kustomize, () => kustomized(kustomize));
   for (const name of filename) {
     if (name === '-') await read('standard input', () => buffer(input));
     else if (/^https?:\/\//.test(name)) await read(name, () => download(name));
-    else for (const path of filesOf(name, recursive, faults)) await read(path, () => readFileSync(path));
+    else for (const path of filesOf(name, recursive, errors)) await read(path, () => readFileSync(path));
   }
-  if (manifests.length === 0 && faults.length === 0)
+  if (manifests.length === 0 && errors.length === 0)
     throw new Error(`${kustomize ?? filename.join(', ')}: no objects found`);
-  return { manifests, faults };
+  return { manifests, errors };
 }
 
 function decoded(source: string, bytes: Uint8Array): string {
@@ -69,23 +69,23 @@ function decoded(source: string, bytes: Uint8Array): string {
  * Expands a name to the file itself, the `.yaml`, `.yml` and `.json` files of a directory, or the matches of a glob
  * pattern.
  */
-function filesOf(name: string, recursive: boolean, faults: string[]): readonly string[] {
+function filesOf(name: string, recursive: boolean, errors: string[]): readonly string[] {
   if (!existsSync(name)) {
     const found = globSync(name).sort();
-    if (found.length === 0) faults.push(`${name}: no such file or directory`);
+    if (found.length === 0) errors.push(`${name}: no such file or directory`);
     return found;
   }
   if (!statSync(name).isDirectory()) return [name];
   const entries = readdirSync(name, { withFileTypes: true }).sort((a, b) => (a.name < b.name ? -1 : 1));
   return entries.flatMap((entry) => {
     const path = join(name, entry.name);
-    if (entry.isDirectory()) return recursive ? filesOf(path, recursive, faults) : [];
+    if (entry.isDirectory()) return recursive ? filesOf(path, recursive, errors) : [];
     return /\.(?:ya?ml|json)$/.test(entry.name) ? [path] : [];
   });
 }
 
 async function download(url: string): Promise<Uint8Array> {
-  const response = await fetch(url, { signal: AbortSignal.timeout(answerMs) }).catch((error: Error) => {
+  const response = await fetch(url, { signal: AbortSignal.timeout(downloadTimeoutMs) }).catch((error: Error) => {
     const { message } = error.cause instanceof Error ? error.cause : error;
     throw new Error(`cannot download ${url}: ${message}`, { cause: error });
   });
@@ -94,15 +94,16 @@ async function download(url: string): Promise<Uint8Array> {
 }
 
 /** Builds a kustomization with the kustomize that is built into kubectl. */
-async function kustomized(folder: string): Promise<Uint8Array> {
+async function kustomized(directory: string): Promise<Uint8Array> {
   const options = { encoding: 'buffer', maxBuffer: kustomizedBytesMax } as const;
   try {
-    return (await promisify(execFile)('kubectl', ['kustomize', folder], options)).stdout;
+    return (await promisify(execFile)('kubectl', ['kustomize', directory], options)).stdout;
   } catch (error) {
     const { code, stderr } = error as { readonly code?: unknown; readonly stderr?: Uint8Array };
-    if (code === 'ENOENT') throw new Error(`-k ${folder} requires kubectl, which is not installed`, { cause: error });
+    if (code === 'ENOENT')
+      throw new Error(`-k ${directory} requires kubectl, which is not installed`, { cause: error });
     throw new Error(
-      `${folder}: ${
+      `${directory}: ${
         Buffer.from(stderr ?? [])
           .toString()
           .trim() || (error as Error).message

@@ -57,7 +57,7 @@ export function placeText(source: string, { column, line }: YamlError['place']):
 }
 
 /** Where an object was found. */
-interface Finding {
+interface ObjectLocation {
   readonly source: string;
   /** The path from the document root to the object. */
   readonly path: string;
@@ -66,19 +66,19 @@ interface Finding {
 
 type Fields = Partial<ManifestObject> & { readonly items?: unknown };
 
-function objectsIn(value: unknown, finding: Finding): readonly Manifest[] {
+function objectsIn(value: unknown, location: ObjectLocation): readonly Manifest[] {
   if (value === null || value === undefined) return [];
-  const { path, place, source } = finding;
+  const { path, place, source } = location;
   if (typeof value !== 'object' || Array.isArray(value))
-    throw new Error(`${place(path)}: expected an object with apiVersion and kind, got ${shown(value)}`);
+    throw new Error(`${place(path)}: expected an object with apiVersion and kind, got ${describeValue(value)}`);
   const object: Fields = value;
   for (const field of ['apiVersion', 'kind'] as const) {
     if (typeof object[field] !== 'string' || object[field] === '')
-      throw new Error(`${place(path)}: ${field} must be a non-empty string, got ${shown(object[field])}`);
+      throw new Error(`${place(path)}: ${field} must be a non-empty string, got ${describeValue(object[field])}`);
   }
   if (isList(object)) {
     return (object.items ?? []).flatMap((item, index) =>
-      objectsIn(withKindOf(object, item), { ...finding, path: `${path === '' ? '' : `${path}.`}items[${index}]` }),
+      objectsIn(withKindOf(object, item), { ...location, path: `${path === '' ? '' : `${path}.`}items[${index}]` }),
     );
   }
   if (object.kind === 'Kustomization' && object.apiVersion?.startsWith('kustomize.config.k8s.io/') === true) {
@@ -86,7 +86,9 @@ function objectsIn(value: unknown, finding: Finding): readonly Manifest[] {
   }
   const name = object.metadata?.name;
   if (typeof name !== 'string' || name === '')
-    throw new Error(`${place(path)}: metadata.name of ${object.kind} must be a non-empty string, got ${shown(name)}`);
+    throw new Error(
+      `${place(path)}: metadata.name of ${object.kind} must be a non-empty string, got ${describeValue(name)}`,
+    );
   const locate = (fieldPath: string): string =>
     place([path, fieldPath].filter((part) => part !== '').join(fieldPath.startsWith('[') ? '' : '.'));
   return [{ source, object: object as ManifestObject, locate }];
@@ -104,7 +106,7 @@ function withKindOf({ apiVersion, kind }: Fields, item: unknown): unknown {
   return { apiVersion, kind: kind?.replace(/List$/, ''), ...item };
 }
 
-function shown(value: unknown): string {
+function describeValue(value: unknown): string {
   if (value === undefined || value === null) return 'nothing';
   const text = JSON.stringify(value);
   return text.length > 60 ? `${text.slice(0, 60)}…` : text;

@@ -24,7 +24,9 @@ export async function podOf(client: ApiClient, terminal: Terminal, namespace: st
   const owner = await client.json<PodOwner>({ path: pathOf(resource, namespace, name) });
   const labelSelector = selectorText(owner.spec?.selector ?? {});
   if (labelSelector === '')
-    throw new Error(`${resource.plural} have no pod selector: specify a pod, or an object with a selector such as a deployment`);
+    throw new Error(
+      `${resource.plural} have no pod selector: specify a pod, or an object with a selector such as a deployment`,
+    );
   const { items } = await client.json<PodList>({ path: podPath(namespace), query: { labelSelector } });
   const chosen = items.find(({ status }) => status?.phase === 'Running') ?? items[0];
   if (chosen === undefined) throw new Error(`${target} has no pods in namespace ${namespace}`);
@@ -33,7 +35,7 @@ export async function podOf(client: ApiClient, terminal: Terminal, namespace: st
 }
 
 /** The container named by the default-container annotation, or else the first container. */
-export function usualContainer({ metadata, spec }: Pod): string | undefined {
+export function defaultContainer({ metadata, spec }: Pod): string | undefined {
   const preferred = metadata.annotations?.['kubectl.kubernetes.io/default-container'];
   return (spec.containers.find(({ name }) => name === preferred) ?? spec.containers[0])?.name;
 }
@@ -46,7 +48,7 @@ export async function containerFor(
   name: string,
 ): Promise<string | undefined> {
   const pod = await client.json<Pod>({ path: podPath(namespace, name) });
-  const chosen = usualContainer(pod);
+  const chosen = defaultContainer(pod);
   const names = pod.spec.containers.map((container) => container.name);
   if (names.length > 1) terminal.error(`Defaulted container "${chosen}" out of: ${names.join(', ')}`);
   return chosen;

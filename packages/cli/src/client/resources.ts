@@ -93,12 +93,12 @@ export function resolveResource(known: readonly ResourceInfo[], name: string): R
 }
 
 /** Parses the arguments `TYPE[,TYPE…] [NAME…]` or `TYPE/NAME …`. */
-export function selectionsOf(known: readonly ResourceInfo[], words: readonly string[]): readonly Selection[] {
-  const [types = '', ...names] = words;
+export function selectionsOf(known: readonly ResourceInfo[], args: readonly string[]): readonly Selection[] {
+  const [types = '', ...names] = args;
   if (!types.includes('/')) {
     return types.split(',').flatMap((type) => resolveResources(known, type).map((resource) => ({ resource, names })));
   }
-  return words.map((word) => {
+  return args.map((word) => {
     const [type, name, more] = word.split('/');
     if (type === undefined || type === '' || name === undefined || name === '' || more !== undefined)
       throw new Error(`if one argument has the form TYPE/NAME, all arguments must have it, got "${word}"`);

@@ -4,7 +4,7 @@ import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import type { ManifestObject } from '../client/manifests.ts';
 import { pathOf, qualifiedName, type Target } from '../client/resources.ts';
 import type { Terminal } from '../terminal/terminal.ts';
-import { appliedBefore, withAppliedRecord } from './applied-record.ts';
+import { lastApplied, withLastApplied } from './last-applied.ts';
 import { type ManifestRun, runManifests } from './manifest-run.ts';
 
 export interface ApplyOptions extends ManifestRun {
@@ -68,7 +68,7 @@ export async function applyOne(
   object: ManifestObject,
   target: Target,
 ): Promise<Applied> {
-  const wanted = withAppliedRecord(object, target.namespace);
+  const wanted = withLastApplied(object, target.namespace);
   for (let attempt = 1; ; attempt++) {
     try {
       return await applyOnce(command, target, wanted);
@@ -94,7 +94,7 @@ async function applyOnce(command: ApplyCommand, target: Target, wanted: Manifest
     const after = await client.json<LiveObject>({ method: 'POST', path: collection, query, body: wanted });
     return { outcome: 'created', before: undefined, after };
   }
-  const applied = appliedBefore(current);
+  const applied = lastApplied(current);
   if (applied === undefined) {
     terminal.error(
       `Warning: ${qualifiedName(target.resource)}/${target.name} was not created by apply; fields that the file omits are left unchanged`,

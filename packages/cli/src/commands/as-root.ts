@@ -2,13 +2,13 @@ import { existsSync, mkdirSync } from 'node:fs';
 import { ownContainerId } from '../dev/container/container-caller.ts';
 import type { DevContext } from '../dev/dev-cluster.ts';
 import {
+  chownCacheToCaller,
+  chownToCaller,
   elevationOf,
   elevationVariable,
-  handOver,
-  handOverCache,
   leaveContainer,
 } from '../dev/elevation/elevated-process.ts';
-import { removeEmptyFolder } from '../dev/empty-folder.ts';
+import { removeEmptyDirectory } from '../dev/empty-directory.ts';
 
 /**
  * Wraps a command that requires root. For a non-root user with access to the Docker Engine, it reruns the command line
@@ -19,8 +19,8 @@ export function asRoot<Args extends readonly unknown[]>(
   work: (...args: Args) => Promise<void>,
   options: { readonly makesCluster: boolean } = { makesCluster: false },
 ): (...args: Args) => Promise<void> {
-  const { folder } = context;
-  return whereTheClusterIs(context, options, async (...args) => {
+  const { directory } = context;
+  return onClusterHost(context, options, async (...args) => {
     const elevation = elevationOf(process.env);
     if (elevation !== undefined) {
       // Child processes must not inherit the variable.
@@ -29,11 +29,11 @@ export function asRoot<Args extends readonly unknown[]>(
       try {
         await work(...args);
       } finally {
-        handOver(elevation, folder.path);
-        handOverCache(elevation, process.env['NODE_COMPILE_CACHE']);
+        chownToCaller(elevation, directory.path);
+        chownCacheToCaller(elevation, process.env['NODE_COMPILE_CACHE']);
       }
     } else if (process.geteuid?.() === 0) await work(...args);
-    else process.exitCode = await elevated(folder.path);
+    else process.exitCode = await elevated(directory.path);
   });
 }
 
@@ -41,7 +41,7 @@ export function asRoot<Args extends readonly unknown[]>(
  * Wraps a command that acts on the local cluster. In a container that cannot host a cluster, it reruns the command line
  * in the cluster's container.
  */
-export function whereTheClusterIs<Args extends readonly unknown[]>(
+export function onClusterHost<Args extends readonly unknown[]>(
   context: DevContext,
   options: { readonly makesCluster: boolean },
   work: (...args: Args) => Promise<void>,
@@ -59,16 +59,16 @@ export function whereTheClusterIs<Args extends readonly unknown[]>(
   };
 }
 
-async function elevated(folderPath: string): Promise<number> {
+async function elevated(directoryPath: string): Promise<number> {
   const { removeElevationImage, runAsRoot } = await import('../dev/elevation/run-as-root.ts');
   // Create the directory as the user, so that the user can remove it.
-  mkdirSync(folderPath, { recursive: true });
+  mkdirSync(directoryPath, { recursive: true });
   // Root has a different home directory.
-  process.env['BERTH_DEV_DIR'] = folderPath;
+  process.env['BERTH_DEV_DIR'] = directoryPath;
   const [, ...args] = process.argv;
   const code = await runAsRoot({ program: process.execPath, args });
   // The command ran in a container of the elevation image, so the image can only be removed now.
-  removeEmptyFolder(folderPath);
-  if (!existsSync(folderPath)) await removeElevationImage();
+  removeEmptyDirectory(directoryPath);
+  if (!existsSync(directoryPath)) await removeElevationImage();
   return code;
 }

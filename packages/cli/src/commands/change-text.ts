@@ -18,17 +18,17 @@ export function changeText(
   if (type !== 'changed') return type;
   if (valuesDropped === true) return 'changed (the values are no longer kept)';
   if (beginsRemoval({ fields, type })) return 'marked for deletion';
-  const shown: string[] = [];
+  const listed: string[] = [];
   let length = 0;
   for (const field of fields) {
     const text = fieldText(field);
     length += text.length + 2;
-    if (shown.length > 0 && length > lineLength && !whole) break;
-    shown.push(text);
+    if (listed.length > 0 && length > lineLength && !whole) break;
+    listed.push(text);
   }
-  const more = fields.length - shown.length + moreFields;
-  if (shown.length === 0) return 'internal fields only';
-  return `${shown.join(', ')}${more === 0 ? '' : ` and ${more} more`}`;
+  const more = fields.length - listed.length + moreFields;
+  if (listed.length === 0) return 'internal fields only';
+  return `${listed.join(', ')}${more === 0 ? '' : ` and ${more} more`}`;
 }
 
 function fieldText({ after, before, field }: FieldDifference): string {

@@ -10,6 +10,6 @@ export interface CleanupFlags {
 
 /** Removes what a stopped agent has left on this machine. */
 export async function cleanUpAfterAgent({ dataDir, machinePid, name }: CleanupFlags): Promise<void> {
-  const seenThrough = machinePid === undefined ? {} : { machinePid };
-  await cleanup({ nodeName: name, dataDir: resolve(dataDir), ...seenThrough });
+  const hostAccess = machinePid === undefined ? {} : { machinePid };
+  await cleanup({ nodeName: name, dataDir: resolve(dataDir), ...hostAccess });
 }

@@ -28,7 +28,9 @@ export async function copy(
   const [source, destination] = [remotePlace(from), remotePlace(to)];
   const remote = source ?? destination;
   if (remote === undefined || (source !== undefined && destination !== undefined))
-    throw new Error('exactly one of source and destination must be in a pod: TARGET:PATH, e.g. web-1:/tmp/file or deployment/web:/tmp');
+    throw new Error(
+      'exactly one of source and destination must be in a pod: TARGET:PATH, e.g. web-1:/tmp/file or deployment/web:/tmp',
+    );
   const namespace = options.namespace ?? client.namespace;
   const pod = await podOf(client, terminal, namespace, remote.target);
   const container = options.container ?? (await containerFor(client, terminal, namespace, pod));
@@ -53,20 +55,20 @@ async function upload(run: Run, local: string, path: string): Promise<void> {
   await lstat(local).catch(() => {
     throw new Error(`${local}: no such file or directory`);
   });
-  const isFolder = path.endsWith('/') || (await end(await run(false, 'test', '-d', path))).code === 0;
-  const folder = isFolder ? path : posix.dirname(path);
-  const name = isFolder ? basename(resolve(local)) : posix.basename(path);
-  const command = await run(true, 'tar', '-xmf', '-', '-C', folder);
-  const over = end(command);
+  const isDirectory = path.endsWith('/') || (await waitForExit(await run(false, 'test', '-d', path))).code === 0;
+  const directory = isDirectory ? path : posix.dirname(path);
+  const name = isDirectory ? basename(resolve(local)) : posix.basename(path);
+  const command = await run(true, 'tar', '-xmf', '-', '-C', directory);
+  const over = waitForExit(command);
   await pipeline(packFiles(resolve(local), name), async (bytes: AsyncIterable<Buffer>) => {
     for await (const chunk of bytes) await command.write(chunk);
     command.endInput();
   });
-  complain('tar', await over);
+  throwIfFailed('tar', await over);
 }
 
 async function download(run: Run, path: string, local: string): Promise<void> {
-  const isFolder = await stat(local).then(
+  const isDirectory = await stat(local).then(
     (facts) => facts.isDirectory(),
     () => false,
   );
@@ -85,28 +87,28 @@ async function download(run: Run, path: string, local: string): Promise<void> {
       else yield next.value.bytes;
     }
   };
-  const target = isFolder ? resolve(local, name) : resolve(local);
+  const target = isDirectory ? resolve(local, name) : resolve(local);
   const count = await unpackFiles(archive(), posix.basename(path), target).catch((error: Error) => {
     // If tar is missing, the output is the engine's error message instead of an archive.
     if (!isMissing(code)) throw error;
     return 0;
   });
-  const said = Buffer.concat(errors).toString();
-  if (count === 0) complain('tar', { code: code || 1, said });
-  else complain('tar', { code, said });
+  const outputText = Buffer.concat(errors).toString();
+  if (count === 0) throwIfFailed('tar', { code: code || 1, outputText });
+  else throwIfFailed('tar', { code, outputText });
 }
 
-interface Ended {
+interface ExitResult {
   readonly code: number;
-  readonly said: string;
+  readonly outputText: string;
 }
 
-async function end({ output }: Awaited<ReturnType<Run>>): Promise<Ended> {
-  const said: Buffer[] = [];
+async function waitForExit({ output }: Awaited<ReturnType<Run>>): Promise<ExitResult> {
+  const outputText: Buffer[] = [];
   for (;;) {
     const next = await output.next();
-    if (next.done === true) return { code: next.value, said: Buffer.concat(said).toString() };
-    said.push(next.value.bytes);
+    if (next.done === true) return { code: next.value, outputText: Buffer.concat(outputText).toString() };
+    outputText.push(next.value.bytes);
   }
 }
 
@@ -115,7 +117,7 @@ function isMissing(code: number): boolean {
   return code === 126 || code === 127;
 }
 
-function complain(program: string, { code, said }: Ended): void {
+function throwIfFailed(program: string, { code, outputText }: ExitResult): void {
   if (isMissing(code)) throw new Error(`copying requires ${program}, which is not installed in the container`);
-  if (code !== 0) throw new Error(`${program} in the container exited with code ${code}: ${said.trim()}`);
+  if (code !== 0) throw new Error(`${program} in the container exited with code ${code}: ${outputText.trim()}`);
 }

@@ -15,7 +15,9 @@ export async function dashboard(client: ApiClient, terminal: Terminal): Promise<
     answer.socket instanceof TLSSocket ? answer.socket.getPeerCertificate().fingerprint256 : undefined;
   const { code, expiresAt } = JSON.parse(await text(answer)) as Link;
   terminal.line(`${client.server}/dashboard/#enter=${code}`);
-  terminal.error(`This link works once and expires at ${expiresAt}. It signs you in for 12 hours or until you sign out.`);
+  terminal.error(
+    `This link works once and expires at ${expiresAt}. It signs you in for 12 hours or until you sign out.`,
+  );
   if (fingerprint !== undefined)
     terminal.error(
       `Your browser may not trust this cluster's certificate. Its SHA-256 fingerprint is:\n${fingerprint}`,

@@ -32,7 +32,7 @@ interface Deleted {
 export async function deleteObjects(
   client: ApiClient,
   terminal: Terminal,
-  words: readonly string[],
+  args: readonly string[],
   options: DeleteOptions,
 ): Promise<number> {
   const deleted: Deleted[] = [];
@@ -43,7 +43,7 @@ export async function deleteObjects(
     deleted.push(gone);
     return 'deleted';
   };
-  const exitCode = await removeAll({ client, terminal, words, options }, remove);
+  const exitCode = await removeAll({ client, terminal, args, options }, remove);
   if (options.wait) for (const { target, uid } of deleted) await waitUntilGone(client, target, uid);
   return exitCode;
 }
@@ -51,18 +51,18 @@ export async function deleteObjects(
 interface DeleteCommand {
   readonly client: ApiClient;
   readonly terminal: Terminal;
-  readonly words: readonly string[];
+  readonly args: readonly string[];
   readonly options: DeleteOptions;
 }
 
 async function removeAll(command: DeleteCommand, remove: (target: Target) => Promise<string>): Promise<number> {
-  const { client, options, terminal, words } = command;
+  const { client, options, terminal, args } = command;
   if (options.filename !== undefined || options.kustomize !== undefined) {
-    if (words.length > 0) throw new Error('specify either -f FILE or TYPE NAME, not both');
+    if (args.length > 0) throw new Error('specify either -f FILE or TYPE NAME, not both');
     return runManifests(client, terminal, options, (_manifest, target) => remove(target));
   }
   let exitCode = 0;
-  for (const target of await findTargets(client, words, options)) {
+  for (const target of await findTargets(client, args, options)) {
     try {
       await remove(target);
     } catch (error) {
@@ -94,12 +94,12 @@ async function deleteOne(client: ApiClient, target: Target, options: DeleteOptio
 
 async function findTargets(
   client: ApiClient,
-  words: readonly string[],
+  args: readonly string[],
   { all, namespace: asked, selector }: DeleteOptions,
 ): Promise<readonly Target[]> {
-  if (words.length === 0) throw new Error('specify what to delete: TYPE NAME, TYPE -l SELECTOR, TYPE --all, or -f FILE');
+  if (args.length === 0) throw new Error('specify what to delete: TYPE NAME, TYPE -l SELECTOR, TYPE --all, or -f FILE');
   const targets: Target[] = [];
-  for (const { resource, names } of selectionsOf(await discover(client), words)) {
+  for (const { resource, names } of selectionsOf(await discover(client), args)) {
     const namespace = resource.namespaced ? (asked ?? client.namespace) : undefined;
     const isListed = selector !== undefined || all === true;
     if (isListed === names.length > 0) {

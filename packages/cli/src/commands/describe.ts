@@ -37,7 +37,7 @@ const hiddenAnnotation = 'kubectl.kubernetes.io/last-applied-configuration';
 
 export interface DescribeOptions {
   readonly namespace?: string;
-  /** A revision or an RFC 3339 time; see `namedMoment`. */
+  /** A revision or an RFC 3339 time; see `parsePointInTime`. */
   readonly at?: string;
 }
 
@@ -46,13 +46,13 @@ export async function describe(
   present: ApiClient,
   terminal: Terminal,
   world: World,
-  words: readonly string[],
+  args: readonly string[],
   options: DescribeOptions,
 ): Promise<number> {
   const client = options.at === undefined ? present : present.asOf(options.at);
   let exitCode = 0;
   let described = 0;
-  for (const { resource, names } of selectionsOf(await discover(present), words)) {
+  for (const { resource, names } of selectionsOf(await discover(present), args)) {
     const namespace = resource.namespaced ? (options.namespace ?? client.namespace) : undefined;
     const wanted = names.length > 0 ? names : await allNames(client, pathOf(resource, namespace));
     for (const name of wanted) {
@@ -60,8 +60,7 @@ export async function describe(
         const object = await client.json<Described>({ path: pathOf(resource, namespace, name) });
         if (described++ > 0) terminal.line('\n');
         for (const line of objectLines(resource, object)) terminal.line(line);
-        for (const line of await eventLines(client, object, client.shownMs ?? world.clock.wallMs()))
-          terminal.line(line);
+        for (const line of await eventLines(client, object, client.asOfMs ?? world.clock.wallMs())) terminal.line(line);
       } catch (error) {
         if (!(error instanceof ApiFailure) || error.code !== 404) throw error;
         terminal.error(failureLine(error));

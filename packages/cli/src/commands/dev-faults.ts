@@ -48,7 +48,7 @@ interface LinkFlags {
 
 /** Each command describes the whole link, so omitted flags mean no fault. */
 function linkQuality({ cut, heal, latency, loss }: LinkFlags): LinkQuality {
-  const isSaid = cut === true || latency !== undefined || loss !== undefined;
-  if (isSaid === (heal === true)) throw new Error('specify either faults (--latency, --loss, --cut) or --heal');
+  const hasFaults = cut === true || latency !== undefined || loss !== undefined;
+  if (hasFaults === (heal === true)) throw new Error('specify either faults (--latency, --loss, --cut) or --heal');
   return { latencyMs: latency ?? 0, lossPercent: loss ?? 0, cut: cut === true };
 }

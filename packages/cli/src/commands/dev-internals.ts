@@ -5,7 +5,7 @@ import { loadKubeconfig } from '../client/kubeconfig.ts';
 import type { WanDelays } from '../dev/isolated/wan-emulator.ts';
 import { wholeNumber } from './flag-values.ts';
 
-interface FrontDoorFlags {
+interface ApiProxyFlags {
   readonly address: string;
   readonly port: number;
   readonly admin: string;
@@ -26,11 +26,11 @@ export function addInternals(dev: Command): void {
     .requiredOption('--name <cluster>')
     .requiredOption('--port-file <file>')
     .requiredOption('--server <host:port...>')
-    .action(async (flags: FrontDoorFlags) => {
-      const { openFrontDoor } = await import('../dev/front-door.ts');
+    .action(async (flags: ApiProxyFlags) => {
+      const { startApiProxy } = await import('../dev/api-proxy.ts');
       const { followKubeconfig } = await import('../dev/kubeconfig-copy.ts');
       const ca = loadKubeconfig(flags.admin).ca ?? '';
-      const door = await openFrontDoor({
+      const proxy = await startApiProxy({
         address: flags.address,
         port: flags.port,
         servers: flags.server,
@@ -41,11 +41,11 @@ export function addInternals(dev: Command): void {
         from: flags.admin,
         to: flags.kubeconfig,
         name: flags.name,
-        server: `https://${flags.address}:${door.port}`,
+        server: `https://${flags.address}:${proxy.port}`,
         world: realWorld,
-        onChange: door.trust,
+        onChange: proxy.trust,
       });
-      writeWhole(flags.portFile, String(door.port));
+      writeWhole(flags.portFile, String(proxy.port));
     });
   dev
     .command('wan-emulator', { hidden: true })

@@ -3,11 +3,11 @@ import { resolve } from 'node:path';
 import { realWorld } from '@berth/world';
 import type { Command } from 'commander';
 import { devFolder } from '../dev/cluster-state.ts';
-import { callerFolder } from '../dev/container/container-caller.ts';
+import { callerDirectory } from '../dev/container/container-caller.ts';
 import type { DevContext, UpOptions, UpResult } from '../dev/dev-cluster.ts';
 import { terminalSteps } from '../terminal/steps.ts';
 import type { Terminal } from '../terminal/terminal.ts';
-import { asRoot, whereTheClusterIs } from './as-root.ts';
+import { asRoot, onClusterHost } from './as-root.ts';
 import { addFaults } from './dev-faults.ts';
 import { addInternals } from './dev-internals.ts';
 import { wholeNumber } from './flag-values.ts';
@@ -15,10 +15,10 @@ import { wholeNumber } from './flag-values.ts';
 /**
  * `berth dev`: a complete local cluster with fault injection. The implementation is loaded only when a command runs.
  */
-export function addDevCommands(dev: Command, terminal: Terminal, folderPath: string): void {
-  const caller = callerFolder();
+export function addDevCommands(dev: Command, terminal: Terminal, directoryPath: string): void {
+  const caller = callerDirectory();
   const context: DevContext = {
-    folder: devFolder(folderPath),
+    directory: devFolder(directoryPath),
     ...(caller === undefined ? {} : { caller: devFolder(caller) }),
     steps: terminalSteps(terminal, realWorld.clock),
     world: realWorld,
@@ -81,12 +81,12 @@ function addLifecycle(dev: Command, terminal: Terminal, context: DevContext): vo
     .command('status')
     .description('show the hosts, their processes and their state in the cluster')
     .action(
-      whereTheClusterIs(context, { makesCluster: false }, async () => {
+      onClusterHost(context, { makesCluster: false }, async () => {
         const [{ stateOf }, { printDevStatus }] = await Promise.all([
           import('../dev/dev-cluster.ts'),
           import('../dev/dev-status.ts'),
         ]);
-        await printDevStatus(terminal, context.folder, stateOf(context));
+        await printDevStatus(terminal, context.directory, stateOf(context));
       }),
     );
   dev
@@ -102,8 +102,12 @@ function addLifecycle(dev: Command, terminal: Terminal, context: DevContext): vo
 }
 
 /** Runs `start`. If it fails or is interrupted, prints where the logs are and how to clean up. */
-async function explained<T>(terminal: Terminal, { caller, folder }: DevContext, start: () => Promise<T>): Promise<T> {
-  const hint = `logs are in ${(caller ?? folder).path}/logs; \`berth dev down\` removes what was started`;
+async function explained<T>(
+  terminal: Terminal,
+  { caller, directory }: DevContext,
+  start: () => Promise<T>,
+): Promise<T> {
+  const hint = `logs are in ${(caller ?? directory).path}/logs; \`berth dev down\` removes what was started`;
   const onInterrupt = (): void => {
     terminal.line();
     terminal.error(`interrupted; ${hint}`);
@@ -113,7 +117,7 @@ async function explained<T>(terminal: Terminal, { caller, folder }: DevContext, 
   try {
     return await start();
   } catch (error) {
-    if (existsSync(folder.path)) terminal.error(hint);
+    if (existsSync(directory.path)) terminal.error(hint);
     throw error;
   } finally {
     process.off('SIGINT', onInterrupt);
@@ -122,14 +126,14 @@ async function explained<T>(terminal: Terminal, { caller, folder }: DevContext, 
 
 function upOptions({ dcs, demo, isolated, nodes, port, schedulerConfig, servers }: UpFlags): UpOptions {
   return {
-    shape: {
+    topology: {
       ...(isolated === undefined ? {} : { isolated }),
       ...(dcs === undefined ? {} : { dataCenters: dcs }),
       ...(nodes === undefined ? {} : { nodesPerDataCenter: nodes }),
       ...(servers === undefined ? {} : { servers }),
       ...(schedulerConfig === undefined ? {} : { schedulerConfig: resolve(schedulerConfig) }),
     },
-    frontDoorPort: port,
+    proxyPort: port,
     demo,
   };
 }
@@ -139,7 +143,7 @@ async function reportUp(terminal: Terminal, context: DevContext, demo: boolean, 
   if (result.kind === 'already-up') {
     terminal.line('The local cluster is already running:');
     terminal.line();
-    await printDevStatus(terminal, context.folder, result.state);
+    await printDevStatus(terminal, context.directory, result.state);
   } else {
     const what = demo ? 'from start to a responding demo' : 'from start to all nodes Ready';
     const verdict = result.kind === 'started' ? 'The cluster is up' : 'The missing parts of the cluster are up';
@@ -147,5 +151,5 @@ async function reportUp(terminal: Terminal, context: DevContext, demo: boolean, 
     terminal.line(terminal.style('bold', `${verdict}: ${what} in ${(result.tookMs / 1000).toFixed(1)} s.`));
   }
   terminal.line();
-  for (const line of nextSteps(context.caller ?? context.folder, result.state)) terminal.line(line);
+  for (const line of nextSteps(context.caller ?? context.directory, result.state)) terminal.line(line);
 }

@@ -1,6 +1,6 @@
 import type { World } from '@berth/world';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
-import { localTime } from '../client/named-moment.ts';
+import { localTime } from '../client/point-in-time.ts';
 import { discover, pathOf, qualifiedName, selectionsOf } from '../client/resources.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { applyOne } from './apply.ts';
@@ -9,7 +9,7 @@ import { type ComparedObject, objectDiff, printDiff } from './object-difference.
 
 export interface DiffOptions {
   readonly namespace?: string;
-  /** Revisions or RFC 3339 times; see `namedMoment`. */
+  /** Revisions or RFC 3339 times; see `parsePointInTime`. */
   readonly at?: string;
   readonly to?: string;
 }
@@ -48,13 +48,13 @@ export async function diffFiles(
 export async function diff(
   client: ApiClient,
   terminal: Terminal,
-  words: readonly string[],
+  args: readonly string[],
   { at, namespace, to }: DiffOptions,
 ): Promise<number> {
-  if (words.length === 0 || at === undefined)
+  if (args.length === 0 || at === undefined)
     throw new Error('specify what to compare: -f FILE for the live objects, or KIND/NAME --at TIME for a past state');
   let differences = 0;
-  for (const { names, resource } of selectionsOf(await discover(client), words)) {
+  for (const { names, resource } of selectionsOf(await discover(client), args)) {
     const place = resource.namespaced ? (namespace ?? client.namespace) : undefined;
     const sides = [client.asOf(at), to === undefined ? client : client.asOf(to)] as const;
     const wanted = names.length > 0 ? names : await namesAt(sides, pathOf(resource, place));

@@ -26,7 +26,7 @@ export async function exec(
   const pod = await podOf(client, terminal, namespace, target);
   const container = options.container ?? (await containerFor(client, terminal, namespace, pod));
   const running = await startPodCommand(client, { namespace, pod, container, command, stdin, tty });
-  using _terminal = tty ? lendTerminal(process.stdin, process.stdout, running) : undefined;
+  using _terminal = tty ? attachTerminal(process.stdin, process.stdout, running) : undefined;
   if (stdin) void passInput(running).catch(() => undefined);
   for (;;) {
     const next = await running.output.next();
@@ -45,14 +45,14 @@ async function passInput(running: PodCommand): Promise<void> {
 }
 
 /** Puts the terminal in raw mode, so that keys such as Ctrl-C reach the remote command, and forwards resizes. */
-function lendTerminal(input: ReadStream, output: WriteStream, running: PodCommand): Disposable {
-  const tellSize = (): void => running.resize({ columns: output.columns, rows: output.rows });
+function attachTerminal(input: ReadStream, output: WriteStream, running: PodCommand): Disposable {
+  const sendSize = (): void => running.resize({ columns: output.columns, rows: output.rows });
   input.setRawMode(true);
-  output.on('resize', tellSize);
-  tellSize();
+  output.on('resize', sendSize);
+  sendSize();
   return {
     [Symbol.dispose]() {
-      output.off('resize', tellSize);
+      output.off('resize', sendSize);
       input.setRawMode(false);
     },
   };

@@ -32,21 +32,24 @@ export async function explain(
   if (!['pod', 'pods', 'po'].includes(type))
     throw new Error(`only pods can be explained, got ${type}; use berth explain pod NAME`);
   const path = `/berth/v1/explain/${encodeURIComponent(namespace)}/${encodeURIComponent(name)}`;
-  const told = await client.json<PodExplanation>({ path, query: { nodes } });
-  const place = told.node === undefined ? `is ${told.state}` : `is ${told.state}, on ${told.node}`;
-  terminal.line(`pod ${told.namespace}/${told.name} ${place}; it fits on ${told.fits} of ${told.nodeCount} nodes`);
-  const reasons = Object.entries(told.reasons).sort(([, left], [, right]) => right - left);
+  const explanation = await client.json<PodExplanation>({ path, query: { nodes } });
+  const place =
+    explanation.node === undefined ? `is ${explanation.state}` : `is ${explanation.state}, on ${explanation.node}`;
+  terminal.line(
+    `pod ${explanation.namespace}/${explanation.name} ${place}; it fits on ${explanation.fits} of ${explanation.nodeCount} nodes`,
+  );
+  const reasons = Object.entries(explanation.reasons).sort(([, left], [, right]) => right - left);
   for (const [reason, count] of reasons) terminal.line(`  ${count} x ${reason}`);
   terminal.line();
-  const rows = told.nodes.map(({ node, refusals, score, parts }) =>
+  const rows = explanation.nodes.map(({ node, refusals, score, parts }) =>
     refusals.length === 0
       ? [node, String(score ?? ''), parts.map(({ rule, points }) => `${rule} ${points}`).join(', ')]
       : [node, '-', refusals.flatMap(({ rule, reasons: why }) => why.map((each) => `${rule}: ${each}`)).join('; ')],
   );
   for (const line of formatTable([['NODE', 'SCORE', 'WHY'], ...rows])) terminal.line(line);
-  const hidden = told.nodeCount - told.nodes.length;
-  if (hidden > 0) terminal.line(`and ${hidden} more: --nodes ${told.nodeCount}`);
-  if (told.suggestions.length > 0) terminal.line();
-  for (const { text } of told.suggestions) terminal.line(text);
+  const hidden = explanation.nodeCount - explanation.nodes.length;
+  if (hidden > 0) terminal.line(`and ${hidden} more: --nodes ${explanation.nodeCount}`);
+  if (explanation.suggestions.length > 0) terminal.line();
+  for (const { text } of explanation.suggestions) terminal.line(text);
   return 0;
 }

@@ -72,12 +72,12 @@ async function placeOf({ name: entry }: Header, name: string, target: string): P
     throw new Error(`the archive contains ${entry}, which is outside of ${name}`);
   // No parent directory may be a symlink.
   for (
-    let folder = dirname(path);
-    folder.startsWith(`${target}${sep}`) || folder === target;
-    folder = dirname(folder)
+    let directory = dirname(path);
+    directory.startsWith(`${target}${sep}`) || directory === target;
+    directory = dirname(directory)
   ) {
-    const facts = await lstat(folder).catch(() => undefined);
-    if (facts?.isSymbolicLink() === true) throw new Error(`the archive writes through the symlink ${folder}`);
+    const facts = await lstat(directory).catch(() => undefined);
+    if (facts?.isSymbolicLink() === true) throw new Error(`the archive writes through the symlink ${directory}`);
   }
   return path;
 }

@@ -31,10 +31,10 @@ interface NamedObject {
 export async function get(
   client: ApiClient,
   terminal: Terminal,
-  words: readonly string[],
+  args: readonly string[],
   options: GetOptions,
 ): Promise<number> {
-  const selections = selectionsOf(await discover(client), words);
+  const selections = selectionsOf(await discover(client), args);
   if (options.allNamespaces === true && selections.some(({ names }) => names.length > 0))
     throw new Error('an object cannot be looked up by name across all namespaces; remove -A');
   if (options.watch === true) {
@@ -109,8 +109,8 @@ async function printObjects(
   const [only] = items;
   const isOne = selections.length === 1 && selections[0]?.names.length === 1;
   if (isOne && only === undefined) return 1;
-  const shown = items.map(({ object }) => (options.showManagedFields === true ? object : withoutManagers(object)));
-  const answer = isOne ? shown[0] : { apiVersion: 'v1', kind: 'List', metadata: {}, items: shown };
+  const printed = items.map(({ object }) => (options.showManagedFields === true ? object : withoutManagers(object)));
+  const answer = isOne ? printed[0] : { apiVersion: 'v1', kind: 'List', metadata: {}, items: printed };
   const text = output === 'yaml' ? formatYaml(answer) : printableJson(answer);
   terminal.line(text.trimEnd());
   return missingCount === 0 ? 0 : 1;

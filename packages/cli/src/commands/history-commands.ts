@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { momentFlag } from '../client/named-moment.ts';
+import { pointInTimeFlag } from '../client/point-in-time.ts';
 import type { RestoreOptions } from '../restore/restore.ts';
 import type { DiffOptions } from './diff.ts';
 import { oneOf, wholeNumber } from './flag-values.ts';
@@ -17,22 +17,22 @@ export function historyCommands(berth: Command, { terminal, withClient, world }:
     .description('show who changed what, newest first, for KIND/NAME, a KIND or all objects')
     .option('-n, --namespace <name>', 'namespace to use')
     .option('-A, --all-namespaces', 'include all namespaces')
-    .option('maximum number of changes', 'changes at most', wholeNumber, changesDefault)
-    .option('--since <time>', 'only changes after this time', momentFlag)
-    .option('--until <time>', 'only changes up to this time', momentFlag)
+    .option('--limit <count>', 'maximum number of changes', wholeNumber, changesDefault)
+    .option('--since <time>', 'only changes after this time', pointInTimeFlag)
+    .option('--until <time>', 'only changes up to this time', pointInTimeFlag)
     .option('-o, --output <form>', 'output format: wide (every changed field) or json', oneOf(['wide', 'json']))
-    .action(async (words: readonly string[], flags: HistoryOptions) =>
-      withClient(async (client) => (await import('./history.ts')).history(client, terminal, words, flags)),
+    .action(async (args: readonly string[], flags: HistoryOptions) =>
+      withClient(async (client) => (await import('./history.ts')).history(client, terminal, args, flags)),
     );
   berth
     .command('why <objects...>')
     .description('trace the causes of the state of KIND/NAME back to a user, a failure or a timer')
     .option('-n, --namespace <name>', 'namespace to use')
-    .option('--at <time>', 'use the state at this time, e.g. 02:13, -10m, or a revision', momentFlag)
+    .option('--at <time>', 'use the state at this time, e.g. 02:13, -10m, or a revision', pointInTimeFlag)
     .option('--all', 'show every step of a long chain')
     .option('-o, --output <form>', 'output format: json', oneOf(['json']))
-    .action(async (words: readonly string[], flags: WhyOptions) =>
-      withClient(async (client) => (await import('./why.ts')).why(client, terminal, words, flags)),
+    .action(async (args: readonly string[], flags: WhyOptions) =>
+      withClient(async (client) => (await import('./why.ts')).why(client, terminal, args, flags)),
     );
   berth
     .command('diff [objects...]')
@@ -41,26 +41,26 @@ export function historyCommands(berth: Command, { terminal, withClient, world }:
     .option('-k, --kustomize <directory>', 'kustomization directory (requires kubectl)')
     .option('-R, --recursive', 'also read subdirectories')
     .option('-n, --namespace <name>', 'namespace to use')
-    .option('--at <time>', 'start of the comparison, e.g. 02:13, -10m, or a revision', momentFlag)
-    .option('--to <time>', 'end of the comparison; default: now', momentFlag)
-    .action(async (words: readonly string[], flags: DiffOptions & ManifestRun) =>
+    .option('--at <time>', 'start of the comparison, e.g. 02:13, -10m, or a revision', pointInTimeFlag)
+    .option('--to <time>', 'end of the comparison; default: now', pointInTimeFlag)
+    .action(async (args: readonly string[], flags: DiffOptions & ManifestRun) =>
       withClient(async (client) => {
         const { diff, diffFiles } = await import('./diff.ts');
         const hasFiles = flags.filename !== undefined || flags.kustomize !== undefined;
-        if (hasFiles && (words.length > 0 || flags.at !== undefined))
+        if (hasFiles && (args.length > 0 || flags.at !== undefined))
           throw new Error('files are compared with the live objects and cannot be combined with names or --at');
-        return hasFiles ? diffFiles(client, terminal, world, flags) : diff(client, terminal, words, flags);
+        return hasFiles ? diffFiles(client, terminal, world, flags) : diff(client, terminal, args, flags);
       }),
     );
   berth
     .command('restore <objects...>')
     .description('restore KIND/NAME to a past state, even if it was deleted; shows the diff and asks for confirmation')
     .option('-n, --namespace <name>', 'namespace to use')
-    .requiredOption('--at <time>', 'time to restore to, e.g. 02:13, -10m, or a revision', momentFlag)
+    .requiredOption('--at <time>', 'time to restore to, e.g. 02:13, -10m, or a revision', pointInTimeFlag)
     .option('--content', 'for a namespace, also restore the objects in it')
     .option('--rerun-jobs', 'rerun Jobs that had finished; by default they are restored as finished')
     .option('--yes', 'do not ask for confirmation')
-    .action(async (words: readonly string[], flags: RestoreOptions) =>
-      withClient(async (client) => (await import('../restore/restore.ts')).restore(client, terminal, words, flags)),
+    .action(async (args: readonly string[], flags: RestoreOptions) =>
+      withClient(async (client) => (await import('../restore/restore.ts')).restore(client, terminal, args, flags)),
     );
 }

@@ -1,6 +1,6 @@
 import type { ToldChange } from '@berth/api';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
-import { localTime } from '../client/named-moment.ts';
+import { localTime } from '../client/point-in-time.ts';
 import { discover, pathOf, type ResourceInfo, selectionsOf } from '../client/resources.ts';
 import { cellText } from '../terminal/plain-text.ts';
 import { formatTable } from '../terminal/table.ts';
@@ -11,7 +11,7 @@ export interface HistoryOptions {
   readonly namespace?: string;
   readonly allNamespaces?: boolean;
   readonly limit: number;
-  /** Revisions or RFC 3339 times; see `namedMoment`. */
+  /** Revisions or RFC 3339 times; see `parsePointInTime`. */
   readonly since?: string;
   readonly until?: string;
   readonly output?: 'wide' | 'json';
@@ -33,10 +33,10 @@ const pageMax = 200;
 export async function history(
   client: ApiClient,
   terminal: Terminal,
-  words: readonly string[],
+  args: readonly string[],
   options: HistoryOptions,
 ): Promise<number> {
-  const subject = await subjectOf(client, words, options);
+  const subject = await subjectOf(client, args, options);
   const { items, more, oldest } = await changesOf(client, subject, options);
   if (options.output === 'json') {
     terminal.line(JSON.stringify(items, null, 2));
@@ -56,7 +56,8 @@ export async function history(
     changeText(change, { whole: options.output === 'wide' }),
   ]);
   for (const line of formatTable([head, ...rows.map((row) => row.map(cellText))])) terminal.line(line);
-  if (more) terminal.error(`More changes exist: use --limit ${options.limit * 2}, or --until ${items.at(-1)?.revision}.`);
+  if (more)
+    terminal.error(`More changes exist: use --limit ${options.limit * 2}, or --until ${items.at(-1)?.revision}.`);
   return 0;
 }
 
@@ -71,16 +72,16 @@ interface Subject {
 
 async function subjectOf(
   client: ApiClient,
-  words: readonly string[],
+  args: readonly string[],
   { allNamespaces = false, namespace: asked }: HistoryOptions,
 ): Promise<Subject> {
   const namespace = allNamespaces ? undefined : (asked ?? client.namespace);
   const where = namespace === undefined ? 'the cluster' : `namespace ${namespace}`;
-  if (words.length === 0)
+  if (args.length === 0)
     return { path: '/berth/v1/history', query: { namespace }, isOne: false, namespace, title: where };
-  const [selection, another] = selectionsOf(await discover(client), words);
+  const [selection, another] = selectionsOf(await discover(client), args);
   if (selection === undefined || another !== undefined || selection.names.length > 1)
-    throw new Error(`expected one object or one type, got "${words.join(' ')}"`);
+    throw new Error(`expected one object or one type, got "${args.join(' ')}"`);
   const { names, resource } = selection;
   const [name] = names;
   if (name !== undefined && allNamespaces && resource.namespaced)

@@ -1,4 +1,4 @@
-import { type ApiClient, ApiFailure, ServerSilence } from '../client/api-client.ts';
+import { type ApiClient, ApiFailure, ServerUnreachable } from '../client/api-client.ts';
 import { loadManifests, type ManifestChoice } from '../client/manifest-files.ts';
 import type { Manifest } from '../client/manifests.ts';
 import { discover, type Target, targetOf } from '../client/resources.ts';
@@ -21,8 +21,8 @@ export async function runManifests(
   run: ManifestRun,
   work: (manifest: Manifest, target: Target) => Promise<string>,
 ): Promise<number> {
-  const { faults, manifests } = await loadManifests(run, (message) => terminal.error(`Warning: ${message}`));
-  for (const fault of faults) terminal.error(fault);
+  const { errors, manifests } = await loadManifests(run, (message) => terminal.error(`Warning: ${message}`));
+  for (const failure of errors) terminal.error(failure);
   const known = await discover(client);
   const counts = new Map<string, number>();
   const count = (word: string, more = 1): unknown => counts.set(word, (counts.get(word) ?? 0) + more);
@@ -31,23 +31,23 @@ export async function runManifests(
       const target = targetOf(known, manifest.object, { asked: run.namespace, usual: client.namespace });
       count(await work(manifest, target));
     } catch (error) {
-      for (const line of refusalLines(manifest, error)) terminal.error(line);
+      for (const line of errorLines(manifest, error)) terminal.error(line);
       count('failed');
-      if (!(error instanceof ServerSilence)) continue;
+      if (!(error instanceof ServerUnreachable)) continue;
       if (index + 1 < manifests.length) count('not tried', manifests.length - index - 1);
       break;
     }
   }
-  if (faults.length > 0) count(faults.length === 1 ? 'file not read' : 'files not read', faults.length);
+  if (errors.length > 0) count(errors.length === 1 ? 'file not read' : 'files not read', errors.length);
   const parts = [...counts].map(([word, number]) => `${number} ${word}`);
   const objects = manifests.length === 1 ? '1 object' : `${manifests.length} objects`;
-  if (manifests.length + faults.length > 1) terminal.error(`${objects}: ${parts.join(', ')}`);
-  return faults.length > 0 || counts.has('failed') ? 1 : 0;
+  if (manifests.length + errors.length > 1) terminal.error(`${objects}: ${parts.join(', ')}`);
+  return errors.length > 0 || counts.has('failed') ? 1 : 0;
 }
 
 /** Formats an error together with the file positions of the fields that it refers to. */
-function refusalLines(manifest: Manifest, error: unknown): readonly string[] {
-  if (error instanceof ServerSilence) return [`berth: ${error.message}`];
+function errorLines(manifest: Manifest, error: unknown): readonly string[] {
+  if (error instanceof ServerUnreachable) return [`berth: ${error.message}`];
   if (!(error instanceof ApiFailure)) return [`${manifest.locate('')}: ${(error as Error).message}`];
   const unknownFields = [...error.message.matchAll(/unknown field "([^"]+)"/g)].map(([, field]) => field);
   const fields = [...error.causes.map(({ field }) => field), ...unknownFields];

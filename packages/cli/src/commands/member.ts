@@ -69,7 +69,9 @@ export async function addMember(
   const { items } = await readMembers(client);
   const same = items.find((member) => member.name === name);
   if (same !== undefined)
-    throw new Error(`member ${name} already exists (${same.peerAddress}); if its disk is lost, remove the member first`);
+    throw new Error(
+      `member ${name} already exists (${same.peerAddress}); if its disk is lost, remove the member first`,
+    );
   const { expiresAt, token } = await createToken(client, {
     role: 'server',
     description: `member ${name}`,

@@ -10,7 +10,12 @@ export function nodeCommand(node: Command, { terminal, withClient, world }: Obje
     .command('remove <name>')
     .description('remove a node and revoke its access immediately; to return, it must join again')
     .option('--drain', 'first evict its pods, respecting PodDisruptionBudgets', false)
-    .option('--timeout <time>', 'drain timeout; when it expires, the node stays in the cluster, cordoned (default 10m)', seconds, 600)
+    .option(
+      '--timeout <time>',
+      'drain timeout; when it expires, the node stays in the cluster, cordoned (default 10m)',
+      seconds,
+      600,
+    )
     .option('--yes', 'do not ask for confirmation before abandoning volumes that exist only on this node')
     .action(async (name: string, flags: NodeRemovalFlags) =>
       withClient(async (client) =>

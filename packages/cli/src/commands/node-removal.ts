@@ -1,6 +1,6 @@
 import type { World } from '@berth/world';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
-import { agreed } from '../terminal/agreement.ts';
+import { confirmed } from '../terminal/confirmation.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { volumesOnlyOn } from './node-data.ts';
 import type { JoinToken } from './token.ts';
@@ -22,7 +22,7 @@ interface Pod {
   };
 }
 
-const lookMs = 1_000;
+const pollIntervalMs = 1_000;
 
 export async function removeNode(
   client: ApiClient,
@@ -37,7 +37,7 @@ export async function removeNode(
     terminal.line(`${name} holds the only copy of these volumes:`);
     for (const volume of volumes) terminal.line(`  ${volume}`);
     const warning = 'After the removal their data is unreachable, and pods that use them stay Pending.';
-    if (!(await agreed(terminal, warning, yes === true))) return 1;
+    if (!(await confirmed(terminal, warning, yes === true))) return 1;
   }
   if (drain) await drainNode(client, terminal, world, name, timeout);
   await client.json({ method: 'POST', path: `/berth/v1/nodes/${node}/remove` });
@@ -70,22 +70,24 @@ async function drainNode(
   for (;;) {
     const pods = await podsToMove(client, name);
     if (pods.length === 0) return;
-    const refusals = new Set<string>();
+    const blockers = new Set<string>();
     for (const pod of pods) {
       if (pod.metadata.deletionTimestamp !== undefined) continue;
-      const refusal = await evict(client, pod);
+      const blocker = await evict(client, pod);
       const title = `${pod.metadata.namespace}/${pod.metadata.name}`;
-      if (refusal !== undefined) refusals.add(`${title}: ${refusal}`);
+      if (blocker !== undefined) blockers.add(`${title}: ${blocker}`);
       else if (!evicted.has(title)) {
         terminal.line(`${title} evicted`);
         evicted.add(title);
       }
     }
     if (clock.monotonicMs() > endMs) {
-      const [first = `${pods.length} pods are still terminating`] = refusals;
-      throw new Error(`${name} is cordoned but was not removed, because it still has pods after ${timeoutSeconds} s: ${first}`);
+      const [first = `${pods.length} pods are still terminating`] = blockers;
+      throw new Error(
+        `${name} is cordoned but was not removed, because it still has pods after ${timeoutSeconds} s: ${first}`,
+      );
     }
-    await timers.sleep(lookMs);
+    await timers.sleep(pollIntervalMs);
   }
 }
 

@@ -1,7 +1,7 @@
 import type { World } from '@berth/world';
 import type { Command } from 'commander';
 import type { ApiClient } from '../client/api-client.ts';
-import { momentFlag } from '../client/named-moment.ts';
+import { pointInTimeFlag } from '../client/point-in-time.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import type { ApplyOptions } from './apply.ts';
 import type { DeleteOptions } from './delete.ts';
@@ -46,7 +46,7 @@ function addReading(berth: Command, { terminal, withClient, world }: ObjectComma
     )
     .option('--show-managed-fields', 'include managedFields in yaml and json output')
     .option('-w, --watch', 'watch for changes after listing')
-    .option('--at <time>', 'show the state at this time, e.g. 02:13, -10m, or a revision', momentFlag)
+    .option('--at <time>', 'show the state at this time, e.g. 02:13, -10m, or a revision', pointInTimeFlag)
     .action(async (types: string, names: readonly string[], flags: GetOptions) =>
       withClient(async (client) => (await import('./get.ts')).get(client, terminal, [types, ...names], flags)),
     );
@@ -54,7 +54,7 @@ function addReading(berth: Command, { terminal, withClient, world }: ObjectComma
     .command('describe <type> [names...]')
     .description('show the details and events of an object')
     .option('-n, --namespace <name>', 'namespace to use')
-    .option('--at <time>', 'show the state at this time, e.g. 02:13, -10m, or a revision', momentFlag)
+    .option('--at <time>', 'show the state at this time, e.g. 02:13, -10m, or a revision', pointInTimeFlag)
     .action(async (type: string, names: readonly string[], flags: DescribeOptions) =>
       withClient(async (client) =>
         (await import('./describe.ts')).describe(client, terminal, world, [type, ...names], flags),
@@ -64,7 +64,10 @@ function addReading(berth: Command, { terminal, withClient, world }: ObjectComma
     .command('logs [target]')
     .description('print container logs of POD, of one pod of TYPE/NAME, or of the pods that match -l')
     .option('-n, --namespace <name>', 'namespace to use')
-    .option('-l, --selector <labels>', 'label selector, e.g. app=web; prints 10 lines for each pod unless --tail is set')
+    .option(
+      '-l, --selector <labels>',
+      'label selector, e.g. app=web; prints 10 lines for each pod unless --tail is set',
+    )
     .option('-c, --container <name>', 'container name, if the pod has several')
     .option('--all-containers', 'print the logs of all containers in the pod')
     .option('--prefix', 'prefix each line with the pod and container name')

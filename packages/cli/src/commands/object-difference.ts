@@ -7,7 +7,7 @@ export interface ComparedObject {
   readonly [field: string]: unknown;
 }
 
-const appliedRecord = 'kubectl.kubernetes.io/last-applied-configuration';
+const lastAppliedAnnotation = 'kubectl.kubernetes.io/last-applied-configuration';
 /** The number of context lines around each difference. */
 const contextLines = 3;
 
@@ -41,9 +41,9 @@ function yamlOf(object: ComparedObject | undefined): string {
   if (object === undefined) return '';
   const { annotations = {}, managedFields: _fields, resourceVersion: _version, ...metadata } = object.metadata;
   // This annotation only repeats the whole object.
-  const { [appliedRecord]: _applied, ...others } = annotations as Readonly<Record<string, unknown>>;
-  const told = Object.keys(others).length === 0 ? metadata : { ...metadata, annotations: others };
-  return formatYaml({ ...object, metadata: told });
+  const { [lastAppliedAnnotation]: _applied, ...others } = annotations as Readonly<Record<string, unknown>>;
+  const shownMetadata = Object.keys(others).length === 0 ? metadata : { ...metadata, annotations: others };
+  return formatYaml({ ...object, metadata: shownMetadata });
 }
 
 /** Masks Secret values and shows only which keys differ, as kubectl does. */

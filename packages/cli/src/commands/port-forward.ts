@@ -31,7 +31,8 @@ export async function portForward(
   const pairs = ports.map(portPair);
   const pod = await podOf(client, terminal, namespace, target);
   const { status } = await client.json<Pod>({ path: podPath(namespace, pod) });
-  if (status?.phase !== 'Running') throw new Error(`pod ${pod} is not running: its phase is ${status?.phase ?? 'Pending'}`);
+  if (status?.phase !== 'Running')
+    throw new Error(`pod ${pod} is not running: its phase is ${status?.phase ?? 'Pending'}`);
   const servers = await Promise.all(
     pairs.map(async ({ local, remote }) => {
       const port = await targetPort(client, namespace, pod, target, remote);
@@ -62,8 +63,8 @@ async function forward(client: ApiClient, path: string, port: number, local: Soc
   const data = connection.open({ streamtype: 'data', ...named });
   local.pipe(data).pipe(local);
   local.once('close', () => connection.destroy());
-  const fault = await text(errors).catch(() => '');
-  if (fault !== '') throw new Error(fault);
+  const failure = await text(errors).catch(() => '');
+  if (failure !== '') throw new Error(failure);
 }
 
 /** `80`, `8080:80`, or `:80` for a free port. */

@@ -11,7 +11,10 @@ interface Flags {
 export function recoverCommand(recover: Command, { terminal, withClient, world }: ObjectCommands): void {
   recover
     .description('recover from permanent quorum loss, using the most up-to-date server')
-    .option('--data-dir <dir...>', 'data directories of stopped servers; the most up-to-date one is recovered (default: query the running servers)')
+    .option(
+      '--data-dir <dir...>',
+      'data directories of stopped servers; the most up-to-date one is recovered (default: query the running servers)',
+    )
     .option('--yes', 'do not ask for confirmation')
     .option('--accept-loss', 'recover even if the server has lost entries that it had acknowledged')
     .action(async ({ dataDir, ...flags }: Flags) => {

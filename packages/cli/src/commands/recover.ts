@@ -2,7 +2,7 @@ import { storeFolder } from '@berth/control-plane';
 import { chooseSurvivor, inspectMember, recoverMember, type Survivor } from '@berth/store';
 import type { World } from '@berth/world';
 import type { ApiClient } from '../client/api-client.ts';
-import { agreed } from '../terminal/agreement.ts';
+import { confirmed } from '../terminal/confirmation.ts';
 import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { type MemberEntry, type MemberList, readMembers } from './member.ts';
@@ -36,7 +36,9 @@ export async function lookForSurvivors(client: ApiClient, terminal: Terminal): P
   terminal.line(
     `${alive} of ${items.length} servers respond; ${Math.floor(voters / 2) + 1} voters are needed for a quorum.`,
   );
-  terminal.line(`If possible, restart the other servers with their disks, so that no data is lost. If they are permanently lost:`);
+  terminal.line(
+    `If possible, restart the other servers with their disks, so that no data is lost. If they are permanently lost:`,
+  );
   terminal.line();
   if (recommended === undefined) {
     terminal.line(reason);
@@ -103,12 +105,14 @@ export async function recover(terminal: Terminal, world: World, flags: RecoverFl
   if (chosen === undefined) return 1;
   const others = survivors[0]?.inspection.members.length ?? 1;
   const warning = `${chosen} will become the only member of its cluster. Data that only the other ${others - 1} held will be lost, and they must join again with empty data directories.`;
-  if (!(await agreed(terminal, warning, flags.yes === true))) return 1;
+  if (!(await confirmed(terminal, warning, flags.yes === true))) return 1;
   const { revision } = await recoverMember({
     world,
     dataDirectory: storeFolder(chosen),
     acceptLoss: flags.acceptLoss === true,
   });
-  terminal.line(`recovered at revision ${revision}; the recovery is recorded in the cluster state. Start the server now.`);
+  terminal.line(
+    `recovered at revision ${revision}; the recovery is recorded in the cluster state. Start the server now.`,
+  );
   return 0;
 }

@@ -6,10 +6,10 @@ import type { Terminal } from '../terminal/terminal.ts';
 export async function scale(
   client: ApiClient,
   terminal: Terminal,
-  words: readonly string[],
+  args: readonly string[],
   options: { readonly replicas: number; readonly namespace?: string },
 ): Promise<number> {
-  const selections = selectionsOf(await discover(client), words);
+  const selections = selectionsOf(await discover(client), args);
   for (const { resource, names } of selections) {
     if (names.length === 0) throw new Error(`specify what to scale: ${resource.singular}/NAME`);
     for (const name of names) {

@@ -11,5 +11,7 @@ export function secretsCommand(secrets: Command, { terminal, withClient }: Objec
   secrets
     .command('status')
     .description('show which key is in use, and how many Secrets are encrypted with it')
-    .action(async () => withClient(async (client) => (await import('./secrets.ts')).tellSecretKey(client, terminal)));
+    .action(async () =>
+      withClient(async (client) => (await import('./secrets.ts')).printSecretKeyStatus(client, terminal)),
+    );
 }

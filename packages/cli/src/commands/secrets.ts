@@ -18,10 +18,10 @@ export async function rotateSecretKey(client: ApiClient, terminal: Terminal): Pr
   return 0;
 }
 
-export async function tellSecretKey(client: ApiClient, terminal: Terminal): Promise<number> {
+export async function printSecretKeyStatus(client: ApiClient, terminal: Terminal): Promise<number> {
   const status = await client.json<SecretKeyStatus>({ path: '/berth/v1/secret-keys' });
   const { former, key, phase, secrets, waitingFor } = status;
-  terminal.line(sentences[phase]);
+  terminal.line(phaseDescriptions[phase]);
   terminal.line(`${secrets.encrypted} of ${secrets.all} Secrets are encrypted with key ${key}`);
   if (former.length > 0) terminal.line(`kept for history and snapshots: ${former.join(', ')}`);
   if (waitingFor.length > 0)
@@ -29,7 +29,7 @@ export async function tellSecretKey(client: ApiClient, terminal: Terminal): Prom
   return 0;
 }
 
-const sentences: Readonly<Record<SecretKeyStatus['phase'], string>> = {
+const phaseDescriptions: Readonly<Record<SecretKeyStatus['phase'], string>> = {
   spreading: 'A new key is being distributed. Every server must have it before it is used for encryption.',
   rewriting: 'All servers encrypt with the new key; existing Secrets are being re-encrypted.',
   resting: 'One key is in use; no rotation is in progress.',

@@ -26,7 +26,10 @@ export function snapshotCommand(snapshot: Command, { terminal, withClient, world
     .command('restore <file>')
     .description("restore a snapshot into the data directory of a new cluster's first server")
     .requiredOption('--data-dir <dir>', "the server's data directory")
-    .option('--name <name>', 'server name (default: the name in the data directory, or the first member in the snapshot)')
+    .option(
+      '--name <name>',
+      'server name (default: the name in the data directory, or the first member in the snapshot)',
+    )
     .option('--replace', 'move an existing store out of the way')
     .option('--without-secrets', 'restore Secrets whose encryption key is lost as empty Secrets')
     .action(

@@ -41,11 +41,11 @@ export async function save(
 
 async function* watched(stream: AsyncIterable<Uint8Array>, terminal: Terminal): AsyncGenerator<Uint8Array> {
   let bytes = 0;
-  let told = 0;
+  let reportedBytes = 0;
   for await (const piece of stream) {
     bytes += piece.length;
-    if (bytes - told >= progressBytes) {
-      told = bytes;
+    if (bytes - reportedBytes >= progressBytes) {
+      reportedBytes = bytes;
       terminal.status(`saving: ${megabytes(bytes)}`);
     }
     yield piece;
@@ -78,20 +78,20 @@ export async function restore(terminal: Terminal, world: World, file: string, fl
   const { members } = await inspectSnapshot(file);
   const name = flags.name ?? (await nameOf(flags.dataDir)) ?? members[0]?.name ?? 'server-1';
   const addresses = members.find((member) => member.name === name) ?? unknownAddresses;
-  const folder = storeFolder(flags.dataDir);
-  if (existsSync(folder)) {
+  const directory = storeFolder(flags.dataDir);
+  if (existsSync(directory)) {
     if (flags.replace !== true)
       throw new Error(
-        `${folder} already contains a store: stop its server and pass --replace to move the store aside and restore in its place`,
+        `${directory} already contains a store: stop its server and pass --replace to move the store aside and restore in its place`,
       );
-    const aside = `${folder}.replaced-${new Date(world.clock.wallMs()).toISOString().replaceAll(':', '-')}`;
-    await rename(folder, aside);
+    const aside = `${directory}.replaced-${new Date(world.clock.wallMs()).toISOString().replaceAll(':', '-')}`;
+    await rename(directory, aside);
     terminal.line(`the old store was moved to ${aside}`);
   }
   const { revision, valuesIn } = await restoreSnapshot({
     world,
     snapshot: file,
-    dataDirectory: folder,
+    dataDirectory: directory,
     member: { ...addresses, name },
     amend: (values) => releaseServerNames(name, values),
   });

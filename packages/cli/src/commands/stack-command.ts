@@ -1,15 +1,15 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import type { StackLogsOptions } from '../stack/stack-logs.ts';
-import type { StackPlace } from '../stack/stack-objects.ts';
+import type { StackContext } from '../stack/stack-objects.ts';
 import type { ProjectFlags, ReadStack } from '../stack/stack-project.ts';
 import { collected, seconds, wholeNumber } from './flag-values.ts';
 import type { ObjectCommands } from './object-commands.ts';
 
-interface PlaceFlags {
+interface NamespaceFlags {
   readonly namespace?: string;
 }
 
-interface WaitFlags extends PlaceFlags {
+interface WaitFlags extends NamespaceFlags {
   readonly timeout: number;
   readonly wait: boolean;
 }
@@ -24,53 +24,57 @@ interface DeployFlags extends DiffFlags, WaitFlags {
 }
 
 /** Connects, resolves the stack's namespace, runs `work` and uses its result as the exit code. */
-type WithPlace = (name: string, flags: PlaceFlags, work: (place: StackPlace) => Promise<number>) => Promise<void>;
+type WithStack = (
+  name: string,
+  flags: NamespaceFlags,
+  work: (context: StackContext) => Promise<number>,
+) => Promise<void>;
 
-const usualTimeoutSeconds = 600;
+const defaultTimeoutSeconds = 600;
 
 /** `berth stack`: deploys unmodified Compose files. */
 export function stackCommand(stack: Command, commands: ObjectCommands): void {
   const { terminal, withClient, world } = commands;
   stack.description('deploy and manage applications defined in Compose files');
-  const withPlace: WithPlace = (name, flags, work) =>
+  const withStack: WithStack = (name, flags, work) =>
     withClient(async (client) => {
       const { namespaceOf } = await import('../stack/stack-objects.ts');
       const namespace = await namespaceOf(client, name, flags.namespace);
       return work({ client, terminal, world, stack: name, namespace });
     });
-  addFileCommands(stack, commands, withPlace);
+  addFileCommands(stack, commands, withStack);
   stack
     .command('ls')
     .description('list stacks and how many of their services are ready')
     .option('-n, --namespace <name>', 'only the stacks in this namespace')
-    .action(async (flags: PlaceFlags) =>
+    .action(async (flags: NamespaceFlags) =>
       withClient(async (client) =>
         (await import('../stack/stack-tables.ts')).listStacks({ client, terminal, world }, flags),
       ),
     );
   withNamespaceFlag(stack.command('ps <name>'))
     .description('list the services of a stack with their replicas and ports; exit code 1 if one is not ready')
-    .action(async (name: string, flags: PlaceFlags) =>
-      withPlace(name, flags, async (place) => (await import('../stack/stack-tables.ts')).showStack(place)),
+    .action(async (name: string, flags: NamespaceFlags) =>
+      withStack(name, flags, async (context) => (await import('../stack/stack-tables.ts')).showStack(context)),
     );
-  addLogs(stack.command('logs <name> [services...]'), withPlace);
-  addChanges(stack, withPlace);
+  addLogs(stack.command('logs <name> [services...]'), withStack);
+  addChanges(stack, withStack);
 }
 
-function addFileCommands(stack: Command, { terminal }: ObjectCommands, withPlace: WithPlace): void {
+function addFileCommands(stack: Command, { terminal }: ObjectCommands, withStack: WithStack): void {
   const withFiles = (
     name: string,
     flags: ProjectFlags,
-    work: (place: StackPlace, read: ReadStack) => Promise<number>,
+    work: (context: StackContext, read: ReadStack) => Promise<number>,
   ) =>
-    withPlace(name, flags, async (place) => {
+    withStack(name, flags, async (context) => {
       const { checkStackName, readStack } = await import('../stack/stack-project.ts');
-      const { areLocal, knownNodes } = await import('../stack/image-survey.ts');
+      const { areLocal, knownNodes } = await import('../stack/image-inspection.ts');
       checkStackName(name);
-      const { client, namespace, world } = place;
-      const hasLocalNodes = areLocal(await knownNodes({ client: client.patient(world), namespace }));
+      const { client, namespace, world } = context;
+      const hasLocalNodes = areLocal(await knownNodes({ client: client.withRetries(world), namespace }));
       const read = await readStack(name, { ...flags, namespace }, terminal, { hasLocalNodes });
-      return read === undefined ? 1 : work(place, read);
+      return read === undefined ? 1 : work(context, read);
     });
   const noAuth = ['--no-registry-auth', 'do not store your docker login in the namespace'] as const;
   withWaitFlags(withProjectFlags(stack.command('deploy <name>')))
@@ -79,8 +83,8 @@ function addFileCommands(stack: Command, { terminal }: ObjectCommands, withPlace
     .option(...noAuth)
     .option('--dry-run', 'validate on the server without saving changes', false)
     .action(async (name: string, flags: DeployFlags) =>
-      withFiles(name, flags, async (place, read) =>
-        (await import('../stack/deploy.ts')).deploy(place, read, { ...flags, timeoutSeconds: flags.timeout }),
+      withFiles(name, flags, async (context, read) =>
+        (await import('../stack/deploy.ts')).deploy(context, read, { ...flags, timeoutSeconds: flags.timeout }),
       ),
     );
   withProjectFlags(stack.command('convert <name>'))
@@ -93,36 +97,38 @@ function addFileCommands(stack: Command, { terminal }: ObjectCommands, withPlace
     .description('show what deploy would change; exit code 1 if there are changes')
     .option(...noAuth)
     .action(async (name: string, flags: DiffFlags) =>
-      withFiles(name, flags, async (place, read) => {
+      withFiles(name, flags, async (context, read) => {
         const { showChanges } = await import('../stack/stack-changes.ts');
-        return showChanges({ ...place, client: place.client.patient(place.world) }, read, flags);
+        return showChanges({ ...context, client: context.client.withRetries(context.world) }, read, flags);
       }),
     );
 }
 
-function addChanges(stack: Command, withPlace: WithPlace): void {
+function addChanges(stack: Command, withStack: WithStack): void {
   withWaitFlags(withNamespaceFlag(stack.command('restart <name> [services...]')))
     .description('restart the pods of the given services, or of all services except completed Jobs')
     .action(async (name: string, services: readonly string[], flags: WaitFlags) =>
-      withPlace(name, flags, async (place) => {
+      withStack(name, flags, async (context) => {
         const { restartStack } = await import('../stack/stack-restart.ts');
-        return restartStack(place, services, { ...flags, timeoutSeconds: flags.timeout });
+        return restartStack(context, services, { ...flags, timeoutSeconds: flags.timeout });
       }),
     );
   withWaitFlags(withNamespaceFlag(stack.command('scale <name> [service=replicas...]')))
     .description('set the replicas of some services, or multiply those of all, until the next deploy')
     .option('--factor <number>', 'multiply the replicas of all services, e.g. by 2 or 0.5', factor)
     .action(async (name: string, targets: readonly string[], flags: WaitFlags & { readonly factor?: number }) =>
-      withPlace(name, flags, async (place) => {
+      withStack(name, flags, async (context) => {
         const { scaleStack } = await import('../stack/stack-scaling.ts');
-        return scaleStack(place, targets, { ...flags, timeoutSeconds: flags.timeout });
+        return scaleStack(context, targets, { ...flags, timeoutSeconds: flags.timeout });
       }),
     );
   withNamespaceFlag(stack.command('rm <name>'))
     .description('delete a stack, keeping its volumes')
     .option('--volumes', 'also delete its volumes and their data', false)
-    .action(async (name: string, flags: PlaceFlags & { readonly volumes: boolean }) =>
-      withPlace(name, flags, async (place) => (await import('../stack/stack-removal.ts')).removeStack(place, flags)),
+    .action(async (name: string, flags: NamespaceFlags & { readonly volumes: boolean }) =>
+      withStack(name, flags, async (context) =>
+        (await import('../stack/stack-removal.ts')).removeStack(context, flags),
+      ),
     );
 }
 
@@ -139,7 +145,7 @@ function withWaitFlags(command: Command): Command {
   return command
     .option('--wait', 'wait until everything is ready (the default)', true)
     .option('--no-wait', 'return once the changes are stored')
-    .option('--timeout <time>', 'how long to wait, e.g. 90s, 10m (default 10m)', seconds, usualTimeoutSeconds);
+    .option('--timeout <time>', 'how long to wait, e.g. 90s, 10m (default 10m)', seconds, defaultTimeoutSeconds);
 }
 
 function withProjectFlags(command: Command): Command {
@@ -150,21 +156,25 @@ function withProjectFlags(command: Command): Command {
         'Compose file; may be repeated, and later files override earlier ones; - is standard input (default compose.yaml)',
         collected,
       )
-      .option('--env-file <file>', 'file with variables for interpolation; default: .env next to the first Compose file', collected)
+      .option(
+        '--env-file <file>',
+        'file with variables for interpolation; default: .env next to the first Compose file',
+        collected,
+      )
       .option('--profile <name>', 'also start the services of this profile; * enables all profiles', collected),
   );
 }
 
-function addLogs(logs: Command, withPlace: WithPlace): void {
+function addLogs(logs: Command, withStack: WithStack): void {
   withNamespaceFlag(logs)
     .description('print the logs of all replicas of the given services, or of all services')
     .option('-f, --follow', 'stream new log lines, including those of replicas that start later')
     .option('--timestamps', 'prefix each line with its timestamp')
     .option('--tail <lines>', 'number of recent lines to print for each container', wholeNumber)
     .option('--since <time>', 'only logs newer than this duration, e.g. 90s, 5m, 2h', seconds)
-    .action(async (name: string, services: readonly string[], flags: PlaceFlags & StackLogsOptions) =>
-      withPlace(name, flags, async (place) =>
-        (await import('../stack/stack-logs.ts')).stackLogs(place, services, flags),
+    .action(async (name: string, services: readonly string[], flags: NamespaceFlags & StackLogsOptions) =>
+      withStack(name, flags, async (context) =>
+        (await import('../stack/stack-logs.ts')).stackLogs(context, services, flags),
       ),
     );
 }

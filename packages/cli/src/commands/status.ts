@@ -45,7 +45,7 @@ async function readHealth(client: ApiClient, namespace: string | undefined): Pro
     // A user who may not list all pods sees the namespace of their context.
     return namespace === undefined && health.hidden.includes('pods') ? await read(client.namespace) : health;
   } catch (error) {
-    if (error instanceof ApiFailure && (error.code === 404 || error.code === 403)) return await evaluateHere(client);
+    if (error instanceof ApiFailure && (error.code === 404 || error.code === 403)) return await evaluateLocally(client);
     throw error;
   }
 }
@@ -54,7 +54,7 @@ async function readHealth(client: ApiClient, namespace: string | undefined): Pro
  * Evaluates the health model locally from listed objects, for older servers that do not serve it (as during an
  * upgrade).
  */
-async function evaluateHere(client: ApiClient): Promise<HealthAnswer> {
+async function evaluateLocally(client: ApiClient): Promise<HealthAnswer> {
   const { clusterId, items, leader, reason, revision, servedBy } = await client.json<
     Pick<HealthAnswer, 'clusterId' | 'revision' | 'servedBy'> & {
       readonly leader: string;

@@ -16,9 +16,9 @@ export function streamCommands(berth: Command, { terminal, withClient }: ObjectC
     .option('-i, --stdin', 'pass standard input to the container')
     .option('-t, --tty', 'allocate a terminal')
     .passThroughOptions()
-    .action(async (target: string, words: string[], _flags: ExecOptions, parser: Command) => {
+    .action(async (target: string, args: string[], _flags: ExecOptions, parser: Command) => {
       // Flags may also follow the target, as in kubectl.
-      const { operands, unknown } = parser.parseOptions(words);
+      const { operands, unknown } = parser.parseOptions(args);
       if (unknown[0] !== undefined) throw new Error(`unknown option ${unknown[0]}: put the command after "--"`);
       if (operands.length === 0) throw new Error('no command given: put it after "--"');
       const flags = parser.opts<ExecOptions>();

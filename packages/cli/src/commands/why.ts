@@ -1,13 +1,13 @@
 import type { ToldChange } from '@berth/api';
 import type { ApiClient } from '../client/api-client.ts';
-import { localTime } from '../client/named-moment.ts';
+import { localTime } from '../client/point-in-time.ts';
 import { discover, pathOf, selectionsOf } from '../client/resources.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { changeText, objectText, writerText } from './change-text.ts';
 
 export interface WhyOptions {
   readonly namespace?: string;
-  /** A revision or an RFC 3339 time; see `namedMoment`. */
+  /** A revision or an RFC 3339 time; see `parsePointInTime`. */
   readonly at?: string;
   readonly output?: 'json';
   readonly all?: boolean;
@@ -30,23 +30,23 @@ const shownAtEnd = 5;
 export async function why(
   client: ApiClient,
   terminal: Terminal,
-  words: readonly string[],
+  args: readonly string[],
   options: WhyOptions,
 ): Promise<number> {
-  const [selection, another] = selectionsOf(await discover(client), words);
+  const [selection, another] = selectionsOf(await discover(client), args);
   const [name, ...more] = selection?.names ?? [];
   if (selection === undefined || name === undefined || another !== undefined || more.length > 0)
-    throw new Error(`expected one object as KIND/NAME, got "${words.join(' ')}"`);
+    throw new Error(`expected one object as KIND/NAME, got "${args.join(' ')}"`);
   const { resource } = selection;
   const namespace = resource.namespaced ? (options.namespace ?? client.namespace) : undefined;
   const path = pathOf(resource, namespace, name);
-  const told = await client.json<CauseList>({ path, query: { causes: true, until: options.at } });
-  if (told.origin === undefined) throw new Error('this server does not report the causes of changes');
+  const causes = await client.json<CauseList>({ path, query: { causes: true, until: options.at } });
+  if (causes.origin === undefined) throw new Error('this server does not report the causes of changes');
   if (options.output === 'json') {
-    terminal.line(JSON.stringify(told, null, 2));
+    terminal.line(JSON.stringify(causes, null, 2));
     return 0;
   }
-  const lines = told.items.map((change, index) => {
+  const lines = causes.items.map((change, index) => {
     const { by, object, time } = change;
     const text = `${localTime(time)}  ${writerText(by)}: ${objectText(object, namespace)} ${changeText(change, { whole: false })}`;
     return index === 0 ? text : `  because  ${text}`;
@@ -56,17 +56,17 @@ export async function why(
   const head = hidden === 0 ? lines : lines.slice(0, shownAtBeginning);
   const tail = hidden === 0 ? [] : lines.slice(shownAtBeginning + hidden);
   for (const line of [...head, ...skipped, ...tail]) terminal.line(line);
-  terminal.line(`${terminal.style('bold', 'Origin:')} ${originText(told)}`);
-  const wish = told.origin.kind === 'person' ? undefined : await lastWish(client, path, options);
-  if (wish !== undefined)
+  terminal.line(`${terminal.style('bold', 'Origin:')} ${originText(causes)}`);
+  const userChange = causes.origin.kind === 'person' ? undefined : await lastUserChange(client, path, options);
+  if (userChange !== undefined)
     terminal.line(
-      `${terminal.style('bold', 'Last user change:')} ${localTime(wish.time)}  ${writerText(wish.by)}: ${changeText(wish, { whole: false })}`,
+      `${terminal.style('bold', 'Last user change:')} ${localTime(userChange.time)}  ${writerText(userChange.by)}: ${changeText(userChange, { whole: false })}`,
     );
   return 0;
 }
 
 /** The last change by a user. A timer or a failure explains the latest change, but not the desired state behind it. */
-async function lastWish(client: ApiClient, path: string, { at }: WhyOptions): Promise<ToldChange | undefined> {
+async function lastUserChange(client: ApiClient, path: string, { at }: WhyOptions): Promise<ToldChange | undefined> {
   const query = { history: true, by: 'user', limit: 1, until: at };
   const { items } = await client.json<{ readonly items: readonly ToldChange[] }>({ path, query });
   return items[0];

@@ -5,15 +5,15 @@ import { type ClusterAccess, loadKubeconfig } from '../client/kubeconfig.ts';
 import { createToken } from '../commands/token.ts';
 import type { Steps } from '../terminal/steps.ts';
 import { allOrAbort } from './all-or-abort.ts';
-import { type ClusterPlan, doorAddressOf, type HostPlan, nodesOf, serversOf } from './cluster-plan.ts';
+import { defaultPort, launchApiProxy } from './api-proxy-process.ts';
+import { type ClusterPlan, type HostPlan, nodesOf, proxyAddressOf, serversOf } from './cluster-plan.ts';
 import { ClusterStart } from './cluster-start.ts';
-import type { ClusterState, DevFolder } from './cluster-state.ts';
+import type { ClusterState, DevDirectory } from './cluster-state.ts';
 import { adminKubeconfig } from './data-directory.ts';
 import type { Fleet } from './fleet.ts';
-import { launchFrontDoor, usualPort } from './front-door-process.ts';
 import { localKubeconfig } from './local-kubeconfig.ts';
 import { footprintOf } from './machine-footprint.ts';
-import { apiUrl, type Joining } from './process-arguments.ts';
+import { apiUrl, type JoinOptions } from './process-arguments.ts';
 import { waitFor } from './waiting.ts';
 
 /** Long enough for slow or busy machines. A process that exits is detected immediately. */
@@ -23,12 +23,12 @@ const probeTimeoutMs = 2_000;
 
 export interface BringUp {
   readonly plan: ClusterPlan;
-  readonly folder: DevFolder;
+  readonly directory: DevDirectory;
   readonly fleet: Fleet;
   readonly steps: Steps;
   readonly world: World;
   /** The loopback port of the API proxy. If undefined, the default port is used, or a free one if that is taken. */
-  readonly frontDoorPort: number | undefined;
+  readonly proxyPort: number | undefined;
   /** The state of a cluster that ran here before or is still partly running. */
   readonly before: ClusterState | undefined;
   /** Called once all nodes are Ready, while servers may still be joining. */
@@ -36,7 +36,7 @@ export interface BringUp {
 }
 
 /** The options of one concurrent startup task, which is aborted when another task fails. */
-interface Part extends BringUp {
+interface StartupTask extends BringUp {
   readonly signal: AbortSignal;
 }
 
@@ -51,37 +51,40 @@ export async function bringUp(options: BringUp): Promise<ClusterState> {
   const servers = serversOf(plan);
   // Existing members need no token and are required for quorum. A new cluster is bootstrapped by its first server.
   const members = servers.filter((server) => start.isMember(server));
-  const founders = members.length > 0 ? members : servers.slice(0, 1);
-  const newcomers = servers.filter((server) => !founders.includes(server));
-  const admin = await steps.run(`${founders.map(({ name }) => name).join(', ')} of the control plane`, async () => {
-    for (const server of founders) await start.host(server, undefined);
-    const answering = await adminAccess(options, start, founders);
-    await Promise.all(founders.map((server) => untilReady(options, start, server, answering.access)));
-    return answering;
-  });
+  const initialServers = members.length > 0 ? members : servers.slice(0, 1);
+  const newServers = servers.filter((server) => !initialServers.includes(server));
+  const admin = await steps.run(
+    `${initialServers.map(({ name }) => name).join(', ')} of the control plane`,
+    async () => {
+      for (const server of initialServers) await start.host(server, undefined);
+      const answering = await adminAccess(options, start, initialServers);
+      await Promise.all(initialServers.map((server) => untilReady(options, start, server, answering.access)));
+      return answering;
+    },
+  );
   using client = new ApiClient(admin.access);
-  const joining = (role: 'server' | 'agent'): Promise<Joining> =>
-    joiningBy(options, client, role, founders.map(apiUrl));
+  const joining = (role: 'server' | 'agent'): Promise<JoinOptions> =>
+    createJoinOptions(options, client, role, initialServers.map(apiUrl));
   try {
     await allOrAbort((signal) => [
-      joinServers({ ...options, signal }, start, newcomers, joining, admin.access),
+      joinServers({ ...options, signal }, start, newServers, joining, admin.access),
       joinNodes({ ...options, signal }, start, joining, client).then(() => options.onNodesReady(client, signal)),
-      openFrontDoor(options, start, admin),
+      startApiProxy(options, start, admin),
     ]);
   } finally {
-    for (const role of ['server', 'agent'] as const) rmSync(options.folder.tokenOf(role), { force: true });
+    for (const role of ['server', 'agent'] as const) rmSync(options.directory.tokenOf(role), { force: true });
   }
   return start.state;
 }
 
-async function joiningBy(
-  { folder }: BringUp,
+async function createJoinOptions(
+  { directory }: BringUp,
   client: ApiClient,
   role: 'server' | 'agent',
   urls: readonly string[],
-): Promise<Joining> {
+): Promise<JoinOptions> {
   const { token } = await createToken(client, { role, ttlSeconds: joinTokenTtlSeconds, description: 'local cluster' });
-  const tokenFile = folder.tokenOf(role);
+  const tokenFile = directory.tokenOf(role);
   writeFileSync(tokenFile, token, { mode: 0o600 });
   return { tokenFile, urls };
 }
@@ -93,20 +96,20 @@ interface AdminAccess {
 
 /** Waits until a server is ready. By then it has created the CA and the admin certificate. */
 async function adminAccess(
-  { folder, world }: BringUp,
+  { directory, world }: BringUp,
   start: ClusterStart,
-  founders: readonly HostPlan[],
+  initialServers: readonly HostPlan[],
 ): Promise<AdminAccess> {
   const awaited = {
-    what: `${founders.map(({ name }) => name).join(' or ')} responds`,
+    what: `${initialServers.map(({ name }) => name).join(' or ')} responds`,
     timeoutMs: startTimeoutMs,
-    processes: founders.map((server) => start.process(server)),
+    processes: initialServers.map((server) => start.process(server)),
   };
   let turn = 0;
   return waitFor(world, awaited, async () => {
-    const server = founders[turn++ % founders.length];
+    const server = initialServers[turn++ % initialServers.length];
     if (server === undefined) return undefined;
-    const kubeconfig = adminKubeconfig(folder.dataOf(server.name));
+    const kubeconfig = adminKubeconfig(directory.dataOf(server.name));
     if (!existsSync(kubeconfig)) return undefined;
     const access = { ...loadKubeconfig(kubeconfig), server: apiUrl(server) };
     await isReady(access);
@@ -114,25 +117,25 @@ async function adminAccess(
   });
 }
 
-type JoiningFor = (role: 'server' | 'agent') => Promise<Joining>;
+type JoinOptionsFor = (role: 'server' | 'agent') => Promise<JoinOptions>;
 
 async function joinServers(
-  options: Part,
+  options: StartupTask,
   start: ClusterStart,
-  newcomers: readonly HostPlan[],
-  joiningFor: JoiningFor,
+  newServers: readonly HostPlan[],
+  joiningFor: JoinOptionsFor,
   access: ClusterAccess,
 ): Promise<void> {
-  if (newcomers.length === 0) return;
-  await options.steps.run(`${newcomers.length} more servers join`, async () => {
+  if (newServers.length === 0) return;
+  await options.steps.run(`${newServers.length} more servers join`, async () => {
     const joining = await joiningFor('server');
-    for (const server of newcomers) await start.host(server, joining);
-    await Promise.all(newcomers.map((server) => untilReady(options, start, server, access)));
+    for (const server of newServers) await start.host(server, joining);
+    await Promise.all(newServers.map((server) => untilReady(options, start, server, access)));
   });
 }
 
 async function untilReady(
-  { signal, world }: BringUp & Partial<Part>,
+  { signal, world }: BringUp & Partial<StartupTask>,
   start: ClusterStart,
   server: HostPlan,
   access: ClusterAccess,
@@ -159,9 +162,9 @@ interface NodeList {
 
 /** Starts the agents and, once all nodes are Ready, passes their pod CIDRs to the fleet. */
 async function joinNodes(
-  { fleet, plan, signal, steps, world }: Part,
+  { fleet, plan, signal, steps, world }: StartupTask,
   start: ClusterStart,
-  joiningFor: JoiningFor,
+  joiningFor: JoinOptionsFor,
   client: ApiClient,
 ): Promise<void> {
   const nodes = nodesOf(plan);
@@ -190,27 +193,27 @@ async function joinNodes(
 }
 
 /** Starts the API proxy and writes a kubeconfig that points to it. */
-async function openFrontDoor(
-  { folder, frontDoorPort, plan, steps, world }: BringUp,
+async function startApiProxy(
+  { directory, proxyPort, plan, steps, world }: BringUp,
   start: ClusterStart,
   { kubeconfig }: AdminAccess,
 ): Promise<void> {
-  if (start.frontDoorIsOpen) return;
+  if (start.proxyIsRunning) return;
   await steps.run('local API proxy', async (progress) => {
     const name = footprintOf(plan).kubeconfigName;
-    const frontDoor = await launchFrontDoor({
-      folder,
+    const frontDoor = await launchApiProxy({
+      directory,
       world,
       adminKubeconfig: kubeconfig,
       name,
-      address: doorAddressOf(plan),
-      port: frontDoorPort,
+      address: proxyAddressOf(plan),
+      port: proxyPort,
       servers: serversOf(plan),
     });
-    start.noteFrontDoor(frontDoor);
-    if (frontDoor.port !== (frontDoorPort ?? usualPort)) progress(`port ${frontDoor.port}`);
-    const server = `https://${doorAddressOf(plan)}:${frontDoor.port}`;
-    writeFileSync(folder.kubeconfig, localKubeconfig(readFileSync(kubeconfig, 'utf8'), { name, server }), {
+    start.recordProxy(frontDoor);
+    if (frontDoor.port !== (proxyPort ?? defaultPort)) progress(`port ${frontDoor.port}`);
+    const server = `https://${proxyAddressOf(plan)}:${frontDoor.port}`;
+    writeFileSync(directory.kubeconfig, localKubeconfig(readFileSync(kubeconfig, 'utf8'), { name, server }), {
       mode: 0o600,
     });
   });

@@ -2,12 +2,12 @@ import { createHash } from 'node:crypto';
 import { createServer, type Server } from 'node:net';
 import type { World } from '@berth/world';
 import type { Steps } from '../terminal/steps.ts';
-import type { DevFolder } from './cluster-state.ts';
+import type { DevDirectory } from './cluster-state.ts';
 
-const askAgainMs = 20;
+const retryIntervalMs = 20;
 
 export interface LockContext {
-  readonly folder: DevFolder;
+  readonly directory: DevDirectory;
   readonly steps: Steps;
   readonly world: World;
 }
@@ -17,7 +17,7 @@ export interface LockContext {
  * is an abstract Unix socket, so it is released however the holder exits.
  */
 export function clusterLock(context: LockContext): Promise<AsyncDisposable> {
-  return lock(createHash('sha256').update(context.folder.path).digest('hex').slice(0, 16), context);
+  return lock(createHash('sha256').update(context.directory.path).digest('hex').slice(0, 16), context);
 }
 
 /** Serializes the allocation of names and networks to new clusters on this machine. */
@@ -25,13 +25,13 @@ export function machineLock(context: LockContext): Promise<AsyncDisposable> {
   return lock('machine', context);
 }
 
-async function lock(what: string, { steps, world }: Omit<LockContext, 'folder'>): Promise<AsyncDisposable> {
+async function lock(what: string, { steps, world }: Omit<LockContext, 'directory'>): Promise<AsyncDisposable> {
   const name = `\0berth-dev-${what}`;
   const free = await take(name);
   if (free !== undefined) return heldBy(free);
   return steps.run('waiting for another `berth dev` command', async () => {
     for (;;) {
-      await world.timers.sleep(askAgainMs);
+      await world.timers.sleep(retryIntervalMs);
       const taken = await take(name);
       if (taken !== undefined) return heldBy(taken);
     }
@@ -47,7 +47,7 @@ function heldBy(server: Server): AsyncDisposable {
 /** Returns undefined if another process holds the lock. */
 function take(name: string): Promise<Server | undefined> {
   return new Promise((resolve, reject) => {
-    const server = createServer((stranger) => stranger.destroy());
+    const server = createServer((socket) => socket.destroy());
     server.once('error', (error: NodeJS.ErrnoException) => {
       if (error.code === 'EADDRINUSE') resolve(undefined);
       else reject(error);

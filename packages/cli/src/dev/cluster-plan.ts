@@ -29,7 +29,7 @@ export interface ClusterPlan {
 }
 
 /** The topology of a cluster, from the flags of `berth dev up`. */
-export interface ClusterShape {
+export interface ClusterTopology {
   readonly isolated: boolean;
   readonly dataCenters: number;
   readonly nodesPerDataCenter: number;
@@ -38,9 +38,9 @@ export interface ClusterShape {
   readonly schedulerConfig?: string;
 }
 
-export const usualShape: ClusterShape = { isolated: false, dataCenters: 2, nodesPerDataCenter: 2, servers: 3 };
+export const defaultTopology: ClusterTopology = { isolated: false, dataCenters: 2, nodesPerDataCenter: 2, servers: 3 };
 
-const flagOf: Readonly<Record<Exclude<keyof ClusterShape, 'isolated' | 'schedulerConfig'>, string>> = {
+const flagOf: Readonly<Record<Exclude<keyof ClusterTopology, 'isolated' | 'schedulerConfig'>, string>> = {
   dataCenters: '--dcs',
   nodesPerDataCenter: '--nodes',
   servers: '--servers',
@@ -52,29 +52,29 @@ export function zoneName(dataCenter: number): string {
 }
 
 /** Assigns servers to data centers round-robin. `number` is the cluster's number on this machine. */
-export function planCluster(shape: ClusterShape, networks: ClusterNetworks, number = 0): ClusterPlan {
-  inRange('dataCenters', shape.dataCenters, 1, 24);
-  inRange('nodesPerDataCenter', shape.nodesPerDataCenter, 1, 100);
-  inRange('servers', shape.servers, 1, 7);
-  const servers = Array.from({ length: shape.servers }, (_, index): HostPlan => {
-    const dataCenter = (index % shape.dataCenters) + 1;
+export function planCluster(topology: ClusterTopology, networks: ClusterNetworks, number = 0): ClusterPlan {
+  inRange('dataCenters', topology.dataCenters, 1, 24);
+  inRange('nodesPerDataCenter', topology.nodesPerDataCenter, 1, 100);
+  inRange('servers', topology.servers, 1, 7);
+  const servers = Array.from({ length: topology.servers }, (_, index): HostPlan => {
+    const dataCenter = (index % topology.dataCenters) + 1;
     const address = `${networks.hosts}.${dataCenter}.${11 + index}`;
     return { name: `server-${index + 1}`, role: 'server', dataCenter, address };
   });
-  const nodes = Array.from({ length: shape.dataCenters * shape.nodesPerDataCenter }, (_, index): HostPlan => {
-    const dataCenter = Math.floor(index / shape.nodesPerDataCenter) + 1;
-    const address = `${networks.hosts}.${dataCenter}.${101 + (index % shape.nodesPerDataCenter)}`;
+  const nodes = Array.from({ length: topology.dataCenters * topology.nodesPerDataCenter }, (_, index): HostPlan => {
+    const dataCenter = Math.floor(index / topology.nodesPerDataCenter) + 1;
+    const address = `${networks.hosts}.${dataCenter}.${101 + (index % topology.nodesPerDataCenter)}`;
     return { name: `node-${index + 1}`, role: 'node', dataCenter, address };
   });
   return {
     number,
-    isolated: shape.isolated,
-    dataCenters: shape.dataCenters,
+    isolated: topology.isolated,
+    dataCenters: topology.dataCenters,
     hosts: [...servers, ...nodes],
     network: networks.hosts,
     podCidr: networks.podCidr,
     serviceCidr: networks.serviceCidr,
-    ...(shape.schedulerConfig === undefined ? {} : { schedulerConfig: shape.schedulerConfig }),
+    ...(topology.schedulerConfig === undefined ? {} : { schedulerConfig: topology.schedulerConfig }),
   };
 }
 
@@ -84,11 +84,11 @@ export function openToContainers(plan: ClusterPlan): ClusterPlan {
   return { ...plan, doorAddress: `${plan.network}.0.1` };
 }
 
-export function doorAddressOf({ doorAddress = '127.0.0.1' }: ClusterPlan): string {
+export function proxyAddressOf({ doorAddress = '127.0.0.1' }: ClusterPlan): string {
   return doorAddress;
 }
 
-export function shapeOf(plan: ClusterPlan): ClusterShape {
+export function topologyOf(plan: ClusterPlan): ClusterTopology {
   return {
     isolated: plan.isolated,
     dataCenters: plan.dataCenters,
@@ -99,18 +99,18 @@ export function shapeOf(plan: ClusterPlan): ClusterShape {
 }
 
 /** Throws if the requested topology differs from that of the existing cluster. */
-export function expectShape(plan: ClusterPlan, asked: Partial<ClusterShape>): void {
-  const shape = shapeOf(plan);
-  if (asked.isolated !== undefined && asked.isolated !== shape.isolated) {
-    const has = shape.isolated ? 'has isolated hosts' : 'has no isolated hosts';
+export function expectTopology(plan: ClusterPlan, asked: Partial<ClusterTopology>): void {
+  const topology = topologyOf(plan);
+  if (asked.isolated !== undefined && asked.isolated !== topology.isolated) {
+    const has = topology.isolated ? 'has isolated hosts' : 'has no isolated hosts';
     throw new Error(`the existing local cluster ${has}; \`berth dev down\` removes it`);
   }
-  if (asked.schedulerConfig !== undefined && asked.schedulerConfig !== shape.schedulerConfig) {
-    const has = shape.schedulerConfig === undefined ? 'without' : 'with a different';
+  if (asked.schedulerConfig !== undefined && asked.schedulerConfig !== topology.schedulerConfig) {
+    const has = topology.schedulerConfig === undefined ? 'without' : 'with a different';
     throw new Error(`the existing local cluster was created ${has} --scheduler-config; \`berth dev down\` removes it`);
   }
   for (const [field, flag] of Object.entries(flagOf)) {
-    const [has, wanted] = [shape[field as keyof ClusterShape], asked[field as keyof ClusterShape]];
+    const [has, wanted] = [topology[field as keyof ClusterTopology], asked[field as keyof ClusterTopology]];
     if (wanted !== undefined && wanted !== has) {
       throw new Error(
         `the existing local cluster was created with ${flag} ${has}, not ${wanted}; \`berth dev down\` removes it`,

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import type { ClusterPlan } from './cluster-plan.ts';
-import { removeEmptyFolder } from './empty-folder.ts';
+import { removeEmptyDirectory } from './empty-directory.ts';
 import { isAlive, type LaunchedProcess } from './launched-process.ts';
 
 /** The state of the local cluster, stored in one file for the `berth dev` commands. */
@@ -16,7 +16,7 @@ export interface ClusterState {
 }
 
 /** Files of one local cluster. */
-export interface DevFolder {
+export interface DevDirectory {
   readonly path: string;
   readonly kubeconfig: string;
   dataOf(host: string): string;
@@ -25,7 +25,7 @@ export interface DevFolder {
   tokenOf(role: 'server' | 'agent'): string;
 }
 
-export function devFolder(path: string): DevFolder {
+export function devFolder(path: string): DevDirectory {
   return {
     path,
     kubeconfig: join(path, 'kubeconfig'),
@@ -35,8 +35,8 @@ export function devFolder(path: string): DevFolder {
   };
 }
 
-export function readState(folder: DevFolder): ClusterState | undefined {
-  const file = join(folder.path, 'cluster.json');
+export function readState(directory: DevDirectory): ClusterState | undefined {
+  const file = join(directory.path, 'cluster.json');
   if (!existsSync(file)) return undefined;
   let state: Partial<ClusterState>;
   try {
@@ -50,19 +50,21 @@ export function readState(folder: DevFolder): ClusterState | undefined {
 }
 
 /** Replaces the file atomically. */
-export function writeState(folder: DevFolder, state: ClusterState): void {
-  mkdirSync(join(folder.path, 'logs'), { recursive: true, mode: 0o755 });
-  mkdirSync(join(folder.path, 'data'), { recursive: true, mode: 0o755 });
-  const file = join(folder.path, 'cluster.json');
+export function writeState(directory: DevDirectory, state: ClusterState): void {
+  mkdirSync(join(directory.path, 'logs'), { recursive: true, mode: 0o755 });
+  mkdirSync(join(directory.path, 'data'), { recursive: true, mode: 0o755 });
+  const file = join(directory.path, 'cluster.json');
   writeFileSync(`${file}.next`, `${JSON.stringify(state, undefined, 2)}\n`);
   renameSync(`${file}.next`, file);
 }
 
 /** Throws if the directory contains unrelated data or logs, which would be deleted with the cluster. */
-export function expectRoom(folder: DevFolder): void {
-  for (const path of [join(folder.path, 'data'), join(folder.path, 'logs')]) {
+export function expectEmptyDirectories(directory: DevDirectory): void {
+  for (const path of [join(directory.path, 'data'), join(directory.path, 'logs')]) {
     if (existsSync(path) && readdirSync(path).length > 0)
-      throw new Error(`${path} contains files that do not belong to a local cluster: remove it, or choose another directory with BERTH_DEV_DIR`);
+      throw new Error(
+        `${path} contains files that do not belong to a local cluster: remove it, or choose another directory with BERTH_DEV_DIR`,
+      );
   }
 }
 
@@ -70,18 +72,18 @@ export function expectRoom(folder: DevFolder): void {
  * Deletes the cluster's files. With `keepData`, the plan and the data of servers and nodes are kept for the next `up`.
  * Unrelated files in the user-chosen directory are left alone.
  */
-export function removeState(folder: DevFolder, options: { readonly keepData: boolean }): void {
-  const state = options.keepData ? readState(folder) : undefined;
-  const runtime = [folder.kubeconfig, folder.tokenOf('server'), folder.tokenOf('agent')];
+export function removeState(directory: DevDirectory, options: { readonly keepData: boolean }): void {
+  const state = options.keepData ? readState(directory) : undefined;
+  const runtime = [directory.kubeconfig, directory.tokenOf('server'), directory.tokenOf('agent')];
   const names = ['logs', 'front-door.port', 'cluster.json.next', ...(options.keepData ? [] : ['data', 'cluster.json'])];
   // Delete the state last, so that an interrupted removal can be repeated.
-  for (const path of [...runtime, ...names.map((name) => join(folder.path, name))])
+  for (const path of [...runtime, ...names.map((name) => join(directory.path, name))])
     rmSync(path, { recursive: true, force: true });
-  if (state !== undefined) writeState(folder, emptyState(state.plan));
+  if (state !== undefined) writeState(directory, emptyState(state.plan));
   if (options.keepData) return;
-  removeEmptyFolder(folder.path);
+  removeEmptyDirectory(directory.path);
   // Also remove the default parent directory that the first `up` creates in a checkout.
-  if (basename(dirname(folder.path)) === '.berth') removeEmptyFolder(dirname(folder.path));
+  if (basename(dirname(directory.path)) === '.berth') removeEmptyDirectory(dirname(directory.path));
 }
 
 export function emptyState(plan: ClusterPlan): ClusterState {
@@ -89,7 +91,7 @@ export function emptyState(plan: ClusterPlan): ClusterState {
 }
 
 /** The process of a host, if it is running. */
-export function livingProcess(state: ClusterState, host: string): LaunchedProcess | undefined {
+export function runningProcess(state: ClusterState, host: string): LaunchedProcess | undefined {
   const launched = state.processes[host];
   return launched !== undefined && isAlive(launched) ? launched : undefined;
 }
@@ -97,11 +99,11 @@ export function livingProcess(state: ClusterState, host: string): LaunchedProces
 /** Whether the processes of all hosts and the API proxy are running. */
 export function isComplete(state: ClusterState): boolean {
   const { frontDoor, plan } = state;
-  const hostsLive = plan.hosts.every(({ name }) => livingProcess(state, name) !== undefined);
+  const hostsLive = plan.hosts.every(({ name }) => runningProcess(state, name) !== undefined);
   return hostsLive && frontDoor !== undefined && isAlive(frontDoor.process);
 }
 
 /** Whether the process of any host is running. */
 export function isRunning(state: ClusterState): boolean {
-  return state.plan.hosts.some(({ name }) => livingProcess(state, name) !== undefined);
+  return state.plan.hosts.some(({ name }) => runningProcess(state, name) !== undefined);
 }

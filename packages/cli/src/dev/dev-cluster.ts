@@ -1,37 +1,37 @@
 import type { World } from '@berth/world';
 import type { ApiClient } from '../client/api-client.ts';
 import type { Steps } from '../terminal/steps.ts';
+import { expectFreePort } from './api-proxy-process.ts';
 import { bringUp } from './bring-up.ts';
 import { clusterLock, machineLock } from './cluster-lock.ts';
 import {
   type ClusterPlan,
-  type ClusterShape,
-  expectShape,
+  type ClusterTopology,
+  defaultTopology,
+  expectTopology,
   type HostPlan,
   hostNamed,
   openToContainers,
   planCluster,
   serversOf,
-  shapeOf,
-  usualShape,
+  topologyOf,
 } from './cluster-plan.ts';
 import { ClusterStart } from './cluster-start.ts';
 import {
   type ClusterState,
-  type DevFolder,
+  type DevDirectory,
   emptyState,
-  expectRoom,
+  expectEmptyDirectories,
   isComplete,
   isRunning,
-  livingProcess,
   readState,
   removeState,
+  runningProcess,
   writeState,
 } from './cluster-state.ts';
 import { buildHelloImage, deployHello, helloUrl } from './demo/deploy-hello.ts';
 import type { Fleet, LinkQuality } from './fleet.ts';
 import { blocksInUse, type ClusterNetworks, freeNetworks } from './free-networks.ts';
-import { expectFreePort } from './front-door-process.ts';
 import { isolatedFleet } from './isolated/isolated-fleet.ts';
 import { signal, terminate } from './launched-process.ts';
 import { localFleet } from './local-fleet.ts';
@@ -41,17 +41,17 @@ const stopGraceMs = 5_000;
 
 /** The dependencies of all `berth dev` commands. */
 export interface DevContext {
-  readonly folder: DevFolder;
+  readonly directory: DevDirectory;
   /** The directory for the kubeconfig and logs of a user who runs in a different container than the cluster. */
-  readonly caller?: DevFolder;
+  readonly caller?: DevDirectory;
   readonly steps: Steps;
   readonly world: World;
 }
 
 export interface UpOptions {
   /** The requested topology; the rest defaults. An existing cluster keeps its topology. */
-  readonly shape: Partial<ClusterShape>;
-  readonly frontDoorPort: number | undefined;
+  readonly topology: Partial<ClusterTopology>;
+  readonly proxyPort: number | undefined;
   readonly demo: boolean;
 }
 
@@ -68,21 +68,21 @@ export type UpResult =
 /** Starts the local cluster or its missing parts. Data left by `down --keep-data` or a reboot is reused. */
 export async function up(context: DevContext, options: UpOptions): Promise<UpResult> {
   await using _ = await clusterLock(context);
-  return bringItUp(context, options);
+  return startCluster(context, options);
 }
 
-async function bringItUp(context: DevContext, options: UpOptions): Promise<UpResult> {
-  const { folder, steps, world } = context;
-  const before = readState(folder);
-  if (before !== undefined) expectShape(before.plan, options.shape);
+async function startCluster(context: DevContext, options: UpOptions): Promise<UpResult> {
+  const { directory, steps, world } = context;
+  const before = readState(directory);
+  if (before !== undefined) expectTopology(before.plan, options.topology);
   const isDemoMissing = options.demo && before?.demoUrl === undefined;
   if (before !== undefined && isComplete(before) && !isDemoMissing) return { kind: 'already-up', state: before };
-  const frontDoorPort = before?.frontDoor?.port ?? options.frontDoorPort;
+  const proxyPort = before?.frontDoor?.port ?? options.proxyPort;
   // A non-loopback address belongs to this cluster alone, so its port is free.
-  if (before?.frontDoor === undefined && context.caller === undefined) await expectFreePort(options.frontDoorPort);
+  if (before?.frontDoor === undefined && context.caller === undefined) await expectFreePort(options.proxyPort);
   const begin = world.clock.monotonicMs();
-  if (before === undefined) expectRoom(folder);
-  const { fleet, plan } = await placeOnMachine(context, before?.plan, options.shape);
+  if (before === undefined) expectEmptyDirectories(directory);
+  const { fleet, plan } = await placeOnMachine(context, before?.plan, options.topology);
   await fleet.prepare(steps);
   const hasDemo = options.demo || before?.demoUrl !== undefined;
   const image = hasDemo ? buildHelloImage(fleet, steps) : Promise.resolve();
@@ -95,9 +95,9 @@ async function bringItUp(context: DevContext, options: UpOptions): Promise<UpRes
   };
   // The error is handled where the image is awaited.
   image.catch(() => undefined);
-  const started = await bringUp({ plan, folder, fleet, steps, world, before, frontDoorPort, onNodesReady });
+  const started = await bringUp({ plan, directory, fleet, steps, world, before, proxyPort, onNodesReady });
   const state = { ...started, demoUrl };
-  writeState(folder, state);
+  writeState(directory, state);
   const kind = before !== undefined && isRunning(before) ? 'completed' : 'started';
   return { kind, state, tookMs: world.clock.monotonicMs() - begin };
 }
@@ -111,19 +111,21 @@ interface PlacedCluster {
 async function placeOnMachine(
   context: DevContext,
   known: ClusterPlan | undefined,
-  shape: Partial<ClusterShape>,
+  topology: Partial<ClusterTopology>,
 ): Promise<PlacedCluster> {
   await using _ = await machineLock(context);
-  const others = [...plainClusters(), ...isolatedClusters()].filter(({ folder }) => folder !== context.folder.path);
+  const others = [...plainClusters(), ...isolatedClusters()].filter(
+    ({ directory }) => directory !== context.directory.path,
+  );
   const networks = (): ClusterNetworks => freeNetworks([...blocksInUse(), ...networksOf(others)]);
   const planned = (): ClusterPlan => {
-    const plan = planCluster({ ...usualShape, ...shape }, networks(), freeNumber(others));
+    const plan = planCluster({ ...defaultTopology, ...topology }, networks(), freeNumber(others));
     return context.caller === undefined ? plan : openToContainers(plan);
   };
   if (known !== undefined) expectNetworksFree(known, others);
   const plan = known ?? planned();
   // From here on `down` knows what to remove.
-  if (known === undefined) writeState(context.folder, emptyState(plan));
+  if (known === undefined) writeState(context.directory, emptyState(plan));
   const fleet = fleetOf(context, plan);
   await fleet.claim();
   return { plan, fleet };
@@ -136,8 +138,8 @@ export async function down(context: DevContext, options: DownOptions): Promise<'
 }
 
 async function takeDown(context: DevContext, options: DownOptions): Promise<'removed' | 'nothing-there'> {
-  const { folder, steps, world } = context;
-  const state = readState(folder);
+  const { directory, steps, world } = context;
+  const state = readState(directory);
   if (state === undefined) return 'nothing-there';
   const fleet = fleetOf(context, state.plan);
   const processes = [
@@ -148,12 +150,12 @@ async function takeDown(context: DevContext, options: DownOptions): Promise<'rem
     // A frozen host cannot handle the stop signal.
     await Promise.all(state.plan.hosts.map((host) => fleet.thaw(host).catch(() => undefined)));
     // Skip graceful shutdown, in which servers would wait to hand over state that is about to be deleted.
-    const doomed = options.keepData ? [] : serversOf(state.plan).flatMap(({ name }) => state.processes[name] ?? []);
-    for (const launched of doomed) signal(launched, 'SIGKILL');
+    const killed = options.keepData ? [] : serversOf(state.plan).flatMap(({ name }) => state.processes[name] ?? []);
+    for (const launched of killed) signal(launched, 'SIGKILL');
     await Promise.all(processes.map((launched) => terminate(launched, stopGraceMs, world)));
   });
   await steps.run('removing containers, networks and rules', () => fleet.remove(options));
-  removeState(folder, options);
+  removeState(directory, options);
   return 'removed';
 }
 
@@ -162,35 +164,35 @@ export async function reset(context: DevContext): Promise<UpResult> {
   await using _ = await clusterLock(context);
   const { demoUrl, frontDoor, plan } = stateOf(context);
   await takeDown(context, { keepData: false });
-  return bringItUp(context, { shape: shapeOf(plan), frontDoorPort: frontDoor?.port, demo: demoUrl !== undefined });
+  return startCluster(context, { topology: topologyOf(plan), proxyPort: frontDoor?.port, demo: demoUrl !== undefined });
 }
 
 /** Simulates a power failure: kills the host's Berth process and everything that it ran. */
 export async function kill(context: DevContext, name: string): Promise<void> {
   await using _ = await clusterLock(context);
   const { state, fleet, host } = locate(context, name);
-  const launched = livingProcess(state, name);
+  const launched = runningProcess(state, name);
   if (launched !== undefined) signal(launched, 'SIGKILL');
   await fleet.kill(host);
   const { [name]: _gone, ...processes } = state.processes;
-  writeState(context.folder, { ...state, processes });
+  writeState(context.directory, { ...state, processes });
 }
 
 /** Boots a killed host and starts its Berth process with its existing data. */
 export async function start(context: DevContext, name: string): Promise<void> {
   await using _ = await clusterLock(context);
   const { state, fleet, host } = locate(context, name);
-  if (livingProcess(state, name) !== undefined) throw new Error(`${name} is running`);
+  if (runningProcess(state, name) !== undefined) throw new Error(`${name} is running`);
   await fleet.boot(host);
-  const { folder } = context;
-  await new ClusterStart({ before: state, fleet, folder, plan: state.plan }).host(host, undefined);
+  const { directory } = context;
+  await new ClusterStart({ before: state, fleet, directory, plan: state.plan }).host(host, undefined);
 }
 
 /** Suspends or resumes a host's Berth process and containers. */
 export async function freeze(context: DevContext, name: string, wanted: 'frozen' | 'running'): Promise<void> {
   await using _ = await clusterLock(context);
   const { state, fleet, host } = locate(context, name);
-  const launched = livingProcess(state, name);
+  const launched = runningProcess(state, name);
   if (launched === undefined) throw new Error(`${name} is down: start it with \`berth dev start ${name}\``);
   // The cgroup freezer already covers an isolated host's processes, and SIGSTOP would stop the parent too.
   const stops = !state.plan.isolated;
@@ -215,7 +217,7 @@ export async function link(context: DevContext, from: number, to: number, qualit
 }
 
 export function stateOf(context: DevContext): ClusterState {
-  const state = readState(context.folder);
+  const state = readState(context.directory);
   if (state === undefined) throw new Error('there is no local cluster; `berth dev up` starts one');
   return state;
 }
@@ -228,6 +230,6 @@ function locate(
   return { state, fleet: fleetOf(context, state.plan), host: hostNamed(state.plan, name) };
 }
 
-function fleetOf({ folder, world }: DevContext, plan: ClusterPlan): Fleet {
-  return plan.isolated ? isolatedFleet(plan, folder, world) : localFleet(plan, folder);
+function fleetOf({ directory, world }: DevContext, plan: ClusterPlan): Fleet {
+  return plan.isolated ? isolatedFleet(plan, directory, world) : localFleet(plan, directory);
 }

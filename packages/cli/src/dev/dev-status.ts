@@ -4,7 +4,7 @@ import { typed } from '../installation.ts';
 import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { zoneName } from './cluster-plan.ts';
-import { type ClusterState, type DevFolder, livingProcess } from './cluster-state.ts';
+import { type ClusterState, type DevDirectory, runningProcess } from './cluster-state.ts';
 
 interface NodeItem {
   readonly metadata: { readonly name: string };
@@ -14,11 +14,11 @@ interface NodeItem {
 }
 
 /** Prints one line per host with its location, process state and node status. */
-export async function printDevStatus(terminal: Terminal, folder: DevFolder, state: ClusterState): Promise<void> {
-  const said = await clusterSays(folder);
+export async function printDevStatus(terminal: Terminal, directory: DevDirectory, state: ClusterState): Promise<void> {
+  const statuses = await nodeStatuses(directory);
   const rows = state.plan.hosts.map((host) => {
-    const launched = livingProcess(state, host.name);
-    const answer = host.role === 'node' ? (said.get(host.name) ?? '-') : '-';
+    const launched = runningProcess(state, host.name);
+    const answer = host.role === 'node' ? (statuses.get(host.name) ?? '-') : '-';
     return [
       host.name,
       host.role,
@@ -32,9 +32,9 @@ export async function printDevStatus(terminal: Terminal, folder: DevFolder, stat
     terminal.line(line);
 }
 
-async function clusterSays(folder: DevFolder): Promise<ReadonlyMap<string, string>> {
+async function nodeStatuses(directory: DevDirectory): Promise<ReadonlyMap<string, string>> {
   try {
-    using client = new ApiClient(loadKubeconfig(folder.kubeconfig));
+    using client = new ApiClient(loadKubeconfig(directory.kubeconfig));
     const { items } = await client.json<{ readonly items: readonly NodeItem[] }>({
       path: '/api/v1/nodes',
       signal: AbortSignal.timeout(3_000),
@@ -51,7 +51,7 @@ async function clusterSays(folder: DevFolder): Promise<ReadonlyMap<string, strin
 }
 
 /** What to do next, after `up`. */
-export function nextSteps(folder: DevFolder, state: ClusterState): readonly string[] {
+export function nextSteps(directory: DevDirectory, state: ClusterState): readonly string[] {
   const demo =
     state.demoUrl === undefined
       ? []
@@ -61,10 +61,10 @@ export function nextSteps(folder: DevFolder, state: ClusterState): readonly stri
         ];
   return [
     ...demo,
-    `  kubeconfig ${folder.kubeconfig}`,
+    `  kubeconfig ${directory.kubeconfig}`,
     '',
     'Try next:',
-    `  export KUBECONFIG=${folder.kubeconfig}`,
+    `  export KUBECONFIG=${directory.kubeconfig}`,
     `  kubectl get nodes -L topology.kubernetes.io/zone        (or ${typed.berth} get nodes)`,
     ...(state.demoUrl === undefined
       ? []

@@ -16,7 +16,7 @@ export interface Block {
 }
 
 /** The range of second octets to try, starting with the default. */
-const wishes = {
+const octetRanges = {
   hosts: [89, 240],
   pods: [244, 255],
   services: [96, 140],
@@ -24,9 +24,9 @@ const wishes = {
 
 /** Picks networks that do not overlap any `taken` block. */
 export function freeNetworks(taken: readonly Block[] = blocksInUse()): ClusterNetworks {
-  const hosts = freeOctet(wishes.hosts, taken);
-  const pods = freeOctet(wishes.pods, [...taken, blockOf(hosts)]);
-  const services = freeOctet(wishes.services, [...taken, blockOf(hosts), blockOf(pods)]);
+  const hosts = freeOctet(octetRanges.hosts, taken);
+  const pods = freeOctet(octetRanges.pods, [...taken, blockOf(hosts)]);
+  const services = freeOctet(octetRanges.services, [...taken, blockOf(hosts), blockOf(pods)]);
   return { hosts: `10.${hosts}`, podCidr: `10.${pods}.0.0/16`, serviceCidr: `10.${services}.0.0/16` };
 }
 

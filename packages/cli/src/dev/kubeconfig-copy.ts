@@ -15,12 +15,12 @@ export interface KubeconfigCopyOptions {
   onChange(ca: string): void;
 }
 
-const lookMs = 500;
+const pollIntervalMs = 500;
 
 /** Keeps the local cluster's kubeconfig in sync with the server's admin kubeconfig. */
 export function followKubeconfig({ from, name, onChange, server, to, world }: KubeconfigCopyOptions): Disposable {
   let known = readFileSync(from, 'utf8');
-  return world.timers.every(lookMs, () => {
+  return world.timers.every(pollIntervalMs, () => {
     const text = textOf(from);
     if (text === undefined || text === known) return;
     writeFileSync(`${to}.next`, localKubeconfig(text, { name, server }), { mode: 0o600 });

@@ -2,10 +2,10 @@ import { rmSync } from 'node:fs';
 import { berthProgram } from '../installation.ts';
 import type { Steps } from '../terminal/steps.ts';
 import { type ClusterPlan, type HostPlan, nodesOf } from './cluster-plan.ts';
-import { type DevFolder, devFolder, removeState } from './cluster-state.ts';
+import { type DevDirectory, devFolder, removeState } from './cluster-state.ts';
 import { machinePid } from './container/own-container.ts';
 import { clusterIdOf } from './data-directory.ts';
-import { removeEmptyFolder } from './empty-folder.ts';
+import { removeEmptyDirectory } from './empty-directory.ts';
 import type { Fleet } from './fleet.ts';
 import { eachContainer, hostEngineSocket, removeImages } from './host-engine.ts';
 import { launch } from './launched-process.ts';
@@ -17,17 +17,17 @@ const runtimeRoot = '/run/berth';
 const needsIsolation = 'requires isolated hosts: start the cluster with `berth dev up --isolated`';
 
 /** All hosts are names and addresses on this machine: they share its kernel, its Docker Engine and its network. */
-export function localFleet(plan: ClusterPlan, folder: DevFolder): Fleet {
+export function localFleet(plan: ClusterPlan, directory: DevDirectory): Fleet {
   const socket = hostEngineSocket();
   const { bridge } = footprintOf(plan);
   const onContainers = async (host: HostPlan, action: 'kill' | 'pause' | 'unpause'): Promise<void> => {
-    const clusterId = host.role === 'node' ? clusterIdOf(folder.dataOf(host.name)) : undefined;
+    const clusterId = host.role === 'node' ? clusterIdOf(directory.dataOf(host.name)) : undefined;
     if (clusterId !== undefined) await eachContainer(socket, { clusterId, name: host.name }, action);
   };
   return {
     async claim() {
       await machinePid(socket);
-      await claimBridge(bridge, folder.path);
+      await claimBridge(bridge, directory.path);
     },
     async prepare(steps: Steps) {
       await steps.run(`addresses ${plan.network}.x.y on ${bridge}`, async () => {
@@ -39,8 +39,8 @@ export function localFleet(plan: ClusterPlan, folder: DevFolder): Fleet {
     },
     async launch(host, args) {
       const pid = host.role === 'node' ? await machinePid(socket) : undefined;
-      const seenThrough = pid === undefined ? [] : ['--machine-pid', String(pid)];
-      return launch({ program: berthProgram, args: [...args, ...seenThrough], logFile: folder.logOf(host.name) });
+      const hostAccess = pid === undefined ? [] : ['--machine-pid', String(pid)];
+      return launch({ program: berthProgram, args: [...args, ...hostAccess], logFile: directory.logOf(host.name) });
     },
     engineSocket: () => socket,
     kubeletDir: () => undefined,
@@ -55,19 +55,19 @@ export function localFleet(plan: ClusterPlan, folder: DevFolder): Fleet {
       // Load the large package lazily, so that other commands start faster.
       const { cleanup } = await import('@berth/node-agent');
       const pid = await machinePid(socket);
-      const seenThrough = pid === undefined ? {} : { machinePid: pid };
+      const hostAccess = pid === undefined ? {} : { machinePid: pid };
       await Promise.all(
-        nodesOf(plan).map(({ name }) => cleanup({ nodeName: name, dataDir: folder.dataOf(name), ...seenThrough })),
+        nodesOf(plan).map(({ name }) => cleanup({ nodeName: name, dataDir: directory.dataOf(name), ...hostAccess })),
       );
-      if (bridgeOwner(bridge) === folder.path) await run('ip', 'link', 'delete', bridge);
+      if (bridgeOwner(bridge) === directory.path) await run('ip', 'link', 'delete', bridge);
       // Another cluster's agents may still have directories in it.
-      removeEmptyFolder(`${pid === undefined ? '' : `/proc/${pid}/root`}${runtimeRoot}`);
+      removeEmptyDirectory(`${pid === undefined ? '' : `/proc/${pid}/root`}${runtimeRoot}`);
       if (keepData) return;
       // The images are rebuilt when missing, but another cluster may be about to use them.
       if (plainClusters().length === 0) await removeImages(socket, ['demo', 'elevation', 'sandbox']);
-      for (const host of plan.hosts) rmSync(folder.dataOf(host.name), { recursive: true, force: true });
+      for (const host of plan.hosts) rmSync(directory.dataOf(host.name), { recursive: true, force: true });
       // A containerized agent has created its directories on the host.
-      if (pid !== undefined) removeState(devFolder(`/proc/${pid}/root${folder.path}`), { keepData: false });
+      if (pid !== undefined) removeState(devFolder(`/proc/${pid}/root${directory.path}`), { keepData: false });
     },
   };
 }

@@ -42,17 +42,17 @@ export function footprintOf({ number = 0 }: Pick<ClusterPlan, 'number'>): Footpr
 export interface PresentCluster {
   readonly number: number;
   /** The cluster's dev directory; empty if unknown. */
-  readonly folder: string;
+  readonly directory: string;
 }
 
 /** The dev directory of the non-isolated cluster that created a bridge; undefined if the bridge does not exist. */
 export function bridgeOwner(bridge: string): string | undefined {
-  const folder = `/sys/class/net/${bridge}`;
-  return existsSync(folder) ? readFileSync(join(folder, 'ifalias'), 'utf8').trim() : undefined;
+  const directory = `/sys/class/net/${bridge}`;
+  return existsSync(directory) ? readFileSync(join(directory, 'ifalias'), 'utf8').trim() : undefined;
 }
 
 /** The dev directory of the isolated cluster that created a runtime directory under `/run`. */
-export function runFolderOwner(runFolder: string): string | undefined {
+export function runDirectoryOwner(runFolder: string): string | undefined {
   const file = join(runFolder, 'owner');
   return existsSync(file) ? readFileSync(file, 'utf8') : undefined;
 }
@@ -60,7 +60,7 @@ export function runFolderOwner(runFolder: string): string | undefined {
 /** The clusters whose hosts share this machine's Docker Engine, regardless of which user started them. */
 export function plainClusters(): readonly PresentCluster[] {
   return numbered(readdirSync('/sys/class/net'), /^berth(\d+)$/).map(([name, number]) => {
-    return { number, folder: bridgeOwner(name) ?? '' };
+    return { number, directory: bridgeOwner(name) ?? '' };
   });
 }
 
@@ -71,10 +71,10 @@ export function plainClusters(): readonly PresentCluster[] {
  */
 export function isolatedClusters(runs: string = runParent, disks: string = diskParent): readonly PresentCluster[] {
   const running = clustersBelow(runs).flatMap(([name, number]) => {
-    const folder = runFolderOwner(join(runs, name));
-    return folder === undefined ? [] : [{ number, folder }];
+    const directory = runDirectoryOwner(join(runs, name));
+    return directory === undefined ? [] : [{ number, directory }];
   });
-  const stored = clustersBelow(disks).map(([, number]) => ({ number, folder: '' }));
+  const stored = clustersBelow(disks).map(([, number]) => ({ number, directory: '' }));
   return [...running, ...stored.filter(({ number }) => !running.some((cluster) => cluster.number === number))];
 }
 
@@ -98,8 +98,8 @@ export function freeNumber(present: readonly PresentCluster[]): number {
 
 /** The networks of these clusters. Service CIDRs do not appear in this machine's routes or addresses. */
 export function networksOf(present: readonly PresentCluster[]): readonly Block[] {
-  return present.flatMap(({ folder }) => {
-    const plan = folder === '' ? undefined : planIn(folder);
+  return present.flatMap(({ directory }) => {
+    const plan = directory === '' ? undefined : planIn(directory);
     return plan === undefined ? [] : cidrsOf(plan).map(parseBlock);
   });
 }
@@ -107,14 +107,14 @@ export function networksOf(present: readonly PresentCluster[]): readonly Block[]
 /** A cluster's data is tied to its networks, which another cluster may have taken while it was down. */
 export function expectNetworksFree(plan: ClusterPlan, others: readonly PresentCluster[]): void {
   for (const other of others) {
-    const theirs = other.folder === '' ? undefined : planIn(other.folder);
+    const theirs = other.directory === '' ? undefined : planIn(other.directory);
     // A cluster with the same names is detected when the names are claimed.
     if (theirs === undefined || (theirs.isolated === plan.isolated && other.number === (plan.number ?? 0))) continue;
     const blocks = cidrsOf(theirs).map(parseBlock);
     const taken = cidrsOf(plan).find((cidr) => blocks.some((block) => overlap(block, parseBlock(cidr))));
     if (taken === undefined) continue;
     throw new Error(
-      `this cluster needs the network ${taken}, which the local cluster in ${other.folder} now uses: remove that cluster first`,
+      `this cluster needs the network ${taken}, which the local cluster in ${other.directory} now uses: remove that cluster first`,
     );
   }
 }
@@ -123,9 +123,9 @@ function cidrsOf({ network, podCidr, serviceCidr }: ClusterPlan): readonly strin
   return [`${network}.0.0/16`, podCidr, serviceCidr];
 }
 
-function planIn(folder: string): ClusterPlan | undefined {
+function planIn(directory: string): ClusterPlan | undefined {
   try {
-    return readState(devFolder(folder))?.plan;
+    return readState(devFolder(directory))?.plan;
   } catch {
     // The state is corrupt or from another version. Its addresses are still detected as in use.
     return undefined;

@@ -1,6 +1,6 @@
 import { accessSync, constants } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { installationFolder } from '../installation.ts';
+import { installationDirectory } from '../installation.ts';
 import { machinePid } from './container/own-container.ts';
 import { hostEngineSocket } from './host-engine.ts';
 
@@ -17,14 +17,14 @@ export async function ensureMachineTools({ isolated = false }: { readonly isolat
   if (missing.length === 0) return;
   // Fail early in a container that cannot host a cluster.
   if (!isolated) await machinePid(hostEngineSocket());
-  const { ensureTools } = (await import(`${installationFolder}scripts/setup.mjs`)) as SetupScript;
+  const { ensureTools } = (await import(`${installationDirectory}scripts/setup.mjs`)) as SetupScript;
   await ensureTools(Object.fromEntries(missing.map((program) => [program, program])));
 }
 
 function isOnPath(program: string): boolean {
-  return (process.env['PATH'] ?? '').split(delimiter).some((folder) => {
+  return (process.env['PATH'] ?? '').split(delimiter).some((directory) => {
     try {
-      accessSync(join(folder, program), constants.X_OK);
+      accessSync(join(directory, program), constants.X_OK);
       return true;
     } catch {
       return false;

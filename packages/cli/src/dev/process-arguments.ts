@@ -14,7 +14,7 @@ export function apiUrl(host: HostPlan): string {
 }
 
 /** How a server or agent joins the cluster. Not needed if its data directory shows that it has joined. */
-export interface Joining {
+export interface JoinOptions {
   /** The token is passed in a file, because command lines are visible to other users. */
   readonly tokenFile: string;
   readonly urls: readonly string[];
@@ -35,7 +35,7 @@ export function processArguments(
   plan: ClusterPlan,
   host: HostPlan,
   files: HostFiles,
-  joining: Joining | undefined,
+  joining: JoinOptions | undefined,
 ): readonly string[] {
   return host.role === 'server'
     ? serverArguments(plan, host, files, joining)
@@ -46,7 +46,7 @@ function serverArguments(
   plan: ClusterPlan,
   host: HostPlan,
   { dataDir }: HostFiles,
-  joining: Joining | undefined,
+  joining: JoinOptions | undefined,
 ): readonly string[] {
   return [
     'server',
@@ -73,7 +73,7 @@ function agentArguments(
   plan: ClusterPlan,
   host: HostPlan,
   { containerLogDir, dataDir, engineSocket, kubeletDir }: HostFiles,
-  joining: Joining | undefined,
+  joining: JoinOptions | undefined,
 ): readonly string[] {
   return [
     'agent',

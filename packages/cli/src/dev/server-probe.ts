@@ -11,7 +11,7 @@ export class ServerProbe implements Disposable {
   /** Consecutive probes that failed or got no response. */
   failures = 0;
   /** Consecutive probes that got no response. */
-  silences = 0;
+  timeouts = 0;
   #agent: Agent;
   #asking: Promise<void> | undefined;
 
@@ -44,19 +44,19 @@ export class ServerProbe implements Disposable {
     const code = await this.#answer();
     this.isReady = code === 200;
     this.failures = this.isReady ? 0 : this.failures + 1;
-    this.silences = code === undefined ? this.silences + 1 : 0;
+    this.timeouts = code === undefined ? this.timeouts + 1 : 0;
   }
 
   #answer(): Promise<number | undefined> {
     return new Promise((resolve) => {
       const options = { agent: this.#agent, timeout: answerTimeoutMs };
-      const question = get(`https://${this.server}/readyz`, options, (response) => {
+      const request = get(`https://${this.server}/readyz`, options, (response) => {
         response.resume();
         resolve(response.statusCode);
       });
       // After CPU starvation, the timeout and the response may be ready together. Let the response win.
-      question.on('timeout', () => setImmediate(() => question.destroy(new Error('no response'))));
-      question.on('error', () => resolve(undefined));
+      request.on('timeout', () => setImmediate(() => request.destroy(new Error('no response'))));
+      request.on('error', () => resolve(undefined));
     });
   }
 }

@@ -11,7 +11,7 @@ export interface WatchedProcess {
   readonly logFile: string;
 }
 
-export interface Awaited {
+export interface WaitOptions {
   readonly what: string;
   readonly timeoutMs: number;
   readonly processes?: readonly WatchedProcess[];
@@ -20,7 +20,7 @@ export interface Awaited {
 }
 
 /** Polls until `probe` returns a value. Errors from the probe count as "not yet". */
-export async function waitFor<T>(world: World, awaited: Awaited, probe: () => Promise<T | undefined>): Promise<T> {
+export async function waitFor<T>(world: World, awaited: WaitOptions, probe: () => Promise<T | undefined>): Promise<T> {
   const deadline = world.clock.monotonicMs() + awaited.timeoutMs;
   let lastError: unknown;
   for (;;) {
@@ -33,16 +33,20 @@ export async function waitFor<T>(world: World, awaited: Awaited, probe: () => Pr
     }
     const dead = awaited.processes?.find(({ launched }) => !isAlive(launched));
     if (dead !== undefined)
-      throw new Error(`failed while waiting until ${awaited.what}: the process exited; last lines of ${dead.logFile}:\n${endOf(dead.logFile)}`);
+      throw new Error(
+        `failed while waiting until ${awaited.what}: the process exited; last lines of ${dead.logFile}:\n${logTail(dead.logFile)}`,
+      );
     if (world.clock.monotonicMs() > deadline) {
       const reason = lastError instanceof Error ? `; last error: ${lastError.message}` : '';
-      throw new Error(`timed out after ${Math.round(awaited.timeoutMs / 1000)} s waiting until ${awaited.what}${reason}`);
+      throw new Error(
+        `timed out after ${Math.round(awaited.timeoutMs / 1000)} s waiting until ${awaited.what}${reason}`,
+      );
     }
     await world.timers.sleep(pollIntervalMs);
   }
 }
 
-function endOf(logFile: string): string {
+function logTail(logFile: string): string {
   if (!existsSync(logFile)) return '';
   return readFileSync(logFile, 'utf8').trimEnd().split('\n').slice(-logLinesShown).join('\n');
 }

@@ -26,7 +26,11 @@ export async function claimRestoration(client: ApiClient, plain: Restoration): P
   } catch (error) {
     if (!isForbidden(error)) throw error;
     // Without evidence that the data is gone, an empty volume must not take its place.
-    return { ...plain, note: `you do not have permission to read volume ${volumeName}`, complete: async () => waitsForAdministrator };
+    return {
+      ...plain,
+      note: `you do not have permission to read volume ${volumeName}`,
+      complete: async () => waitsForAdministrator,
+    };
   }
   const { claimRef, persistentVolumeReclaimPolicy: policy } = volume?.spec ?? {};
   if (volume === undefined || volume.metadata.deletionTimestamp !== undefined || (claimRef && policy === 'Delete'))

@@ -1,9 +1,9 @@
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
-import { localTime } from '../client/named-moment.ts';
+import { localTime } from '../client/point-in-time.ts';
 import { discover, selectionsOf, type Target } from '../client/resources.ts';
 import { failureLine } from '../commands/failure-line.ts';
 import { type ComparedObject, objectDiff, printDiff } from '../commands/object-difference.ts';
-import { agreed } from '../terminal/agreement.ts';
+import { confirmed } from '../terminal/confirmation.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { claimRestoration } from './claim-restoration.ts';
 import { jobRestoration } from './job-restoration.ts';
@@ -13,7 +13,7 @@ import { findObject, mergePatch, objectPath, type Restoration, titleOf, writeObj
 
 export interface RestoreOptions {
   readonly namespace?: string;
-  /** A revision or an RFC 3339 time; see `namedMoment`. */
+  /** A revision or an RFC 3339 time; see `parsePointInTime`. */
   readonly at: string;
   readonly yes?: boolean;
   /** Also restore the objects in the named namespaces. */
@@ -32,10 +32,10 @@ const skippedNamesMax = 3;
 export async function restore(
   client: ApiClient,
   terminal: Terminal,
-  words: readonly string[],
+  args: readonly string[],
   options: RestoreOptions,
 ): Promise<number> {
-  const named = await namedObjects(client, words, options);
+  const named = await namedObjects(client, args, options);
   const contents: NamespaceContent[] = [];
   if (options.content === true)
     for (const { target } of named) contents.push(await contentAt(client, options.at, target.name));
@@ -57,7 +57,7 @@ export async function restore(
   for (const failure of failures) terminal.line(`Cannot restore ${failure}`);
   if (restorations.length === 0) return failures.length === 0 ? 0 : 1;
   const count = restorations.length === 1 ? 'This object' : `These ${restorations.length} objects`;
-  if (!(await agreed(terminal, `${count} will be restored as shown.`, options.yes === true))) return 1;
+  if (!(await confirmed(terminal, `${count} will be restored as shown.`, options.yes === true))) return 1;
   failures.push(...(await writeAll(client, terminal, restorations, uids)));
   if (failures.length > 0) terminal.error('Not restored:');
   for (const failure of failures) terminal.error(`  ${failure}`);
@@ -66,10 +66,10 @@ export async function restore(
 
 async function namedObjects(
   client: ApiClient,
-  words: readonly string[],
+  args: readonly string[],
   { at, content, namespace }: RestoreOptions,
 ): Promise<readonly PastObject[]> {
-  const targets = selectionsOf(await discover(client), words).flatMap(({ names, resource }): readonly Target[] => {
+  const targets = selectionsOf(await discover(client), args).flatMap(({ names, resource }): readonly Target[] => {
     if (names.length === 0) throw new Error(`specify the object to restore: ${resource.singular}/NAME`);
     const place = resource.namespaced ? (namespace ?? client.namespace) : undefined;
     return names.map((name) => ({ resource, namespace: place, name }));

@@ -8,9 +8,9 @@ import { ServerProbe } from '../dev/server-probe.ts';
 import { waitFor } from '../dev/waiting.ts';
 import { terminalSteps } from '../terminal/steps.ts';
 import type { Terminal } from '../terminal/terminal.ts';
-import { type Check, findAll, printFindings } from './finding.ts';
 import { checkClock, checkDisk, checkEngine, checkPorts, checkPrograms } from './machine-checks.ts';
 import { checkFirewall, checkGateway, checkServers } from './network-checks.ts';
+import { type Check, printCheckResults, runChecks } from './preflight.ts';
 import { ServiceFiles, type ServiceRole, unitName } from './service-files.ts';
 import { ServiceManager } from './service-manager.ts';
 
@@ -66,19 +66,19 @@ export async function install(
   { check = false, force = false }: InstallFlags,
 ): Promise<number> {
   const { files, manager } = machine;
-  const isRunning = manager.isThere && (await manager.isRunning(role));
+  const isRunning = manager.isAvailable && (await manager.isRunning(role));
   const service = role === 'server' ? serverService(flags, world, isRunning) : agentService(flags, world, isRunning);
-  const findings = await findAll(service.checks);
-  printFindings(terminal, findings);
-  const faults = findings.filter(({ state }) => state === 'failed').length;
-  if (check) return faults === 0 ? 0 : 1;
-  if (faults > 0 && !force) {
+  const results = await runChecks(service.checks);
+  printCheckResults(terminal, results);
+  const failures = results.filter(({ state }) => state === 'failed').length;
+  if (check) return failures === 0 ? 0 : 1;
+  if (failures > 0 && !force) {
     terminal.error(
-      `Nothing was installed: ${faults === 1 ? '1 check' : `${faults} checks`} failed (✗). Use --force to install anyway.`${faults} things are`} in the way (✗). --force goes on all the same.`,
+      `Nothing was installed: ${failures === 1 ? '1 check' : `${failures} checks`} failed (✗). Use --force to install anyway.`,
     );
     return 1;
   }
-  if (!manager.isThere) {
+  if (!manager.isAvailable) {
     const command = [machine.program, role, ...flags].join(' ');
     terminal.error(
       `This machine does not run systemd. Configure its init system to run this command as root and to restart it when it exits:\n  ${command}`,
@@ -97,10 +97,13 @@ export async function install(
     waitFor(world, { what: `${service.name} becomes ready`, timeoutMs: startTimeoutMs }, async () =>
       (await service.isReady()) ? true : undefined,
     ).catch(async (error: Error) => {
-      const words = await manager.lastWords(role);
-      throw new Error(`${error.message}\n${words}The service keeps retrying. Follow its log with: journalctl -fu ${unitName(role)}`, {
-        cause: error,
-      });
+      const logLines = await manager.logTail(role);
+      throw new Error(
+        `${error.message}\n${logLines}The service keeps retrying. Follow its log with: journalctl -fu ${unitName(role)}`,
+        {
+          cause: error,
+        },
+      );
     }),
   );
   if (service.token !== undefined && !service.keepsToken) {
@@ -149,7 +152,10 @@ async function isServerReady({ advertiseAddress, dataDir, listen }: ServerOption
 
 function serverSteps({ advertiseAddress, join, listen }: ServerOptions): readonly string[] {
   const url = `https://${advertiseAddress}:${listen.port}`;
-  if (join !== undefined) return ['The server has joined the cluster and becomes a voter once it has caught up. Check with: berth member list'];
+  if (join !== undefined)
+    return [
+      'The server has joined the cluster and becomes a voter once it has caught up. Check with: berth member list',
+    ];
   return [
     `The cluster is at ${url}. Next:`,
     '  berth status',
@@ -183,12 +189,12 @@ function agentService(given: readonly string[], world: World, isRunning: boolean
       checkClock,
       ...(servers.length === 0 ? [] : [() => checkServers(servers, world.clock), () => checkGateway(servers)]),
     ],
-    isReady: () => answersWell(`http://${metricsListen}/readyz`),
+    isReady: () => returnsOk(`http://${metricsListen}/readyz`),
     nextSteps: [`${name} is ready to run pods. On a server, run: berth get nodes`],
   };
 }
 
-async function answersWell(url: string): Promise<boolean> {
+async function returnsOk(url: string): Promise<boolean> {
   const { promise, resolve, reject } = Promise.withResolvers<boolean>();
   httpGet(url, (answer) => {
     answer.resume();

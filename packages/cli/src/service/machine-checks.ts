@@ -14,7 +14,7 @@ import { delimiter, dirname, join } from 'node:path';
 import { inspectEngine } from '@berth/node-agent';
 import { type Clock, messageOf } from '@berth/world';
 import { run } from '../dev/machine-command.ts';
-import type { Finding } from './finding.ts';
+import type { CheckResult } from './preflight.ts';
 
 /** The programs that the agent needs, and their packages. */
 const packagesOf = {
@@ -33,7 +33,7 @@ const installers = [
   ['pacman', 'pacman -S', { conntrack: 'conntrack-tools', iptables: 'iptables-nft' }],
 ] as const satisfies readonly (readonly [string, string, Readonly<Record<string, string>>])[];
 
-export async function checkPrograms(): Promise<Finding> {
+export async function checkPrograms(): Promise<CheckResult> {
   const missing = Object.entries(packagesOf).filter(([program]) => !isOnPath(program));
   const title = 'programs';
   if (missing.length === 0)
@@ -47,10 +47,10 @@ export async function checkPrograms(): Promise<Finding> {
 
 /** Also searches the sbin directories, which a user's PATH may lack. */
 function isOnPath(program: string): boolean {
-  const folders = [...(process.env['PATH'] ?? '').split(delimiter), '/usr/local/sbin', '/usr/sbin', '/sbin'];
-  return folders.some((folder) => {
+  const directories = [...(process.env['PATH'] ?? '').split(delimiter), '/usr/local/sbin', '/usr/sbin', '/sbin'];
+  return directories.some((directory) => {
     try {
-      accessSync(join(folder, program), constants.X_OK);
+      accessSync(join(directory, program), constants.X_OK);
       return true;
     } catch {
       return false;
@@ -60,7 +60,7 @@ function isOnPath(program: string): boolean {
 
 const oldestEngine = [20, 10] as const;
 
-export async function checkEngine(socketPath: string): Promise<Finding> {
+export async function checkEngine(socketPath: string): Promise<CheckResult> {
   const title = 'container engine';
   try {
     const { hindrances, version } = await inspectEngine(socketPath);
@@ -86,7 +86,7 @@ export interface WantedPort {
   readonly flag: string;
 }
 
-export async function checkPorts(ports: readonly WantedPort[]): Promise<readonly Finding[]> {
+export async function checkPorts(ports: readonly WantedPort[]): Promise<readonly CheckResult[]> {
   const taken = (await Promise.all(ports.map(async (wanted) => ((await isFree(wanted)) ? [] : [wanted])))).flat();
   const title = 'ports';
   if (taken.length === 0)
@@ -115,23 +115,23 @@ const slowSyncMs = 25;
 
 /** Checks the free space for a directory that may not exist yet and, with `syncs`, the fsync latency. */
 export async function checkDisk(
-  folder: string,
+  directory: string,
   { clock, leastBytes, syncs }: { readonly clock: Clock; readonly leastBytes: number; readonly syncs: boolean },
-): Promise<readonly Finding[]> {
+): Promise<readonly CheckResult[]> {
   const title = 'disk';
-  const place = nearestFolder(folder);
+  const place = nearestDirectory(directory);
   const { bavail, bsize, type } = statfsSync(place);
-  const free = `${(Number(bavail * bsize) / gibibyte).toFixed(1)} GiB free for ${folder}`;
+  const free = `${(Number(bavail * bsize) / gibibyte).toFixed(1)} GiB free for ${directory}`;
   if (type === tmpfsMagic)
     return [
       {
         title,
         state: 'failed',
-        detail: `${folder} is on tmpfs and would be lost at the next reboot`,
+        detail: `${directory} is on tmpfs and would be lost at the next reboot`,
         remedy: 'choose a directory on a disk with --data-dir',
       },
     ];
-  const room: Finding =
+  const space: CheckResult =
     bavail * bsize < leastBytes
       ? {
           title,
@@ -140,11 +140,11 @@ export async function checkDisk(
           remedy: `${Math.round(leastBytes / gibibyte)} GiB is the recommended minimum: free up space, or choose another disk with --data-dir`,
         }
       : { title, state: 'passed', detail: free };
-  if (!syncs) return [room];
+  if (!syncs) return [space];
   const syncMs = medianSyncMs(place, clock);
   const speed = `fsync takes ${syncMs.toFixed(1)} ms`;
   return [
-    room,
+    space,
     syncMs > slowSyncMs
       ? {
           title,
@@ -156,12 +156,12 @@ export async function checkDisk(
   ];
 }
 
-function nearestFolder(folder: string): string {
-  return existsSync(folder) ? folder : nearestFolder(dirname(folder));
+function nearestDirectory(directory: string): string {
+  return existsSync(directory) ? directory : nearestDirectory(dirname(directory));
 }
 
-function medianSyncMs(folder: string, clock: Clock): number {
-  const path = join(folder, `.berth-sync-${process.pid}`);
+function medianSyncMs(directory: string, clock: Clock): number {
+  const path = join(directory, `.berth-sync-${process.pid}`);
   const file = openSync(path, 'w');
   try {
     const block = new Uint8Array(4096);
@@ -179,7 +179,7 @@ function medianSyncMs(folder: string, clock: Clock): number {
 }
 
 /** Checks time synchronization. Certificates require clocks that agree within five minutes. */
-export async function checkClock(): Promise<Finding> {
+export async function checkClock(): Promise<CheckResult> {
   const title = 'clock';
   const answer = await run('timedatectl', 'show', '--property', 'NTPSynchronized', '--value').catch(() => '');
   if (answer.trim() === 'yes') return { title, state: 'passed', detail: 'synchronized with NTP' };

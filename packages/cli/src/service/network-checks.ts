@@ -2,17 +2,17 @@ import { request } from 'node:https';
 import { connect } from 'node:net';
 import type { Clock } from '@berth/world';
 import { run } from '../dev/machine-command.ts';
-import type { Finding } from './finding.ts';
+import type { CheckResult } from './preflight.ts';
 
 const answerTimeoutMs = 4_000;
 /** Certificates are rejected when clocks differ by five minutes. */
-const clockFaultMs = 240_000;
+const clockSkewMaxMs = 240_000;
 const gatewayPort = 6444;
 
 /** Checks that at least one of the servers to join responds, and that the clocks agree. */
-export async function checkServers(urls: readonly string[], clock: Clock): Promise<readonly Finding[]> {
+export async function checkServers(urls: readonly string[], clock: Clock): Promise<readonly CheckResult[]> {
   const answers = await Promise.all(urls.map((url) => serverTime(url)));
-  return urls.flatMap((url, index): readonly Finding[] => {
+  return urls.flatMap((url, index): readonly CheckResult[] => {
     const answer = answers[index];
     const title = 'server';
     if (answer instanceof Error || answer === undefined)
@@ -25,8 +25,8 @@ export async function checkServers(urls: readonly string[], clock: Clock): Promi
         },
       ];
     const apartMs = Math.abs(answer - clock.wallMs());
-    const good: Finding = { title, state: 'passed', detail: `${url} responds` };
-    if (apartMs < clockFaultMs) return [good];
+    const good: CheckResult = { title, state: 'passed', detail: `${url} responds` };
+    if (apartMs < clockSkewMaxMs) return [good];
     const detail = `the clocks of this machine and ${new URL(url).host} are ${Math.round(apartMs / 60_000)} minutes apart`;
     return [good, { title: 'clock', state: 'failed', detail, remedy: 'timedatectl set-ntp true, or install chrony' }];
   });
@@ -38,22 +38,18 @@ export async function checkServers(urls: readonly string[], clock: Clock): Promi
  */
 async function serverTime(url: string): Promise<number | Error> {
   const { promise, resolve } = Promise.withResolvers<number | Error>();
-  const question = request(
-    new URL('/version', url),
-    { rejectUnauthorized: false, timeout: answerTimeoutMs },
-    (answer) => {
-      answer.resume();
-      resolve(Date.parse(answer.headers.date ?? ''));
-    },
-  );
-  question.on('timeout', () => question.destroy(new Error(`no response within ${answerTimeoutMs / 1_000} s`)));
-  question.on('error', resolve);
-  question.end();
+  const probe = request(new URL('/version', url), { rejectUnauthorized: false, timeout: answerTimeoutMs }, (answer) => {
+    answer.resume();
+    resolve(Date.parse(answer.headers.date ?? ''));
+  });
+  probe.on('timeout', () => probe.destroy(new Error(`no response within ${answerTimeoutMs / 1_000} s`)));
+  probe.on('error', resolve);
+  probe.end();
   return await promise;
 }
 
 /** Checks the gateway port for agents, which is often missing from firewall rules. */
-export async function checkGateway(urls: readonly string[]): Promise<Finding> {
+export async function checkGateway(urls: readonly string[]): Promise<CheckResult> {
   const hosts = urls.map((url) => new URL(url).hostname);
   const open = await Promise.all(hosts.map((host) => isOpen(host, gatewayPort)));
   const title = 'gateway';
@@ -78,10 +74,10 @@ async function isOpen(host: string, port: number): Promise<boolean> {
 }
 
 /** Checks whether ufw or firewalld allows the ports. Custom firewall rules are not inspected. */
-export async function checkFirewall(ports: readonly number[], podNetwork?: string): Promise<Finding> {
+export async function checkFirewall(ports: readonly number[], podNetwork?: string): Promise<CheckResult> {
   const title = 'firewall';
   const ufw = await run('ufw', 'status').catch(() => '');
-  if (/^Status: active/m.test(ufw)) return ufwFinding(ufw, ports, podNetwork);
+  if (/^Status: active/m.test(ufw)) return ufwResult(ufw, ports, podNetwork);
   const firewalld = await run('firewall-cmd', '--state').catch(() => '');
   if (firewalld.trim() !== 'running') return { title, state: 'passed', detail: 'neither ufw nor firewalld is active' };
   const open = (await run('firewall-cmd', '--list-ports').catch(() => '')).split(/\s+/);
@@ -96,7 +92,7 @@ export async function checkFirewall(ports: readonly number[], podNetwork?: strin
   };
 }
 
-function ufwFinding(status: string, ports: readonly number[], podNetwork: string | undefined): Finding {
+function ufwResult(status: string, ports: readonly number[], podNetwork: string | undefined): CheckResult {
   const title = 'firewall';
   const allowed = status.split('\n').flatMap((line) => /^(\S+).*\bALLOW\b/.exec(line)?.[1] ?? []);
   const closed = ports.filter((port) => !allowed.some((range) => covers(range, port, ':')));

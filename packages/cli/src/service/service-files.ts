@@ -1,12 +1,12 @@
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { removeEmptyFolder } from '../dev/empty-folder.ts';
+import { removeEmptyDirectory } from '../dev/empty-directory.ts';
 
 export type ServiceRole = 'server' | 'agent';
 export const serviceRoles: readonly ServiceRole[] = ['server', 'agent'];
 
 /** The system directories. Tests use a different root. */
-export interface MachineFolders {
+export interface MachineDirectories {
   /** For units installed by an administrator. */
   readonly units: string;
   /** For units installed by packages. */
@@ -15,7 +15,7 @@ export interface MachineFolders {
   readonly settings: string;
 }
 
-export const machineFolders: MachineFolders = {
+export const machineFolders: MachineDirectories = {
   units: '/etc/systemd/system',
   packagedUnits: '/lib/systemd/system',
   settings: '/etc/berth',
@@ -90,10 +90,10 @@ const head = (role: ServiceRole): string =>
 
 /** Manages the flags file of each service, and its unit if no package provides one. */
 export class ServiceFiles {
-  readonly #folders: MachineFolders;
+  readonly #directories: MachineDirectories;
 
-  constructor(folders: MachineFolders = machineFolders) {
-    this.#folders = folders;
+  constructor(directories: MachineDirectories = machineFolders) {
+    this.#directories = directories;
   }
 
   /** The stored flags; undefined if the service is not installed. */
@@ -105,9 +105,11 @@ export class ServiceFiles {
   }
 
   writeFlags(role: ServiceRole, flags: readonly string[]): void {
-    const unfit = flags.find((flag) => !/^[\w@%+=:,./[\]-]+$/.test(flag));
-    if (unfit !== undefined)
-      throw new Error(`service flags must not contain spaces, quotes or shell metacharacters, got ${JSON.stringify(unfit)}`);
+    const invalid = flags.find((flag) => !/^[\w@%+=:,./[\]-]+$/.test(flag));
+    if (invalid !== undefined)
+      throw new Error(
+        `service flags must not contain spaces, quotes or shell metacharacters, got ${JSON.stringify(invalid)}`,
+      );
     const path = this.#flagsPath(role);
     mkdirSync(dirname(path), { recursive: true });
     writeFileSync(path, `${head(role)}BERTH_FLAGS="${flags.join(' ')}"\n`, { mode: 0o644 });
@@ -115,7 +117,7 @@ export class ServiceFiles {
 
   /** Writes a join token to a file that only root can read, and returns its path. */
   writeToken(role: ServiceRole, token: string): string {
-    const path = join(this.#folders.settings, `${role}.token`);
+    const path = join(this.#directories.settings, `${role}.token`);
     mkdirSync(dirname(path), { recursive: true });
     rmSync(path, { force: true });
     writeFileSync(path, `${token}\n`, { mode: 0o600 });
@@ -123,14 +125,14 @@ export class ServiceFiles {
   }
 
   removeToken(role: ServiceRole): void {
-    rmSync(join(this.#folders.settings, `${role}.token`), { force: true });
+    rmSync(join(this.#directories.settings, `${role}.token`), { force: true });
   }
 
   /** Writes the unit, unless a package provides it. */
   writeUnit(role: ServiceRole, program: string): void {
-    if (existsSync(join(this.#folders.packagedUnits, unitName(role)))) return;
-    mkdirSync(this.#folders.units, { recursive: true });
-    writeFileSync(join(this.#folders.units, unitName(role)), unitText(role, program, this.#folders.settings));
+    if (existsSync(join(this.#directories.packagedUnits, unitName(role)))) return;
+    mkdirSync(this.#directories.units, { recursive: true });
+    writeFileSync(join(this.#directories.units, unitName(role)), unitText(role, program, this.#directories.settings));
   }
 
   /** Makes the service wait for the disk of its data directory. It is a drop-in because the unit is the same on all machines. */
@@ -142,21 +144,21 @@ export class ServiceFiles {
 
   /** Removes all files of a service, and the settings directory with the last service. */
   remove(role: ServiceRole): void {
-    rmSync(join(this.#folders.units, unitName(role)), { force: true });
+    rmSync(join(this.#directories.units, unitName(role)), { force: true });
     rmSync(this.#dropInPath(role), { force: true });
-    removeEmptyFolder(dirname(this.#dropInPath(role)));
-    if (role === 'server') rmSync(markerPath(this.#folders.settings), { force: true });
+    removeEmptyDirectory(dirname(this.#dropInPath(role)));
+    if (role === 'server') rmSync(markerPath(this.#directories.settings), { force: true });
     this.removeToken(role);
     rmSync(this.#flagsPath(role), { force: true });
     if (!serviceRoles.some((each) => existsSync(this.#flagsPath(each))))
-      rmSync(this.#folders.settings, { recursive: true, force: true });
+      rmSync(this.#directories.settings, { recursive: true, force: true });
   }
 
   #dropInPath(role: ServiceRole): string {
-    return join(this.#folders.units, `${unitName(role)}.d`, 'data-dir.conf');
+    return join(this.#directories.units, `${unitName(role)}.d`, 'data-dir.conf');
   }
 
   #flagsPath(role: ServiceRole): string {
-    return join(this.#folders.settings, `${role}.env`);
+    return join(this.#directories.settings, `${role}.env`);
   }
 }

@@ -5,14 +5,14 @@ import { type ServiceRole, unitName } from './service-files.ts';
 /** Controls systemd through `systemctl`. */
 export class ServiceManager {
   /** A directory that exists only if systemd is the init system. */
-  readonly #sign: string;
+  readonly #markerDirectory: string;
 
-  constructor(sign = '/run/systemd/system') {
-    this.#sign = sign;
+  constructor(markerDirectory = '/run/systemd/system') {
+    this.#markerDirectory = markerDirectory;
   }
 
-  get isThere(): boolean {
-    return existsSync(this.#sign);
+  get isAvailable(): boolean {
+    return existsSync(this.#markerDirectory);
   }
 
   /** Enables the service and starts or restarts it with its current unit and flags. */
@@ -46,7 +46,7 @@ export class ServiceManager {
   }
 
   /** The last lines that the service wrote. */
-  async lastWords(role: ServiceRole): Promise<string> {
+  async logTail(role: ServiceRole): Promise<string> {
     return await run('journalctl', '--unit', unitName(role), '--lines', '15', '--output', 'cat', '--no-pager').catch(
       () => '',
     );

@@ -2,8 +2,8 @@ import { existsSync, rmSync } from 'node:fs';
 import { markerFileOf, parseServerOptions } from '@berth/control-plane';
 import { cleanup, parseAgentOptions } from '@berth/node-agent';
 import type { World } from '@berth/world';
-import { removeEmptyFolder } from '../dev/empty-folder.ts';
-import { agreed } from '../terminal/agreement.ts';
+import { removeEmptyDirectory } from '../dev/empty-directory.ts';
+import { confirmed } from '../terminal/confirmation.ts';
 import { terminalSteps } from '../terminal/steps.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import type { ServiceMachine } from './install.ts';
@@ -22,7 +22,7 @@ interface Installed {
 }
 
 /** The cleanup that remains to be done in the cluster for each role. */
-const farewell: Readonly<Record<ServiceRole, (name: string) => string>> = {
+const remainingCleanup: Readonly<Record<ServiceRole, (name: string) => string>> = {
   server: (name) => `${name} is still a cluster member; on another server, run: berth member remove ${name}`,
   agent: (name) => `${name} is still registered as a node; on a server, run: berth node remove ${name}`,
 };
@@ -46,13 +46,13 @@ export async function uninstall(
     return 1;
   }
   if (!isRoot) throw new Error('removing services requires root: sudo berth uninstall');
-  const folders = installed.map(({ dataDir }) => dataDir).filter((folder) => existsSync(folder));
-  const isLost = !keepData && folders.length > 0;
+  const directories = installed.map(({ dataDir }) => dataDir).filter((directory) => existsSync(directory));
+  const isLost = !keepData && directories.length > 0;
   if (
     isLost &&
-    !(await agreed(
+    !(await confirmed(
       terminal,
-      `${folders.join(' and ')} will be deleted with all contents (use --keep-data to keep them).`,
+      `${directories.join(' and ')} will be deleted with all contents (use --keep-data to keep them).`,
       yes,
     ))
   )
@@ -60,15 +60,17 @@ export async function uninstall(
   const steps = terminalSteps(terminal, world.clock);
   for (const { dataDir, name, role } of installed) {
     await steps.run(`${unitName(role)} stops`, () => manager.stop(role));
-    if (role === 'agent') await steps.run('removing pods, networks and mounts', () => cleanup({ nodeName: name, dataDir }));
+    if (role === 'agent')
+      await steps.run('removing pods, networks and mounts', () => cleanup({ nodeName: name, dataDir }));
     files.remove(role);
     if (keepData) continue;
     rmSync(dataDir, { recursive: true, force: true });
     if (role === 'server') rmSync(markerFileOf(dataDir), { force: true });
   }
   await manager.reload();
-  for (const folder of ['/var/lib/berth', '/run/berth']) removeEmptyFolder(folder);
-  for (const { name, role } of installed) terminal.line(`Unless you have already removed it, ${farewell[role](name)}`);
+  for (const directory of ['/var/lib/berth', '/run/berth']) removeEmptyDirectory(directory);
+  for (const { name, role } of installed)
+    terminal.line(`Unless you have already removed it, ${remainingCleanup[role](name)}`);
   return 0;
 }
 

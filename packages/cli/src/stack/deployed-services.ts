@@ -3,11 +3,11 @@ import { objectName, type Workload } from '@berth/compose';
 import { pathOf } from '../client/resources.ts';
 import { type FollowedService, rollOut } from './rollout.ts';
 import { exitCodes, reportRollout, type WaitOptions } from './rollout-report.ts';
-import { manifestOf, type StackPlace, targetOfObject } from './stack-objects.ts';
+import { manifestOf, type StackContext, targetOfObject } from './stack-objects.ts';
 import { type LiveService, liveServices } from './stack-view.ts';
 
 export async function patchWorkload(
-  { client, namespace }: StackPlace,
+  { client, namespace }: StackContext,
   workload: Workload,
   subresource: string,
   body: object,
@@ -17,14 +17,18 @@ export async function patchWorkload(
   await client.json({ method: 'PATCH', path, contentType: 'application/merge-patch+json', body });
 }
 
-export async function deployedServices(place: StackPlace): Promise<ReadonlyMap<string, LiveService>> {
-  const live = await liveServices(place);
-  if (live.size === 0) throw new Error(`there is no stack ${place.stack} in the namespace ${place.namespace}`);
+export async function deployedServices(context: StackContext): Promise<ReadonlyMap<string, LiveService>> {
+  const live = await liveServices(context);
+  if (live.size === 0) throw new Error(`there is no stack ${context.stack} in the namespace ${context.namespace}`);
   return live;
 }
 
 /** A service that shares the network of another one is found in that one's pod. */
-export function serviceNamed(name: string, live: ReadonlyMap<string, LiveService>, { stack }: StackPlace): LiveService {
+export function serviceNamed(
+  name: string,
+  live: ReadonlyMap<string, LiveService>,
+  { stack }: StackContext,
+): LiveService {
   const found = [...live.values()].find(({ workload }) =>
     workload.spec.template.spec?.containers.some((container) => container.name === objectName(name)),
   );
@@ -46,11 +50,11 @@ export function followed({ workload }: LiveService): FollowedService {
 }
 
 export async function awaitServices(
-  place: StackPlace,
+  context: StackContext,
   services: readonly FollowedService[],
   options: WaitOptions,
 ): Promise<number> {
   if (!options.wait) return exitCodes.ready;
-  const result = await rollOut(place, services, { timeoutMs: options.timeoutSeconds * 1_000 });
-  return await reportRollout(place, result, options);
+  const result = await rollOut(context, services, { timeoutMs: options.timeoutSeconds * 1_000 });
+  return await reportRollout(context, result, options);
 }

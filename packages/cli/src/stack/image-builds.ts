@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { namespaceImage } from '@berth/api';
 import type { BuildPlan } from '@berth/compose';
 import { docker, type LocalImage, localImage, repositoryOf, shortId } from '../image/local-images.ts';
-import type { StackPlace } from './stack-objects.ts';
+import type { StackContext } from './stack-objects.ts';
 
 /** An image that a deploy has built. */
 export interface BuiltImage {
@@ -16,7 +16,7 @@ export interface BuiltImage {
  * the image name in the Compose file.
  */
 export async function buildImages(
-  { namespace, terminal }: StackPlace,
+  { namespace, terminal }: StackContext,
   plans: readonly BuildPlan[],
   { push }: { readonly push: boolean },
 ): Promise<ReadonlyMap<string, BuiltImage>> {
@@ -44,9 +44,7 @@ async function build({ args, context, dockerfile, environment }: BuildPlan): Pro
     env,
     stdio: [dockerfile === undefined ? 'ignore' : 'pipe', 2, 2],
   });
-  child.on('error', (error) =>
-    reject(new Error(`cannot run docker to build images: ${error.message}`)),
-  );
+  child.on('error', (error) => reject(new Error(`cannot run docker to build images: ${error.message}`)));
   child.on('exit', (code) => (code === 0 ? resolve() : reject(new Error(`docker build exited with code ${code}`))));
   child.stdin?.on('error', () => undefined);
   child.stdin?.end(dockerfile);

@@ -4,7 +4,7 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { imageNamespace, type Secret, type ServiceAccount } from '@berth/api';
 import { stackLabel } from '@berth/compose';
-import { found, type StackPlace } from './stack-objects.ts';
+import { found, type StackContext } from './stack-objects.ts';
 
 interface Login {
   /** base64 of `username:password`. */
@@ -34,14 +34,17 @@ const helperTimeoutMs = 60_000;
  * The user's `docker login` for the registries of these images, and for no others. Credentials that an earlier deploy stored stay where this user has
  * none, so that a colleague without a login does not remove them.
  */
-export async function registryAuth(place: StackPlace, images: readonly string[]): Promise<RegistryAuth | undefined> {
-  const { client, namespace, stack } = place;
+export async function registryAuth(
+  context: StackContext,
+  images: readonly string[],
+): Promise<RegistryAuth | undefined> {
+  const { client, namespace, stack } = context;
   const name = `${stack}-registry-auth`;
   const pulled = images.filter((image) => imageNamespace(image) === undefined);
   const wanted = new Set(pulled.map(registryOfImage));
   const stored = await found<Secret>(client, `/api/v1/namespaces/${namespace}/secrets/${name}`);
   const earlier = parseConfig(Buffer.from(stored?.data?.[dataKey] ?? '', 'base64').toString())?.auths ?? {};
-  const logins = [...Object.entries(earlier), ...(await ownLogins(place, wanted))];
+  const logins = [...Object.entries(earlier), ...(await ownLogins(context, wanted))];
   const byRegistry = new Map(logins.map((login) => [registryOfServer(login[0]), login]));
   const needed = [...byRegistry].flatMap(([registry, login]) => (wanted.has(registry) ? [login] : []));
   if (needed.length === 0) return undefined;
@@ -59,7 +62,7 @@ export async function registryAuth(place: StackPlace, images: readonly string[])
 }
 
 /** The pull secrets of the namespace's default service account, which the pods of a stack also use. */
-export async function accountPullSecrets({ client, namespace }: StackPlace): Promise<readonly Secret[]> {
+export async function accountPullSecrets({ client, namespace }: StackContext): Promise<readonly Secret[]> {
   const root = `/api/v1/namespaces/${namespace}`;
   const account = await found<ServiceAccount>(client, `${root}/serviceaccounts/default`);
   const secrets = (account?.imagePullSecrets ?? []).map(({ name }) => found<Secret>(client, `${root}/secrets/${name}`));
@@ -67,7 +70,7 @@ export async function accountPullSecrets({ client, namespace }: StackPlace): Pro
 }
 
 async function ownLogins(
-  { terminal }: StackPlace,
+  { terminal }: StackContext,
   wanted: ReadonlySet<string>,
 ): Promise<readonly (readonly [string, Login])[]> {
   const path = join(process.env['DOCKER_CONFIG'] || join(homedir(), '.docker'), 'config.json');

@@ -1,16 +1,16 @@
 import { monitorSeconds, waitsForWorkloads } from '@berth/api';
 import type { StackService } from '@berth/compose';
-import { isPassing } from '../client/api-client.ts';
-import { type BoardRow, terminalBoard } from '../terminal/board.ts';
+import { isTransient } from '../client/api-client.ts';
+import { type ProgressRow, progressDisplay } from '../terminal/progress-display.ts';
 import { type ServiceState, serviceState } from './service-state.ts';
-import { lastWords } from './stack-logs.ts';
-import type { StackPlace } from './stack-objects.ts';
+import { logTail } from './stack-logs.ts';
+import type { StackContext } from './stack-objects.ts';
 import { type LiveService, liveServices } from './stack-view.ts';
 
 export interface RolloutResult {
-  readonly ending: 'ready' | 'failed' | 'rolledBack' | 'timedOut';
+  readonly outcome: 'ready' | 'failed' | 'rolledBack' | 'timedOut';
   /** The last log lines of the containers that made a service fail. */
-  readonly failures: readonly { readonly service: string; readonly lastWords: readonly string[] }[];
+  readonly failures: readonly { readonly service: string; readonly logTail: readonly string[] }[];
 }
 
 export type FollowedService = Pick<StackService, 'name' | 'workload' | 'waitsFor'>;
@@ -24,10 +24,10 @@ interface Progress {
   state: ServiceState | undefined;
   /** When it reached its current phase, on the monotonic clock. */
   sinceMs: number;
-  words: readonly string[];
+  logLines: readonly string[];
 }
 
-const pauseMs = 500;
+const pollIntervalMs = 500;
 /** A Job that runs this long is treated as a long-running service. */
 const steadyMs = 5_000;
 /** How long after the monitoring period the controller may take to start rolling back a failed service. */
@@ -53,69 +53,75 @@ export function inStartOrder<T extends FollowedService>(services: readonly T[]):
  * order and roll back. It tolerates server restarts and leader changes.
  */
 export async function rollOut(
-  place: StackPlace,
+  context: StackContext,
   services: readonly FollowedService[],
   { timeoutMs }: { readonly timeoutMs: number },
 ): Promise<RolloutResult> {
-  const { clock, timers } = place.world;
-  const board = terminalBoard(place.terminal);
+  const { clock, timers } = context.world;
+  const display = progressDisplay(context.terminal);
   const all = new Map(
     inStartOrder(services).map((service): [string, Progress] => [
       service.name,
-      { service, step: 'waiting', state: undefined, sinceMs: 0, words: [] },
+      { service, step: 'waiting', state: undefined, sinceMs: 0, logLines: [] },
     ]),
   );
   const deadline = clock.monotonicMs() + timeoutMs;
-  let isLate = false;
+  let isTimedOut = false;
   for (;;) {
-    const trouble = await advanceAll(place, all);
+    const problem = await advanceAll(context, all);
     const rows = [...all.values()].map((each) => rowOf(each, all));
-    board.show(trouble === undefined ? rows : [...rows, { name: 'the cluster', note: trouble, mark: 'running' }]);
+    display.show(problem === undefined ? rows : [...rows, { name: 'the cluster', note: problem, mark: 'running' }]);
     if ([...all.values()].every(({ step }) => settled.has(step))) break;
-    isLate = clock.monotonicMs() > deadline;
-    if (isLate) break;
-    await timers.sleep(pauseMs);
+    isTimedOut = clock.monotonicMs() > deadline;
+    if (isTimedOut) break;
+    await timers.sleep(pollIntervalMs);
   }
   // The logs of a service that is still starting may explain the timeout.
   for (const each of all.values()) {
     const { state, step } = each;
-    if (state !== undefined && step === 'starting') each.words = await lastWords(place, state);
+    if (state !== undefined && step === 'starting') each.logLines = await logTail(context, state);
   }
-  board.end();
+  display.end();
   const steps = new Set([...all.values()].map(({ step }) => step));
-  const ending = isLate ? 'timedOut' : steps.has('failed') ? 'failed' : steps.has('rolled back') ? 'rolledBack' : 'ready';
-  const failures = [...all.values()].map(({ service, step, words }) => ({
+  const outcome = isTimedOut
+    ? 'timedOut'
+    : steps.has('failed')
+      ? 'failed'
+      : steps.has('rolled back')
+        ? 'rolledBack'
+        : 'ready';
+  const failures = [...all.values()].map(({ service, step, logLines }) => ({
     service: service.name,
-    lastWords: step === 'ready' ? [] : words,
+    logTail: step === 'ready' ? [] : logLines,
   }));
-  return { ending, failures };
+  return { outcome, failures };
 }
 
 /** Updates the progress of all services. Returns a message if a transient error prevented that. */
-async function advanceAll(place: StackPlace, all: ReadonlyMap<string, Progress>): Promise<string | undefined> {
+async function advanceAll(context: StackContext, all: ReadonlyMap<string, Progress>): Promise<string | undefined> {
   try {
-    const live = await liveServices(place);
+    const live = await liveServices(context);
     for (const each of all.values()) {
       const present = live.get(each.service.workload.metadata.name ?? '');
       // Keep the first failure, because restarts continue to change the state.
       if (present !== undefined && each.step !== 'failed' && each.step !== 'rolled back')
-        each.step = await nextStep(place, each, all, present);
+        each.step = await nextStep(context, each, all, present);
     }
     return undefined;
   } catch (error) {
-    if (!isPassing(error)) throw error;
+    if (!isTransient(error)) throw error;
     return `${error.message}; retrying`;
   }
 }
 
 async function nextStep(
-  place: StackPlace,
+  context: StackContext,
   each: Progress,
   all: ReadonlyMap<string, Progress>,
   { pods, workload }: LiveService,
 ): Promise<Step> {
   const state = serviceState(workload, pods);
-  const nowMs = place.world.clock.monotonicMs();
+  const nowMs = context.world.clock.monotonicMs();
   const before = each.state;
   if (state.isRolledBack) {
     each.state = { ...state, note: state.rollbackReason ?? state.note };
@@ -133,8 +139,8 @@ async function nextStep(
   const hasFailed =
     state.phase === 'failed' && (monitor === undefined || nowMs - each.sinceMs > monitor * 1_000 + rollbackGraceMs);
   // A rollback deletes the failed pods, so their output is read as soon as there is any.
-  if (hasFailed || (monitor !== undefined && state.culprit !== undefined && before?.note !== state.note))
-    each.words = await lastWords(place, state);
+  if (hasFailed || (monitor !== undefined && state.failingContainer !== undefined && before?.note !== state.note))
+    each.logLines = await logTail(context, state);
   return hasFailed ? 'failed' : 'starting';
 }
 
@@ -154,7 +160,7 @@ function pendingDependencies({ service }: Progress, all: ReadonlyMap<string, Pro
   });
 }
 
-function rowOf(progress: Progress, all: ReadonlyMap<string, Progress>): BoardRow {
+function rowOf(progress: Progress, all: ReadonlyMap<string, Progress>): ProgressRow {
   const { name } = progress.service;
   const awaited = pendingDependencies(progress, all);
   const namesOf = (some: readonly Progress[]): string => some.map(({ service }) => service.name).join(', ');

@@ -14,38 +14,44 @@ export interface ServiceState {
   /** A short status, such as `1/2 ready` or the reason for a delay. */
   readonly note: string;
   /** The container that failed or is not ready, whose logs may explain why. */
-  readonly culprit?: { readonly pod: string; readonly container: string };
+  readonly failingContainer?: { readonly pod: string; readonly container: string };
 }
 
 /** After this many restarts, the container is not expected to recover. */
 const restartsMax = 4;
 /** Reasons and messages of permanent failures. */
-const hopelessReasons: ReadonlySet<string> = new Set(['ErrImageNeverPull', 'InvalidImageName', 'SysctlForbidden']);
-const hopelessMessage = /not found|manifest unknown|denied|unauthorized|no basic auth|invalid reference/i;
+const permanentReasons: ReadonlySet<string> = new Set(['ErrImageNeverPull', 'InvalidImageName', 'SysctlForbidden']);
+const permanentMessage = /not found|manifest unknown|denied|unauthorized|no basic auth|invalid reference/i;
 
 /** Derives the state from a workload and its newest pods. */
 export function serviceState(workload: Workload, pods: readonly Pod[]): ServiceState {
-  const living = pods.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
-  const trouble = living.map(troubleOf).find((each) => each !== undefined);
-  const isStarted = living.some(({ status }) => status?.phase === 'Running' || status?.phase === 'Succeeded');
+  const activePods = pods.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
+  const problem = activePods.map(podProblem).find((each) => each !== undefined);
+  const isStarted = activePods.some(({ status }) => status?.phase === 'Running' || status?.phase === 'Succeeded');
   const rollbackReason = rollbackOf(workload);
-  const count = rollbackReason === undefined ? countOf(workload) : countAfterRollback(workload, living);
-  const isDone = count.isReady && hasEndedWell(living);
+  const count = rollbackReason === undefined ? countOf(workload) : countAfterRollback(workload, activePods);
+  const isDone = count.isReady && hasSucceeded(activePods);
   const common = {
     isStarted,
     isCompleted: count.isCompleted || isDone,
     isRolledBack: rollbackReason !== undefined,
     ...(rollbackReason !== undefined && { rollbackReason }),
   };
-  if (count.failure !== undefined) return { ...common, phase: 'failed', note: count.failure, ...culpritOf(living) };
+  if (count.failure !== undefined)
+    return { ...common, phase: 'failed', note: count.failure, ...failedContainerOf(activePods) };
   if (count.isReady) return { ...common, phase: 'ready', note: isDone ? 'done' : count.note };
-  if (trouble === undefined) return { ...common, phase: 'progressing', note: count.note, ...unreadyOf(living) };
-  const { isHopeless, note, ...culprit } = trouble;
-  return { ...common, phase: isHopeless ? 'failed' : 'progressing', note: `${count.note}: ${note}`, ...culprit };
+  if (problem === undefined) return { ...common, phase: 'progressing', note: count.note, ...unreadyOf(activePods) };
+  const { isPermanent, note, ...failingContainer } = problem;
+  return {
+    ...common,
+    phase: isPermanent ? 'failed' : 'progressing',
+    note: `${count.note}: ${note}`,
+    ...failingContainer,
+  };
 }
 
 /** Whether all containers of a Deployment have completed successfully. */
-function hasEndedWell(pods: readonly Pod[]): boolean {
+function hasSucceeded(pods: readonly Pod[]): boolean {
   const containers = pods.flatMap(({ status }) => status?.containerStatuses ?? []);
   return containers.length > 0 && containers.every(isDoneContainer);
 }
@@ -127,73 +133,74 @@ function countOfJob({ spec, status }: Job): Count {
   };
 }
 
-interface Trouble {
+interface PodProblem {
   readonly note: string;
-  readonly isHopeless: boolean;
-  readonly culprit?: { readonly pod: string; readonly container: string };
+  readonly isPermanent: boolean;
+  readonly failingContainer?: { readonly pod: string; readonly container: string };
 }
 
-function troubleOf({ metadata, spec, status }: Pod): Trouble | undefined {
+function podProblem({ metadata, spec, status }: Pod): PodProblem | undefined {
   const unplaced = status?.conditions?.find((each) => each.type === 'PodScheduled' && each.status === 'False');
   const held = status?.conditions?.find(({ type }) => type === 'berth.dev/DependenciesReady');
   if (unplaced?.reason === 'SchedulingGated' && held?.message !== undefined)
-    return { note: held.message, isHopeless: false };
-  if (unplaced?.message !== undefined) return { note: unplaced.message, isHopeless: false };
+    return { note: held.message, isPermanent: false };
+  if (unplaced?.message !== undefined) return { note: unplaced.message, isPermanent: false };
   // The node rejected the pod.
   if (status?.phase === 'Failed' && status.message !== undefined)
-    return { note: status.message, isHopeless: hopelessReasons.has(status.reason ?? '') };
+    return { note: status.message, isPermanent: permanentReasons.has(status.reason ?? '') };
   const checked = new Set(spec.containers.flatMap(({ livenessProbe, name }) => (livenessProbe ? [name] : [])));
   for (const container of [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])]) {
-    const trouble = containerTrouble(container, { isChecked: checked.has(container.name) });
-    if (trouble !== undefined) return { ...trouble, culprit: { pod: metadata.name ?? '', container: container.name } };
+    const problem = containerProblem(container, { isChecked: checked.has(container.name) });
+    if (problem !== undefined)
+      return { ...problem, failingContainer: { pod: metadata.name ?? '', container: container.name } };
   }
   return undefined;
 }
 
-function containerTrouble(
+function containerProblem(
   container: ContainerStatus,
   { isChecked }: { readonly isChecked: boolean },
-): Trouble | undefined {
+): PodProblem | undefined {
   if (isDoneContainer(container)) return undefined;
   const { lastState, name, ready, restartCount = 0, state } = container;
   const waiting = state?.waiting;
   const ended = state?.terminated ?? lastState?.terminated;
   if (ended !== undefined && restartCount > 0) {
     // A server that is stopped by a failed liveness probe also exits with code 0.
-    const how = isChecked && ended.exitCode === 0 ? 'was unhealthy or exited' : endingOf(ended);
+    const how = isChecked && ended.exitCode === 0 ? 'was unhealthy or exited' : terminationText(ended);
     const hint = !isChecked && ended.exitCode === 0 ? ' (a job has `restart: "no"`)' : '';
-    const isHopeless = restartCount >= restartsMax && !ready;
-    return { note: `${name} ${how}, ${restartCount + 1} times${hint}`, isHopeless };
+    const isPermanent = restartCount >= restartsMax && !ready;
+    return { note: `${name} ${how}, ${restartCount + 1} times${hint}`, isPermanent };
   }
   const { reason = '' } = waiting ?? {};
   // Strip the back-off prefix, so that the message stays the same between retries.
   const message = (waiting?.message ?? '').replace(/^Back-off pulling image "[^"]*": (?:\w+: )?/, '');
   if (waiting === undefined || ['', 'ContainerCreating', 'PodInitializing'].includes(reason)) return undefined;
   const isImage = /Image/.test(reason);
-  const isHopeless = hopelessReasons.has(reason) || (isImage && hopelessMessage.test(message));
-  return { note: message === '' ? reason : `${isImage ? 'no image' : reason}: ${message}`, isHopeless };
+  const isPermanent = permanentReasons.has(reason) || (isImage && permanentMessage.test(message));
+  return { note: message === '' ? reason : `${isImage ? 'no image' : reason}: ${message}`, isPermanent };
 }
 
-type Ending = NonNullable<NonNullable<ContainerStatus['state']>['terminated']>;
+type Termination = NonNullable<NonNullable<ContainerStatus['state']>['terminated']>;
 
-function endingOf({ exitCode, message = '', reason }: Ending): string {
+function terminationText({ exitCode, message = '', reason }: Termination): string {
   if (reason === 'StartError') return `cannot be started: ${message}`;
   return `exited with code ${exitCode}`;
 }
 
-function culpritOf(pods: readonly Pod[]): Pick<ServiceState, 'culprit'> {
+function failedContainerOf(pods: readonly Pod[]): Pick<ServiceState, 'failingContainer'> {
   for (const { metadata, status } of pods) {
     const failed = status?.containerStatuses?.find(({ state }) => (state?.terminated?.exitCode ?? 0) !== 0);
-    if (failed !== undefined) return { culprit: { pod: metadata.name ?? '', container: failed.name } };
+    if (failed !== undefined) return { failingContainer: { pod: metadata.name ?? '', container: failed.name } };
   }
   return {};
 }
 
 /** Finds a container that is running but has not passed its readiness probe yet. */
-function unreadyOf(pods: readonly Pod[]): Pick<ServiceState, 'culprit'> {
+function unreadyOf(pods: readonly Pod[]): Pick<ServiceState, 'failingContainer'> {
   for (const { metadata, status } of pods) {
     const found = status?.containerStatuses?.find(({ ready, state }) => !ready && state?.running !== undefined);
-    if (found !== undefined) return { culprit: { pod: metadata.name ?? '', container: found.name } };
+    if (found !== undefined) return { failingContainer: { pod: metadata.name ?? '', container: found.name } };
   }
   return {};
 }

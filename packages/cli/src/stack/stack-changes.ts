@@ -1,8 +1,8 @@
 import type { LiveObject } from '../commands/apply.ts';
 import { type ComparedObject, objectDiff, printDiff } from '../commands/object-difference.ts';
 import { isVersion } from './content-versions.ts';
-import { knownNodes } from './image-survey.ts';
-import { applyObject, hasNamespace, manifestOf, nameOf, type StackPlace } from './stack-objects.ts';
+import { knownNodes } from './image-inspection.ts';
+import { applyObject, hasNamespace, manifestOf, nameOf, type StackContext } from './stack-objects.ts';
 import { objectsIn, objectsOfNewStack, planStack } from './stack-plan.ts';
 import type { ReadStack } from './stack-project.ts';
 import { removals } from './stack-pruning.ts';
@@ -11,16 +11,16 @@ import { removals } from './stack-pruning.ts';
  * `berth stack diff`: shows what `deploy` would change, using a server-side dry run. Exit code 1 if there are changes.
  */
 export async function showChanges(
-  place: StackPlace,
+  context: StackContext,
   read: ReadStack,
   { registryAuth = true }: { readonly registryAuth?: boolean } = {},
 ): Promise<number> {
-  const { terminal } = place;
-  if (!(await hasNamespace(place))) {
-    for (const object of objectsOfNewStack(read)) terminal.line(`${nameOf(object, place)} is new`);
+  const { terminal } = context;
+  if (!(await hasNamespace(context))) {
+    for (const object of objectsOfNewStack(read)) terminal.line(`${nameOf(object, context)} is new`);
     return 1;
   }
-  const plan = await planStack(place, read, { nodes: (await knownNodes(place)) ?? [], registryAuth });
+  const plan = await planStack(context, read, { nodes: (await knownNodes(context)) ?? [], registryAuth });
   if (plan === undefined) return 1;
   let changes = 0;
   const show = (title: string, before: LiveObject | undefined, after: LiveObject): void => {
@@ -30,21 +30,21 @@ export async function showChanges(
     printDiff(terminal, lines);
   };
   for (const object of objectsIn(plan).filter((each) => !isVersion(each))) {
-    const { after, before, outcome } = await applyObject(place, manifestOf(object), { dryRun: true });
-    if (outcome !== 'unchanged') show(nameOf(object, place), before, after);
+    const { after, before, outcome } = await applyObject(context, manifestOf(object), { dryRun: true });
+    if (outcome !== 'unchanged') show(nameOf(object, context), before, after);
   }
-  const surplus = await removals(place, plan);
-  for (const object of surplus) terminal.line(`${nameOf(object, place)} will be deleted: it is not in the file`);
+  const surplus = await removals(context, plan);
+  for (const object of surplus) terminal.line(`${nameOf(object, context)} will be deleted: it is not in the file`);
   return changes + surplus.length === 0 ? 0 : 1;
 }
 
-const serversOwn = /^(?:kubectl|deployment|deprecated\.daemonset)\.kubernetes\.io\//;
+const serverManaged = /^(?:kubectl|deployment|deprecated\.daemonset)\.kubernetes\.io\//;
 
 /** Removes server-managed fields and the last-applied annotation. */
 function comparable({ status: _status, ...object }: LiveObject): ComparedObject {
   const { annotations = {}, name, namespace, labels } = object.metadata;
   const { apiVersion, kind } = object;
-  const own = Object.entries(annotations).filter(([key]) => !serversOwn.test(key));
+  const own = Object.entries(annotations).filter(([key]) => !serverManaged.test(key));
   return {
     apiVersion,
     kind,

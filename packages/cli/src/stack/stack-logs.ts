@@ -1,12 +1,12 @@
 import { type Event, type Pod, resources } from '@berth/api';
 import { objectName } from '@berth/compose';
-import { type ApiClient, ApiFailure, isPassing } from '../client/api-client.ts';
+import { type ApiClient, ApiFailure, isTransient } from '../client/api-client.ts';
 import { lines } from '../client/lines.ts';
 import { podPath } from '../client/pod-choice.ts';
 import { pathOf } from '../client/resources.ts';
 import type { Style } from '../terminal/plain-text.ts';
 import type { ServiceState } from './service-state.ts';
-import { resourceOf, type StackPlace } from './stack-objects.ts';
+import { resourceOf, type StackContext } from './stack-objects.ts';
 import { liveServices } from './stack-view.ts';
 
 export interface StackLogsOptions {
@@ -19,28 +19,32 @@ export interface StackLogsOptions {
 }
 
 const colours: readonly Style[] = ['cyan', 'green', 'yellow', 'bold'];
-const lookAgainMs = 1_000;
+const pollIntervalMs = 1_000;
 
 const lastLines = 10;
 
 /** The last log lines and probe failure of a failed container, which usually show the cause. */
-export async function lastWords(
-  { client, namespace }: StackPlace,
-  { culprit }: ServiceState,
+export async function logTail(
+  { client, namespace }: StackContext,
+  { failingContainer }: ServiceState,
 ): Promise<readonly string[]> {
-  if (culprit === undefined) return [];
-  const path = podPath(namespace, culprit.pod, 'log');
+  if (failingContainer === undefined) return [];
+  const path = podPath(namespace, failingContainer.pod, 'log');
   const ask = (previous: boolean): Promise<string> =>
-    client.text({ path, accept: '*/*', query: { container: culprit.container, tailLines: lastLines, previous } });
+    client.text({
+      path,
+      accept: '*/*',
+      query: { container: failingContainer.container, tailLines: lastLines, previous },
+    });
   const text = await ask(true)
     .catch(() => ask(false))
     .catch(() => '');
-  const complaint = await lastComplaint(client, namespace, culprit.pod).catch(() => undefined);
-  return [...text.split('\n').filter((line) => line !== ''), ...(complaint === undefined ? [] : [complaint])];
+  const probeFailure = await lastProbeFailure(client, namespace, failingContainer.pod).catch(() => undefined);
+  return [...text.split('\n').filter((line) => line !== ''), ...(probeFailure === undefined ? [] : [probeFailure])];
 }
 
 /** The message of a pod's most recent probe failure. */
-async function lastComplaint(client: ApiClient, namespace: string, pod: string): Promise<string | undefined> {
+async function lastProbeFailure(client: ApiClient, namespace: string, pod: string): Promise<string | undefined> {
   const { items } = await client.json<{ readonly items: readonly Event[] }>({
     path: pathOf(resourceOf(resources.events), namespace),
     query: { fieldSelector: `involvedObject.name=${pod}` },
@@ -53,19 +57,19 @@ async function lastComplaint(client: ApiClient, namespace: string, pod: string):
  * before each line. With `--follow`, it picks up new replicas and restarts, and resumes after a server failure.
  */
 export async function stackLogs(
-  given: StackPlace,
+  given: StackContext,
   names: readonly string[],
   options: StackLogsOptions,
 ): Promise<number> {
   const wanted = names.map(objectName);
-  const place = { ...given, client: given.client.patient(given.world) };
-  const follower = new LogFollower(place, options);
+  const context = { ...given, client: given.client.withRetries(given.world) };
+  const follower = new LogFollower(context, options);
   for (let isFirst = true; ; isFirst = false) {
-    const services = await liveServices(place);
+    const services = await liveServices(context);
     const unknown = wanted.find((name) => !services.has(name));
     if (isFirst && (unknown !== undefined || services.size === 0)) {
       throw new Error(
-        `the stack ${place.stack} has no service ${unknown ?? 'at all'}; it has ${[...services.keys()].join(', ')}`,
+        `the stack ${context.stack} has no service ${unknown ?? 'at all'}; it has ${[...services.keys()].join(', ')}`,
       );
     }
     const chosen = [...services].filter(([name]) => wanted.length === 0 || wanted.includes(name));
@@ -74,7 +78,7 @@ export async function stackLogs(
         for (const { name: container } of pod.spec.containers)
           follower.take({ pod, container, service, style: colours[index % colours.length] ?? 'bold' });
     if (options.follow !== true) return await follower.ended();
-    await Promise.race([place.world.timers.sleep(lookAgainMs), follower.failed]);
+    await Promise.race([context.world.timers.sleep(pollIntervalMs), follower.failed]);
   }
 }
 
@@ -89,20 +93,20 @@ interface Source {
 class LogFollower {
   /** Rejects when reading a log fails permanently. */
   readonly failed: Promise<never>;
-  readonly #place: StackPlace;
+  readonly #context: StackContext;
   readonly #options: StackLogsOptions;
   readonly #seen = new Set<string>();
   /** By container: the time of its last line. */
-  readonly #heard = new Map<string, string>();
+  readonly #lastPrinted = new Map<string, string>();
   readonly #running: Promise<void>[] = [];
   readonly #fail: (error: unknown) => void;
 
-  constructor(place: StackPlace, options: StackLogsOptions) {
+  constructor(context: StackContext, options: StackLogsOptions) {
     const { promise, reject } = Promise.withResolvers<never>();
     promise.catch(() => undefined);
     this.failed = promise;
     this.#fail = reject;
-    this.#place = place;
+    this.#context = context;
     this.#options = options;
   }
 
@@ -115,7 +119,7 @@ class LogFollower {
     if (!hasStarted || this.#seen.has(run)) return;
     this.#seen.add(run);
     const printed = this.#print(source).catch((error: unknown) => {
-      const isLost = this.#options.follow === true && (isPassing(error) || !(error instanceof ApiFailure));
+      const isLost = this.#options.follow === true && (isTransient(error) || !(error instanceof ApiFailure));
       if (isLost) this.#seen.delete(run);
       else this.#fail(error);
     });
@@ -128,11 +132,11 @@ class LogFollower {
   }
 
   async #print({ container, pod, service, style }: Source): Promise<void> {
-    const { client, namespace, terminal } = this.#place;
+    const { client, namespace, terminal } = this.#context;
     const { follow, since, tail, timestamps } = this.#options;
     const id = `${pod.metadata.uid}/${container}`;
-    const heard = this.#heard.get(id);
-    const part = heard === undefined ? { tailLines: tail, sinceSeconds: since } : { sinceTime: heard };
+    const lastPrinted = this.#lastPrinted.get(id);
+    const part = lastPrinted === undefined ? { tailLines: tail, sinceSeconds: since } : { sinceTime: lastPrinted };
     const name = pod.metadata.name ?? '';
     const label = terminal.style(style, `${name.startsWith(`${service}-`) ? name : `${service} ${name}`} |`);
     try {
@@ -142,8 +146,8 @@ class LogFollower {
         const end = line.indexOf(' ');
         const time = comparable(line.slice(0, end));
         // The server may return lines that were already printed.
-        if (heard !== undefined && time <= heard) continue;
-        this.#heard.set(id, time);
+        if (lastPrinted !== undefined && time <= lastPrinted) continue;
+        this.#lastPrinted.set(id, time);
         terminal.line(`${label} ${timestamps === true ? line : line.slice(end + 1)}`);
       }
     } catch (error) {

@@ -8,7 +8,7 @@ import { type Applied, applyOne, type LiveObject } from '../commands/apply.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 
 /** A stack's name and namespace, and the dependencies of its commands. */
-export interface StackPlace {
+export interface StackContext {
   readonly client: ApiClient;
   readonly terminal: Terminal;
   readonly world: World;
@@ -60,12 +60,15 @@ export function targetOfObject({ apiVersion, kind, metadata }: ManifestObject, n
 }
 
 /** `deployment.apps/web`. */
-export function nameOf(object: ApiObject, { namespace }: Pick<StackPlace, 'namespace'>): string {
+export function nameOf(object: ApiObject, { namespace }: Pick<StackContext, 'namespace'>): string {
   const { name, resource } = targetOfObject(manifestOf(object), namespace);
   return `${qualifiedName(resource)}/${name}`;
 }
 
-export async function hasNamespace({ client, namespace }: Pick<StackPlace, 'client' | 'namespace'>): Promise<boolean> {
+export async function hasNamespace({
+  client,
+  namespace,
+}: Pick<StackContext, 'client' | 'namespace'>): Promise<boolean> {
   return (await found(client, `/api/v1/namespaces/${namespace}`)) !== undefined;
 }
 
@@ -85,7 +88,7 @@ export async function namespaceOf(client: ApiClient, stack: string, named: strin
 
 /** All objects of a kind; those of one stack with `labelSelector`. */
 export async function objectsOf<T extends StackObject>(
-  { client, namespace }: Pick<StackPlace, 'client' | 'namespace'>,
+  { client, namespace }: Pick<StackContext, 'client' | 'namespace'>,
   kind: Kind,
   labelSelector?: string,
 ): Promise<readonly T[]> {
@@ -100,7 +103,7 @@ export function selectorOf(stack: string): string {
 
 /** Applies an object. If an immutable field changed, such as a Job's template, the object is deleted and recreated. */
 export async function applyObject(
-  { client, namespace, terminal, world }: StackPlace,
+  { client, namespace, terminal, world }: StackContext,
   object: ManifestObject,
   options: { readonly dryRun: boolean },
 ): Promise<Applied> {
@@ -160,11 +163,11 @@ export async function created<T>(client: ApiClient, request: ApiRequest): Promis
   }
 }
 
-const pauseMs = 100;
+const pollIntervalMs = 100;
 
 /** Deletes an object and its dependents, and waits until it is gone. */
 export async function removeObject(
-  { client, world }: Pick<StackPlace, 'client' | 'world'>,
+  { client, world }: Pick<StackContext, 'client' | 'world'>,
   target: Target,
 ): Promise<void> {
   const path = pathOf(target.resource, target.namespace, target.name);
@@ -172,7 +175,7 @@ export async function removeObject(
   if (before === undefined) return;
   const { uid } = before.metadata;
   await beginRemoval(client, path, { propagationPolicy: 'Foreground', preconditions: { uid } });
-  while ((await found<StackObject>(client, path))?.metadata.uid === uid) await world.timers.sleep(pauseMs);
+  while ((await found<StackObject>(client, path))?.metadata.uid === uid) await world.timers.sleep(pollIntervalMs);
 }
 
 /** Requests deletion, ignoring objects that are already deleted or replaced. */

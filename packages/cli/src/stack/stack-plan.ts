@@ -3,9 +3,9 @@ import { type ClusterFacts, type Stack, withPodAnnotations } from '@berth/compos
 import { repositoryOf } from '../image/local-images.ts';
 import { type Content, isContent, withContentVersions } from './content-versions.ts';
 import type { BuiltImage } from './image-builds.ts';
-import { type Survey, surveyImages } from './image-survey.ts';
+import { type ImageInspections, inspectImages } from './image-inspection.ts';
 import { accountPullSecrets, registryAuth } from './registry-auth.ts';
-import { objectsOf, type StackObject, type StackPlace } from './stack-objects.ts';
+import { objectsOf, type StackContext, type StackObject } from './stack-objects.ts';
 import type { ReadStack } from './stack-project.ts';
 import { type LiveService, liveServices } from './stack-view.ts';
 
@@ -32,19 +32,19 @@ const imageIdAnnotation = 'berth.dev/image-id';
  * in that case.
  */
 export async function planStack(
-  place: StackPlace,
+  context: StackContext,
   read: ReadStack,
   options: PlanOptions,
 ): Promise<StackPlan | undefined> {
   const { nodes, pullTimeoutMs } = options;
-  const live = await liveServices(place);
-  const references = builtReferences(place, read, live, options.built);
+  const live = await liveServices(context);
+  const references = builtReferences(context, read, live, options.built);
   const names = read.services.flatMap(({ images }) => images.map(({ name }) => name));
   // A built image needs credentials only if it is in a registry, where its digest names it.
   const pulled = names.filter((name) => references.get(name)?.includes('@') ?? true);
-  const auth = options.registryAuth ? await registryAuth(place, pulled) : undefined;
-  const secrets = [...(auth === undefined ? [] : [auth.secret]), ...(await accountPullSecrets(place))];
-  const survey = await surveyImages(place, {
+  const auth = options.registryAuth ? await registryAuth(context, pulled) : undefined;
+  const secrets = [...(auth === undefined ? [] : [auth.secret]), ...(await accountPullSecrets(context))];
+  const inspections = await inspectImages(context, {
     services: read.services,
     live,
     nodes,
@@ -52,28 +52,28 @@ export async function planStack(
     pullSecrets: secrets.map(({ data = {} }) => data),
     ...(pullTimeoutMs !== undefined && { pullTimeoutMs }),
   });
-  const claims = await objectsOf<StackObject & PersistentVolumeClaim>(place, resources.persistentVolumeClaims);
+  const claims = await objectsOf<StackObject & PersistentVolumeClaim>(context, resources.persistentVolumeClaims);
   const stack = read.convertFor({
     workloads: deployedWorkloads(live),
     claims: new Map(claims.map((claim) => [claim.metadata.name, claim])),
-    images: imageFacts(place, survey, options),
+    images: imageFacts(context, inspections, options),
     references,
-    outdatedNodes: survey.silentNodes,
+    outdatedNodes: inspections.unreachableNodes,
     ...(auth && { pullSecret: { name: auth.secret.metadata.name ?? '', images: auth.images } }),
   });
   if (stack === undefined) return undefined;
   const present = await Promise.all(
-    [resources.configMaps, resources.secrets].map((kind) => objectsOf<StackObject & Content>(place, kind)),
+    [resources.configMaps, resources.secrets].map((kind) => objectsOf<StackObject & Content>(context, kind)),
   );
   const { versions, workloads } = withContentVersions(
     stack.services.map(({ workload }) => workload),
     { wanted: stack.shared.filter((object): object is Content => isContent(object)), present: present.flat() },
-    place.world,
+    context.world,
   );
   const services = stack.services.map((service, index) => {
     const { name = '' } = service.workload.metadata;
     const id =
-      survey.newer.get(name) ?? live.get(name)?.workload.spec.template.metadata?.annotations?.[imageIdAnnotation];
+      inspections.newer.get(name) ?? live.get(name)?.workload.spec.template.metadata?.annotations?.[imageIdAnnotation];
     const workload = withPodAnnotations(
       workloads[index] ?? service.workload,
       id === undefined ? {} : { [imageIdAnnotation]: id },
@@ -98,8 +98,8 @@ function deployedWorkloads(live: ReadonlyMap<string, LiveService>): ClusterFacts
 }
 
 function imageFacts(
-  { terminal }: StackPlace,
-  { failures, images }: Survey,
+  { terminal }: StackContext,
+  { failures, images }: ImageInspections,
   { built, pullTimeoutMs }: PlanOptions,
 ): ClusterFacts['images'] {
   const facts = new Map(images);
@@ -118,7 +118,7 @@ function imageFacts(
 
 /** Without a build, uses the images that are running, because only a build can show whether they would change. */
 function builtReferences(
-  { namespace }: StackPlace,
+  { namespace }: StackContext,
   { builds, services }: Stack,
   live: ReadonlyMap<string, LiveService>,
   built: PlanOptions['built'],

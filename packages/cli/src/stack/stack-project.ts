@@ -124,8 +124,7 @@ function projectFiles(typed: Uint8Array | undefined): ProjectFiles {
       if (path === '-' && typed !== undefined) return typed;
       const facts = statSync(path, { throwIfNoEntry: false });
       if (facts?.isFile() !== true) return undefined;
-      if (facts.size > fileBytesMax)
-        throw new Error(`${path} has ${facts.size} bytes; the limit is ${fileBytesMax}`);
+      if (facts.size > fileBytesMax) throw new Error(`${path} has ${facts.size} bytes; the limit is ${fileBytesMax}`);
       return readFileSync(path);
     },
     kindOf(path): FileKind | undefined {

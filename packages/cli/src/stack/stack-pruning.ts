@@ -8,27 +8,29 @@ import {
   objectsOf,
   replaceableKinds,
   resourceOf,
+  type StackContext,
   type StackObject,
-  type StackPlace,
   selectorOf,
 } from './stack-objects.ts';
 import { objectsIn } from './stack-plan.ts';
 
 /** Objects of the stack that the file no longer has. Volumes, external objects and the services of other profiles are not among them. */
-export async function surplusObjects(place: StackPlace, stack: Stack): Promise<readonly StackObject[]> {
-  const wanted = new Set(objectsIn(stack).map((object) => nameOf(object, place)));
-  const present = await Promise.all(replaceableKinds.map((kind) => objectsOf(place, kind, selectorOf(place.stack))));
+export async function surplusObjects(context: StackContext, stack: Stack): Promise<readonly StackObject[]> {
+  const wanted = new Set(objectsIn(stack).map((object) => nameOf(object, context)));
+  const present = await Promise.all(
+    replaceableKinds.map((kind) => objectsOf(context, kind, selectorOf(context.stack))),
+  );
   return present.flat().filter((object) => {
     const { labels, name } = object.metadata;
     const isExternal = stack.external.some((each) => each.kind === object.kind && each.name === name);
-    return !wanted.has(nameOf(object, place)) && !isExternal && !stack.inactive.has(labels?.[serviceLabel] ?? '');
+    return !wanted.has(nameOf(object, context)) && !isExternal && !stack.inactive.has(labels?.[serviceLabel] ?? '');
   });
 }
 
 /** What a deploy would delete and report. */
-export async function removals(place: StackPlace, stack: Stack): Promise<readonly StackObject[]> {
-  const surplus = (await surplusObjects(place, stack)).filter((object) => !isVersion(object));
-  return [...surplus.filter((object) => !isContent(object)), ...(await unusedContents(place, surplus))];
+export async function removals(context: StackContext, stack: Stack): Promise<readonly StackObject[]> {
+  const surplus = (await surplusObjects(context, stack)).filter((object) => !isVersion(object));
+  return [...surplus.filter((object) => !isContent(object)), ...(await unusedContents(context, surplus))];
 }
 
 interface PodSource extends StackObject {
@@ -41,13 +43,13 @@ const { controllerRevisions, daemonSets, deployments, jobs, pods, replicaSets } 
 
 /** The ConfigMaps and Secrets among `objects` that no pod needs, and no revision that a rollback could return to. */
 export async function unusedContents<T extends ApiObject>(
-  place: StackPlace,
+  context: StackContext,
   objects: readonly T[],
 ): Promise<readonly T[]> {
   const contents = objects.filter((object) => isContent(object));
   if (contents.length === 0) return [];
   const kinds = [deployments, daemonSets, jobs, replicaSets, controllerRevisions, pods];
-  const sources = await Promise.all(kinds.map((kind) => objectsOf<PodSource>(place, kind)));
+  const sources = await Promise.all(kinds.map((kind) => objectsOf<PodSource>(context, kind)));
   const used = new Set(
     sources.flat().flatMap(({ data, spec }) => contentsOf((data?.spec ?? spec)?.template?.spec ?? spec)),
   );
@@ -58,8 +60,8 @@ export async function unusedContents<T extends ApiObject>(
  * Removes the stack label from objects that the stack created and the file now marks as external, so that `rm` keeps
  * them.
  */
-export async function releaseExternal(place: StackPlace, { external }: Stack): Promise<void> {
-  const { client, namespace, stack, terminal } = place;
+export async function releaseExternal(context: StackContext, { external }: Stack): Promise<void> {
+  const { client, namespace, stack, terminal } = context;
   for (const { kind, name } of external) {
     const known = kindOfName(kind);
     if (known === undefined) continue;
@@ -68,6 +70,6 @@ export async function releaseExternal(place: StackPlace, { external }: Stack): P
     if (object?.metadata.labels?.[stackLabel] !== stack) continue;
     const body = { metadata: { labels: { [stackLabel]: null } } };
     await client.json({ method: 'PATCH', path, contentType: 'application/merge-patch+json', body });
-    terminal.line(`${nameOf(object, place)} is external now: the stack will not change or delete it`);
+    terminal.line(`${nameOf(object, context)} is external now: the stack will not change or delete it`);
   }
 }

@@ -11,8 +11,8 @@ import {
   objectsOf,
   removeObject,
   replaceableKinds,
+  type StackContext,
   type StackObject,
-  type StackPlace,
   selectorOf,
   targetOfObject,
 } from './stack-objects.ts';
@@ -21,45 +21,45 @@ import {
  * `berth stack rm`: deletes everything except the volumes, unless `--volumes` is set. Also deletes the namespace if the
  * stack created it and it is empty.
  */
-export async function removeStack(given: StackPlace, { volumes }: { readonly volumes: boolean }): Promise<number> {
+export async function removeStack(given: StackContext, { volumes }: { readonly volumes: boolean }): Promise<number> {
   const { namespace, stack, terminal, world } = given;
-  const client = given.client.patient(world);
-  const place = { ...given, client };
+  const client = given.client.withRetries(world);
+  const context = { ...given, client };
   const kinds = volumes ? [...replaceableKinds, resources.persistentVolumeClaims] : replaceableKinds;
-  const objects = (await Promise.all(kinds.map((kind) => objectsOf(place, kind, selectorOf(stack))))).flat();
+  const objects = (await Promise.all(kinds.map((kind) => objectsOf(context, kind, selectorOf(stack))))).flat();
   const own = await found<StackObject>(client, `/api/v1/namespaces/${namespace}`);
   const isOurs = own?.metadata.labels?.[stackLabel] === stack;
   if (objects.length === 0 && !isOurs) throw new Error(`there is no stack ${stack} in the namespace ${namespace}`);
   const remove = async (object: StackObject): Promise<void> => {
-    await removeObject(place, targetOfObject(object, namespace));
-    if (!isVersion(object)) terminal.line(`${nameOf(object, place)} deleted`);
+    await removeObject(context, targetOfObject(object, namespace));
+    if (!isVersion(object)) terminal.line(`${nameOf(object, context)} deleted`);
   };
   // Claims are held by the pods that use them.
   const isClaim = ({ kind }: StackObject): boolean => kind === 'PersistentVolumeClaim';
   await Promise.all(objects.filter((object) => !isClaim(object)).map(remove));
   await Promise.all(objects.filter(isClaim).map(remove));
-  const claims = (await objectsOf(place, resources.persistentVolumeClaims, selectorOf(stack))).filter(
-    (claim) => !isEnding(claim),
+  const claims = (await objectsOf(context, resources.persistentVolumeClaims, selectorOf(stack))).filter(
+    (claim) => !isTerminating(claim),
   );
   if (claims.length > 0 && !volumes) {
     const names = claims.map(({ metadata }) => metadata.name);
     terminal.line(
       `volumes and their data were kept: ${names.join(', ')}; \`berth stack rm --volumes ${stack}${namespace === stack ? '' : ` -n ${namespace}`}\` deletes them`,
     );
-  } else if (isOurs) await removeNamespace(place);
+  } else if (isOurs) await removeNamespace(context);
   return 0;
 }
 
 const namedMax = 5;
 
-async function removeNamespace(place: StackPlace): Promise<void> {
-  const { client, namespace, terminal } = place;
+async function removeNamespace(context: StackContext): Promise<void> {
+  const { client, namespace, terminal } = context;
   const path = `/api/v1/namespaces/${namespace}`;
   if (await beginRemoval(client, path, { dryRun: ['All'] }).then(() => false, isForbidden)) {
     terminal.line(`namespace/${namespace} was kept: you do not have permission to delete it`);
     return;
   }
-  const left = await leftovers(place);
+  const left = await leftovers(context);
   if (left.length > 0) {
     const more = left.length > namedMax ? ` and ${left.length - namedMax} more` : '';
     terminal.line(`namespace/${namespace} was kept: it still contains ${left.slice(0, namedMax).join(', ')}${more}`);
@@ -70,7 +70,7 @@ async function removeNamespace(place: StackPlace): Promise<void> {
 }
 
 /** Objects that the cluster creates in every namespace. */
-const usualObjects: ReadonlySet<string> = new Set(['configmap/kube-root-ca.crt', 'serviceaccount/default']);
+const defaultObjects: ReadonlySet<string> = new Set(['configmap/kube-root-ca.crt', 'serviceaccount/default']);
 /** Kinds that only describe other objects and may outlive them briefly. */
 const derivedKinds: ReadonlySet<string> = new Set([
   'event',
@@ -83,7 +83,7 @@ const derivedKinds: ReadonlySet<string> = new Set([
  * The objects of any kind that deleting the namespace would destroy. A kind that cannot be listed counts as possibly
  * present.
  */
-async function leftovers({ client, namespace }: StackPlace): Promise<readonly string[]> {
+async function leftovers({ client, namespace }: StackContext): Promise<readonly string[]> {
   const served = (await discover(client)).filter(
     ({ namespaced, verbs }) => namespaced && verbs?.includes('list') && verbs.includes('delete'),
   );
@@ -94,7 +94,7 @@ async function leftovers({ client, namespace }: StackPlace): Promise<readonly st
     .map(async ([kind, resource]) => {
       try {
         const { items } = await client.json<{ items: readonly StackObject[] }>({ path: pathOf(resource, namespace) });
-        return items.filter((item) => !isEnding(item)).map(({ metadata }) => `${kind}/${metadata.name}`);
+        return items.filter((item) => !isTerminating(item)).map(({ metadata }) => `${kind}/${metadata.name}`);
       } catch (error) {
         if (!(error instanceof ApiFailure)) throw error;
         return error.code === 404 ? [] : [`perhaps ${resource.plural} (${error.reason})`];
@@ -102,10 +102,10 @@ async function leftovers({ client, namespace }: StackPlace): Promise<readonly st
     });
   return (await Promise.all(lists))
     .flat()
-    .filter((name) => !usualObjects.has(name))
+    .filter((name) => !defaultObjects.has(name))
     .sort();
 }
 
-function isEnding({ metadata }: StackObject): boolean {
+function isTerminating({ metadata }: StackObject): boolean {
   return 'deletionTimestamp' in metadata;
 }

@@ -1,41 +1,45 @@
 import type { Workload } from '@berth/compose';
-import { appliedBefore } from '../commands/applied-record.ts';
+import { lastApplied } from '../commands/last-applied.ts';
 import { awaitServices, deployedServices, followed, patchWorkload, serviceNamed } from './deployed-services.ts';
 import { inStartOrder } from './rollout.ts';
 import type { WaitOptions } from './rollout-report.ts';
 import { serviceState } from './service-state.ts';
-import { applyObject, removeObject, type StackPlace, targetOfObject } from './stack-objects.ts';
+import { applyObject, removeObject, type StackContext, targetOfObject } from './stack-objects.ts';
 import type { LiveService } from './stack-view.ts';
 
 /** `berth stack restart`: replaces the pods of the named services, or of all but completed Jobs, at the pace of an update. */
-export async function restartStack(given: StackPlace, names: readonly string[], options: WaitOptions): Promise<number> {
-  const place = { ...given, client: given.client.patient(given.world) };
-  const live = await deployedServices(place);
+export async function restartStack(
+  given: StackContext,
+  names: readonly string[],
+  options: WaitOptions,
+): Promise<number> {
+  const context = { ...given, client: given.client.withRetries(given.world) };
+  const live = await deployedServices(context);
   const isDone = ({ pods, workload }: LiveService): boolean =>
     workload.kind === 'Job' && serviceState(workload, pods).isCompleted;
   const chosen =
     names.length === 0
       ? [...live.values()].filter((each) => !isDone(each))
-      : names.map((name) => serviceNamed(name, live, place));
+      : names.map((name) => serviceNamed(name, live, context));
   const services = inStartOrder([...new Set(chosen)].map(followed));
   for (const { name, workload } of services) {
-    if (workload.kind === 'Job') await runAgain(place, workload);
-    else await restartPods(place, workload);
-    place.terminal.line(`${name} restarted`);
+    if (workload.kind === 'Job') await runAgain(context, workload);
+    else await restartPods(context, workload);
+    context.terminal.line(`${name} restarted`);
   }
   return await awaitServices(given, services, options);
 }
 
 /** As `kubectl rollout restart` does it. A later deploy keeps the annotation. */
-export async function restartPods(place: StackPlace, workload: Workload): Promise<void> {
-  const annotations = { 'kubectl.kubernetes.io/restartedAt': new Date(place.world.clock.wallMs()).toISOString() };
-  await patchWorkload(place, workload, '', { spec: { template: { metadata: { annotations } } } });
+export async function restartPods(context: StackContext, workload: Workload): Promise<void> {
+  const annotations = { 'kubectl.kubernetes.io/restartedAt': new Date(context.world.clock.wallMs()).toISOString() };
+  await patchWorkload(context, workload, '', { spec: { template: { metadata: { annotations } } } });
 }
 
-async function runAgain(place: StackPlace, job: Workload): Promise<void> {
-  const applied = appliedBefore(job);
+async function runAgain(context: StackContext, job: Workload): Promise<void> {
+  const applied = lastApplied(job);
   if (applied === undefined)
     throw new Error(`the Job ${job.metadata.name} has lost its record of the last deploy: deploy the stack again`);
-  await removeObject(place, targetOfObject(applied, place.namespace));
-  await applyObject(place, applied, { dryRun: false });
+  await removeObject(context, targetOfObject(applied, context.namespace));
+  await applyObject(context, applied, { dryRun: false });
 }

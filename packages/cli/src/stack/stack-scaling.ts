@@ -2,7 +2,7 @@ import { resources } from '@berth/api';
 import { anonymousVolumeAnnotation, type Workload } from '@berth/compose';
 import { awaitServices, deployedServices, followed, patchWorkload, serviceNamed } from './deployed-services.ts';
 import type { WaitOptions } from './rollout-report.ts';
-import { objectsOf, type StackPlace } from './stack-objects.ts';
+import { objectsOf, type StackContext } from './stack-objects.ts';
 import type { LiveService } from './stack-view.ts';
 
 export interface ScaleOptions extends WaitOptions {
@@ -11,33 +11,35 @@ export interface ScaleOptions extends WaitOptions {
 }
 
 /** `berth stack scale`: `SERVICE=REPLICAS`, or all services by a factor. Nothing is changed unless every named service can be scaled. */
-export async function scaleStack(given: StackPlace, words: readonly string[], options: ScaleOptions): Promise<number> {
+export async function scaleStack(given: StackContext, args: readonly string[], options: ScaleOptions): Promise<number> {
   const { factor } = options;
-  if ((words.length === 0) === (factor === undefined))
+  if ((args.length === 0) === (factor === undefined))
     throw new Error('specify either SERVICE=REPLICAS, such as web=3, or --factor for all services');
-  const place = { ...given, client: given.client.patient(given.world) };
-  const live = await deployedServices(place);
-  const claims = await objectsOf(place, resources.persistentVolumeClaims);
+  const context = { ...given, client: given.client.withRetries(given.world) };
+  const live = await deployedServices(context);
+  const claims = await objectsOf(context, resources.persistentVolumeClaims);
   const anonymous = new Map(
     claims.map(({ metadata }) => [metadata.name, metadata.annotations?.[anonymousVolumeAnnotation]]),
   );
   const targets =
     factor === undefined
-      ? words.map((word) => parseTarget(word, live, place))
+      ? args.map((word) => parseTarget(word, live, context))
       : [...live.values()].map((service) => ({ service, replicas: multiplied(replicasOf(service.workload), factor) }));
   const scaled = targets.filter(({ replicas, service: { workload } }) => {
     const obstacle = obstacleOf(workload, replicas, anonymous);
     if (obstacle !== undefined && factor === undefined)
       throw new Error(`${workload.metadata.name} cannot be scaled: ${obstacle}`);
-    if (obstacle !== undefined) place.terminal.line(`${workload.metadata.name} is not scaled: ${obstacle}`);
+    if (obstacle !== undefined) context.terminal.line(`${workload.metadata.name} is not scaled: ${obstacle}`);
     return obstacle === undefined;
   });
   for (const { replicas, service } of scaled) {
     const { workload } = service;
-    await patchWorkload(place, workload, '/scale', { spec: { replicas } });
-    place.terminal.line(`${workload.metadata.name} scaled from ${replicasOf(workload)} to ${replicas}`);
+    await patchWorkload(context, workload, '/scale', { spec: { replicas } });
+    context.terminal.line(`${workload.metadata.name} scaled from ${replicasOf(workload)} to ${replicas}`);
     if (replicas > 1 && replicasOf(workload) <= 1 && claimsOf(workload).length > 0)
-      place.terminal.error(`Warning: the replicas of ${workload.metadata.name} share its volumes and run on one node`);
+      context.terminal.error(
+        `Warning: the replicas of ${workload.metadata.name} share its volumes and run on one node`,
+      );
   }
   return await awaitServices(
     given,
@@ -46,10 +48,10 @@ export async function scaleStack(given: StackPlace, words: readonly string[], op
   );
 }
 
-function parseTarget(word: string, live: ReadonlyMap<string, LiveService>, place: StackPlace) {
+function parseTarget(word: string, live: ReadonlyMap<string, LiveService>, context: StackContext) {
   const [, name, count] = /^([^=]+)=(\d{1,9})$/.exec(word) ?? [];
   if (name === undefined) throw new Error(`expected SERVICE=REPLICAS, such as web=3, got ${JSON.stringify(word)}`);
-  return { service: serviceNamed(name, live, place), replicas: Number(count) };
+  return { service: serviceNamed(name, live, context), replicas: Number(count) };
 }
 
 /** Only the factor 0 stops a service. */

@@ -5,14 +5,14 @@ import { isForbidden } from '../image/node-images.ts';
 import { cellText } from '../terminal/plain-text.ts';
 import { formatTable } from '../terminal/table.ts';
 import { serviceState } from './service-state.ts';
-import { objectsOf, resourceOf, type StackObject, type StackPlace, selectorOf } from './stack-objects.ts';
+import { objectsOf, resourceOf, type StackContext, type StackObject, selectorOf } from './stack-objects.ts';
 import { type LiveService, liveServices } from './stack-view.ts';
 
-type Whereabouts = Pick<StackPlace, 'client' | 'terminal' | 'world'>;
+type ListContext = Pick<StackContext, 'client' | 'terminal' | 'world'>;
 
 /** `berth stack ls`: the stacks of one namespace or of the cluster. A user who may not list all namespaces gets that of the current context. */
 export async function listStacks(
-  { client, terminal }: Whereabouts,
+  { client, terminal }: ListContext,
   flags: { readonly namespace?: string } = {},
 ): Promise<number> {
   const workloadsIn = async (namespace: string | undefined): Promise<readonly StackObject[]> => {
@@ -50,18 +50,18 @@ export async function listStacks(
 }
 
 /** `berth stack ps`: lists the services of a stack with their replicas and ports. Exit code 1 if one is not ready. */
-export async function showStack(place: StackPlace): Promise<number> {
-  const { stack, terminal, world } = place;
-  const services = await liveServices(place);
-  if (services.size === 0) throw new Error(`there is no stack ${stack} in the namespace ${place.namespace}`);
-  const published = await objectsOf<StackObject & Service>(place, resources.services, selectorOf(stack));
+export async function showStack(context: StackContext): Promise<number> {
+  const { stack, terminal, world } = context;
+  const services = await liveServices(context);
+  if (services.size === 0) throw new Error(`there is no stack ${stack} in the namespace ${context.namespace}`);
+  const published = await objectsOf<StackObject & Service>(context, resources.services, selectorOf(stack));
   const rows = [...services].map(([name, live]) => {
     const { note, phase } = stateOf(live);
     const image = live.workload.spec.template.spec?.containers.map((container) => container.image).join(', ') ?? '';
     return [name, phase, note, portsOf(live.workload, published), image].map(cellText);
   });
   for (const line of formatTable([['SERVICE', 'STATE', 'COPIES', 'PORTS', 'IMAGE'], ...rows])) terminal.line(line);
-  const copies = [...services].flatMap(([name, { allPods }]) =>
+  const podRows = [...services].flatMap(([name, { allPods }]) =>
     allPods.map((pod) => {
       const { ready, restarts, status, total } = podSummary(pod);
       const age = formatAge(pod.metadata.creationTimestamp ?? '', world.clock.wallMs());
@@ -77,7 +77,7 @@ export async function showStack(place: StackPlace): Promise<number> {
     }),
   );
   terminal.line();
-  for (const line of formatTable([['SERVICE', 'POD', 'STATUS', 'READY', 'RESTARTS', 'NODE', 'AGE'], ...copies]))
+  for (const line of formatTable([['SERVICE', 'POD', 'STATUS', 'READY', 'RESTARTS', 'NODE', 'AGE'], ...podRows]))
     terminal.line(line);
   return [...services.values()].every((live) => stateOf(live).phase === 'ready') ? 0 : 1;
 }

@@ -13,7 +13,7 @@ import {
 import { serviceLabel, type Workload } from '@berth/compose';
 import { pathOf } from '../client/resources.ts';
 import { rollbackOf } from './service-state.ts';
-import { resourceOf, type StackPlace, selectorOf } from './stack-objects.ts';
+import { resourceOf, type StackContext, selectorOf } from './stack-objects.ts';
 
 /** A service as it is in the cluster, by the name of its workload. */
 export interface LiveService {
@@ -27,15 +27,15 @@ const hashLabel = 'pod-template-hash';
 const revisionLabel = 'controller-revision-hash';
 
 export async function liveServices(
-  place: Pick<StackPlace, 'client' | 'namespace' | 'stack'>,
+  context: Pick<StackContext, 'client' | 'namespace' | 'stack'>,
 ): Promise<ReadonlyMap<string, LiveService>> {
   const [deployments, daemonSets, jobs, replicaSets, revisions, pods] = await Promise.all([
-    listOf<Deployment>(place, resources.deployments),
-    listOf<DaemonSet>(place, resources.daemonSets),
-    listOf<Job>(place, resources.jobs),
-    listOf<ReplicaSet>(place, resources.replicaSets),
-    listOf<ControllerRevision>(place, resources.controllerRevisions),
-    listOf<Pod>(place, resources.pods),
+    listOf<Deployment>(context, resources.deployments),
+    listOf<DaemonSet>(context, resources.daemonSets),
+    listOf<Job>(context, resources.jobs),
+    listOf<ReplicaSet>(context, resources.replicaSets),
+    listOf<ControllerRevision>(context, resources.controllerRevisions),
+    listOf<Pod>(context, resources.pods),
   ]);
   // List items omit their kind.
   const workloads: readonly Workload[] = [
@@ -55,7 +55,7 @@ export async function liveServices(
 }
 
 async function listOf<T>(
-  { client, namespace, stack }: Pick<StackPlace, 'client' | 'namespace' | 'stack'>,
+  { client, namespace, stack }: Pick<StackContext, 'client' | 'namespace' | 'stack'>,
   kind: Kind,
 ): Promise<readonly T[]> {
   const path = pathOf(resourceOf(kind), namespace);

@@ -19,7 +19,7 @@ export function styled(style: Style, text: string): string {
  * are kept and, with `keepStyles`, so are the sequences from `styled`.
  */
 export function plainText(text: string, { keepStyles = false }: { readonly keepStyles?: boolean } = {}): string {
-  return text.replace(controls, (found) => (keepStyles && ownSequences.has(found) ? found : shown(found)));
+  return text.replace(controls, (found) => (keepStyles && ownSequences.has(found) ? found : escaped(found)));
 }
 
 /** Like `plainText`, for a table cell: multi-line text is cut after the first line. */
@@ -28,7 +28,7 @@ export function cellText(text: string): string {
   return plainText(more.length === 0 ? first : `${first}...`);
 }
 
-function shown(controlled: string): string {
+function escaped(controlled: string): string {
   const code = controlled.charCodeAt(0);
   const name = code < 0x80 ? `^${String.fromCharCode(code ^ 0x40)}` : `\\u00${code.toString(16)}`;
   return name + controlled.slice(1);

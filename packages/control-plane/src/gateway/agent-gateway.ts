@@ -19,7 +19,7 @@ import { isMarkedLost } from './pod-status-merge.ts';
 import { PodStatusWriter } from './pod-status-writer.ts';
 import { endWithStatus } from './rpc-caller.ts';
 import { ServerRoster } from './server-roster.ts';
-import { admitAgent, type Refused } from './session-admission.ts';
+import { admitAgent, type Rejected } from './session-admission.ts';
 import { TunnelBroker, type TunnelCall, unreachable } from './tunnel-broker.ts';
 
 export interface AgentGatewayOptions {
@@ -74,9 +74,9 @@ export class AgentGateway implements AsyncDisposable {
   readonly #reports: AgentReports;
   readonly #broker: TunnelBroker;
   readonly #following: Disposable;
-  readonly #silence: Disposable;
+  readonly #ticker: Disposable;
   /** Why agents are redirected to other servers, once that has started. */
-  #farewell: string | undefined;
+  #redirectReason: string | undefined;
 
   constructor(options: AgentGatewayOptions) {
     const { cache, log, metrics, registry, world } = options;
@@ -104,14 +104,14 @@ export class AgentGateway implements AsyncDisposable {
       sessions: () => this.#sessions.size,
       pendingReports: () => writer.pending,
     });
-    this.#following = cache.onChange((change) => this.#pass(change));
-    this.#silence = world.timers.every(silenceTickMs, () => {
-      this.#listen();
+    this.#following = cache.onChange((change) => this.#dispatch(change));
+    this.#ticker = world.timers.every(silenceTickMs, () => {
+      this.#checkTimeouts();
       this.reportImpairment();
       const removal = options.removal?.();
       // A removed server no longer reports its sessions, so the cluster would consider its nodes lost.
-      if (removal !== undefined && this.#farewell === undefined) void this.#sendAway(removal);
-      if (this.#roster.look()) for (const session of this.#sessions.values()) session.serversChanged();
+      if (removal !== undefined && this.#redirectReason === undefined) void this.#redirectAgents(removal);
+      if (this.#roster.refresh()) for (const session of this.#sessions.values()) session.serversChanged();
     });
   }
 
@@ -166,37 +166,37 @@ export class AgentGateway implements AsyncDisposable {
   readonly tunnel = (call: TunnelCall): void => this.#broker.accept(call);
 
   async [Symbol.asyncDispose](): Promise<void> {
-    this.#silence[Symbol.dispose]();
+    this.#ticker[Symbol.dispose]();
     this.duplicates[Symbol.dispose]();
-    await this.#sendAway('the server is shutting down');
+    await this.#redirectAgents('the server is shutting down');
     this.#following[Symbol.dispose]();
     this.#network[Symbol.dispose]();
   }
 
   /** Permanently redirects agents to other servers, and waits up to `goodbyeMs` for them to disconnect. */
-  async #sendAway(reason: string): Promise<void> {
-    this.#farewell = reason;
+  async #redirectAgents(reason: string): Promise<void> {
+    this.#redirectReason = reason;
     const sessions = [...this.#sessions.values()];
     for (const session of sessions) session.send({ $case: 'goodbye', value: { reason } });
     const leaving = sessions.map((session) => ended(session));
-    const patience = new AbortController();
+    const timeout = new AbortController();
     await Promise.race([
       Promise.all(leaving),
-      this.#options.world.timers.sleep(this.#limits.goodbyeMs, patience.signal).catch(() => undefined),
+      this.#options.world.timers.sleep(this.#limits.goodbyeMs, timeout.signal).catch(() => undefined),
     ]);
-    patience.abort();
+    timeout.abort();
     for (const session of this.#sessions.values()) session.end(status.UNAVAILABLE, reason);
   }
 
   async #serve(call: SessionCall): Promise<void> {
     const { cache, clusterDomain, log, serverName, store, world } = this.#options;
     const admission = await admitAgent(call, { cache, world, helloMs: this.#limits.helloMs });
-    if (admission.kind === 'rejected') return this.#refuse(call, admission);
-    const duplicate = await this.duplicates.refusalOf(admission.process, admission.hello);
-    if (duplicate !== undefined) return this.#refuse(call, duplicate);
+    if (admission.kind === 'rejected') return this.#reject(call, admission);
+    const duplicate = await this.duplicates.rejectionOf(admission.process, admission.hello);
+    if (duplicate !== undefined) return this.#reject(call, duplicate);
     if (call.cancelled || call.destroyed) return;
-    if (this.#farewell !== undefined)
-      return this.#refuse(call, { kind: 'rejected', code: status.UNAVAILABLE, message: this.#farewell });
+    if (this.#redirectReason !== undefined)
+      return this.#reject(call, { kind: 'rejected', code: status.UNAVAILABLE, message: this.#redirectReason });
     const { nodeName, hello, node } = admission;
     const impairment = this.#options.impairment?.();
     // Not logged, because agents retry constantly during quorum loss.
@@ -237,7 +237,7 @@ export class AgentGateway implements AsyncDisposable {
     log.info({ node: nodeName, revision: confirmed }, 'agent session synced');
   }
 
-  #refuse(call: SessionCall, { code, message }: Refused): void {
+  #reject(call: SessionCall, { code, message }: Rejected): void {
     this.#options.log.warn({ peer: call.getPeer(), code: status[code] }, `agent rejected: ${message}`);
     endWithStatus(call, code, message);
   }
@@ -248,7 +248,7 @@ export class AgentGateway implements AsyncDisposable {
     this.#sessions.set(nodeName, session);
     before?.end(status.ABORTED, 'replaced by a newer session of this node');
     this.#options.log.info({ node: nodeName }, 'agent connected');
-    this.#tell({ nodeName, processId, connected: true });
+    this.#notify({ nodeName, processId, connected: true });
     session.ended.addEventListener('abort', () => this.#ended(session), { once: true });
   }
 
@@ -259,10 +259,10 @@ export class AgentGateway implements AsyncDisposable {
     if (isReplaced) return;
     this.#sessions.delete(nodeName);
     this.#options.log.info({ node: nodeName, reason: String(session.ended.reason) }, 'agent session ended');
-    this.#tell({ nodeName, processId, connected: false });
+    this.#notify({ nodeName, processId, connected: false });
   }
 
-  #tell(change: SessionChange): void {
+  #notify(change: SessionChange): void {
     for (const listener of this.#listeners) listener(change);
   }
 
@@ -289,14 +289,14 @@ export class AgentGateway implements AsyncDisposable {
   }
 
   /** Dispatches a change to the sessions that it affects. */
-  #pass(change: ObjectChange): void {
+  #dispatch(change: ObjectChange): void {
     this.#network.consider(change);
     const { key, resource } = change;
     if (resource === 'pods') {
-      this.#passPod(key, change);
+      this.#dispatchPod(key, change);
       return;
     }
-    if (resource === 'nodes') this.#passNode(key, change);
+    if (resource === 'nodes') this.#dispatchNode(key, change);
     const kind = kindOfResource.get(resource);
     if (kind === undefined) return;
     const [name = '', namespace = ''] = key.split('/').reverse();
@@ -306,7 +306,7 @@ export class AgentGateway implements AsyncDisposable {
     }
   }
 
-  #passPod(key: string, { after, before }: ObjectChange): void {
+  #dispatchPod(key: string, { after, before }: ObjectChange): void {
     for (const nodeName of new Set([nodeOf(before), nodeOf(after)]))
       if (nodeName !== undefined) this.#sessions.get(nodeName)?.podChanged(key);
     const nodeName = nodeOf(after);
@@ -316,7 +316,7 @@ export class AgentGateway implements AsyncDisposable {
     if (uid !== undefined) this.#sessions.get(nodeName)?.reportAgain(uid);
   }
 
-  #passNode(nodeName: string, { after }: ObjectChange): void {
+  #dispatchNode(nodeName: string, { after }: ObjectChange): void {
     const session = this.#sessions.get(nodeName);
     if (session === undefined) return;
     // Its agent is rejected from now on, because deleting a Node revokes its name in the same transaction.
@@ -328,14 +328,14 @@ export class AgentGateway implements AsyncDisposable {
     this.#reports.nodeChanged(session);
   }
 
-  #listen(): void {
+  #checkTimeouts(): void {
     const limits = {
       silentTicks: Math.ceil(this.#limits.silenceMs / silenceTickMs),
       blockedTicks: Math.ceil(this.#limits.blockedMs / silenceTickMs),
     };
     for (const session of [...this.#sessions.values()]) {
-      const fault = session.tick(limits);
-      if (fault !== undefined) session.end(status.DEADLINE_EXCEEDED, fault);
+      const problem = session.tick(limits);
+      if (problem !== undefined) session.end(status.DEADLINE_EXCEEDED, problem);
     }
   }
 }

@@ -9,7 +9,7 @@ import { reportedUsage } from '../usage/reported-usage.ts';
 import type { AgentSession, SessionCall } from './agent-session.ts';
 import { DriverReports } from './driver-reports.ts';
 import { writeExpansion } from './expansion-reports.ts';
-import { FolderReports } from './folder-reports.ts';
+import { LocalVolumeReports } from './local-volume-reports.ts';
 import { NodeRegistration } from './node-registration.ts';
 import type { PodStatusWriter, Reporter } from './pod-status-writer.ts';
 import { ReportCheck } from './report-check.ts';
@@ -25,7 +25,7 @@ export interface AgentReportsOptions {
 }
 
 /** The handlers for the reports of one session. */
-interface Sayings {
+interface SessionHandlers {
   readonly check: ReportCheck;
   readonly registration: NodeRegistration;
   readonly reporter: Reporter;
@@ -34,13 +34,13 @@ interface Sayings {
 /** Processes the messages of agents. A message applies only to the node in the session's certificate. */
 export class AgentReports {
   readonly #options: AgentReportsOptions;
-  readonly #folders: FolderReports;
+  readonly #localVolumes: LocalVolumeReports;
   readonly #drivers: DriverReports;
   readonly #registrations = new WeakMap<AgentSession, NodeRegistration>();
 
   constructor(options: AgentReportsOptions) {
     this.#options = options;
-    this.#folders = new FolderReports(options);
+    this.#localVolumes = new LocalVolumeReports(options);
     this.#drivers = new DriverReports(options);
   }
 
@@ -69,7 +69,7 @@ export class AgentReports {
     const reporter: Reporter = { nodeName, context, signal };
     call.on('data', ({ message }: agentV1.AgentMessage) => {
       if (signal.aborted) return;
-      session.heard();
+      session.recordMessage();
       if (message !== undefined) this.#take(message, session, { check, registration, reporter });
     });
     // The agent has closed its side of the stream and is disconnecting.
@@ -85,7 +85,7 @@ export class AgentReports {
   #take(
     message: NonNullable<agentV1.AgentMessage['message']>,
     session: AgentSession,
-    { check, registration, reporter }: Sayings,
+    { check, registration, reporter }: SessionHandlers,
   ): void {
     switch (message.$case) {
       case 'heartbeat':
@@ -116,7 +116,7 @@ export class AgentReports {
         this.#drivers.write(reporter, message.value);
         return;
       case 'folder':
-        this.#folders.report(reporter, message.value);
+        this.#localVolumes.report(reporter, message.value);
         return;
       case 'expansion':
         void writeExpansion(this.#options, reporter, message.value);

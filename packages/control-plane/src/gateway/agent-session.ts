@@ -93,8 +93,8 @@ export class AgentSession {
 
   /** Sends everything that is assigned to the node. */
   sendAll(): void {
-    const folders = this.#assignment.foldersToRemove().map(folderMark);
-    this.#outbox.mark('node', 'volumes', ...this.#assignment.podKeys().map(podMark), ...folders, 'network');
+    const localVolumes = this.#assignment.localVolumesToRemove().map(localVolumeMark);
+    this.#outbox.mark('node', 'volumes', ...this.#assignment.podKeys().map(podMark), ...localVolumes, 'network');
   }
 
   /** Sends everything that is out of date, followed by `synced`. */
@@ -129,7 +129,7 @@ export class AgentSession {
   /** Called when a PersistentVolume changes that may be a local volume of this node. */
   volumeChanged(name: string): void {
     if (this.#assignment.concernsVolume(name)) this.#outbox.mark('volumes');
-    if (this.#assignment.removal(name).length > 0) this.#outbox.mark(folderMark(name));
+    if (this.#assignment.removal(name).length > 0) this.#outbox.mark(localVolumeMark(name));
   }
 
   networkChanged(): void {
@@ -153,7 +153,7 @@ export class AgentSession {
   }
 
   /** Records a message from the agent as a sign of life. */
-  heard(): void {
+  recordMessage(): void {
     this.#messagesHeard += 1;
     this.#silentTicks = 0;
   }
@@ -202,6 +202,6 @@ function podMark(key: string): string {
   return `pod:${key}`;
 }
 
-function folderMark(volume: string): string {
+function localVolumeMark(volume: string): string {
   return `folder:${volume}`;
 }

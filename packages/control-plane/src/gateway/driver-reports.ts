@@ -38,18 +38,18 @@ export class DriverReports {
     );
   }
 
-  async #writeNow({ context, nodeName }: Reporter, said: readonly agentV1.StorageDriver[]): Promise<void> {
+  async #writeNow({ context, nodeName }: Reporter, reported: readonly agentV1.StorageDriver[]): Promise<void> {
     const { cache, registry, world } = this.#options;
     const name = { name: nodeName };
     // A node that never had a driver needs no CSINode.
-    if (said.length === 0 && cache.of(csiNodes).get(nodeName) === undefined) return;
+    if (reported.length === 0 && cache.of(csiNodes).get(nodeName) === undefined) return;
     let admitted = admit({}, []);
     const labelled = (node: Stored<Node>): unknown => {
       const { metadata } = node;
-      admitted = admit(metadata.labels ?? {}, said);
+      admitted = admit(metadata.labels ?? {}, reported);
       const { labels } = admitted;
-      const isSo = Object.entries(labels).every(([key, value]) => metadata.labels?.[key] === value);
-      return isSo ? undefined : { ...node, metadata: { ...metadata, labels } };
+      const isUnchanged = Object.entries(labels).every(([key, value]) => metadata.labels?.[key] === value);
+      return isUnchanged ? undefined : { ...node, metadata: { ...metadata, labels } };
     };
     const { written } = await registry.modify(nodes, name, 'object', labelled, context);
     const { uid } = written.object().metadata;
@@ -80,11 +80,11 @@ interface AdmittedDrivers {
 }
 
 /** As the kubelet does, leaves out a driver whose topology contradicts a label of the node, such as its zone. */
-function admit(present: Readonly<Record<string, string>>, said: readonly agentV1.StorageDriver[]): AdmittedDrivers {
+function admit(present: Readonly<Record<string, string>>, reported: readonly agentV1.StorageDriver[]): AdmittedDrivers {
   const labels = new Map(Object.entries(present));
   const drivers: agentV1.StorageDriver[] = [];
   const conflicts: string[] = [];
-  for (const driver of said) {
+  for (const driver of reported) {
     const topology = Object.entries(driver.topology).filter(([key]) => isOwnLabel(key));
     const [key, value] = topology.find(([key, value]) => (labels.get(key) ?? value) !== value) ?? [];
     if (key === undefined) {

@@ -3,7 +3,7 @@ import type { World } from '@berth/world';
 import { status } from '@grpc/grpc-js';
 import type { Logger } from 'pino';
 import type { AgentSession } from './agent-session.ts';
-import type { Refused } from './session-admission.ts';
+import type { Rejected } from './session-admission.ts';
 
 export type AgentProcess = serverV1.AgentProcess;
 
@@ -22,7 +22,7 @@ export interface DuplicateAgentsOptions {
 }
 
 /** The history fields of `Hello`. Older agents omit them. */
-interface AgentPast {
+interface AgentHistory {
   readonly wasWelcomed?: boolean | undefined;
   readonly isDuplicate?: boolean | undefined;
 }
@@ -59,10 +59,10 @@ export class DuplicateAgents implements Disposable {
    * Resolves to a rejection if the process is a duplicate. A process that only switches servers does not wait for the
    * other servers, because the periodic sweep finds its rivals there.
    */
-  async refusalOf(process: AgentProcess, past: AgentPast): Promise<Refused | undefined> {
+  async rejectionOf(process: AgentProcess, past: AgentHistory): Promise<Rejected | undefined> {
     if (past.isDuplicate === true) return this.#reject(process, undefined, true);
     const sources = [this.#here, ...(past.wasWelcomed === true ? [] : this.#options.otherServers())];
-    const [rival] = (await Promise.all(sources.map((source) => this.#liveElders(source, [process])))).flat();
+    const [rival] = (await Promise.all(sources.map((source) => this.#olderLiveRivals(source, [process])))).flat();
     return rival === undefined ? undefined : this.#reject(process, rival, past.isDuplicate !== undefined);
   }
 
@@ -78,7 +78,9 @@ export class DuplicateAgents implements Disposable {
     const sessions = new Map(this.#options.sessions);
     if (sessions.size === 0) return;
     const processes = [...sessions.values()].map(({ process }) => process);
-    const found = await Promise.all(this.#options.otherServers().map((source) => this.#liveElders(source, processes)));
+    const found = await Promise.all(
+      this.#options.otherServers().map((source) => this.#olderLiveRivals(source, processes)),
+    );
     for (const rival of found.flat()) {
       const session = sessions.get(rival.nodeName);
       if (session === undefined || session.ended.aborted) continue;
@@ -89,7 +91,7 @@ export class DuplicateAgents implements Disposable {
   }
 
   /** The rivals at one server that are older than the given process of their node, and alive. */
-  async #liveElders(source: RivalSource, processes: readonly AgentProcess[]): Promise<readonly AgentProcess[]> {
+  async #olderLiveRivals(source: RivalSource, processes: readonly AgentProcess[]): Promise<readonly AgentProcess[]> {
     const { signal } = this.#closing;
     const own = new Map(processes.map((process) => [process.nodeName, process]));
     let rivals = (await source(processes)).filter((rival) => isOlder(rival, own.get(rival.nodeName)));
@@ -107,7 +109,7 @@ export class DuplicateAgents implements Disposable {
   }
 
   /** Notifies every server, because the one with the surviving session writes the condition. */
-  #reject(process: AgentProcess, rival: AgentProcess | undefined, understandsRejection: boolean): Refused {
+  #reject(process: AgentProcess, rival: AgentProcess | undefined, understandsRejection: boolean): Rejected {
     for (const source of [this.#here, ...this.#options.otherServers()]) void source([{ ...process, rejected: true }]);
     const where = rival === undefined ? '' : ` at ${rival.address}`;
     return {

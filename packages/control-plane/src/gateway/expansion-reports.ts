@@ -7,7 +7,7 @@ import {
   type Stored,
 } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
-import type { FolderReportsOptions } from './folder-reports.ts';
+import type { LocalVolumeReportsOptions } from './local-volume-reports.ts';
 import type { Reporter } from './pod-status-writer.ts';
 import { writeReport } from './report-write.ts';
 
@@ -23,7 +23,7 @@ const errorCharactersMax = 1024;
  * may report.
  */
 export async function writeExpansion(
-  options: FolderReportsOptions,
+  options: LocalVolumeReportsOptions,
   reporter: Reporter,
   report: agentV1.ExpansionReport,
 ): Promise<void> {

@@ -8,7 +8,7 @@ import type { Authorize } from '../http/access.ts';
 import type { ApiDoor } from '../security/authentication.ts';
 import { subjectOf } from '../security/identity.ts';
 import { type Issuer, issueCertificate, publicKeyOfRequest } from '../security/x509.ts';
-import { nodeCall, Refusal } from './node-call.ts';
+import { CallError, nodeCall } from './node-call.ts';
 
 /** Short, because a serving certificate cannot be revoked when its node is removed. */
 const servingLifetimeMs = 24 * 3_600_000;
@@ -31,11 +31,11 @@ export function servingCertificates(
   return nodeCall(async (nodeName, { request }, peer) => {
     const node = cache.of(resources.nodes).get(nodeName);
     const ip = node?.status?.addresses?.find(({ type }) => type === 'InternalIP')?.address;
-    if (ip === undefined) return new Refusal(status.FAILED_PRECONDITION, `node ${nodeName} has no InternalIP yet`);
+    if (ip === undefined) return new CallError(status.FAILED_PRECONDITION, `node ${nodeName} has no InternalIP yet`);
     const key = await publicKeyOfRequest(request).catch(
-      (error: unknown) => new Refusal(status.INVALID_ARGUMENT, messageOf(error)),
+      (error: unknown) => new CallError(status.INVALID_ARGUMENT, messageOf(error)),
     );
-    if (key instanceof Refusal) return key;
+    if (key instanceof CallError) return key;
     const certificate = await issueCertificate(world, issuer(), key, {
       ...subjectOf({ kind: 'node', name: nodeName }),
       usages: ['serverAuth'],

@@ -11,7 +11,9 @@ import { networkTable, nodeRoute } from './network-table.ts';
 const coalesceMs = 20;
 
 const { configMaps, endpointSlices, nodes, pods, services } = resources;
-const shown: ReadonlySet<string> = new Set([services, endpointSlices, nodes].map(({ resource }) => resource));
+const watchedResources: ReadonlySet<string> = new Set(
+  [services, endpointSlices, nodes].map(({ resource }) => resource),
+);
 
 /** The cluster's network table, shared by all sessions and rebuilt when its inputs change. */
 export class NetworkFeed implements Disposable {
@@ -34,11 +36,11 @@ export class NetworkFeed implements Disposable {
 
   consider({ key, resource, before, after }: ObjectChange): void {
     const isDnsSettings = resource === configMaps.resource && key === clusterDnsKey;
-    const isShown =
+    const isRelevant =
       resource === pods.resource
         ? keepsHostName(before) !== keepsHostName(after)
-        : shown.has(resource) || isDnsSettings;
-    if (!isShown || this.#pending !== undefined || this.#table === undefined) return;
+        : watchedResources.has(resource) || isDnsSettings;
+    if (!isRelevant || this.#pending !== undefined || this.#table === undefined) return;
     if (resource === nodes.resource && sameRoute(before, after)) return;
     this.#pending = this.#world.timers.after(coalesceMs, () => {
       this.#pending = undefined;

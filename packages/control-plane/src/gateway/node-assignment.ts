@@ -17,7 +17,7 @@ import {
 import { type ObjectCache, objectKey } from '@berth/registry';
 import type { agentV1 } from '@berth/wire';
 import { configKinds } from './config-kinds.ts';
-import { mustRemove, nodeVolumes } from './folder-reports.ts';
+import { mustRemove, nodeVolumes } from './local-volume-reports.ts';
 import { isSelected, selectedReferences } from './selected-references.ts';
 
 type Message = NonNullable<agentV1.ServerMessage['message']>;
@@ -85,7 +85,7 @@ export class NodeAssignment {
   }
 
   /** The names of the local volumes whose data must be deleted. */
-  foldersToRemove(): readonly string[] {
+  localVolumesToRemove(): readonly string[] {
     return nodeVolumes(this.#source, this.#nodeName).flatMap(({ name, removing }) => (removing ? [name] : []));
   }
 

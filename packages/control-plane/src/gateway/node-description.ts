@@ -22,7 +22,7 @@ export function newNode(name: string, report: NodeReport): Node {
     kind: 'Node',
     metadata: {
       name,
-      ...withLabelsOfAgent({}, saidBy(name, report)),
+      ...withLabelsOfAgent({}, metadataFrom(name, report)),
     },
     spec: taints === undefined ? {} : { taints },
   };
@@ -31,7 +31,7 @@ export function newNode(name: string, report: NodeReport): Node {
 /** Merges the agent's labels and annotations into `current`; undefined if nothing changes. */
 export function mergedNode<T extends Node>(current: T, report: NodeReport): T | undefined {
   const { metadata } = current;
-  const { labels, annotations } = withLabelsOfAgent(metadata, saidBy(metadata.name ?? '', report));
+  const { labels, annotations } = withLabelsOfAgent(metadata, metadataFrom(metadata.name ?? '', report));
   const isSame =
     isDeepStrictEqual(labels, current.metadata.labels ?? {}) &&
     isDeepStrictEqual(annotations, current.metadata.annotations ?? {});
@@ -96,6 +96,6 @@ function sameStatement(a: NodeCondition, b: NodeCondition): boolean {
   return a.status === b.status && a.reason === b.reason && a.message === b.message;
 }
 
-function saidBy(name: string, { node: { metadata } }: NodeReport) {
+function metadataFrom(name: string, { node: { metadata } }: NodeReport) {
   return { labels: { [hostnameLabel]: name, ...metadata.labels }, annotations: metadata.annotations };
 }

@@ -1,9 +1,9 @@
 import { hostnameLabel, type Node, regionLabel, zoneLabel } from '@berth/api';
 
-type Texts = Readonly<Record<string, string>>;
+type StringMap = Readonly<Record<string, string>>;
 
 /** Records the labels that the agent last reported, to distinguish a user's edits from the agent's changes. */
-const saidAnnotation = 'berth.dev/labels-of-agent';
+const agentLabelsAnnotation = 'berth.dev/labels-of-agent';
 
 /**
  * The labels under kubernetes.io and k8s.io that a node may set on itself, as in the NodeRestriction admission plugin.
@@ -38,21 +38,24 @@ export function isOwnLabel(key: string): boolean {
  */
 export function withLabelsOfAgent(
   metadata: Node['metadata'],
-  { labels: said, annotations: noted = {} }: { readonly labels: Texts; readonly annotations: Texts | undefined },
-): { readonly labels: Texts; readonly annotations: Texts } {
-  const before = saidBefore(metadata.annotations?.[saidAnnotation]);
-  const news = Object.entries(said).filter(([key, value]) => before[key] !== value);
-  const sorted = Object.fromEntries(Object.entries(said).sort(([left], [right]) => (left < right ? -1 : 1)));
+  {
+    labels: reported,
+    annotations: reportedAnnotations = {},
+  }: { readonly labels: StringMap; readonly annotations: StringMap | undefined },
+): { readonly labels: StringMap; readonly annotations: StringMap } {
+  const before = previousLabels(metadata.annotations?.[agentLabelsAnnotation]);
+  const changed = Object.entries(reported).filter(([key, value]) => before[key] !== value);
+  const sorted = Object.fromEntries(Object.entries(reported).sort(([left], [right]) => (left < right ? -1 : 1)));
   return {
-    labels: { ...metadata.labels, ...Object.fromEntries(news) },
-    annotations: { ...metadata.annotations, ...noted, [saidAnnotation]: JSON.stringify(sorted) },
+    labels: { ...metadata.labels, ...Object.fromEntries(changed) },
+    annotations: { ...metadata.annotations, ...reportedAnnotations, [agentLabelsAnnotation]: JSON.stringify(sorted) },
   };
 }
 
-function saidBefore(text: string | undefined): Texts {
+function previousLabels(text: string | undefined): StringMap {
   try {
-    const said: unknown = JSON.parse(text ?? '{}');
-    return typeof said === 'object' && said !== null ? (said as Texts) : {};
+    const reported: unknown = JSON.parse(text ?? '{}');
+    return typeof reported === 'object' && reported !== null ? (reported as StringMap) : {};
   } catch {
     return {};
   }

@@ -3,7 +3,7 @@ import type { ObjectCache, Registry } from '@berth/registry';
 import type { agentV1 } from '@berth/wire';
 import { type handleUnaryCall, status } from '@grpc/grpc-js';
 import { groups } from '../security/identity.ts';
-import { nodeCall, podOnNode, Refusal } from './node-call.ts';
+import { CallError, nodeCall, podOnNode } from './node-call.ts';
 
 export interface PodKeyProofsOptions {
   readonly cache: Pick<ObjectCache, 'of'>;
@@ -22,16 +22,16 @@ export function podKeyProofs({
 }: PodKeyProofsOptions): handleUnaryCall<agentV1.PodKeyProof, agentV1.RequestedPodCertificate> {
   return nodeCall(async (nodeName, proof) => {
     const pod = podOnNode(cache, nodeName, proof.podUid);
-    if (pod instanceof Refusal) return pod;
+    if (pod instanceof CallError) return pod;
     const wanted = projectionOf(pod, proof);
     if (wanted === undefined)
-      return new Refusal(status.PERMISSION_DENIED, 'this volume of the pod does not request a certificate');
+      return new CallError(status.PERMISSION_DENIED, 'this volume of the pod does not request a certificate');
     const { name: podName, namespace = '', uid: podUID } = pod.metadata;
     const { serviceAccountName = 'default' } = pod.spec;
     const account = cache.of(serviceAccounts).get(`${namespace}/${serviceAccountName}`);
     const node = cache.of(nodes).get(nodeName);
     if (account === undefined || node === undefined)
-      return new Refusal(status.FAILED_PRECONDITION, `service account ${namespace}/${serviceAccountName} not found`);
+      return new CallError(status.FAILED_PRECONDITION, `service account ${namespace}/${serviceAccountName} not found`);
     const { maxExpirationSeconds, signerName, userAnnotations } = wanted;
     const request = {
       metadata: {
@@ -58,7 +58,7 @@ export function podKeyProofs({
       const made = await registry.create(podCertificateRequests, namespace, request, context);
       return { name: made.object().metadata.name };
     } catch (error) {
-      if (error instanceof ApiError) return new Refusal(status.FAILED_PRECONDITION, error.message);
+      if (error instanceof ApiError) return new CallError(status.FAILED_PRECONDITION, error.message);
       throw error;
     }
   });

@@ -3,7 +3,7 @@ import type { ObjectCache } from '@berth/registry';
 import type { agentV1 } from '@berth/wire';
 import { type handleUnaryCall, status } from '@grpc/grpc-js';
 import type { ServiceAccountTokens } from '../security/service-account-tokens.ts';
-import { nodeCall, podOnNode, Refusal } from './node-call.ts';
+import { CallError, nodeCall, podOnNode } from './node-call.ts';
 
 export interface PodTokensOptions {
   readonly cache: Pick<ObjectCache, 'of'>;
@@ -28,16 +28,16 @@ export function podTokens({
   return nodeCall(async (nodeName, request) => {
     const { audience, expirationSeconds, podUid } = request;
     const pod = podOnNode(cache, nodeName, podUid);
-    if (pod instanceof Refusal) return pod;
+    if (pod instanceof CallError) return pod;
     if (!asksFor(pod, request) && !driverAsksFor(cache, pod, request))
-      return new Refusal(
+      return new CallError(
         status.PERMISSION_DENIED,
         `no volume of the pod requests a token for ${JSON.stringify(audience)}`,
       );
     const { name, namespace = '', uid } = pod.metadata;
     const account = cache.of(resources.serviceAccounts).get(`${namespace}/${pod.spec.serviceAccountName ?? 'default'}`);
     if (account === undefined)
-      return new Refusal(
+      return new CallError(
         status.FAILED_PRECONDITION,
         `service account ${namespace}/${pod.spec.serviceAccountName} not found`,
       );

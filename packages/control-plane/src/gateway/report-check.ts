@@ -15,12 +15,12 @@ import type { Logger } from 'pino';
 import type { RecordEvent } from '../loops/event-recorder.ts';
 import { parseNodeStatus, parsePodStatus } from './agent-message.ts';
 import { isOwnLabel } from './node-labels.ts';
-import { type LeftOut, soundFields } from './sound-fields.ts';
+import { type OnDropped, validFields } from './valid-fields.ts';
 
 /** The size limit for one JSON field of an agent's message. The largest, a status with 50 images, is a tenth of it. */
 const reportBytesMax = 256 * 1024;
 /** The maximum number of distinct errors per session that are recorded as events. */
-const toldMax = 20;
+const recordedMax = 20;
 const reasonLengthMax = 128;
 const messageLengthMax = 1_024;
 
@@ -42,7 +42,7 @@ export interface ReportCheckOptions {
  */
 export class ReportCheck {
   readonly #options: ReportCheckOptions;
-  readonly #told = new Set<string>();
+  readonly #recorded = new Set<string>();
 
   constructor(options: ReportCheckOptions) {
     this.#options = options;
@@ -51,8 +51,8 @@ export class ReportCheck {
   /** The node as the hello describes it. */
   node(given: Node): Node {
     const { metadata, spec, status } = given;
-    const { labels = {}, annotations } = soundFields(nodeMetadata, { ...metadata }, this.#leftOut);
-    const { taints } = soundFields(nodeSpec, { taints: spec.taints }, this.#leftOut);
+    const { labels = {}, annotations } = validFields(nodeMetadata, { ...metadata }, this.#onDropped);
+    const { taints } = validFields(nodeSpec, { taints: spec.taints }, this.#onDropped);
     return {
       apiVersion: 'v1',
       kind: 'Node',
@@ -77,7 +77,7 @@ export class ReportCheck {
     if (bytes.length === 0 || this.#isTooLong(bytes, `status of pod ${uid}`)) return undefined;
     const given = parsePodStatus(bytes);
     if (given === undefined) return undefined;
-    const status = soundFields(podStatus, { ...given }, this.#leftOut);
+    const status = validFields(podStatus, { ...given }, this.#onDropped);
     const { podIP, podIPs = [], ...rest } = status;
     const found = this.#options.cache.of(resources.pods).get(`${namespace}/${name}`);
     const pod = found?.metadata.uid === uid && found.spec.nodeName === this.#options.nodeName ? found : undefined;
@@ -100,14 +100,14 @@ export class ReportCheck {
   }
 
   #status(given: NodeStatus): NodeStatus {
-    const { addresses, ...status } = soundFields(nodeStatus, { ...given }, this.#leftOut);
+    const { addresses, ...status } = validFields(nodeStatus, { ...given }, this.#onDropped);
     if (addresses === undefined) return status;
     const bootId = status.nodeInfo?.bootID ?? this.#self()?.status?.nodeInfo?.bootID ?? '';
     const good = addresses.filter(({ type, address }) => {
       if (type !== 'InternalIP' && type !== 'ExternalIP') return true;
-      const fault = isIPv4(address) ? this.#holder(address, bootId) : 'it is not an IPv4 address';
-      if (fault !== undefined) this.#leftOut(`address ${JSON.stringify(address)}: ${fault}`);
-      return fault === undefined;
+      const problem = isIPv4(address) ? this.#holder(address, bootId) : 'it is not an IPv4 address';
+      if (problem !== undefined) this.#onDropped(`address ${JSON.stringify(address)}: ${problem}`);
+      return problem === undefined;
     });
     // Without a valid address, the node keeps its current ones.
     return good.length === 0 ? status : { ...status, addresses: good };
@@ -134,14 +134,14 @@ export class ReportCheck {
     const isOwn = pod?.spec.hostNetwork === true && hasAddress(node, ip);
     const isInBlock = isIPv4(ip) && (block === undefined || containsAddress(parseIpv4Range(block), parseIpv4(ip)));
     if (isOwn || isInBlock) return true;
-    this.#leftOut(`pod address ${JSON.stringify(ip)}: it is not in the node's pod CIDR ${block}`);
+    this.#onDropped(`pod address ${JSON.stringify(ip)}: it is not in the node's pod CIDR ${block}`);
     return false;
   }
 
   #ownLabels(labels: Readonly<Record<string, string>>): Readonly<Record<string, string>> {
     const entries = Object.entries(labels).filter(([key]) => {
       const isOwn = isOwnLabel(key);
-      if (!isOwn) this.#leftOut(`label ${key}: only an administrator may set this label`);
+      if (!isOwn) this.#onDropped(`label ${key}: only an administrator may set this label`);
       return isOwn;
     });
     return Object.fromEntries(entries);
@@ -149,7 +149,7 @@ export class ReportCheck {
 
   #isTooLong(bytes: Uint8Array, what: string): boolean {
     if (bytes.length <= reportBytesMax) return false;
-    this.#leftOut(`${what}: it has ${bytes.length} bytes, the limit is ${reportBytesMax}`);
+    this.#onDropped(`${what}: it has ${bytes.length} bytes, the limit is ${reportBytesMax}`);
     return true;
   }
 
@@ -157,15 +157,15 @@ export class ReportCheck {
     return this.#options.cache.of(resources.nodes).get(this.#options.nodeName);
   }
 
-  readonly #leftOut: LeftOut = (what) => {
+  readonly #onDropped: OnDropped = (what) => {
     const { log, nodeName, recordEvent } = this.#options;
-    if (this.#told.has(what) || this.#told.size >= toldMax) return;
-    if (this.#told.size === 0)
+    if (this.#recorded.has(what) || this.#recorded.size >= recordedMax) return;
+    if (this.#recorded.size === 0)
       log.warn(
         { node: nodeName, first: what },
         'the node reported invalid or forbidden values; its Node events list what was dropped',
       );
-    this.#told.add(what);
+    this.#recorded.add(what);
     const about = { kind: 'Node', apiVersion: 'v1', name: nodeName, uid: this.#self()?.metadata.uid ?? nodeName };
     const message = `dropped from the node's report: ${what}`.slice(0, messageLengthMax);
     recordEvent({ about, type: 'Warning', reason: 'ReportLeftOut', message, component: 'berth-server' });

@@ -20,7 +20,7 @@ export class ServerRoster {
   }
 
   /** Reads the list again; true when it differs from before. */
-  look(): boolean {
+  refresh(): boolean {
     const now = this.#make();
     if (JSON.stringify(now) === JSON.stringify(this.#current)) return false;
     this.#current = now;

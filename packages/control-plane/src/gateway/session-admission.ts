@@ -6,7 +6,7 @@ import { parseNode } from './agent-message.ts';
 import type { SessionCall } from './agent-session.ts';
 import { callerOf } from './rpc-caller.ts';
 
-export interface Refused {
+export interface Rejected {
   readonly kind: 'rejected';
   readonly code: status;
   readonly message: string;
@@ -34,29 +34,29 @@ const processIdLengthMax = 64;
  * Identifies the caller by its already verified certificate and validates its hello. The stream is left paused, so that
  * no message is lost before a listener is attached.
  */
-export async function admitAgent(call: SessionCall, options: AdmissionOptions): Promise<Admitted | Refused> {
+export async function admitAgent(call: SessionCall, options: AdmissionOptions): Promise<Admitted | Rejected> {
   const caller = callerOf(call);
   if (caller?.identity.kind !== 'node')
-    return refused(status.PERMISSION_DENIED, 'a session requires a node certificate');
+    return rejected(status.PERMISSION_DENIED, 'a session requires a node certificate');
   const nodeName = caller.identity.name;
   const first = await firstMessage(call, options);
-  if (first?.$case !== 'hello') return refused(status.INVALID_ARGUMENT, 'the first message must be hello');
+  if (first?.$case !== 'hello') return rejected(status.INVALID_ARGUMENT, 'the first message must be hello');
   const hello = first.value;
   if (hello.nodeName !== nodeName)
-    return refused(
+    return rejected(
       status.PERMISSION_DENIED,
       `the certificate belongs to node ${nodeName}, but the hello names ${hello.nodeName}`,
     );
   if (hello.protocolVersion !== protocolVersion)
-    return refused(
+    return rejected(
       status.FAILED_PRECONDITION,
       `this server supports version ${protocolVersion} of the agent protocol, but the agent uses version ${hello.protocolVersion}`,
     );
   if (hello.processId.length > processIdLengthMax)
-    return refused(status.INVALID_ARGUMENT, `hello.process_id must have at most ${processIdLengthMax} characters`);
+    return rejected(status.INVALID_ARGUMENT, `hello.process_id must have at most ${processIdLengthMax} characters`);
   const node = parseNode(hello.node);
-  if (node === undefined) return refused(status.INVALID_ARGUMENT, 'hello.node must be a core/v1 Node as JSON');
-  if (!options.cache.synced) return refused(status.UNAVAILABLE, 'this server is still loading its state');
+  if (node === undefined) return rejected(status.INVALID_ARGUMENT, 'hello.node must be a core/v1 Node as JSON');
+  if (!options.cache.synced) return rejected(status.UNAVAILABLE, 'this server is still loading its state');
   const process = {
     nodeName,
     processId: hello.processId,
@@ -83,6 +83,6 @@ function firstMessage(
   return promise.finally(() => timeout[Symbol.dispose]());
 }
 
-function refused(code: status, message: string): Refused {
+function rejected(code: status, message: string): Rejected {
   return { kind: 'rejected', code, message };
 }

@@ -7,17 +7,17 @@ import { statusError, unreachable } from './tunnel-broker.ts';
 /** The time that an agent has to connect, counted from the request or from its last connection for another client. */
 const connectMs = 10_000;
 
-interface Awaited {
+interface PendingRequest {
   readonly nodeName: string;
   /** When the request was sent, or when the agent last connected for another client. */
-  lastSignMs: number;
+  lastProgressMs: number;
   connected(client: ChannelSocket): void;
 }
 
 /** Pairs clients that wait on this server with the connections that their agents open. */
 export class StreamExchange {
   readonly #world: World;
-  readonly #awaited = new Map<string, Awaited>();
+  readonly #awaited = new Map<string, PendingRequest>();
 
   constructor(world: World) {
     this.#world = world;
@@ -39,9 +39,9 @@ export class StreamExchange {
       let first = await node.messages.next();
       // Skip the empty keep-alive messages that the agent sends while a program is starting.
       while (first.value?.bytes.length === 0) first = await node.messages.next();
-      const refusal =
+      const rejection =
         first.value?.channel === channel.status ? failureOf(first.value.bytes) : unreachable(nodeName, why);
-      if (refusal !== undefined) throw refusal;
+      if (rejection !== undefined) throw rejection;
       return node;
     } catch (error) {
       node.destroy();
@@ -56,7 +56,7 @@ export class StreamExchange {
     if (awaited?.nodeName !== nodeName) return false;
     this.#awaited.delete(tunnelId);
     const nowMs = this.#world.clock.monotonicMs();
-    for (const other of this.#awaited.values()) if (other.nodeName === nodeName) other.lastSignMs = nowMs;
+    for (const other of this.#awaited.values()) if (other.nodeName === nodeName) other.lastProgressMs = nowMs;
     awaited.connected(new ChannelSocket(take()));
     return true;
   }
@@ -69,8 +69,8 @@ export class StreamExchange {
   ): Promise<ChannelSocket> {
     const { promise, resolve, reject } = Promise.withResolvers<ChannelSocket>();
     const onAbort = (): void => reject(signal.reason);
-    const awaited: Awaited = { nodeName, connected: resolve, lastSignMs: this.#world.clock.monotonicMs() };
-    using _limit = this.#whenSilent(awaited, () =>
+    const awaited: PendingRequest = { nodeName, connected: resolve, lastProgressMs: this.#world.clock.monotonicMs() };
+    using _limit = this.#onStall(awaited, () =>
       reject(unreachable(nodeName, `its agent did not connect to this server within ${connectMs / 1000} s`)),
     );
     signal.addEventListener('abort', onAbort, { once: true });
@@ -86,10 +86,10 @@ export class StreamExchange {
   }
 
   /** Times out only if the agent makes no progress, because an agent with many requests may be slow. */
-  #whenSilent(awaited: Awaited, giveUp: () => void): Disposable {
+  #onStall(awaited: PendingRequest, giveUp: () => void): Disposable {
     const { clock, timers } = this.#world;
     const look = (): void => {
-      const leftMs = awaited.lastSignMs + connectMs - clock.monotonicMs();
+      const leftMs = awaited.lastProgressMs + connectMs - clock.monotonicMs();
       if (leftMs > 0) limit = timers.after(leftMs, look);
       else giveUp();
     };

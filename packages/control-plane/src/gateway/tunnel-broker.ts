@@ -11,7 +11,7 @@ export type TunnelCall = ServerDuplexStream<agentV1.TunnelFrame, agentV1.TunnelF
 /** How long an agent may take to open the tunnel that it was asked for. */
 const openTimeoutMs = 10_000;
 
-interface Awaited {
+interface PendingRequest {
   readonly nodeName: string;
   opened(call: TunnelCall, first: agentV1.TunnelFrame): void;
 }
@@ -19,7 +19,7 @@ interface Awaited {
 /** Matches tunnels that agents open with the requests they are for. */
 export class TunnelBroker {
   readonly #world: World;
-  readonly #awaited = new Map<string, Awaited>();
+  readonly #awaited = new Map<string, PendingRequest>();
 
   constructor(world: World) {
     this.#world = world;
@@ -38,10 +38,10 @@ export class TunnelBroker {
     this.#awaited.set(tunnelId, {
       nodeName: session.nodeName,
       opened: (call, first) => {
-        const refusal = first.frame?.$case === 'end' ? statusError(first.frame.value.status) : undefined;
-        if (refusal === undefined) resolve(tunnelOutput(call, first, session.nodeName, signal));
-        else reject(refusal);
-        if (refusal !== undefined) call.end();
+        const rejection = first.frame?.$case === 'end' ? statusError(first.frame.value.status) : undefined;
+        if (rejection === undefined) resolve(tunnelOutput(call, first, session.nodeName, signal));
+        else reject(rejection);
+        if (rejection !== undefined) call.end();
       },
     });
     signal.addEventListener('abort', onAbort, { once: true });

@@ -26,12 +26,12 @@ const custom = 'custom.metrics.k8s.io';
 const external = 'external.metrics.k8s.io';
 /** The path segment between the namespace and the metric name. */
 const places = { pods: '/pods/*', external: '' } as const;
-const askEveryMs = 10_000;
-const answerMs = 5_000;
+const pollIntervalMs = 10_000;
+const timeoutMs = 5_000;
 /** After this long, a response is stale and a query that no autoscaler reads is dropped. */
 const lifetimeMs = 60_000;
 /** Further queries get no result. */
-const questionsMax = 1_000;
+const queriesMax = 1_000;
 
 /** Adapters grant access to the service account of the Kubernetes autoscaler. */
 const requester: Requester = {
@@ -44,7 +44,7 @@ interface Item {
   readonly value: string;
 }
 
-interface Question {
+interface Query {
   api: ExtensionApi;
   readonly path: string;
   readMs: number;
@@ -59,13 +59,13 @@ interface Question {
  */
 export class AdapterMetrics implements MetricReadings, Disposable {
   readonly #options: AdapterMetricsOptions;
-  readonly #questions = new Map<string, Question>();
+  readonly #queries = new Map<string, Query>();
   readonly #closing = new AbortController();
   readonly #asking: Disposable;
 
   constructor(options: AdapterMetricsOptions) {
     this.#options = options;
-    this.#asking = options.world.timers.every(askEveryMs, () => this.#askAgain());
+    this.#asking = options.world.timers.every(pollIntervalMs, () => this.#poll());
   }
 
   [Symbol.dispose](): void {
@@ -96,11 +96,12 @@ export class AdapterMetrics implements MetricReadings, Disposable {
     if (api === undefined) return undefined;
     const path = this.#pathOf(api, namespace, subject, metric);
     if (path === undefined) return 'the kind of the described object is not served';
-    const question = this.#questions.get(path);
-    if (question === undefined && this.#questions.size >= questionsMax)
-      return `the limit of ${questionsMax} adapter metrics has been reached`;
-    if (question?.failure !== undefined) return `unable to fetch metrics from ${api.group}: ${question.failure}`;
-    if (question?.answer === undefined) return `the adapter of ${api.group} has not responded yet`;
+    const adapterQuery = this.#queries.get(path);
+    if (adapterQuery === undefined && this.#queries.size >= queriesMax)
+      return `the limit of ${queriesMax} adapter metrics has been reached`;
+    if (adapterQuery?.failure !== undefined)
+      return `unable to fetch metrics from ${api.group}: ${adapterQuery.failure}`;
+    if (adapterQuery?.answer === undefined) return `the adapter of ${api.group} has not responded yet`;
     return `no metrics returned from ${api.group}`;
   }
 
@@ -150,7 +151,7 @@ export class AdapterMetrics implements MetricReadings, Disposable {
     const path = this.#pathOf(api, namespace, subject, metric);
     if (path === undefined) return [];
     const nowMs = this.#options.world.clock.monotonicMs();
-    const known = this.#questions.get(path);
+    const known = this.#queries.get(path);
     if (known !== undefined) {
       known.readMs = nowMs;
       // The APIService may now point to a different Service or CA.
@@ -158,37 +159,44 @@ export class AdapterMetrics implements MetricReadings, Disposable {
       const { answer } = known;
       return answer !== undefined && nowMs - answer.atMs <= lifetimeMs ? answer.items : [];
     }
-    if (this.#questions.size >= questionsMax) return [];
-    const question: Question = { api, path, readMs: nowMs, answer: undefined, failure: undefined };
-    this.#questions.set(path, question);
-    void this.#ask(question);
+    if (this.#queries.size >= queriesMax) return [];
+    const adapterQuery: Query = { api, path, readMs: nowMs, answer: undefined, failure: undefined };
+    this.#queries.set(path, adapterQuery);
+    void this.#ask(adapterQuery);
     return [];
   }
 
-  #askAgain(): void {
+  #poll(): void {
     const nowMs = this.#options.world.clock.monotonicMs();
-    for (const [key, question] of this.#questions)
-      if (nowMs - question.readMs > lifetimeMs) this.#questions.delete(key);
-      else void this.#ask(question);
+    for (const [key, adapterQuery] of this.#queries)
+      if (nowMs - adapterQuery.readMs > lifetimeMs) this.#queries.delete(key);
+      else void this.#ask(adapterQuery);
   }
 
   /** On failure, the metric stays unknown and the autoscaler reports the reason. */
-  async #ask(question: Question): Promise<void> {
+  async #ask(adapterQuery: Query): Promise<void> {
     const { extensions, world } = this.#options;
     const ending = new AbortController();
-    using _deadline = world.timers.after(answerMs, () => ending.abort(new Error('the adapter did not respond in time')));
+    using _deadline = world.timers.after(timeoutMs, () =>
+      ending.abort(new Error('the adapter did not respond in time')),
+    );
     try {
-      const asked = { method: 'GET', path: question.path, headers: { accept: 'application/json' }, body: undefined };
+      const asked = {
+        method: 'GET',
+        path: adapterQuery.path,
+        headers: { accept: 'application/json' },
+        body: undefined,
+      };
       const signal = AbortSignal.any([ending.signal, this.#closing.signal]);
-      const { items } = (await documentOf(await extensions.ask(question.api, requester, asked, signal))) as {
+      const { items } = (await documentOf(await extensions.ask(adapterQuery.api, requester, asked, signal))) as {
         readonly items?: readonly Item[] | null;
       };
-      question.answer = { items: items ?? [], atMs: world.clock.monotonicMs() };
-      question.failure = undefined;
+      adapterQuery.answer = { items: items ?? [], atMs: world.clock.monotonicMs() };
+      adapterQuery.failure = undefined;
     } catch (error) {
       // The last response stays valid until it is stale.
       const cause: unknown = ending.signal.aborted ? ending.signal.reason : error;
-      question.failure = messageOf(cause);
+      adapterQuery.failure = messageOf(cause);
     }
   }
 }

@@ -22,7 +22,7 @@ export function reportedUsage(
     const names = containerNames(pod);
     return [{ uid, containers: containers.filter(({ name }) => names.delete(name)) }];
   });
-  return { ...usage, pods, series: soundSeries(cache, nodeName, usage.series) };
+  return { ...usage, pods, series: validSeries(cache, nodeName, usage.series) };
 }
 
 /** The agent enforces the same limits. */
@@ -31,10 +31,10 @@ const seriesPerNodeMax = 2_000;
 const seriesTextMax = 512;
 const metricName = /^[a-zA-Z_:][a-zA-Z0-9_:]*$/;
 
-function soundSeries(
+function validSeries(
   cache: Pick<ObjectCache, 'of'>,
   nodeName: string,
-  told: readonly agentV1.PodSeries[],
+  reported: readonly agentV1.PodSeries[],
 ): agentV1.PodSeries[] {
   const waiting = new Set(
     cache
@@ -43,16 +43,16 @@ function soundSeries(
       .map(({ metadata }) => metadata.uid),
   );
   let left = seriesPerNodeMax;
-  return told.flatMap(({ series, uid }) => {
+  return reported.flatMap(({ series, uid }) => {
     // Ignore duplicate entries.
     if (!waiting.delete(uid)) return [];
-    const sound = series.slice(0, Math.min(left, seriesPerPodMax)).filter(isSound);
-    left -= sound.length;
-    return sound.length === 0 ? [] : [{ uid, series: sound }];
+    const valid = series.slice(0, Math.min(left, seriesPerPodMax)).filter(isValid);
+    left -= valid.length;
+    return valid.length === 0 ? [] : [{ uid, series: valid }];
   });
 }
 
-function isSound({ labels, name, value }: agentV1.Series): boolean {
+function isValid({ labels, name, value }: agentV1.Series): boolean {
   return Number.isFinite(value) && metricName.test(name) && JSON.stringify([name, labels]).length <= seriesTextMax;
 }
 

@@ -20,7 +20,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { Authorize } from '../http/access.ts';
 import { jsonBytes } from '../http/answer.ts';
 import { stateOf } from '../http/request-state.ts';
-import type { SeriesQuery, ToldMetrics, ToldValue } from './told-metrics.ts';
+import type { MetricValue, SeriesQuery, ToldMetrics } from './told-metrics.ts';
 
 export interface ToldMetricsRoutesOptions {
   readonly metrics: Pick<ToldMetrics, 'names' | 'objectValue' | 'podValue' | 'series'>;
@@ -29,7 +29,7 @@ export interface ToldMetricsRoutesOptions {
   readonly pods: { list(namespace: string): readonly Stored<Pod>[] };
 }
 
-interface Place {
+interface PathParams {
   readonly version: string;
   readonly namespace: string;
   /** The plural, followed by the group if there is one: `deployments.apps`. */
@@ -67,7 +67,7 @@ export function toldMetricsRoutes(app: FastifyInstance, options: ToldMetricsRout
         ),
       );
     });
-    app.get<{ Params: Omit<Place, 'version'> }>(
+    app.get<{ Params: Omit<PathParams, 'version'> }>(
       `${custom}/${version}/namespaces/:namespace/:resource/:name/:metric`,
       (request, reply) => json(reply, customValues(options, { ...request.params, version }, request)),
     );
@@ -80,12 +80,16 @@ export function toldMetricsRoutes(app: FastifyInstance, options: ToldMetricsRout
     });
     return json(reply, resourceList('external.metrics.k8s.io/v1beta1', names, 'ExternalMetricValueList'));
   });
-  app.get<{ Params: Pick<Place, 'namespace' | 'metric'> }>(
+  app.get<{ Params: Pick<PathParams, 'namespace' | 'metric'> }>(
     `${external}/namespaces/:namespace/:metric`,
     (request, reply) => {
       const { metric, namespace } = request.params;
       const found = metrics.series(namespace, { name: metric, labels: selector(request, 'labelSelector') });
-      const items = found.map(({ labels, ...told }) => ({ metricName: metric, metricLabels: labels, ...shown(told) }));
+      const items = found.map(({ labels, ...reported }) => ({
+        metricName: metric,
+        metricLabels: labels,
+        ...formatValue(reported),
+      }));
       return json(reply, listOf('ExternalMetricValueList', 'external.metrics.k8s.io/v1beta1', items));
     },
   );
@@ -114,24 +118,24 @@ async function readableNames(
   return [...new Set(readable.flat())].sort();
 }
 
-function customValues(options: ToldMetricsRoutesOptions, place: Place, request: FastifyRequest): object {
+function customValues(options: ToldMetricsRoutesOptions, place: PathParams, request: FastifyRequest): object {
   const { metric, name, namespace, version } = place;
   const query = { name: metric, labels: selector(request, 'metricLabelSelector') };
   const kind = kindOf(options.kinds, place.resource);
   const found = kind.resource === resources.pods.resource ? podValues(options, place, query, request) : [];
   if (kind.resource !== resources.pods.resource) {
-    const told = options.metrics.objectValue(namespace, { kind: kind.kind, name }, query);
-    if (told !== undefined) found.push({ name, told });
+    const reported = options.metrics.objectValue(namespace, { kind: kind.kind, name }, query);
+    if (reported !== undefined) found.push({ name, reported });
   }
   if (found.length === 0 && name !== '*')
     throw new ApiError(
       'NotFound',
       `the server could not find the metric ${metric} for ${place.resource} ${name}: no pod reports it`,
     );
-  const items = found.map(({ name: object, told }) => ({
+  const items = found.map(({ name: object, reported }) => ({
     describedObject: { kind: kind.kind, namespace, name: object, apiVersion: kind.apiVersion },
     ...(version === 'v1beta1' ? { metricName: metric } : { metric: { name: metric, selector: null } }),
-    ...shown(told),
+    ...formatValue(reported),
     ...(version === 'v1beta1' ? { selector: null } : {}),
   }));
   return listOf('MetricValueList', `custom.metrics.k8s.io/${version}`, items);
@@ -139,17 +143,17 @@ function customValues(options: ToldMetricsRoutesOptions, place: Place, request: 
 
 function podValues(
   { metrics, pods }: ToldMetricsRoutesOptions,
-  { name, namespace }: Place,
+  { name, namespace }: PathParams,
   query: SeriesQuery,
   request: FastifyRequest,
-): { readonly name: string; readonly told: ToldValue }[] {
+): { readonly name: string; readonly reported: MetricValue }[] {
   const wanted = selector(request, 'labelSelector');
   return pods
     .list(namespace)
     .filter(({ metadata }) => (name === '*' ? matchesLabels(wanted, metadata.labels) : metadata.name === name))
     .flatMap((pod) => {
-      const told = metrics.podValue(pod, query);
-      return told === undefined ? [] : [{ name: pod.metadata.name, told }];
+      const reported = metrics.podValue(pod, query);
+      return reported === undefined ? [] : [{ name: pod.metadata.name, reported }];
     });
 }
 
@@ -168,7 +172,7 @@ function selector({ query }: FastifyRequest, name: string): LabelRequirements {
   }
 }
 
-function shown({ takenAtMs, value }: Pick<ToldValue, 'value' | 'takenAtMs'>): {
+function formatValue({ takenAtMs, value }: Pick<MetricValue, 'value' | 'takenAtMs'>): {
   readonly timestamp: string;
   readonly value: string;
 } {

@@ -21,7 +21,7 @@ export interface SeriesQuery {
 }
 
 /** The value for a pod, another object or a single series. */
-export interface ToldValue {
+export interface MetricValue {
   readonly value: number;
   readonly takenAtMs: number;
   readonly labels: Readonly<Record<string, string>>;
@@ -58,7 +58,7 @@ export class ToldMetrics implements MetricReadings {
   }
 
   /** The sum of the pod's matching series. */
-  podValue(pod: Stored<Pod>, query: SeriesQuery): ToldValue | undefined {
+  podValue(pod: Stored<Pod>, query: SeriesQuery): MetricValue | undefined {
     return sum(this.#seriesOf(pod, query));
   }
 
@@ -70,7 +70,7 @@ export class ToldMetrics implements MetricReadings {
     namespace: string,
     { kind, name }: Pick<CrossVersionObjectReference, 'kind' | 'name'>,
     query: SeriesQuery,
-  ): ToldValue | undefined {
+  ): MetricValue | undefined {
     const label = kind.toLowerCase();
     const named = this.series(namespace, query).filter(({ labels }) => labels[label] === name);
     if (named.length > 0 || kind !== 'Service') return sum(named);
@@ -82,7 +82,7 @@ export class ToldMetrics implements MetricReadings {
   }
 
   /** Every series of a namespace with this name and these labels. */
-  series(namespace: string, query: SeriesQuery): readonly ToldValue[] {
+  series(namespace: string, query: SeriesQuery): readonly MetricValue[] {
     return this.#podsIn(namespace).flatMap((pod) => this.#seriesOf(pod, query));
   }
 
@@ -91,7 +91,7 @@ export class ToldMetrics implements MetricReadings {
     const names = new Map<string, Set<string>>();
     for (const pod of this.#podsIn(undefined)) {
       const { namespace = '' } = pod.metadata;
-      for (const { name } of this.#told(pod)?.series ?? [])
+      for (const { name } of this.#reported(pod)?.series ?? [])
         names.set(namespace, (names.get(namespace) ?? new Set()).add(name));
     }
     return names;
@@ -101,15 +101,15 @@ export class ToldMetrics implements MetricReadings {
     return this.#cache.of(resources.pods.resource).list(namespace) as readonly Stored<Pod>[];
   }
 
-  #seriesOf(pod: Stored<Pod>, query: SeriesQuery): readonly ToldValue[] {
-    const told = this.#told(pod);
-    if (told === undefined) return [];
-    return told.series
+  #seriesOf(pod: Stored<Pod>, query: SeriesQuery): readonly MetricValue[] {
+    const reported = this.#reported(pod);
+    if (reported === undefined) return [];
+    return reported.series
       .filter((series) => series.name === query.name && matchesLabels(query.labels, series.labels))
-      .map(({ labels, value }) => ({ labels, value, takenAtMs: told.takenAtMs }));
+      .map(({ labels, value }) => ({ labels, value, takenAtMs: reported.takenAtMs }));
   }
 
-  #told({
+  #reported({
     metadata,
     spec,
   }: Stored<Pod>): { readonly series: readonly agentV1.Series[]; readonly takenAtMs: number } | undefined {
@@ -123,7 +123,7 @@ function queryOf({ name, selector }: MetricIdentifier): SeriesQuery {
   return { name, labels: selector === undefined ? [] : labelSelectorTerms(selector) };
 }
 
-function sum(values: readonly ToldValue[]): ToldValue | undefined {
+function sum(values: readonly MetricValue[]): MetricValue | undefined {
   const [first] = values;
   if (first === undefined) return undefined;
   return { ...first, value: values.reduce((total, { value }) => total + value, 0) };

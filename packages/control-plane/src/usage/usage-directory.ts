@@ -13,8 +13,8 @@ export interface KnownUsage {
   readonly series: ReadonlyMap<string, readonly agentV1.Series[]>;
 }
 
-interface HeardUsage extends KnownUsage {
-  readonly heardMs: number;
+interface ReceivedUsage extends KnownUsage {
+  readonly receivedMs: number;
 }
 
 /** A node's report is stale after this long. */
@@ -23,7 +23,7 @@ const usageLifetimeMs = 60_000;
 /** An in-memory store of all nodes' usage. Each server receives it from its own agents and from the other servers. */
 export class UsageDirectory implements Disposable {
   readonly #world: World;
-  readonly #nodes = new Map<string, HeardUsage>();
+  readonly #nodes = new Map<string, ReceivedUsage>();
   readonly #forgetting: Disposable;
 
   constructor(world: World) {
@@ -53,12 +53,12 @@ export class UsageDirectory implements Disposable {
       takenAtMs,
       node,
       pods: new Map(pods.map(({ containers, uid }) => [uid, containers])),
-      series: new Map(series.map(({ series: told, uid }) => [uid, told])),
-      heardMs: this.#world.clock.monotonicMs(),
+      series: new Map(series.map(({ series: reported, uid }) => [uid, reported])),
+      receivedMs: this.#world.clock.monotonicMs(),
     });
   }
 
-  #isRecent({ heardMs }: HeardUsage): boolean {
-    return this.#world.clock.monotonicMs() - heardMs <= usageLifetimeMs;
+  #isRecent({ receivedMs }: ReceivedUsage): boolean {
+    return this.#world.clock.monotonicMs() - receivedMs <= usageLifetimeMs;
   }
 }

@@ -40,7 +40,7 @@ export interface UsageRoutesOptions {
 
 type Metrics = PodMetrics | NodeMetrics;
 
-interface Place {
+interface PathParams {
   readonly namespace?: string;
   readonly name?: string;
 }
@@ -53,21 +53,21 @@ export function usageRoutes(app: FastifyInstance, options: UsageRoutesOptions): 
   const { cache, directory } = options;
   const pods = {
     kind: podMetrics as Kind,
-    find: (query: Query, place: Place) =>
+    find: (query: Query, place: PathParams) =>
       selected(cache, resources.pods, query, place).map((pod) => metricsOfPod(pod as Stored<Pod>, directory)),
   };
   const nodes = {
     kind: nodeMetrics as Kind,
-    find: (query: Query, place: Place) =>
+    find: (query: Query, place: PathParams) =>
       selected(cache, resources.nodes, query, place).map((node) => metricsOfNode(node as Stored<Node>, directory)),
   };
   const serve = ({ kind, find }: typeof pods | typeof nodes) => {
     return (request: FastifyRequest, reply: FastifyReply): FastifyReply => {
       const { attributes } = stateOf(request).target;
       if (attributes.verb === 'watch') throw methodNotAllowed({ group: kind.group, resource: kind.plural }, 'watch');
-      const place = request.params as Place;
+      const place = request.params as PathParams;
       const found = find(request.query as Query, place).filter((metrics) => metrics !== undefined);
-      if (found.length === 0) refuseIfUnknown(directory, kind, place.name);
+      if (found.length === 0) throwIfUnknown(directory, kind, place.name);
       answer(options, { request, reply, kind }, found, place.name !== undefined);
       return reply;
     };
@@ -80,7 +80,7 @@ export function usageRoutes(app: FastifyInstance, options: UsageRoutesOptions): 
 }
 
 /** The pods or nodes that match the request's name and selectors. */
-function selected(cache: ObjectSource, kind: Kind, query: Query, { name, namespace }: Place): readonly object[] {
+function selected(cache: ObjectSource, kind: Kind, query: Query, { name, namespace }: PathParams): readonly object[] {
   const inNamespace = namespace === undefined ? {} : { namespace };
   const { selects } = selectionOf(kind, { ...parseListOptions(query), ...inNamespace });
   return cache
@@ -91,7 +91,7 @@ function selected(cache: ObjectSource, kind: Kind, query: Query, { name, namespa
 }
 
 /** An empty list is a valid response, but not while no node has reported. */
-function refuseIfUnknown(directory: UsageDirectory, { group, plural }: Kind, name: string | undefined): void {
+function throwIfUnknown(directory: UsageDirectory, { group, plural }: Kind, name: string | undefined): void {
   if (directory.isEmpty)
     throw serviceUnavailable(
       'no node has reported its usage yet: the first metrics arrive within 10 seconds after an agent connects',

@@ -11,7 +11,7 @@ export interface UsageSharingOptions {
 }
 
 const shareEveryMs = 1_000;
-const answerMs = 2_000;
+const timeoutMs = 2_000;
 /** These limits bound the message size. A single node's report is always below them. */
 const nodesPerMessage = 32;
 const bytesPerMessage = 1024 * 1024;
@@ -48,8 +48,8 @@ export class UsageSharing implements Disposable {
       nodes = [];
       bytes = 0;
     };
-    for (const [nodeName, said] of waiting) {
-      const usage = Buffer.from(agentV1.NodeUsage.encode(said).finish());
+    for (const [nodeName, report] of waiting) {
+      const usage = Buffer.from(agentV1.NodeUsage.encode(report).finish());
       if (nodes.length === nodesPerMessage || (nodes.length > 0 && bytes + usage.length > bytesPerMessage)) send();
       nodes.push({ nodeName, usage });
       bytes += usage.length;
@@ -59,7 +59,7 @@ export class UsageSharing implements Disposable {
 
   #send(address: string, share: serverV1.UsageShare): void {
     const { clients, world } = this.#options;
-    const deadline = world.clock.wallMs() + answerMs;
+    const deadline = world.clock.wallMs() + timeoutMs;
     clients.to(address).shareUsage(share, new Metadata(), { deadline }, () => undefined);
   }
 }

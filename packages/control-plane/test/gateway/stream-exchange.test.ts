@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { StreamExchange } from '../../src/gateway/stream-exchange.ts';
 
 /** A manually advanced clock that runs due timers in order. */
-class TurnedClock {
+class ManualClock {
   #nowMs = 0;
   readonly #due = new Set<{ readonly atMs: number; readonly run: () => void }>();
   readonly world: World = {
@@ -35,7 +35,7 @@ const never = new AbortController().signal;
 const request = { kind: 'connect', podUid: 'u', port: 80 } as const;
 
 test('clients keep waiting while their agent connects for others, and time out once it stops', async () => {
-  const clock = new TurnedClock();
+  const clock = new ManualClock();
   const exchange = new StreamExchange(clock.world);
   const asked: string[] = [];
   const open = (): Promise<unknown> =>

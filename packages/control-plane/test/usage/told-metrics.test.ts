@@ -42,17 +42,17 @@ beforeEach(async () => {
     { metadata: { name: 'shop' }, spec: { selector: { app: 'shop' }, ports } },
     admin,
   );
-  await tell({ 'shop-1': [['requests', {}, 1.5]], 'shop-2': [['requests', {}, 2]] });
+  await report({ 'shop-1': [['requests', {}, 1.5]], 'shop-2': [['requests', {}, 2]] });
 });
 afterEach(async () => {
   directory[Symbol.dispose]();
   await server[Symbol.asyncDispose]();
 });
 
-type Told = readonly (readonly [name: string, labels: Readonly<Record<string, string>>, value: number])[];
+type Reported = readonly (readonly [name: string, labels: Readonly<Record<string, string>>, value: number])[];
 
 /** Creates pods of the Service on node `n1` and reports their metrics. */
-async function tell(pods: Readonly<Record<string, Told>>): Promise<void> {
+async function report(pods: Readonly<Record<string, Reported>>): Promise<void> {
   const series = [];
   for (const [name, told] of Object.entries(pods)) {
     const spec = { nodeName: 'n1', containers: [{ name: 'main', image: 'i' }] };
@@ -88,7 +88,7 @@ test('a Service metric is the sum over its pods, and other objects use the serie
   const amountOf = async (path: string) =>
     (await server.call('GET', `${custom}/namespaces/default/${path}`)).json.items?.[0]?.value;
   expect(await amountOf('services/shop/requests')).toBe('3500m');
-  await tell({
+  await report({
     proxy: [
       ['hits', { ingress: 'web' }, 4],
       ['hits', { ingress: 'other' }, 9],
@@ -98,7 +98,7 @@ test('a Service metric is the sum over its pods, and other objects use the serie
 });
 
 test('series are found by their labels', async () => {
-  await tell({
+  await report({
     queues: [
       ['queue_length', { queue: 'mail' }, 30],
       ['queue_length', { queue: 'print' }, 1],

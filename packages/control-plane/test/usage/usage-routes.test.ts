@@ -47,7 +47,7 @@ function usage(cpuNanocores: number, memoryMiB: number): agentV1.Usage {
 }
 
 /** Reports the usage of node `n1` and these pods. */
-async function tell(...names: readonly string[]): Promise<void> {
+async function report(...names: readonly string[]): Promise<void> {
   const pods = await Promise.all(
     names.map(async (name) => {
       const { metadata } = (await server.call('GET', `/api/v1/namespaces/default/pods/${name}`)).json;
@@ -60,7 +60,7 @@ async function tell(...names: readonly string[]): Promise<void> {
 }
 
 test('a node and its pods are served with the usage that their agent reported', async () => {
-  await tell('web', 'db');
+  await report('web', 'db');
   const { json: node } = await server.call('GET', `${base}/nodes/n1`);
   expect(node).toMatchObject({
     kind: 'NodeMetrics',
@@ -86,7 +86,7 @@ test('the response is 503 before any node has reported, and 404 for a pod withou
     code: 503,
     message: expect.stringContaining('no node has told what it uses yet'),
   });
-  await tell('db');
+  await report('db');
   expect((await server.call('GET', `${base}/namespaces/default/pods/web`)).json).toMatchObject({
     code: 404,
     message: expect.stringContaining('pods.metrics.k8s.io "web" not found'),
@@ -95,7 +95,7 @@ test('the response is 503 before any node has reported, and 404 for a pod withou
 });
 
 test('stale metrics of a node that stopped reporting are not served', async () => {
-  await tell('web');
+  await report('web');
   nowMs = 61_000;
   expect((await server.call('GET', `${base}/nodes`)).code).toBe(503);
 });
@@ -112,7 +112,7 @@ test('a node can report on its own pods and their containers only', async () => 
 });
 
 test('the API is read-only and rejects writes', async () => {
-  await tell('web');
+  await report('web');
   expect((await server.call('GET', `${base}/pods?watch=true`)).code).toBe(405);
   expect((await server.call('DELETE', `${base}/namespaces/default/pods/web`)).code).toBe(405);
   expect((await server.call('GET', `${base}`)).json.resources).toHaveLength(2);

@@ -58,9 +58,9 @@ export class ChannelSocket implements ChannelEnd {
     head[lengthBytes] = channel;
     socket.cork();
     socket.write(head);
-    const isRoomLeft = socket.write(bytes);
+    const hasCapacity = socket.write(bytes);
     socket.uncork();
-    return isRoomLeft ? undefined : drained(socket);
+    return hasCapacity ? undefined : drained(socket);
   }
 
   end(): void {

@@ -101,9 +101,9 @@ export class SpdyConnection {
   async #data(id: number, flags: number, bytes: Buffer): Promise<void> {
     const stream = this.#streams.get(id);
     if (stream === undefined || stream.readableEnded) return;
-    const isRoomLeft = bytes.length === 0 || stream.push(bytes);
+    const hasCapacity = bytes.length === 0 || stream.push(bytes);
     if ((flags & lastFlag) !== 0) stream.push(null);
-    while (!isRoomLeft && this.#unreadBytes() > unreadBytesMax) {
+    while (!hasCapacity && this.#unreadBytes() > unreadBytesMax) {
       this.#taken ??= Promise.withResolvers();
       await this.#taken.promise;
     }

@@ -28,9 +28,9 @@ export class SpdyStream extends Duplex {
   }
 
   override _write(chunk: Buffer, _encoding: string, done: () => void): void {
-    const room = this.#port.send(chunk, false);
-    if (room === undefined) done();
-    else void room.then(done);
+    const backpressure = this.#port.send(chunk, false);
+    if (backpressure === undefined) done();
+    else void backpressure.then(done);
   }
 
   override _final(done: () => void): void {

@@ -3,20 +3,20 @@ import { realpathSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { Writable } from 'node:stream';
 import type Docker from 'dockerode';
-import { installationFolder, usualDevFolder } from '../../installation.ts';
+import { defaultDevDirectory, installationDirectory } from '../../installation.ts';
 import { boundingSet } from '../elevation/capabilities.ts';
 import { hostEngineSocket } from '../host-engine.ts';
 
 /** The label on the container and the volume of a local cluster. Its value is their name. */
 const label = 'berth.dev/local-cluster';
-const usualName = 'berth-dev';
+const defaultName = 'berth-dev';
 /** The path of the engine socket in the container. */
 const socketInside = '/var/run/docker.sock';
 /**
  * The mount point of the volume. Agents create pod directories at the same path on the host; `berth dev down` removes
  * both.
  */
-const dataFolder = '/var/lib/.berth';
+const dataDirectory = '/var/lib/.berth';
 /** The environment variable with the path of `berth` in the container. */
 export const programVariable = 'BERTH_PROGRAM';
 /**
@@ -27,15 +27,15 @@ const idle = ['/bin/sh', '-c', 'while sleep 86400; do :; done'];
 
 /** All containers that use the same engine share one cluster for each `BERTH_DEV_DIR`. */
 export function nameOf(devFolder: string): string {
-  if (devFolder === usualDevFolder) return usualName;
-  return `${usualName}-${createHash('sha256').update(devFolder).digest('hex').slice(0, 8)}`;
+  if (devFolder === defaultDevDirectory) return defaultName;
+  return `${defaultName}-${createHash('sha256').update(devFolder).digest('hex').slice(0, 8)}`;
 }
 
 /** A sibling container with the host privileges that a local cluster needs, and a volume with the cluster's data. */
 export interface ClusterContainer {
   readonly container: Docker.Container;
   /** The cluster's directory inside the container. */
-  readonly folder: string;
+  readonly directory: string;
 }
 
 /** Finds and starts a cluster's container, recreating it if only the volume remains. Undefined if neither exists. */
@@ -63,12 +63,12 @@ export async function makeClusterContainer(
       WorkingDir: '/',
       Entrypoint: idle,
       Cmd: [],
-      Env: [`${programVariable}=${join('/', basename(installationFolder), 'berth')}`],
+      Env: [`${programVariable}=${join('/', basename(installationDirectory), 'berth')}`],
       Labels: labels,
       Healthcheck: { Test: ['NONE'] },
       HostConfig: {
-        ...(await machineRights(engine, own.Image)),
-        Binds: [`${socketOutside(own)}:${socketInside}`, `${name}:${dataFolder}`],
+        ...(await hostPrivileges(engine, own.Image)),
+        Binds: [`${socketOutside(own)}:${socketInside}`, `${name}:${dataDirectory}`],
       },
     });
     await copyPackage(engine.getContainer(own.Id), made);
@@ -86,7 +86,7 @@ export async function makeClusterContainer(
 
 /** A handle to the container, without checking that it exists. */
 export function clusterContainer(engine: Docker, name: string): ClusterContainer {
-  return { container: engine.getContainer(name), folder: join(dataFolder, name) };
+  return { container: engine.getContainer(name), directory: join(dataDirectory, name) };
 }
 
 /** Removes the container and, with `volume`, the cluster's data. */
@@ -103,9 +103,9 @@ export async function removeClusterContainer(
  * The equivalent of `--privileged` with host namespaces, limited to the capabilities of the host's root, because the
  * engine cannot grant more.
  */
-async function machineRights(engine: Docker, image: string): Promise<Docker.HostConfig> {
-  const said: Buffer[] = [];
-  const output = new Writable({ write: (chunk: Buffer, _, done) => done(void said.push(chunk)) });
+async function hostPrivileges(engine: Docker, image: string): Promise<Docker.HostConfig> {
+  const chunks: Buffer[] = [];
+  const output = new Writable({ write: (chunk: Buffer, _, done) => done(void chunks.push(chunk)) });
   const script = 'while read -r line; do echo "$line"; done < /proc/1/status';
   const [, asked] = (await engine.run(image, [], output, {
     Entrypoint: ['/bin/sh', '-c', script],
@@ -121,7 +121,7 @@ async function machineRights(engine: Docker, image: string): Promise<Docker.Host
     UTSMode: 'host',
     UsernsMode: 'host',
     CgroupnsMode: 'host',
-    CapAdd: [...boundingSet(Buffer.concat(said).toString().replaceAll('\r', ''))],
+    CapAdd: [...boundingSet(Buffer.concat(chunks).toString().replaceAll('\r', ''))],
     SecurityOpt: ['seccomp=unconfined', 'apparmor=unconfined', 'label=disable'],
     MaskedPaths: [],
     ReadonlyPaths: [],
@@ -140,7 +140,7 @@ function socketOutside({ Mounts }: Docker.ContainerInspectInfo): string {
 }
 
 async function copyPackage(from: Docker.Container, to: Docker.Container): Promise<void> {
-  const path = join(dirname(installationFolder), basename(installationFolder));
+  const path = join(dirname(installationDirectory), basename(installationDirectory));
   await to.putArchive(await from.getArchive({ path }), { path: '/' });
 }
 

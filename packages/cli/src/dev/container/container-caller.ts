@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 
 /** Passes the caller's directory for the kubeconfig and logs to a command that runs in the cluster's container. */
-export const callerFolderVariable = 'BERTH_DEV_CALLER_FOLDER';
+export const callerDirectoryVariable = 'BERTH_DEV_CALLER_FOLDER';
 
 /** The caller's directory for the kubeconfig and logs; undefined if it is the cluster's own directory. */
-export function callerFolder(): string | undefined {
-  return process.env[callerFolderVariable];
+export function callerDirectory(): string | undefined {
+  return process.env[callerDirectoryVariable];
 }
 
 /**

@@ -1,11 +1,9 @@
 import { existsSync } from 'node:fs';
 import { messageOf } from '@berth/world';
 import Docker from 'dockerode';
-import type { DevFolder } from '../cluster-state.ts';
+import type { DevDirectory } from '../cluster-state.ts';
 import type { DevContext } from '../dev-cluster.ts';
 import { hostEngineSocket } from '../host-engine.ts';
-import { borrowTools } from './borrowed-tools.ts';
-import { bringFiles, forgetFiles } from './brought-files.ts';
 import {
   type ClusterContainer,
   clusterContainer,
@@ -15,8 +13,10 @@ import {
   programVariable,
   removeClusterContainer,
 } from './cluster-container.ts';
-import { callerFolderVariable } from './container-caller.ts';
-import { ownContainer, worksOnMachine } from './own-container.ts';
+import { fetchFiles, removeFetchedFiles } from './cluster-files.ts';
+import { callerDirectoryVariable } from './container-caller.ts';
+import { linkHostTools } from './host-tools.ts';
+import { hasHostAccess, ownContainer } from './own-container.ts';
 
 /** The environment variables that are passed to the delegated command. */
 const passedVariables = ['TERM', 'NO_COLOR', 'LANG', 'http_proxy', 'https_proxy', 'no_proxy'];
@@ -27,27 +27,28 @@ const passedVariables = ['TERM', 'NO_COLOR', 'LANG', 'http_proxy', 'https_proxy'
  * privileged container, or when no cluster exists and `makesCluster` is false.
  */
 export async function delegate(
-  { folder, steps }: Pick<DevContext, 'folder' | 'steps'>,
+  { directory, steps }: Pick<DevContext, 'directory' | 'steps'>,
   options: { readonly makesCluster: boolean },
 ): Promise<number | undefined> {
   const socketPath = hostEngineSocket();
   const own = existsSync(socketPath) ? await ownContainer(socketPath) : undefined;
   if (own === undefined) return undefined;
-  if (worksOnMachine(own)) {
-    await borrowTools();
+  if (hasHostAccess(own)) {
+    await linkHostTools();
     return undefined;
   }
   const engine = new Docker({ socketPath });
-  const name = nameOf(folder.path);
+  const name = nameOf(directory.path);
   const make = () =>
-    steps.run(`container ${name} for the cluster, because this container lacks the host's network and PID namespaces`, () =>
-      makeClusterContainer(engine, own, name),
+    steps.run(
+      `container ${name} for the cluster, because this container lacks the host's network and PID namespaces`,
+      () => makeClusterContainer(engine, own, name),
     );
   const cluster = (await findClusterContainer(engine, own, name)) ?? (options.makesCluster ? await make() : undefined);
   if (cluster === undefined) return undefined;
-  const code = await run(cluster, folder);
-  const state = await bringFiles(cluster, folder, { logs: code !== 0 });
-  if (state === 'gone') forgetFiles(folder);
+  const code = await run(cluster, directory);
+  const state = await fetchFiles(cluster, directory, { logs: code !== 0 });
+  if (state === 'gone') removeFetchedFiles(directory);
   // Only the last command removes the container, because another one may still be running in it.
   if (state !== 'runs' && !(await isBusy(cluster)))
     await removeClusterContainer(engine, name, { volume: state === 'gone' });
@@ -55,21 +56,21 @@ export async function delegate(
 }
 
 /** Fetches the kubeconfig of a cluster that was started from another container on the same engine, if there is one. */
-export async function bringKubeconfig(folder: DevFolder): Promise<void> {
+export async function fetchKubeconfig(directory: DevDirectory): Promise<void> {
   const socketPath = hostEngineSocket();
   if (!existsSync(socketPath)) return;
   const own = await ownContainer(socketPath);
-  if (own === undefined || worksOnMachine(own)) return;
-  const cluster = clusterContainer(new Docker({ socketPath }), nameOf(folder.path));
-  await bringFiles(cluster, folder, { logs: false });
+  if (own === undefined || hasHostAccess(own)) return;
+  const cluster = clusterContainer(new Docker({ socketPath }), nameOf(directory.path));
+  await fetchFiles(cluster, directory, { logs: false });
 }
 
-async function run({ container, folder }: ClusterContainer, caller: DevFolder): Promise<number> {
+async function run({ container, directory }: ClusterContainer, caller: DevDirectory): Promise<number> {
   const isTerminal = process.stdout.isTTY === true;
   const variables = {
     ...Object.fromEntries(passedVariables.map((name) => [name, process.env[name]])),
-    BERTH_DEV_DIR: folder,
-    [callerFolderVariable]: caller.path,
+    BERTH_DEV_DIR: directory,
+    [callerDirectoryVariable]: caller.path,
   };
   const exec = await container.exec({
     Cmd: ['/bin/sh', '-c', `exec "$${programVariable}" "$@"`, 'berth', ...process.argv.slice(2)],

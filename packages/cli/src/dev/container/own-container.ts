@@ -18,7 +18,7 @@ export async function ownContainer(socketPath: string): Promise<Docker.Container
 }
 
 /** Whether the container has the host namespaces and capabilities that a local cluster needs. */
-export function worksOnMachine({ HostConfig: { NetworkMode, PidMode } }: Docker.ContainerInspectInfo): boolean {
+export function hasHostAccess({ HostConfig: { NetworkMode, PidMode } }: Docker.ContainerInspectInfo): boolean {
   const rights = boundingSet(readFileSync('/proc/self/status', 'utf8'));
   return NetworkMode === 'host' && PidMode === 'host' && rights.includes('SYS_ADMIN') && rights.includes('NET_ADMIN');
 }
@@ -30,7 +30,7 @@ export function worksOnMachine({ HostConfig: { NetworkMode, PidMode } }: Docker.
 export async function machinePid(socketPath: string): Promise<number | undefined> {
   const container = await ownContainer(socketPath);
   if (container === undefined) return undefined;
-  if (!worksOnMachine(container))
+  if (!hasHostAccess(container))
     throw new Error(
       "this container needs the host's network and PID namespaces and the SYS_ADMIN and NET_ADMIN capabilities",
     );

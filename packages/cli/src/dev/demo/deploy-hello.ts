@@ -72,13 +72,13 @@ export async function deployHello({ client, signal, steps, url, world }: DemoOpt
     }
     await waitFor(world, { what: `${url} responds`, timeoutMs: answerTimeoutMs, signal }, async () => {
       // Until a new node has programmed its rules, the demo of another local cluster may respond at its address.
-      await expectReadyCopy(client);
+      await expectReadyReplica(client);
       return answers(url);
     });
   });
 }
 
-async function expectReadyCopy(client: DemoOptions['client']): Promise<void> {
+async function expectReadyReplica(client: DemoOptions['client']): Promise<void> {
   const { status } = await client.json<Deployment>({ path: helloDeploymentPath });
   if ((status?.readyReplicas ?? 0) === 0) throw new Error('none of its pods is ready');
 }

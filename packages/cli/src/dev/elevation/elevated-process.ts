@@ -47,7 +47,7 @@ export function groupFiles(listing: string, root: string): readonly string[] {
 }
 
 /** Gives the user ownership of the cluster's directory, except for the data of servers and nodes. */
-export function handOver({ uid, gid }: Elevation, folder: string): void {
+export function chownToCaller({ uid, gid }: Elevation, folder: string): void {
   if (!existsSync(folder)) return;
   lchownSync(folder, uid, gid);
   for (const name of readdirSync(folder)) {
@@ -59,10 +59,10 @@ export function handOver({ uid, gid }: Elevation, folder: string): void {
 }
 
 /** Gives the compile cache under `node_modules` to the user who owns the packages, so that the user can remove it. */
-export function handOverCache(elevation: Elevation, cache: string | undefined): void {
+export function chownCacheToCaller(elevation: Elevation, cache: string | undefined): void {
   if (cache === undefined || !existsSync(cache)) return;
   const above = dirname(cache);
   if (lstatSync(dirname(above)).uid !== elevation.uid) return;
   lchownSync(above, elevation.uid, elevation.gid);
-  handOver(elevation, cache);
+  chownToCaller(elevation, cache);
 }

@@ -1,8 +1,8 @@
 export type Architecture = 'amd64' | 'arm64';
 
 /**
-  * The program that moves a privileged container into the host's mount namespace. It makes three system calls and is
-  * stored as machine code, because no compiler or registry may be available. Usage: `elevate FILE PROGRAM ARGUMENT…`
+ * The program that moves a privileged container into the host's mount namespace. It makes three system calls and is
+ * stored as machine code, because no compiler or registry may be available. Usage: `elevate FILE PROGRAM ARGUMENT…`
  *
  *     open(FILE)                      /proc/PID/ns/mnt of a host process
  *     setns(…, CLONE_NEWNS)           enter that mount namespace, including its root directory

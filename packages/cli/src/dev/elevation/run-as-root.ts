@@ -24,7 +24,7 @@ const passedVariables = [
   'no_proxy',
 ];
 /** A non-root user's PATH often lacks the directories of `ip` and `nft`. */
-const systemFolders = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
+const systemDirectories = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
 /**
  * Runs a command as root in a privileged container that shares all namespaces with the host. Access to the Docker
@@ -48,7 +48,7 @@ export async function runAsRoot({ program, args }: RootCommand): Promise<number>
     folder: process.cwd(),
   };
   const environment = {
-    PATH: `${process.env['PATH'] ?? ''}:${systemFolders}`,
+    PATH: `${process.env['PATH'] ?? ''}:${systemDirectories}`,
     [elevationVariable]: JSON.stringify(elevation),
     ...Object.fromEntries(passedVariables.map((name) => [name, process.env[name]])),
   };

@@ -2,9 +2,9 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileS
 import { join } from 'node:path';
 import type { World } from '@berth/world';
 
-const usualRoot = '/sys/fs/cgroup';
+const defaultRoot = '/sys/fs/cgroup';
 /** The default CPU weight of both a single thread and a whole new cgroup. */
-const usualCpuShares = 1024;
+const defaultCpuShares = 1024;
 const legacyControllers = ['memory', 'cpu', 'cpuacct', 'cpuset', 'freezer', 'pids'];
 
 /**
@@ -25,7 +25,7 @@ export interface CgroupTree {
   remove(): void;
 }
 
-export function cgroupTree(tree: string, root: string = usualRoot): CgroupTree {
+export function cgroupTree(tree: string, root: string = defaultRoot): CgroupTree {
   return existsSync(join(root, 'cgroup.controllers')) ? unifiedTree(root, tree) : legacyTree(root, tree);
 }
 
@@ -77,7 +77,7 @@ function unifiedTree(root: string, tree: string): CgroupTree {
 /** Gives each host the CPU weight of one thread. By default, all hosts together would get only that much. */
 function weigh(path: string): void {
   const hosts = readdirSync(path, { withFileTypes: true }).filter((entry) => entry.isDirectory());
-  writeFileSync(join(path, 'cpu.shares'), String(usualCpuShares * hosts.length));
+  writeFileSync(join(path, 'cpu.shares'), String(defaultCpuShares * hosts.length));
 }
 
 /** A new cpuset cgroup rejects processes until it has CPUs and memory nodes. */

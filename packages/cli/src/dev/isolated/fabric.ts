@@ -64,15 +64,15 @@ export async function makeFabric(plan: ClusterPlan): Promise<void> {
 }
 
 /** Creates a network namespace for a booting host and connects it to its data center. */
-export async function plugIn(plan: ClusterPlan, host: HostPlan): Promise<void> {
-  await unplug(plan, host);
+export async function connectHost(plan: ClusterPlan, host: HostPlan): Promise<void> {
+  await disconnectHost(plan, host);
   const namespace = namespaceOf(plan, host.name);
   await run('ip', 'netns', 'add', namespace);
   await run(
     'ip',
     'link',
     'add',
-    wireOf(host),
+    vethName(host),
     'netns',
     fabricNamespace(plan),
     'type',
@@ -85,7 +85,7 @@ export async function plugIn(plan: ClusterPlan, host: HostPlan): Promise<void> {
     'netns',
     namespace,
   );
-  await inFabric(plan, 'ip', 'link', 'set', wireOf(host), 'master', bridgeOf(host.dataCenter), 'up');
+  await inFabric(plan, 'ip', 'link', 'set', vethName(host), 'master', bridgeOf(host.dataCenter), 'up');
   await runIn(namespace, 'ip', 'link', 'set', 'lo', 'up');
   await runIn(namespace, 'ip', 'link', 'set', 'eth0', 'up');
   await runIn(namespace, 'ip', 'address', 'add', `${host.address}/24`, 'dev', 'eth0');
@@ -102,16 +102,16 @@ export async function plugIn(plan: ClusterPlan, host: HostPlan): Promise<void> {
 }
 
 /** Deletes a host's veth link immediately, if it exists. */
-export async function cutWire(plan: ClusterPlan, host: HostPlan): Promise<void> {
-  await inFabric(plan, 'ip', 'link', 'delete', wireOf(host)).catch(() => {});
+export async function deleteVeth(plan: ClusterPlan, host: HostPlan): Promise<void> {
+  await inFabric(plan, 'ip', 'link', 'delete', vethName(host)).catch(() => {});
 }
 
 /** Deletes a host's network namespace with its bridges, rules and routes. No process may still run in it. */
-export async function unplug(plan: ClusterPlan, host: HostPlan): Promise<void> {
+export async function disconnectHost(plan: ClusterPlan, host: HostPlan): Promise<void> {
   const namespace = namespaceOf(plan, host.name);
   if (!existsSync(`/run/netns/${namespace}`)) return;
   // Deleting the namespace removes the veth only asynchronously, and its name is needed again.
-  await cutWire(plan, host);
+  await deleteVeth(plan, host);
   await run('ip', 'netns', 'delete', namespace);
 }
 
@@ -160,7 +160,7 @@ function ruleFor(from: number, to: number, cut: boolean, lossPercent: number): s
 }
 
 export async function removeFabric(plan: ClusterPlan): Promise<void> {
-  for (const host of plan.hosts) await unplug(plan, host);
+  for (const host of plan.hosts) await disconnectHost(plan, host);
   if (existsSync(`/run/netns/${fabricNamespace(plan)}`)) await run('ip', 'netns', 'delete', fabricNamespace(plan));
   // Deleting the namespace removes the veth to this machine only asynchronously.
   await run('ip', 'link', 'delete', footprintOf(plan).managementLink).catch(() => {});
@@ -177,6 +177,6 @@ function hardwareAddress({ address }: HostPlan): string {
 }
 
 /** Interface names are limited to 15 characters. */
-function wireOf(host: HostPlan): string {
+function vethName(host: HostPlan): string {
   return `v-${host.name}`;
 }

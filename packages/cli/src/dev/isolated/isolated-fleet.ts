@@ -3,15 +3,15 @@ import { join } from 'node:path';
 import type { World } from '@berth/world';
 import { berthProgram } from '../../installation.ts';
 import type { ClusterPlan, HostPlan } from '../cluster-plan.ts';
-import type { DevFolder } from '../cluster-state.ts';
+import type { DevDirectory } from '../cluster-state.ts';
 import type { Fleet } from '../fleet.ts';
 import { type LaunchedProcess, launch, processOf } from '../launched-process.ts';
 import { inLimitedParallel } from '../limited-parallel.ts';
-import { footprintOf, runFolderOwner } from '../machine-footprint.ts';
+import { footprintOf, runDirectoryOwner } from '../machine-footprint.ts';
 import { waitFor } from '../waiting.ts';
 import { cgroupTree, untilEmpty } from './cgroup-tree.ts';
-import { applyLinkRules, type LinkState, makeFabric, removeFabric, routePods, unplug } from './fabric.ts';
-import { bootHost, childrenOf, type HostFolders, hasOwnVarLib, initPid, killHost } from './isolated-host.ts';
+import { applyLinkRules, disconnectHost, type LinkState, makeFabric, removeFabric, routePods } from './fabric.ts';
+import { bootHost, childrenOf, type HostDirectories, hasOwnVarLib, initPid, killHost } from './isolated-host.ts';
 import { startWan, stopWan } from './wan.ts';
 
 const bootsAtATime = 3;
@@ -23,10 +23,10 @@ interface FabricState {
 }
 
 /** Each host has its own namespaces, Docker Engine and disk. Data centers are bridges connected by a router. */
-export function isolatedFleet(plan: ClusterPlan, folder: DevFolder, world: World): Fleet {
+export function isolatedFleet(plan: ClusterPlan, directory: DevDirectory, world: World): Fleet {
   const { controlGroup, diskFolder: diskRoot, runFolder: runRoot } = footprintOf(plan);
   const cgroups = cgroupTree(controlGroup);
-  const foldersOf = (host: HostPlan): HostFolders => ({
+  const directoriesOf = (host: HostPlan): HostDirectories => ({
     run: join(runRoot, host.name),
     disk: join(diskRoot, host.name),
   });
@@ -39,17 +39,17 @@ export function isolatedFleet(plan: ClusterPlan, folder: DevFolder, world: World
     const links = state.links.filter((link) => link.latencyMs > 0);
     if (links.length === 0) return stopWan(plan, runRoot, world);
     const sites = [...networksOf(plan, state)].map(([dataCenter, networks]) => ({ dataCenter, networks }));
-    return startWan(plan, runRoot, folder.logOf('wan'), { sites, links }, world);
+    return startWan(plan, runRoot, directory.logOf('wan'), { sites, links }, world);
   };
-  const endProcesses = async (host: HostPlan): Promise<void> => {
-    await killHost(plan, host, foldersOf(host));
+  const killProcesses = async (host: HostPlan): Promise<void> => {
+    await killHost(plan, host, directoriesOf(host));
     // Processes that entered from outside, and hosts whose directory is gone, can be found only by cgroup.
     for (const pid of cgroups.processes(host.name)) killQuietly(pid);
     // A frozen process dies only when it is thawed.
     cgroups.freeze(host.name, false);
   };
   return {
-    claim: async () => claimRunFolder(runRoot, folder.path),
+    claim: async () => claimRunDirectory(runRoot, directory.path),
     async prepare(steps) {
       await steps.run(`${plan.dataCenters} data centers, a router between them`, async () => {
         await makeFabric(plan);
@@ -58,24 +58,28 @@ export function isolatedFleet(plan: ClusterPlan, folder: DevFolder, world: World
       await steps.run(`${plan.hosts.length} hosts, each in its own namespaces`, async (progress) => {
         let up = 0;
         await inLimitedParallel(bootsAtATime, plan.hosts, async (host) => {
-          if (initPid(foldersOf(host)) === undefined) await bootHost(plan, host, foldersOf(host), cgroups, world);
+          if (initPid(directoriesOf(host)) === undefined)
+            await bootHost(plan, host, directoriesOf(host), cgroups, world);
           progress(`${++up} up`);
         });
       });
     },
     launch: (host, args) =>
-      launchOn({ host, init: initPid(foldersOf(host)), entrances: cgroups.entrances(host.name), folder, world }, args),
+      launchOn(
+        { host, init: initPid(directoriesOf(host)), entrances: cgroups.entrances(host.name), directory, world },
+        args,
+      ),
     engineSocket: () => '/run/host/docker.sock',
-    kubeletDir: (host) => (hasOwnVarLib(foldersOf(host)) ? '/var/lib/kubelet' : undefined),
+    kubeletDir: (host) => (hasOwnVarLib(directoriesOf(host)) ? '/var/lib/kubelet' : undefined),
     engines: () =>
-      plan.hosts.filter((host) => host.role === 'node').map((host) => join(foldersOf(host).run, 'docker.sock')),
+      plan.hosts.filter((host) => host.role === 'node').map((host) => join(directoriesOf(host).run, 'docker.sock')),
     async kill(host) {
-      await endProcesses(host);
+      await killProcesses(host);
       await untilEmpty(cgroups, [host.name], world);
-      await unplug(plan, host);
+      await disconnectHost(plan, host);
     },
     async boot(host) {
-      if (initPid(foldersOf(host)) === undefined) await bootHost(plan, host, foldersOf(host), cgroups, world);
+      if (initPid(directoriesOf(host)) === undefined) await bootHost(plan, host, directoriesOf(host), cgroups, world);
     },
     freeze: async (host) => cgroups.freeze(host.name, true),
     thaw: async (host) => cgroups.freeze(host.name, false),
@@ -98,7 +102,7 @@ export function isolatedFleet(plan: ClusterPlan, folder: DevFolder, world: World
     },
     async remove(options) {
       await stopWan(plan, runRoot, world);
-      for (const host of plan.hosts) await endProcesses(host);
+      for (const host of plan.hosts) await killProcesses(host);
       await untilEmpty(
         cgroups,
         plan.hosts.map((host) => host.name),
@@ -123,8 +127,8 @@ function networksOf(plan: ClusterPlan, state: FabricState): ReadonlyMap<number, 
 }
 
 /** Records the owning cluster in the runtime directory. */
-function claimRunFolder(runFolder: string, owner: string): void {
-  const present = runFolderOwner(runFolder);
+function claimRunDirectory(runFolder: string, owner: string): void {
+  const present = runDirectoryOwner(runFolder);
   if (present !== undefined && present !== owner) {
     throw new Error(
       `the isolated local cluster in ${present} already uses ${runFolder}: remove it first (BERTH_DEV_DIR=${present} berth dev down)`,
@@ -140,7 +144,7 @@ interface HostLaunch {
   readonly init: number | undefined;
   /** Files to which a process writes its pid to enter the host's control group. */
   readonly entrances: readonly string[];
-  readonly folder: DevFolder;
+  readonly directory: DevDirectory;
   readonly world: World;
 }
 
@@ -149,11 +153,11 @@ const enterGroups = 'while [ "$1" != -- ]; do echo $$ > "$1"; shift; done; shift
 
 /** Starts the process in the host's cgroup and namespaces. The returned PID is as seen from this namespace. */
 async function launchOn(
-  { entrances, folder, host, init, world }: HostLaunch,
+  { entrances, directory, host, init, world }: HostLaunch,
   args: readonly string[],
 ): Promise<LaunchedProcess> {
   if (init === undefined) throw new Error(`${host.name} is down: start it with \`berth dev start ${host.name}\``);
-  const logFile = folder.logOf(host.name);
+  const logFile = directory.logOf(host.name);
   const namespaces = ['--target', String(init), '--net', '--mount', '--pid', '--uts', '--ipc'];
   const entering = launch({
     program: 'bash',

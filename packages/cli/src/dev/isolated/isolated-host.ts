@@ -6,13 +6,13 @@ import Docker from 'dockerode';
 import type { ClusterPlan, HostPlan } from '../cluster-plan.ts';
 import { waitFor } from '../waiting.ts';
 import type { CgroupTree } from './cgroup-tree.ts';
-import { cutWire, namespaceOf, plugIn } from './fabric.ts';
+import { connectHost, deleteVeth, namespaceOf } from './fabric.ts';
 
 const initScript = new URL('host-init.sh', import.meta.url).pathname;
 const bootTimeoutMs = 60_000;
 
 /** The directories of one host. `run` is emptied on every boot; `disk` persists. */
-export interface HostFolders {
+export interface HostDirectories {
   readonly run: string;
   readonly disk: string;
 }
@@ -24,58 +24,59 @@ export interface HostFolders {
 export async function bootHost(
   plan: ClusterPlan,
   host: HostPlan,
-  folders: HostFolders,
+  directories: HostDirectories,
   cgroups: CgroupTree,
   world: World,
 ): Promise<void> {
-  rmSync(folders.run, { recursive: true, force: true });
-  mkdirSync(folders.run, { recursive: true, mode: 0o755 });
-  mkdirSync(join(folders.disk, 'docker'), { recursive: true });
-  mkdirSync(join(folders.disk, 'etc-docker'), { recursive: true });
+  rmSync(directories.run, { recursive: true, force: true });
+  mkdirSync(directories.run, { recursive: true, mode: 0o755 });
+  mkdirSync(join(directories.disk, 'docker'), { recursive: true });
+  mkdirSync(join(directories.disk, 'etc-docker'), { recursive: true });
   const names = plan.hosts.map((each) => `${each.address} ${each.name}`);
-  writeFileSync(join(folders.disk, 'hosts'), `${['127.0.0.1 localhost', ...names].join('\n')}\n`);
-  writeFileSync(join(folders.disk, 'resolv.conf'), 'options timeout:1\n');
+  writeFileSync(join(directories.disk, 'hosts'), `${['127.0.0.1 localhost', ...names].join('\n')}\n`);
+  writeFileSync(join(directories.disk, 'resolv.conf'), 'options timeout:1\n');
   cgroups.make(host.name);
-  await plugIn(plan, host);
-  const pid = startInit(plan, host, folders, cgroups);
-  writeFileSync(join(folders.run, 'outer.pid'), String(pid));
+  await connectHost(plan, host);
+  const pid = startInit(plan, host, directories, cgroups);
+  writeFileSync(join(directories.run, 'outer.pid'), String(pid));
   const answers =
-    host.role === 'node' ? () => engineAnswers(folders) : async () => existsSync(join(folders.run, 'booted'));
+    host.role === 'node' ? () => engineAnswers(directories) : async () => existsSync(join(directories.run, 'booted'));
   const awaited = { what: `${host.name} boots`, timeoutMs: bootTimeoutMs };
   await waitFor(world, awaited, async () => {
-    if (initPid(folders) === undefined && existsSync(join(folders.run, 'booted'))) throw new Error('the host stopped during boot');
+    if (initPid(directories) === undefined && existsSync(join(directories.run, 'booted')))
+      throw new Error('the host stopped during boot');
     return (await answers()) ? true : undefined;
   }).catch((error: unknown) => {
-    throw new Error(`${(error as Error).message}\n${endOfLogs(folders)}`, { cause: error });
+    throw new Error(`${(error as Error).message}\n${logTails(directories)}`, { cause: error });
   });
 }
 
 /** False for a host booted by an older version, which shares the machine's `/var/lib`. */
-export function hasOwnVarLib({ run }: HostFolders): boolean {
+export function hasOwnVarLib({ run }: HostDirectories): boolean {
   return existsSync(join(run, 'lib'));
 }
 
-async function engineAnswers(folders: HostFolders): Promise<boolean> {
-  await new Docker({ socketPath: join(folders.run, 'docker.sock') }).ping();
+async function engineAnswers(directories: HostDirectories): Promise<boolean> {
+  await new Docker({ socketPath: join(directories.run, 'docker.sock') }).ping();
   return true;
 }
 
-function endOfLogs(folders: HostFolders): string {
+function logTails(directories: HostDirectories): string {
   return ['init.log', 'dockerd.log']
-    .map((name) => join(folders.run, name))
+    .map((name) => join(directories.run, name))
     .filter((file) => existsSync(file))
     .map((file) => readFileSync(file, 'utf8').trimEnd().split('\n').slice(-8).join('\n'))
     .join('\n');
 }
 
 /** The script enters its cgroup first, then creates the host's namespaces with `unshare`. */
-function startInit(plan: ClusterPlan, host: HostPlan, folders: HostFolders, cgroups: CgroupTree): number {
-  const log = openSync(join(folders.run, 'init.log'), 'a');
+function startInit(plan: ClusterPlan, host: HostPlan, directories: HostDirectories, cgroups: CgroupTree): number {
+  const log = openSync(join(directories.run, 'init.log'), 'a');
   try {
     const enter = cgroups.entrances(host.name).map((file) => `echo $$ > ${file}`);
     const init = [
       `exec nsenter --net=/run/netns/${namespaceOf(plan, host.name)} -- unshare --mount --pid --uts --ipc --fork --kill-child`,
-      `bash '${initScript}' '${host.name}' '${folders.run}' '${folders.disk}' ${host.role === 'node' ? 'yes' : 'no'} '${cgroups.pathOf(host.name)}'`,
+      `bash '${initScript}' '${host.name}' '${directories.run}' '${directories.disk}' ${host.role === 'node' ? 'yes' : 'no'} '${cgroups.pathOf(host.name)}'`,
     ].join(' ');
     const child = spawn('bash', ['-c', [...enter, init].join('\n')], { detached: true, stdio: ['ignore', log, log] });
     if (child.pid === undefined) throw new Error(`${host.name}: bash could not be started`);
@@ -87,11 +88,11 @@ function startInit(plan: ClusterPlan, host: HostPlan, folders: HostFolders, cgro
 }
 
 /** The PID of the host's init process as seen from this namespace; undefined if the host is down. */
-export function initPid(folders: HostFolders): number | undefined {
+export function initPid(directories: HostDirectories): number | undefined {
   try {
-    const outer = Number(readFileSync(join(folders.run, 'outer.pid'), 'utf8'));
+    const outer = Number(readFileSync(join(directories.run, 'outer.pid'), 'utf8'));
     // The file outlives the host and PIDs are reused, so check that this is not an unrelated process.
-    if (!readFileSync(`/proc/${outer}/cmdline`, 'utf8').split('\0').includes(folders.run)) return undefined;
+    if (!readFileSync(`/proc/${outer}/cmdline`, 'utf8').split('\0').includes(directories.run)) return undefined;
     const [child] = childrenOf(outer);
     return child;
   } catch {
@@ -107,8 +108,8 @@ export function childrenOf(pid: number): readonly number[] {
 }
 
 /** Simulates a power failure: disconnects the network, then kills all processes with one SIGKILL. */
-export async function killHost(plan: ClusterPlan, host: HostPlan, folders: HostFolders): Promise<void> {
-  const pid = initPid(folders);
-  await cutWire(plan, host);
+export async function killHost(plan: ClusterPlan, host: HostPlan, directories: HostDirectories): Promise<void> {
+  const pid = initPid(directories);
+  await deleteVeth(plan, host);
   if (pid !== undefined) process.kill(pid, 'SIGKILL');
 }

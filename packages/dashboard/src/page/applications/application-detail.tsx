@@ -2,7 +2,7 @@ import { formatAge, type Service, type Stored } from '@berth/api';
 import { type FormEvent, type ReactElement, useState } from 'react';
 import { type ObjectAt, restart, scale } from '../cluster/actions.ts';
 import { useClock, useViewing } from '../cluster/viewing.ts';
-import { type Application, type Copy, readyText } from '../model/applications.ts';
+import { type Application, type Replica, readyText } from '../model/applications.ts';
 import { ActionButton } from '../shell/action-button.tsx';
 import { ConditionText } from '../shell/mark.tsx';
 import type { Routing } from '../shell/routing.ts';
@@ -19,11 +19,11 @@ interface ApplicationDetailProps {
 
 /** One application with its replicas, Services, logs and shell. */
 export function ApplicationDetail({ application, podName, routing }: ApplicationDetailProps): ReactElement {
-  const { copies, images, kind, name, namespace, services, wanted, word } = application;
+  const { replicas, images, kind, name, namespace, services, wanted, label } = application;
   const { moment } = useViewing();
   const [shellPod, setShellPod] = useState<string>();
   const at: ObjectAt = { kind, name, namespace };
-  const shown = copies.find((copy) => copy.name === podName);
+  const shown = replicas.find((replica) => replica.name === podName);
   const hasTemplate = kind === 'deployments' || kind === 'statefulsets' || kind === 'daemonsets';
   return (
     <article className="application-detail">
@@ -32,14 +32,14 @@ export function ApplicationDetail({ application, podName, routing }: Application
           All applications
         </a>
         <h1>
-          {name} <small>{`${word} in ${namespace}, ${readyText(application)}`}</small>
+          {name} <small>{`${label} in ${namespace}, ${readyText(application)}`}</small>
         </h1>
         <p className="images">{images.join(', ')}</p>
         <div className="tools">
           {wanted === undefined || kind === 'daemonsets' ? null : <ScaleForm at={at} wanted={wanted} />}
           {hasTemplate ? (
             <>
-              <ActionButton question='Restart all replicas?' act={() => restart(at, Date.now())}>
+              <ActionButton question="Restart all replicas?" act={() => restart(at, Date.now())}>
                 Restart
               </ActionButton>
               <a className="button" href={routing.href({ view: 'rollouts', chosen: [kind, namespace, name] })}>
@@ -51,7 +51,13 @@ export function ApplicationDetail({ application, podName, routing }: Application
       </header>
       <section aria-labelledby="copies-title">
         <h2 id="copies-title">Replicas</h2>
-        <CopyTable copies={copies} shown={shown} application={application} routing={routing} onShell={setShellPod} />
+        <ReplicaTable
+          replicas={replicas}
+          shown={shown}
+          application={application}
+          routing={routing}
+          onShell={setShellPod}
+        />
       </section>
       <ServiceTable services={services} />
       {moment.kind === 'past' ? null : (
@@ -59,26 +65,26 @@ export function ApplicationDetail({ application, podName, routing }: Application
           {shellPod === undefined ? null : (
             <ShellPanel key={shellPod} pod={shellPod} namespace={namespace} onClose={() => setShellPod(undefined)} />
           )}
-          <LogPanel key={shown?.name ?? ''} copies={shown === undefined ? copies : [shown]} />
+          <LogPanel key={shown?.name ?? ''} replicas={shown === undefined ? replicas : [shown]} />
         </>
       )}
     </article>
   );
 }
 
-interface CopyTableProps {
-  readonly copies: readonly Copy[];
-  readonly shown: Copy | undefined;
+interface ReplicaTableProps {
+  readonly replicas: readonly Replica[];
+  readonly shown: Replica | undefined;
   readonly application: Application;
   readonly routing: Routing;
   onShell(pod: string): void;
 }
 
-function CopyTable({ application, copies, onShell, routing, shown }: CopyTableProps): ReactElement {
+function ReplicaTable({ application, replicas, onShell, routing, shown }: ReplicaTableProps): ReactElement {
   const nowMs = useClock();
   const { moment } = useViewing();
   const { kind, name, namespace } = application;
-  if (copies.length === 0) return <p>There are no pods.</p>;
+  if (replicas.length === 0) return <p>There are no pods.</p>;
   return (
     <Wide>
       <table>
@@ -95,24 +101,24 @@ function CopyTable({ application, copies, onShell, routing, shown }: CopyTablePr
           </tr>
         </thead>
         <tbody>
-          {copies.map((copy) => {
-            const { metadata, spec, status } = copy.pod;
+          {replicas.map((replica) => {
+            const { metadata, spec, status } = replica.pod;
             const restarts = (status?.containerStatuses ?? []).reduce((sum, { restartCount }) => sum + restartCount, 0);
-            const isShown = copy === shown;
-            const chosen = isShown ? [kind, namespace, name] : [kind, namespace, name, copy.name];
+            const isShown = replica === shown;
+            const chosen = isShown ? [kind, namespace, name] : [kind, namespace, name, replica.name];
             return (
               <tr key={metadata.uid} aria-current={isShown}>
                 <td>
                   <a className="name" href={routing.href({ chosen })}>
-                    {copy.name}
+                    {replica.name}
                   </a>
                 </td>
                 <td>
-                  <ConditionText health={copy.health} word={copy.word} />
+                  <ConditionText health={replica.health} label={replica.label} />
                 </td>
                 <td>
                   {spec.nodeName === undefined ? (
-                    <a href={routing.href({ view: 'why', chosen: [namespace, copy.name] })}>none: why?</a>
+                    <a href={routing.href({ view: 'why', chosen: [namespace, replica.name] })}>none: why?</a>
                   ) : (
                     <a className="name" href={routing.href({ view: 'fleet', chosen: ['node', spec.nodeName] })}>
                       {spec.nodeName}
@@ -123,7 +129,7 @@ function CopyTable({ application, copies, onShell, routing, shown }: CopyTablePr
                 <td className="figure">{formatAge(metadata.creationTimestamp, nowMs)}</td>
                 <td>
                   {moment.kind === 'now' && status?.phase === 'Running' ? (
-                    <button type="button" className="quiet" onClick={() => onShell(copy.name)}>
+                    <button type="button" className="quiet" onClick={() => onShell(replica.name)}>
                       Shell
                     </button>
                   ) : null}
@@ -177,13 +183,15 @@ function portText({ nodePort, port }: Port): string {
 
 function ScaleForm({ at, wanted }: { readonly at: ObjectAt; readonly wanted: number }): ReactElement | null {
   const { moment } = useViewing();
-  const [fault, setFault] = useState('');
+  const [errorText, setErrorText] = useState('');
   if (moment.kind === 'past') return null;
   const submit = async (event: FormEvent<HTMLFormElement>): Promise<void> => {
     event.preventDefault();
     const count = Number(new FormData(event.currentTarget).get('count'));
-    setFault('');
-    await scale(at, count).catch((error: unknown) => setFault(error instanceof Error ? error.message : String(error)));
+    setErrorText('');
+    await scale(at, count).catch((error: unknown) =>
+      setErrorText(error instanceof Error ? error.message : String(error)),
+    );
   };
   return (
     <form className="together" onSubmit={(event) => void submit(event)}>
@@ -192,9 +200,9 @@ function ScaleForm({ at, wanted }: { readonly at: ObjectAt; readonly wanted: num
         <input key={wanted} name="count" type="number" min={0} max={10_000} required defaultValue={wanted} />
       </label>
       <button type="submit">Scale</button>
-      {fault === '' ? null : (
+      {errorText === '' ? null : (
         <span className="fault" role="alert">
-          {fault}
+          {errorText}
         </span>
       )}
     </form>

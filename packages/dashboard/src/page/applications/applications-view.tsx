@@ -9,7 +9,7 @@ import { useApplications } from './use-applications.ts';
 /** Lists the workloads by their top-level objects. */
 export function ApplicationsView({ routing }: { readonly routing: Routing }): ReactElement {
   const { applications, pods } = useApplications();
-  const [sought, setSought] = useState('');
+  const [searchText, setSearchText] = useState('');
   const notice = noticeOf('pods', pods);
   const chosen = chosenAmong(applications, routing.route.chosen);
   if (chosen !== undefined)
@@ -17,27 +17,27 @@ export function ApplicationsView({ routing }: { readonly routing: Routing }): Re
   if (notice !== undefined && applications.length === 0) return notice;
   if (applications.length === 0)
     return (
-      <Empty title='No applications yet'>
+      <Empty title="No applications yet">
         <p>
           <code>berth apply -f FILE</code> creates an application from a manifest.
         </p>
       </Empty>
     );
-  const text = sought.trim().toLowerCase();
+  const text = searchText.trim().toLowerCase();
   const shown = applications.filter(({ images, name }) =>
     [name, ...images].some((each) => each.toLowerCase().includes(text)),
   );
   return (
     <>
       <header className="opening">
-        <h1>{sentenceOf(applications)}</h1>
+        <h1>{summaryOf(applications)}</h1>
         <div className="tools">
           <input
             type="search"
             aria-label="Find applications"
             placeholder="Find a name or image"
-            value={sought}
-            onChange={(event) => setSought(event.currentTarget.value)}
+            value={searchText}
+            onChange={(event) => setSearchText(event.currentTarget.value)}
           />
         </div>
       </header>
@@ -70,16 +70,16 @@ function ApplicationRow({
   readonly application: Application;
   readonly routing: Routing;
 }): ReactElement {
-  const { copies, images, kind, name, namespace, word } = application;
+  const { replicas, images, kind, name, namespace, label } = application;
   return (
     <a className="application" href={routing.href({ chosen: [kind, namespace, name] })}>
       <span className="name">{name}</span>
-      <small>{word}</small>
+      <small>{label}</small>
       <span className="copies" aria-hidden="true">
-        {copies.slice(0, marksMax).map((copy) => (
-          <Mark key={copy.pod.metadata.uid} health={copy.health} />
+        {replicas.slice(0, marksMax).map((replica) => (
+          <Mark key={replica.pod.metadata.uid} health={replica.health} />
         ))}
-        {copies.length > marksMax ? `+${copies.length - marksMax}` : null}
+        {replicas.length > marksMax ? `+${replicas.length - marksMax}` : null}
       </span>
       <span className="figure">{readyText(application)}</span>
       <span className="images">{images.join(', ')}</span>
@@ -87,10 +87,10 @@ function ApplicationRow({
   );
 }
 
-function sentenceOf(applications: readonly Application[]): string {
-  const ailing = applications.filter(({ health }) => health === 'bad' || health === 'unknown').length;
+function summaryOf(applications: readonly Application[]): string {
+  const unhealthy = applications.filter(({ health }) => health === 'bad' || health === 'unknown').length;
   const all = `${applications.length.toLocaleString('en')} application${applications.length === 1 ? '' : 's'}`;
-  return ailing === 0 ? `${all}, all healthy` : `${all}, ${ailing} unhealthy`;
+  return unhealthy === 0 ? `${all}, all healthy` : `${all}, ${unhealthy} unhealthy`;
 }
 
 /** Finds an application by its own name or by the name of one of its pods. */
@@ -103,7 +103,7 @@ function chosenAmong(
   if (own !== undefined) return { application: own, podName: kind === 'pods' ? name : podName };
   if (kind !== 'pods') return undefined;
   const owner = applications.find(
-    (each) => each.namespace === namespace && each.copies.some((copy) => copy.name === name),
+    (each) => each.namespace === namespace && each.replicas.some((replica) => replica.name === name),
   );
   return owner === undefined ? undefined : { application: owner, podName: name };
 }

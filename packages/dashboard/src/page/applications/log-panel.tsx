@@ -1,6 +1,6 @@
 import { type ReactElement, useEffect, useMemo, useRef, useState } from 'react';
 import { followLogs, type LogLine } from '../cluster/log-stream.ts';
-import type { Copy } from '../model/applications.ts';
+import type { Replica } from '../model/applications.ts';
 
 /** The maximum number of pods whose logs are shown together; more would be unreadable. */
 const sourcesMax = 8;
@@ -8,12 +8,12 @@ const sourcesMax = 8;
 const nearEnd = 40;
 
 /** Streams the container logs of some replicas. */
-export function LogPanel({ copies }: { readonly copies: readonly Copy[] }): ReactElement | null {
-  const running = copies.filter(({ pod }) => pod.spec.nodeName !== undefined).slice(0, sourcesMax);
+export function LogPanel({ replicas }: { readonly replicas: readonly Replica[] }): ReactElement | null {
+  const running = replicas.filter(({ pod }) => pod.spec.nodeName !== undefined).slice(0, sourcesMax);
   const containers = [...new Set(running.flatMap(({ pod }) => pod.spec.containers.map(({ name }) => name)))];
   const [container, setContainer] = useState<string>();
   const [lines, setLines] = useState<readonly LogLine[]>([]);
-  const [fault, setFault] = useState('');
+  const [errorText, setErrorText] = useState('');
   const box = useRef<HTMLDivElement>(null);
   const follows = useRef(true);
   const shown = container ?? containers[0];
@@ -32,8 +32,8 @@ export function LogPanel({ copies }: { readonly copies: readonly Copy[] }): Reac
   );
   useEffect(() => {
     setLines([]);
-    setFault('');
-    return followLogs(sources, setLines, setFault);
+    setErrorText('');
+    return followLogs(sources, setLines, setErrorText);
   }, [sources]);
   useEffect(() => {
     if (follows.current && lines.length > 0) box.current?.scrollTo({ top: box.current.scrollHeight });
@@ -43,7 +43,7 @@ export function LogPanel({ copies }: { readonly copies: readonly Copy[] }): Reac
     <section className="logs" aria-labelledby="logs-title">
       <header>
         <h2 id="logs-title">{sources.length === 1 ? `Logs of ${sources[0]?.pod}` : 'Logs'}</h2>
-        {copies.length > sourcesMax ? <small>of the first {sourcesMax} replicas</small> : null}
+        {replicas.length > sourcesMax ? <small>of the first {sourcesMax} replicas</small> : null}
         {containers.length > 1 ? (
           <select aria-label="Container" value={shown} onChange={(event) => setContainer(event.currentTarget.value)}>
             {containers.map((name) => (
@@ -55,7 +55,7 @@ export function LogPanel({ copies }: { readonly copies: readonly Copy[] }): Reac
       <div
         ref={box}
         role="log"
-        aria-label='Container logs'
+        aria-label="Container logs"
         // biome-ignore lint/a11y/noNoninteractiveTabindex: a scrollable region must be keyboard accessible.
         tabIndex={0}
         onScroll={({ currentTarget: { clientHeight, scrollHeight, scrollTop } }) => {
@@ -71,8 +71,8 @@ export function LogPanel({ copies }: { readonly copies: readonly Copy[] }): Reac
           ))}
         </ol>
       </div>
-      <p className={fault === '' ? 'hint' : 'fault'} role="status">
-        {fault === '' && lines.length === 0 ? 'No logs yet.' : fault}
+      <p className={errorText === '' ? 'hint' : 'fault'} role="status">
+        {errorText === '' && lines.length === 0 ? 'No logs yet.' : errorText}
       </p>
     </section>
   );

@@ -11,15 +11,15 @@ export function ShellPanel({ namespace, onClose, pod }: ShellPanelProps): ReactE
   const place = useRef<HTMLDivElement>(null);
   const [end, setEnd] = useState<string>();
   useEffect(() => {
-    const leaving = new AbortController();
+    const cleanup = new AbortController();
     void import('./terminal.ts').then(({ openTerminal }) => {
-      if (leaving.signal.aborted || place.current === null) return;
+      if (cleanup.signal.aborted || place.current === null) return;
       const terminal = openTerminal(place.current, { namespace, pod, container: undefined }, (message) => {
-        if (!leaving.signal.aborted) setEnd(message === '' ? 'The shell has exited.' : message);
+        if (!cleanup.signal.aborted) setEnd(message === '' ? 'The shell has exited.' : message);
       });
-      leaving.signal.addEventListener('abort', () => terminal[Symbol.dispose]());
+      cleanup.signal.addEventListener('abort', () => terminal[Symbol.dispose]());
     });
-    return () => leaving.abort();
+    return () => cleanup.abort();
   }, [namespace, pod]);
   return (
     <section className="shell" aria-label={`Shell in ${pod}`}>

@@ -1,4 +1,4 @@
-import { ask } from './api-request.ts';
+import { apiRequest } from './api-request.ts';
 import { type KindName, pathOfKind } from './kinds.ts';
 
 /** Identifies an object. */
@@ -20,7 +20,7 @@ const patchTypes = {
 
 /** Patches an object as the signed-in user. */
 export async function patchObject(at: ObjectAt, form: keyof typeof patchTypes, body: unknown): Promise<void> {
-  await ask(pathOfObject(at), { method: 'PATCH', contentType: patchTypes[form], body });
+  await apiRequest(pathOfObject(at), { method: 'PATCH', contentType: patchTypes[form], body });
 }
 
 export async function scale(at: ObjectAt, replicas: number): Promise<void> {

@@ -1,7 +1,7 @@
 import { parseExactJson, type Status } from '@berth/api';
 
 /** An error response from the API, with the server's message. */
-export class Refusal extends Error {
+export class ApiError extends Error {
   readonly code: number;
   readonly reason: string;
 
@@ -14,14 +14,14 @@ export class Refusal extends Error {
 }
 
 /** No response: the server or the network is down. */
-class Silence extends Error {
+class ServerUnreachable extends Error {
   constructor(cause: unknown) {
     super('the server is not responding', { cause });
     this.name = 'ServerUnreachable';
   }
 }
 
-export interface Asked {
+export interface RequestOptions {
   readonly method?: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
   readonly body?: unknown;
   readonly contentType?: string;
@@ -29,16 +29,19 @@ export interface Asked {
 }
 
 /** Called when any request finds that the session has expired. */
-type Leaver = () => void;
-const leavers = new Set<Leaver>();
+type SessionListener = () => void;
+const sessionListeners = new Set<SessionListener>();
 
-export function onSessionOver(leaver: Leaver): () => void {
-  leavers.add(leaver);
-  return () => leavers.delete(leaver);
+export function onSessionExpired(listener: SessionListener): () => void {
+  sessionListeners.add(listener);
+  return () => sessionListeners.delete(listener);
 }
 
 /** Sends a request to the server that served the page. Throws `ApiError` or `ServerUnreachable`. */
-export async function ask<T>(path: string, { body, contentType, method = 'GET', signal }: Asked = {}): Promise<T> {
+export async function apiRequest<T>(
+  path: string,
+  { body, contentType, method = 'GET', signal }: RequestOptions = {},
+): Promise<T> {
   const response = await send(path, {
     method,
     headers: {
@@ -49,11 +52,11 @@ export async function ask<T>(path: string, { body, contentType, method = 'GET', 
     ...(signal === undefined ? {} : { signal }),
   });
   const text = await response.text().catch((error: unknown) => {
-    throw new Silence(error);
+    throw new ServerUnreachable(error);
   });
   if (response.ok) return (text === '' ? undefined : parseExactJson(text)) as T;
-  if (response.status === 401) for (const leave of leavers) leave();
-  throw new Refusal(response.status, statusIn(text));
+  if (response.status === 401) for (const leave of sessionListeners) leave();
+  throw new ApiError(response.status, statusIn(text));
 }
 
 async function send(path: string, init: RequestInit): Promise<Response> {
@@ -61,7 +64,7 @@ async function send(path: string, init: RequestInit): Promise<Response> {
     return await fetch(path, init);
   } catch (error) {
     init.signal?.throwIfAborted();
-    throw new Silence(error);
+    throw new ServerUnreachable(error);
   }
 }
 

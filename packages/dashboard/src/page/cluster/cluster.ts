@@ -1,6 +1,6 @@
-import { type KindName, pathOfKind, type Shown } from './kinds.ts';
+import { type KindName, type ObjectOf, pathOfKind } from './kinds.ts';
 import { LiveObjects } from './live-objects.ts';
-import type { Extent } from './object-pages.ts';
+import type { Detail } from './object-pages.ts';
 import type { ObjectSource } from './object-source.ts';
 import { PastObjects } from './past-objects.ts';
 
@@ -13,20 +13,20 @@ const pastMax = 12;
 /** The cached objects of one API path. */
 class KnownObjects<K extends KindName> {
   readonly #path: string;
-  readonly #extent: Extent;
-  readonly #live: LiveObjects<Shown<K>>;
-  readonly #past = new Map<number, PastObjects<Shown<K>>>();
-  #latest: ObjectSource<Shown<K>>;
+  readonly #detail: Detail;
+  readonly #live: LiveObjects<ObjectOf<K>>;
+  readonly #past = new Map<number, PastObjects<ObjectOf<K>>>();
+  #latest: ObjectSource<ObjectOf<K>>;
 
-  constructor(path: string, extent: Extent) {
+  constructor(path: string, detail: Detail) {
     this.#path = path;
-    this.#extent = extent;
-    this.#live = new LiveObjects(path, extent);
+    this.#detail = detail;
+    this.#live = new LiveObjects(path, detail);
     this.#latest = this.#live;
   }
 
   /** The previous objects stay visible until a past state has loaded. */
-  at(moment: Moment): ObjectSource<Shown<K>> {
+  at(moment: Moment): ObjectSource<ObjectOf<K>> {
     this.#latest = moment.kind === 'now' ? this.#live : this.#pastAt(moment.atMs);
     return this.#latest;
   }
@@ -35,10 +35,10 @@ class KnownObjects<K extends KindName> {
     this.#live.stop();
   }
 
-  #pastAt(atMs: number): PastObjects<Shown<K>> {
+  #pastAt(atMs: number): PastObjects<ObjectOf<K>> {
     const known = this.#past.get(atMs);
     if (known !== undefined) return known;
-    const past = new PastObjects<Shown<K>>(this.#path, this.#extent, atMs, this.#latest.read().items);
+    const past = new PastObjects<ObjectOf<K>>(this.#path, this.#detail, atMs, this.#latest.read().items);
     this.#past.set(atMs, past);
     const [oldest] = this.#past.keys();
     if (this.#past.size > pastMax && oldest !== undefined) this.#past.delete(oldest);
@@ -57,13 +57,13 @@ export class Cluster {
     kind: K,
     namespace: string | undefined,
     moment: Moment,
-    extent: Extent = 'whole',
-  ): ObjectSource<Shown<K>> {
+    detail: Detail = 'whole',
+  ): ObjectSource<ObjectOf<K>> {
     const path = pathOfKind(kind, namespace);
-    const key = `${extent} ${path}`;
+    const key = `${detail} ${path}`;
     const ofKind: Map<string, KnownObjects<K>> = this.#known[kind] ?? new Map<string, KnownObjects<K>>();
     this.#known[kind] = ofKind as KnownKinds[K];
-    const known = ofKind.get(key) ?? new KnownObjects<K>(path, extent);
+    const known = ofKind.get(key) ?? new KnownObjects<K>(path, detail);
     ofKind.set(key, known);
     return known.at(moment);
   }

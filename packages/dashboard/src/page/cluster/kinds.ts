@@ -16,7 +16,7 @@ import type {
 } from '@berth/api';
 
 /** The kinds that the page reads, by resource name. */
-export interface KindsShown {
+export interface KindTypes {
   readonly controllerrevisions: ControllerRevision;
   readonly cronjobs: CronJob;
   readonly daemonsets: DaemonSet;
@@ -32,8 +32,8 @@ export interface KindsShown {
   readonly statefulsets: StatefulSet;
 }
 
-export type KindName = keyof KindsShown;
-export type Shown<K extends KindName> = Stored<KindsShown[K]>;
+export type KindName = keyof KindTypes;
+export type ObjectOf<K extends KindName> = Stored<KindTypes[K]>;
 
 const groupPaths: Readonly<Record<KindName, string>> = {
   controllerrevisions: '/apis/apps/v1',

@@ -1,10 +1,10 @@
 import { type ApiObject, parseExactJson, type Stored } from '@berth/api';
-import { openSocket, Refusal } from './api-request.ts';
-import { type Extent, listPages } from './object-pages.ts';
+import { ApiError, openSocket } from './api-request.ts';
+import { type Detail, listPages } from './object-pages.ts';
 import { type ObjectSource, type Objects, Published } from './object-source.ts';
 
 /** Changes within this interval are rendered together. */
-const gatherMs = 80;
+const batchMs = 80;
 const pauseMs = { min: 500, max: 15_000 } as const;
 /** How long a watch stays open without subscribers, so that switching views does not list again. */
 const lingerMs = 60_000;
@@ -17,17 +17,17 @@ interface WatchEvent<T> {
 /** The objects of an API path, kept up to date by list and watch while there are subscribers. */
 export class LiveObjects<T extends Stored<ApiObject>> implements ObjectSource<T> {
   readonly #path: string;
-  readonly #extent: Extent;
+  readonly #detail: Detail;
   readonly #published = new Published<T>({ items: [], state: 'loading' });
   #objects = new Map<string, T>();
   #revision = '';
-  #gathering: ReturnType<typeof setTimeout> | undefined;
+  #batchTimer: ReturnType<typeof setTimeout> | undefined;
   #lingering: ReturnType<typeof setTimeout> | undefined;
   #following: AbortController | undefined;
 
-  constructor(path: string, extent: Extent) {
+  constructor(path: string, detail: Detail) {
     this.#path = path;
-    this.#extent = extent;
+    this.#detail = detail;
   }
 
   read(): Objects<T> {
@@ -64,7 +64,7 @@ export class LiveObjects<T extends Stored<ApiObject>> implements ObjectSource<T>
       } catch (error) {
         if (signal.aborted) return;
         this.#revision = '';
-        this.#excuse(error);
+        this.#publishError(error);
       }
       await paused(wait, signal);
       wait = Math.min(wait * 2, pauseMs.max);
@@ -74,7 +74,7 @@ export class LiveObjects<T extends Stored<ApiObject>> implements ObjectSource<T>
   async #list(signal: AbortSignal): Promise<void> {
     const objects = new Map<string, T>();
     // Read the server's local state, which works without a quorum. The watch delivers what is missing.
-    for await (const { items, metadata } of listPages<T>(this.#path, this.#extent, { resourceVersion: '0' }, signal)) {
+    for await (const { items, metadata } of listPages<T>(this.#path, this.#detail, { resourceVersion: '0' }, signal)) {
       for (const item of items) objects.set(item.metadata.uid, item);
       this.#revision = metadata.resourceVersion ?? '';
       // On the first load, show partial results instead of waiting for all pages.
@@ -117,20 +117,20 @@ export class LiveObjects<T extends Stored<ApiObject>> implements ObjectSource<T>
     if (type === 'BOOKMARK') return;
     if (type === 'DELETED') this.#objects.delete(object.metadata.uid);
     else this.#objects.set(object.metadata.uid, object);
-    this.#gathering ??= setTimeout(() => this.#show(), gatherMs);
+    this.#batchTimer ??= setTimeout(() => this.#show(), batchMs);
   }
 
   #show(): void {
-    clearTimeout(this.#gathering);
-    this.#gathering = undefined;
+    clearTimeout(this.#batchTimer);
+    this.#batchTimer = undefined;
     this.#published.publish({ items: [...this.#objects.values()], state: 'current' });
   }
 
-  #excuse(error: unknown): void {
+  #publishError(error: unknown): void {
     const { items } = this.#published.read();
-    const isRefused = error instanceof Refusal && error.code < 500 && error.code !== 429;
+    const isDenied = error instanceof ApiError && error.code < 500 && error.code !== 429;
     const problem = error instanceof Error ? error.message : String(error);
-    this.#published.publish({ items: isRefused ? [] : items, state: isRefused ? 'denied' : 'stale', problem });
+    this.#published.publish({ items: isDenied ? [] : items, state: isDenied ? 'denied' : 'stale', problem });
   }
 }
 

@@ -18,7 +18,7 @@ export interface LogSource {
 const tailLines = 200;
 /** Older lines are dropped. */
 const linesMax = 3_000;
-const gatherMs = 100;
+const batchMs = 100;
 /** Terminal escape sequences (CSI and OSC) and other control characters. */
 const controls =
   // biome-ignore lint/suspicious/noControlCharactersInRegex: the pattern exists to find them.
@@ -28,18 +28,18 @@ const controls =
 export function followLogs(
   sources: readonly LogSource[],
   show: (lines: readonly LogLine[]) => void,
-  complain: (fault: string) => void,
+  onError: (errorText: string) => void,
 ): () => void {
   let lines: LogLine[] = [];
   let count = 0;
-  let gathering: ReturnType<typeof setTimeout> | undefined;
+  let batchTimer: ReturnType<typeof setTimeout> | undefined;
   const add = (pod: string, texts: readonly string[]): void => {
     for (const text of texts) lines.push({ id: count++, pod, text: text.replaceAll(controls, '') });
-    gathering ??= setTimeout(() => {
-      gathering = undefined;
+    batchTimer ??= setTimeout(() => {
+      batchTimer = undefined;
       lines = lines.slice(-linesMax);
       show(lines);
-    }, gatherMs);
+    }, batchMs);
   };
   const sockets = sources.map(({ container, namespace, pod }) => {
     const path = `/api/v1/namespaces/${encodeURIComponent(namespace)}/pods/${encodeURIComponent(pod)}/log`;
@@ -53,7 +53,7 @@ export function followLogs(
       rest = parts.pop() ?? '';
       if (parts.length > 0) add(pod, parts);
     });
-    socket.addEventListener('error', () => complain(`The logs of ${pod} cannot be read.`));
+    socket.addEventListener('error', () => onError(`The logs of ${pod} cannot be read.`));
     socket.addEventListener('close', () => {
       if (rest !== '') add(pod, [rest]);
       rest = '';
@@ -61,7 +61,7 @@ export function followLogs(
     return socket;
   });
   return () => {
-    clearTimeout(gathering);
+    clearTimeout(batchTimer);
     for (const socket of sockets) socket.close();
   };
 }

@@ -1,25 +1,25 @@
 import type { ObjectList } from '@berth/api';
-import { ask } from './api-request.ts';
+import { apiRequest } from './api-request.ts';
 
 /** Page sizes that can be parsed without freezing the page. */
 const pageLengths = { whole: 500, summary: 5_000 } as const;
 
 /** Summaries (`?glance=true`) have only the fields needed to draw thousands of objects, in a tenth of the bytes. */
-export type Extent = keyof typeof pageLengths;
+export type Detail = keyof typeof pageLengths;
 
 /** Yields the pages of one consistent list. */
 export async function* listPages<T>(
   path: string,
-  extent: Extent,
+  detail: Detail,
   query: Readonly<Record<string, string>>,
   signal: AbortSignal,
 ): AsyncGenerator<ObjectList<T>, void> {
   let next: string | undefined;
   do {
-    const parameters = new URLSearchParams({ ...query, limit: String(pageLengths[extent]) });
-    if (extent === 'summary') parameters.set('glance', 'true');
+    const parameters = new URLSearchParams({ ...query, limit: String(pageLengths[detail]) });
+    if (detail === 'summary') parameters.set('glance', 'true');
     if (next !== undefined) parameters.set('continue', next);
-    const page = await ask<ObjectList<T>>(`${path}?${parameters}`, { signal });
+    const page = await apiRequest<ObjectList<T>>(`${path}?${parameters}`, { signal });
     yield page;
     next = page.metadata.continue;
   } while (next !== undefined && next !== '');

@@ -5,9 +5,9 @@ export interface Objects<T> {
   readonly items: readonly T[];
   /**
    * - `loading`: not complete yet.
-    * - `current`: the state now or at the selected time.
-    * - `stale`: the server is not responding; this is the last known state.
-    * - `denied`: the user lacks permission, or the history is no longer kept.
+   * - `current`: the state now or at the selected time.
+   * - `stale`: the server is not responding; this is the last known state.
+   * - `denied`: the user lacks permission, or the history is no longer kept.
    */
   readonly state: 'loading' | 'current' | 'stale' | 'denied';
   /** The reason if the state is not `current`. */

@@ -1,5 +1,5 @@
 import type { ApiObject, Stored } from '@berth/api';
-import { type Extent, listPages } from './object-pages.ts';
+import { type Detail, listPages } from './object-pages.ts';
 import { type ObjectSource, type Objects, Published } from './object-source.ts';
 
 /**
@@ -8,14 +8,14 @@ import { type ObjectSource, type Objects, Published } from './object-source.ts';
  */
 export class PastObjects<T extends Stored<ApiObject>> implements ObjectSource<T> {
   readonly #path: string;
-  readonly #extent: Extent;
+  readonly #detail: Detail;
   readonly #at: string;
   readonly #published: Published<T>;
-  #asking: AbortController | undefined;
+  #pending: AbortController | undefined;
 
-  constructor(path: string, extent: Extent, atMs: number, before: readonly T[]) {
+  constructor(path: string, detail: Detail, atMs: number, before: readonly T[]) {
     this.#path = path;
-    this.#extent = extent;
+    this.#detail = detail;
     this.#at = new Date(atMs).toISOString();
     this.#published = new Published<T>({ items: before, state: 'loading' });
   }
@@ -26,26 +26,26 @@ export class PastObjects<T extends Stored<ApiObject>> implements ObjectSource<T>
 
   subscribe(listener: () => void): () => void {
     const leave = this.#published.subscribe(listener);
-    if (this.#published.read().state === 'loading' && this.#asking === undefined) void this.#ask();
+    if (this.#published.read().state === 'loading' && this.#pending === undefined) void this.#apiRequest();
     return () => {
       leave();
       // Dragging the slider passes many times, so cancel requests that are no longer needed.
       if (this.#published.isRead) return;
-      this.#asking?.abort();
-      this.#asking = undefined;
+      this.#pending?.abort();
+      this.#pending = undefined;
     };
   }
 
-  async #ask(): Promise<void> {
-    const asking = new AbortController();
-    this.#asking = asking;
+  async #apiRequest(): Promise<void> {
+    const pending = new AbortController();
+    this.#pending = pending;
     const items: T[] = [];
     try {
-      for await (const page of listPages<T>(this.#path, this.#extent, { at: this.#at }, asking.signal))
+      for await (const page of listPages<T>(this.#path, this.#detail, { at: this.#at }, pending.signal))
         items.push(...page.items);
       this.#published.publish({ items, state: 'current' });
     } catch (error) {
-      if (asking.signal.aborted) return;
+      if (pending.signal.aborted) return;
       const problem = error instanceof Error ? error.message : String(error);
       this.#published.publish({ items: [], state: 'denied', problem });
     }

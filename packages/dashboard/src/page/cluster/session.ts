@@ -1,7 +1,7 @@
-import { ask, Refusal } from './api-request.ts';
+import { ApiError, apiRequest } from './api-request.ts';
 
 /** The user that this browser is authenticated as. */
-export interface Person {
+export interface SessionUser {
   readonly user: string;
   readonly groups: readonly string[];
   /** The name of the server that responded. */
@@ -13,22 +13,22 @@ export interface Person {
 const path = '/berth/v1/session';
 
 /** Undefined if the browser is not signed in. */
-export async function whoAmI(): Promise<Person | undefined> {
+export async function whoAmI(): Promise<SessionUser | undefined> {
   try {
-    return await ask<Person>(path);
+    return await apiRequest<SessionUser>(path);
   } catch (error) {
-    if (error instanceof Refusal && error.code === 401) return undefined;
+    if (error instanceof ApiError && error.code === 401) return undefined;
     throw error;
   }
 }
 
 /** Signs in with the code from a `berth dashboard` link, or with a bearer token. */
-export function enter(proof: { readonly code: string } | { readonly token: string }): Promise<Person> {
-  return ask<Person>(path, { method: 'POST', body: proof });
+export function signIn(proof: { readonly code: string } | { readonly token: string }): Promise<SessionUser> {
+  return apiRequest<SessionUser>(path, { method: 'POST', body: proof });
 }
 
-export async function leave(): Promise<void> {
-  await ask(path, { method: 'DELETE' });
+export async function signOut(): Promise<void> {
+  await apiRequest(path, { method: 'DELETE' });
 }
 
 const linkMark = '#enter=';

@@ -1,7 +1,7 @@
 import { type Context, createContext, useContext, useEffect, useState, useSyncExternalStore } from 'react';
 import type { Cluster, Moment } from './cluster.ts';
-import type { KindName, Shown } from './kinds.ts';
-import type { Extent } from './object-pages.ts';
+import type { KindName, ObjectOf } from './kinds.ts';
+import type { Detail } from './object-pages.ts';
 import type { Objects } from './object-source.ts';
 
 /** The cluster, time and namespace that the whole page shows. */
@@ -21,9 +21,9 @@ export function useViewing(): Viewing {
 }
 
 /** All objects of a kind at the selected time. Summaries have only the fields that the fleet view shows. */
-export function useObjects<K extends KindName>(kind: K, extent: Extent = 'whole'): Objects<Shown<K>> {
+export function useObjects<K extends KindName>(kind: K, detail: Detail = 'whole'): Objects<ObjectOf<K>> {
   const { cluster, moment, namespace } = useViewing();
-  const source = cluster.source(kind, namespace, moment, extent);
+  const source = cluster.source(kind, namespace, moment, detail);
   return useSyncExternalStore(
     (listener) => source.subscribe(listener),
     () => source.read(),

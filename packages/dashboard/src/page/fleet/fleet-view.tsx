@@ -1,5 +1,5 @@
 import { type ReactElement, useMemo, useState } from 'react';
-import { useAnswer } from '../cluster/use-answer.ts';
+import { useApiQuery } from '../cluster/use-api-query.ts';
 import { useObjects, useViewing } from '../cluster/viewing.ts';
 import { type Fleet, type FleetNode, fleetOf, shareInUse, shareOf } from '../model/fleet.ts';
 import { type Health, healths } from '../model/health.ts';
@@ -18,13 +18,13 @@ export function FleetView({ routing }: { readonly routing: Routing }): ReactElem
   const { moment } = useViewing();
   const [sizeName, setSizeName] = useState<SizeName>('cpu');
   const isMeasured = sizeName.endsWith('used') && moment.kind === 'now';
-  const { problem, value: used } = useAnswer<NodeUsageList>(isMeasured ? nodeUsagePath : undefined, {
+  const { problem, value: used } = useApiQuery<NodeUsageList>(isMeasured ? nodeUsagePath : undefined, {
     everyMs: usageEveryMs,
   });
   const usage = useMemo(() => usageOf(used), [used]);
   const size = useMemo(() => sizeOf(sizeName, usage), [sizeName, usage]);
-  const [sought, setSought] = useState('');
-  const found = useMemo(() => foundIn(fleet.nodes, sought), [fleet.nodes, sought]);
+  const [searchText, setSearchText] = useState('');
+  const found = useMemo(() => foundIn(fleet.nodes, searchText), [fleet.nodes, searchText]);
   const notice = noticeOf('nodes', nodes);
   if (notice !== undefined) return notice;
   if (nodes.items.length === 0)
@@ -41,15 +41,15 @@ export function FleetView({ routing }: { readonly routing: Routing }): ReactElem
   return (
     <div className="fleet" data-has-detail={chosen !== undefined}>
       <header className="opening">
-        <h1>{sentenceOf(fleet)}</h1>
+        <h1>{summaryOf(fleet)}</h1>
         <div className="tools">
           <SizeChoice chosen={sizeName} onChoose={setSizeName} problem={problem} />
           <input
             type="search"
             aria-label="Find nodes and pods"
             placeholder="Find a node or pod"
-            value={sought}
-            onChange={(event) => setSought(event.currentTarget.value)}
+            value={searchText}
+            onChange={(event) => setSearchText(event.currentTarget.value)}
           />
           <Legend />
         </div>
@@ -96,7 +96,7 @@ const sizeNames = Object.keys(sizeTexts) as SizeName[];
 function sizeOf(name: SizeName, usage: Usage): Size {
   if (name !== 'cpu used' && name !== 'memory used') return { measure: name, of: (node) => shareInUse(node, name) };
   const measure = name === 'cpu used' ? 'cpu' : 'memory';
-  return { measure, of: ({ name: node, room }) => shareOf(usage.get(node)?.[measure] ?? 0, room[measure]) };
+  return { measure, of: ({ name: node, available }) => shareOf(usage.get(node)?.[measure] ?? 0, available[measure]) };
 }
 
 interface SizeChoiceProps {
@@ -127,7 +127,7 @@ function SizeChoice({ chosen, onChoose, problem }: SizeChoiceProps): ReactElemen
 
 function Legend(): ReactElement {
   return (
-    <ul className="legend" aria-label='Legend of colours and shapes'>
+    <ul className="legend" aria-label="Legend of colours and shapes">
       {healths.map((health) => (
         <li key={health}>
           <Mark health={health} />
@@ -147,16 +147,18 @@ function densityOf(count: number): 'tiles' | 'marks' | 'dots' {
 }
 
 /** A one-sentence summary of nodes and pods. */
-function sentenceOf({ nodes, podHealth }: Fleet): string {
-  const troubled = nodes.filter(({ health }) => health === 'bad' || health === 'unknown').length;
+function summaryOf({ nodes, podHealth }: Fleet): string {
+  const notReady = nodes.filter(({ health }) => health === 'bad' || health === 'unknown').length;
   const running = podHealth.good + podHealth.waiting;
-  const ailing = podHealth.bad + podHealth.unknown;
+  const unhealthy = podHealth.bad + podHealth.unknown;
   const ready =
-    troubled === 0
+    notReady === 0
       ? `${counted(nodes.length, 'node')} ready`
-      : `${nodes.length - troubled} of ${counted(nodes.length, 'node')} ready`;
+      : `${nodes.length - notReady} of ${counted(nodes.length, 'node')} ready`;
   const pods =
-    ailing === 0 ? `${counted(running, 'pod')} running` : `${counted(running, 'pod')} running, ${ailing} unhealthy`;
+    unhealthy === 0
+      ? `${counted(running, 'pod')} running`
+      : `${counted(running, 'pod')} running, ${unhealthy} unhealthy`;
   return `${ready}, ${pods}`;
 }
 
@@ -165,8 +167,8 @@ function counted(count: number, noun: string): string {
 }
 
 /** The names of the nodes that match the search by their own name or a pod's; undefined for an empty search. */
-function foundIn(nodes: readonly FleetNode[], sought: string): ReadonlySet<string> | undefined {
-  const text = sought.trim().toLowerCase();
+function foundIn(nodes: readonly FleetNode[], searchText: string): ReadonlySet<string> | undefined {
+  const text = searchText.trim().toLowerCase();
   if (text === '') return undefined;
   const fits = ({ name }: { readonly name: string }): boolean => name.toLowerCase().includes(text);
   return new Set(nodes.filter((node) => fits(node) || node.pods.some(fits)).map(({ name }) => name));

@@ -32,7 +32,7 @@ export function NodeDetail({ node, routing }: { readonly node: FleetNode; readon
         </a>
       </header>
       <p>
-        <ConditionText health={node.health} word={node.word} />
+        <ConditionText health={node.health} label={node.label} />
       </p>
       <p className="together">
         <ActionButton act={() => patchObject({ kind: 'nodes', name: node.name }, 'merge', cordon(!node.isCordoned))}>
@@ -47,7 +47,7 @@ export function NodeDetail({ node, routing }: { readonly node: FleetNode; readon
               <dt>{title}</dt>
               <dd>
                 <meter min={0} max={1} value={shareInUse(node, measure)} aria-label={`${title} requested`} />
-                {text(node.asked[measure])} of {text(node.room[measure])}
+                {text(node.requested[measure])} of {text(node.available[measure])}
               </dd>
             </div>
           );
@@ -61,7 +61,7 @@ export function NodeDetail({ node, routing }: { readonly node: FleetNode; readon
               <span className="name">{pod.name}</span>
               <small>{pod.namespace}</small>
             </a>
-            <ConditionText health={pod.health} word={pod.word} />
+            <ConditionText health={pod.health} label={pod.label} />
           </li>
         ))}
       </ul>

@@ -50,7 +50,7 @@ export function SiteChart({ areTiles, chosen, found, routing, site, size }: Site
                     isFaded={found !== undefined && !found.has(node.name)}
                     isChosen={node.name === chosen}
                     isTile={areTiles}
-                    isEntrance={rack === 0 && place === 0}
+                    isTabStop={rack === 0 && place === 0}
                     href={routing.href({ view: 'fleet', chosen: node.name === chosen ? [] : ['node', node.name] })}
                   />
                 </li>
@@ -77,26 +77,26 @@ interface NodeMarkProps {
   readonly isChosen: boolean;
   readonly isTile: boolean;
   /** Whether the Tab key stops at this node. The arrow keys reach all others. */
-  readonly isEntrance: boolean;
+  readonly isTabStop: boolean;
   readonly href: string;
 }
 
 /** A node. It is memoized, because there may be a thousand. */
 const NodeMark = memo(function NodeMark(props: NodeMarkProps): ReactElement {
-  const { href, isChosen, isEntrance, isFaded, isTile, measure, node, use } = props;
+  const { href, isChosen, isTabStop, isFaded, isTile, measure, node, use } = props;
   const percent = `${Math.round(use * 100)}%`;
   const pods = node.pods.length === 1 ? '1 pod' : `${node.pods.length} pods`;
   return (
     <a
       className="node"
       href={href}
-      tabIndex={isEntrance || isChosen ? 0 : -1}
+      tabIndex={isTabStop || isChosen ? 0 : -1}
       data-health={node.health}
       data-cordoned={node.isCordoned}
       data-faded={isFaded}
       aria-current={isChosen}
-      {...(isTile ? {} : { 'aria-label': `${node.name} ${percent} in use, ${node.word}, ${pods}` })}
-      title={`${node.name} · ${node.word} · ${percent} · ${pods}`}
+      {...(isTile ? {} : { 'aria-label': `${node.name} ${percent} in use, ${node.label}, ${pods}` })}
+      title={`${node.name} · ${node.label} · ${percent} · ${pods}`}
       style={{ '--use': use } as CSSProperties}
     >
       {isTile ? <NodeLoad node={node} measure={measure} percent={percent} pods={pods} /> : null}
@@ -120,7 +120,7 @@ function NodeLoad({ measure, node, percent, pods }: NodeLoadProps): ReactElement
             key={pod.uid}
             className="mark"
             data-health={pod.health}
-            style={{ '--share': shareOf(pod.asks[measure], node.room[measure]) } as CSSProperties}
+            style={{ '--share': shareOf(pod.requests[measure], node.available[measure]) } as CSSProperties}
           />
         ))}
       </span>
@@ -128,7 +128,7 @@ function NodeLoad({ measure, node, percent, pods }: NodeLoadProps): ReactElement
         {percent}
         <span className="unseen">
           {' '}
-          in use, {node.word}, {pods}
+          in use, {node.label}, {pods}
         </span>
       </span>
     </>
@@ -141,12 +141,12 @@ function isSameMark(before: NodeMarkProps, after: NodeMarkProps): boolean {
     before.isChosen === after.isChosen &&
     before.isFaded === after.isFaded &&
     before.isTile === after.isTile &&
-    before.isEntrance === after.isEntrance &&
+    before.isTabStop === after.isTabStop &&
     before.measure === after.measure &&
     before.use === after.use &&
-    before.node.word === after.node.word &&
+    before.node.label === after.node.label &&
     before.node.health === after.node.health &&
-    before.node.room === after.node.room &&
+    before.node.available === after.node.available &&
     before.node.pods.length === after.node.pods.length &&
     before.node.pods.every((pod, place) => pod === after.node.pods[place])
   );

@@ -14,7 +14,7 @@ export interface CauseList {
 }
 
 /** A change and the changes that it caused, in chronological order. */
-export interface Story {
+export interface ChangeGroup {
   readonly change: ToldChange;
   readonly followed: readonly ToldChange[];
 }
@@ -27,7 +27,7 @@ const togetherMs = 60_000;
  * by a node or the scheduler belongs to the previous change to the same object. So a group starts with a user's change,
  * a failure or a timer.
  */
-export function storiesOf(changes: readonly ToldChange[]): readonly Story[] {
+export function groupByCause(changes: readonly ToldChange[]): readonly ChangeGroup[] {
   const beginnings = new Map<ToldChange, ToldChange>();
   const atRevision = new Map<number, ToldChange>();
   const lastOf = new Map<string, ToldChange>();

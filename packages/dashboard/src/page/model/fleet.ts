@@ -22,7 +22,7 @@ export interface FleetPod extends Condition {
   readonly namespace: string;
   readonly name: string;
   /** Its requests in millicores, bytes and pods. */
-  readonly asks: Shares;
+  readonly requests: Shares;
 }
 
 export interface FleetNode extends Condition {
@@ -30,9 +30,9 @@ export interface FleetNode extends Condition {
   readonly isCordoned: boolean;
   readonly pods: readonly FleetPod[];
   /** The allocatable resources. */
-  readonly room: Shares;
+  readonly available: Shares;
   /** The sum of its pods' requests. */
-  readonly asked: Shares;
+  readonly requested: Shares;
 }
 
 export interface Rack {
@@ -108,12 +108,15 @@ export function byName(left: string, right: string): number {
 }
 
 /** The requested share of a node, from 0 to 1; 0 if nothing is allocatable. */
-export function shareInUse({ asked, room }: Pick<FleetNode, 'asked' | 'room'>, measure: Measure): number {
-  return shareOf(asked[measure], room[measure]);
+export function shareInUse(
+  { requested, available }: Pick<FleetNode, 'requested' | 'available'>,
+  measure: Measure,
+): number {
+  return shareOf(requested[measure], available[measure]);
 }
 
-export function shareOf(amount: number, room: number): number {
-  return room === 0 ? 0 : Math.min(1, amount / room);
+export function shareOf(amount: number, available: number): number {
+  return available === 0 ? 0 : Math.min(1, amount / available);
 }
 
 const knownPods = new WeakMap<Stored<Pod>, FleetPod>();
@@ -124,42 +127,42 @@ function fleetPod(pod: Stored<Pod>): FleetPod {
   const { name, namespace = '', uid } = pod.metadata;
   const condition = podCondition(pod);
   const hasEnded = isFinalPhase(pod.status?.phase);
-  const shown = { ...condition, uid, name, namespace, asks: hasEnded ? nothing : askedBy(pod) };
+  const shown = { ...condition, uid, name, namespace, requests: hasEnded ? nothing : requestsOf(pod) };
   knownPods.set(pod, shown);
   return shown;
 }
 
-function askedBy({ spec }: Pod): Shares {
+function requestsOf({ spec }: Pod): Shares {
   const requests = podAmounts(spec, 'requests');
   const amount = (resource: 'cpu' | 'memory'): number => {
-    const asked = requests.get(resource);
-    return asked === undefined ? 0 : resourceAmount(resource, formatQuantity(asked));
+    const requested = requests.get(resource);
+    return requested === undefined ? 0 : resourceAmount(resource, formatQuantity(requested));
   };
   return { cpu: amount('cpu'), memory: amount('memory'), pods: 1 };
 }
 
-const knownRooms = new WeakMap<Stored<Node>, Shares>();
+const allocatableCache = new WeakMap<Stored<Node>, Shares>();
 
-function roomOf(node: Stored<Node>): Shares {
-  const before = knownRooms.get(node);
+function allocatableOf(node: Stored<Node>): Shares {
+  const before = allocatableCache.get(node);
   if (before !== undefined) return before;
   const { allocatable = {}, capacity = {} } = node.status ?? {};
   const amount = (resource: Measure): number =>
     resourceAmount(resource, allocatable[resource] ?? capacity[resource] ?? '0');
-  const room = { cpu: amount('cpu'), memory: amount('memory'), pods: amount('pods') };
-  knownRooms.set(node, room);
-  return room;
+  const available = { cpu: amount('cpu'), memory: amount('memory'), pods: amount('pods') };
+  allocatableCache.set(node, available);
+  return available;
 }
 
 function fleetNode(node: Stored<Node>, pods: readonly FleetPod[]): FleetNode {
-  const asked: Record<Measure, number> = { ...nothing };
-  for (const { asks } of pods) for (const measure of measures) asked[measure] += asks[measure];
+  const requested: Record<Measure, number> = { ...nothing };
+  for (const { requests } of pods) for (const measure of measures) requested[measure] += requests[measure];
   return {
     ...nodeCondition(node),
     name: node.metadata.name,
     isCordoned: node.spec?.unschedulable === true,
     pods: pods.toSorted((left, right) => byName(left.name, right.name)),
-    room: roomOf(node),
-    asked,
+    available: allocatableOf(node),
+    requested,
   };
 }

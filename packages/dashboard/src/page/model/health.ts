@@ -1,12 +1,12 @@
 import { type Node, type Pod, podSummary } from '@berth/api';
 
 /**
-  * The health states that the colours show throughout the page:
-  * - `good`: healthy
-  * - `waiting`: starting or terminating
-  * - `bad`: failing and needs attention
-  * - `unknown`: no recent status
-  * - `ended`: completed
+ * The health states that the colours show throughout the page:
+ * - `good`: healthy
+ * - `waiting`: starting or terminating
+ * - `bad`: failing and needs attention
+ * - `unknown`: no recent status
+ * - `ended`: completed
  */
 export type Health = 'good' | 'waiting' | 'bad' | 'unknown' | 'ended';
 
@@ -16,7 +16,7 @@ export const healths: readonly Health[] = ['bad', 'unknown', 'waiting', 'good', 
 export interface Condition {
   readonly health: Health;
   /** The status as kubectl prints it. */
-  readonly word: string;
+  readonly label: string;
 }
 
 const waitingWords: ReadonlySet<string> = new Set([
@@ -40,13 +40,13 @@ export function podCondition(pod: Pod): Condition {
 }
 
 function judgedPod(pod: Pod): Condition {
-  const { ready, status: word, total } = podSummary(pod);
-  if (word === 'Unknown') return { health: 'unknown', word };
-  if (word === 'Completed' || word === 'Succeeded') return { health: 'ended', word };
-  if (word === 'Running')
-    return { health: ready < total ? 'waiting' : 'good', word: ready < total ? 'NotReady' : word };
-  if (word === 'Pending' && isUnschedulable(pod)) return { health: 'bad', word: 'Unschedulable' };
-  return { health: waitingWords.has(word) || /^Init:\d/.test(word) ? 'waiting' : 'bad', word };
+  const { ready, status: label, total } = podSummary(pod);
+  if (label === 'Unknown') return { health: 'unknown', label };
+  if (label === 'Completed' || label === 'Succeeded') return { health: 'ended', label };
+  if (label === 'Running')
+    return { health: ready < total ? 'waiting' : 'good', label: ready < total ? 'NotReady' : label };
+  if (label === 'Pending' && isUnschedulable(pod)) return { health: 'bad', label: 'Unschedulable' };
+  return { health: waitingWords.has(label) || /^Init:\d/.test(label) ? 'waiting' : 'bad', label };
 }
 
 /** Whether the scheduler has marked the pod as unschedulable. */
@@ -57,9 +57,9 @@ function isUnschedulable({ status }: Pod): boolean {
 export function nodeCondition({ spec, status }: Node): Condition {
   const conditions = status?.conditions ?? [];
   const ready = conditions.find(({ type }) => type === 'Ready')?.status ?? 'Unknown';
-  if (ready === 'Unknown') return { health: 'unknown', word: 'Unknown' };
-  if (ready !== 'True') return { health: 'bad', word: 'NotReady' };
+  if (ready === 'Unknown') return { health: 'unknown', label: 'Unknown' };
+  if (ready !== 'True') return { health: 'bad', label: 'NotReady' };
   const pressure = conditions.find(({ status: is, type }) => type.endsWith('Pressure') && is === 'True');
-  if (pressure !== undefined) return { health: 'waiting', word: pressure.type };
-  return { health: 'good', word: spec?.unschedulable === true ? 'Cordoned' : 'Ready' };
+  if (pressure !== undefined) return { health: 'waiting', label: pressure.type };
+  return { health: 'good', label: spec?.unschedulable === true ? 'Cordoned' : 'Ready' };
 }

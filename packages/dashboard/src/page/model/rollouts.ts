@@ -10,14 +10,14 @@ import {
   type StatefulSet,
   type Stored,
 } from '@berth/api';
-import { type Copy, copyOf } from './applications.ts';
+import { type Replica, replicaOf } from './applications.ts';
 import { byName } from './fleet.ts';
-import { troubleOf } from './pod-trouble.ts';
+import { podProblemText } from './pod-problem.ts';
 
 export type RolledKind = 'deployments' | 'statefulsets' | 'daemonsets';
 
 /** A patch that rolls a workload back to a revision. */
-export type WayBack =
+export type RollbackPatch =
   | { readonly form: 'json'; readonly body: readonly object[] }
   | { readonly form: 'strategic'; readonly body: unknown };
 
@@ -25,17 +25,17 @@ export type WayBack =
 export interface Revision {
   readonly number: number;
   readonly name: string;
-  readonly madeAt: string;
+  readonly createdAt: string;
   readonly images: readonly string[];
   /** The differences from the previous revision. */
   readonly changes: readonly FieldDifference[];
-  readonly copies: readonly Copy[];
-  readonly wayBack: WayBack;
+  readonly replicas: readonly Replica[];
+  readonly rollbackPatch: RollbackPatch;
 }
 
 export interface Rollout {
   readonly kind: RolledKind;
-  readonly word: string;
+  readonly label: string;
   readonly namespace: string;
   readonly name: string;
   /** `stuck`: the progress deadline was exceeded, or the rollout was rolled back. */
@@ -132,7 +132,7 @@ type Rolled = Stored<Deployment> | Stored<StatefulSet> | Stored<DaemonSet>;
 
 function rolloutOf(
   kind: RolledKind,
-  word: string,
+  label: string,
   object: Rolled,
   [current, ...earlier]: readonly Revision[],
   counts: Counts,
@@ -143,32 +143,32 @@ function rolloutOf(
   const isDone = isSeen && updated === wanted && all === wanted && available >= wanted;
   const isPaused = 'paused' in object.spec && object.spec.paused === true;
   const conditions = object.status?.conditions ?? [];
-  const told = conditions.find(({ status, type }) => type === 'Waiting' && status === 'True')?.message;
+  const waitingMessage = conditions.find(({ status, type }) => type === 'Waiting' && status === 'True')?.message;
   const isStuck = conditions.some(({ reason, type }) => reason === 'ProgressDeadlineExceeded' || type === 'RolledBack');
   const state = isDone ? 'done' : isPaused ? 'paused' : isStuck ? 'stuck' : 'moving';
-  const waitsFor = isDone ? [] : reasonsToWait({ current, earlier, isPaused, isSeen, told, wanted });
-  return { kind, word, namespace, name, wanted, state, current, earlier, waitsFor };
+  const waitsFor = isDone ? [] : reasonsToWait({ current, earlier, isPaused, isSeen, waitingMessage, wanted });
+  return { kind, label, namespace, name, wanted, state, current, earlier, waitsFor };
 }
 
 interface Waiting extends Pick<Rollout, 'current' | 'earlier' | 'wanted'> {
   readonly isPaused: boolean;
   readonly isSeen: boolean;
   /** The message of the controller's Waiting condition, including what it does on timeout. */
-  readonly told: string | undefined;
+  readonly waitingMessage: string | undefined;
 }
 
-function reasonsToWait({ current, earlier, isPaused, isSeen, told, wanted }: Waiting): readonly string[] {
-  const fresh = current?.copies ?? [];
-  const old = earlier.flatMap(({ copies }) => copies);
+function reasonsToWait({ current, earlier, isPaused, isSeen, waitingMessage, wanted }: Waiting): readonly string[] {
+  const fresh = current?.replicas ?? [];
+  const old = earlier.flatMap(({ replicas }) => replicas);
   const unready = fresh.filter(({ isReady, pod }) => !isReady && pod.metadata.deletionTimestamp === undefined);
-  const troubles = Map.groupBy(unready, ({ pod, word }) => troubleOf(pod) ?? word);
+  const problems = Map.groupBy(unready, ({ pod, label }) => podProblemText(pod) ?? label);
   const missing = wanted - fresh.length;
   return [
-    ...(told === undefined ? [] : [`It waits ${told}.`]),
+    ...(waitingMessage === undefined ? [] : [`It waits ${waitingMessage}.`]),
     ...(isPaused ? ['The rollout is paused.'] : []),
     ...(isSeen ? [] : ['The controller has not observed the latest change yet.']),
-    ...[...troubles].map(
-      ([trouble, copies]) => `${counted(copies.length, 'new replica', 'new replicas')} not ready: ${trouble}`,
+    ...[...problems].map(
+      ([problem, replicas]) => `${counted(replicas.length, 'new replica', 'new replicas')} not ready: ${problem}`,
     ),
     ...(missing > 0 && !isPaused ? [`${counted(missing, 'new replica', 'new replicas')} still to be created.`] : []),
     ...(old.length > 0 ? [`${counted(old.length, 'old replica', 'old replicas')} still to be terminated.`] : []),
@@ -187,11 +187,11 @@ function revisionOfSet(set: Stored<ReplicaSet>, pods: readonly Stored<Pod>[]): U
   return {
     number: Number(annotations[revisionAnnotation] ?? 0),
     name,
-    madeAt: creationTimestamp,
+    createdAt: creationTimestamp,
     images: imagesOf(template),
     template,
-    copies: copiesOf(pods),
-    wayBack: { form: 'json', body: [{ op: 'replace', path: '/spec/template', value: template }] },
+    replicas: replicasOf(pods),
+    rollbackPatch: { form: 'json', body: [{ op: 'replace', path: '/spec/template', value: template }] },
   };
 }
 
@@ -212,11 +212,11 @@ function revisionsWithPods(
       return {
         number: Number(revision),
         name: metadata.name,
-        madeAt: metadata.creationTimestamp,
+        createdAt: metadata.creationTimestamp,
         images: imagesOf(template),
         template,
-        copies: copiesOf(byRevision.get(metadata.labels?.[revisionLabel] ?? metadata.name) ?? []),
-        wayBack: { form: 'strategic', body: data },
+        replicas: replicasOf(byRevision.get(metadata.labels?.[revisionLabel] ?? metadata.name) ?? []),
+        rollbackPatch: { form: 'strategic', body: data },
       };
     }),
   );
@@ -234,8 +234,8 @@ function inOrder(revisions: readonly Unordered[]): readonly Revision[] {
   });
 }
 
-function copiesOf(pods: readonly Stored<Pod>[]): readonly Copy[] {
-  return pods.map(copyOf).toSorted((left, right) => byName(left.name, right.name));
+function replicasOf(pods: readonly Stored<Pod>[]): readonly Replica[] {
+  return pods.map(replicaOf).toSorted((left, right) => byName(left.name, right.name));
 }
 
 function imagesOf({ spec }: Partial<PodTemplateSpec>): readonly string[] {

@@ -7,7 +7,7 @@ import { ActionButton } from '../shell/action-button.tsx';
 import { FieldChanges } from '../shell/field-changes.tsx';
 import type { Routing } from '../shell/routing.ts';
 import { withClockTimes } from '../timeline/change-sentence.tsx';
-import { Sides } from './sides.tsx';
+import { ReplicaComparison } from './replica-comparison.tsx';
 
 /** One rollout with its old and new replicas, what it is waiting for, and rollback actions. */
 export function RolloutDetail({
@@ -17,10 +17,10 @@ export function RolloutDetail({
   readonly rollout: Rollout;
   readonly routing: Routing;
 }): ReactElement {
-  const { current, earlier, kind, name, namespace, state, waitsFor, word } = rollout;
+  const { current, earlier, kind, name, namespace, state, waitsFor, label } = rollout;
   const before = earlier[0];
   const at = { kind, name, namespace };
-  const goBack = ({ wayBack: { body, form } }: Revision): Promise<void> => patchObject(at, form, body);
+  const rollBack = ({ rollbackPatch: { body, form } }: Revision): Promise<void> => patchObject(at, form, body);
   return (
     <article className="rollout-detail">
       <header className="opening">
@@ -28,11 +28,11 @@ export function RolloutDetail({
           All rollouts
         </a>
         <h1>
-          {name} <small>{`${word} in ${namespace}, ${stateTexts[state]}`}</small>
+          {name} <small>{`${label} in ${namespace}, ${stateTexts[state]}`}</small>
         </h1>
         <div className="tools">
           {before === undefined ? null : (
-            <ActionButton question={`Roll back to revision ${before.number}?`} act={() => goBack(before)}>
+            <ActionButton question={`Roll back to revision ${before.number}?`} act={() => rollBack(before)}>
               Roll back
             </ActionButton>
           )}
@@ -41,7 +41,7 @@ export function RolloutDetail({
           </a>
         </div>
       </header>
-      <Sides rollout={rollout} />
+      <ReplicaComparison rollout={rollout} />
       {waitsFor.length === 0 ? null : (
         <section aria-labelledby="waits-title">
           <h2 id="waits-title">Waiting for</h2>
@@ -56,7 +56,12 @@ export function RolloutDetail({
         <h2 id="revisions-title">Revisions</h2>
         <ol className="revisions">
           {[...(current === undefined ? [] : [current]), ...earlier].map((revision) => (
-            <RevisionEntry key={revision.name} revision={revision} isCurrent={revision === current} goBack={goBack} />
+            <RevisionEntry
+              key={revision.name}
+              revision={revision}
+              isCurrent={revision === current}
+              rollBack={rollBack}
+            />
           ))}
         </ol>
       </section>
@@ -67,23 +72,23 @@ export function RolloutDetail({
 interface RevisionEntryProps {
   readonly revision: Revision;
   readonly isCurrent: boolean;
-  goBack(revision: Revision): Promise<void>;
+  rollBack(revision: Revision): Promise<void>;
 }
 
-function RevisionEntry({ goBack, isCurrent, revision }: RevisionEntryProps): ReactElement {
+function RevisionEntry({ rollBack, isCurrent, revision }: RevisionEntryProps): ReactElement {
   const nowMs = useClock();
   return (
     <li>
       <h3>
         {revision.number}
-        <small>{isCurrent ? 'current' : `created ${formatAge(revision.madeAt, nowMs)} ago`}</small>
+        <small>{isCurrent ? 'current' : `created ${formatAge(revision.createdAt, nowMs)} ago`}</small>
       </h3>
       <div>
         <p className="images">{revision.images.join(', ')}</p>
         <FieldChanges fields={revision.changes} />
       </div>
       {isCurrent ? null : (
-        <ActionButton question={`Roll back to revision ${revision.number}?`} act={() => goBack(revision)}>
+        <ActionButton question={`Roll back to revision ${revision.number}?`} act={() => rollBack(revision)}>
           Roll back to this revision
         </ActionButton>
       )}

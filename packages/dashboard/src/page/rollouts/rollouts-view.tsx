@@ -4,8 +4,8 @@ import { type Rollout, rolloutsOf, stateTexts } from '../model/rollouts.ts';
 import { Empty, noticeOf } from '../shell/notice.tsx';
 import type { Routing } from '../shell/routing.ts';
 import { withClockTimes } from '../timeline/change-sentence.tsx';
+import { ReplicaComparison } from './replica-comparison.tsx';
 import { RolloutDetail } from './rollout-detail.tsx';
-import { Sides } from './sides.tsx';
 
 /** Lists rollouts with their progress and what they are waiting for. */
 export function RolloutsView({ routing }: { readonly routing: Routing }): ReactElement {
@@ -27,7 +27,7 @@ export function RolloutsView({ routing }: { readonly routing: Routing }): ReactE
   if (notice !== undefined && rollouts.length === 0) return notice;
   if (rollouts.length === 0)
     return (
-      <Empty title='No rollouts yet'>
+      <Empty title="No rollouts yet">
         <p>Deployments, StatefulSets and DaemonSets appear here, with their revisions.</p>
       </Empty>
     );
@@ -35,7 +35,7 @@ export function RolloutsView({ routing }: { readonly routing: Routing }): ReactE
   return (
     <>
       <header className="opening">
-        <h1>{sentenceOf(open)}</h1>
+        <h1>{summaryOf(open)}</h1>
       </header>
       <ul className="rollouts">
         {rollouts.map((rollout) => (
@@ -47,7 +47,7 @@ export function RolloutsView({ routing }: { readonly routing: Routing }): ReactE
             </a>
             {rollout.state === 'done' ? null : (
               <>
-                <Sides rollout={rollout} />
+                <ReplicaComparison rollout={rollout} />
                 <p>{withClockTimes(rollout.waitsFor[0] ?? '')}</p>
               </>
             )}
@@ -58,7 +58,7 @@ export function RolloutsView({ routing }: { readonly routing: Routing }): ReactE
   );
 }
 
-function sentenceOf(open: readonly Rollout[]): string {
+function summaryOf(open: readonly Rollout[]): string {
   const stuck = open.filter(({ state }) => state === 'stuck').length;
   if (open.length === 0) return 'All rollouts are done';
   const all = `${open.length} rollout${open.length === 1 ? '' : 's'} in progress`;

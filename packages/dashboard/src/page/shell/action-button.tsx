@@ -12,15 +12,15 @@ interface ActionButtonProps {
 export function ActionButton({ act, children, question }: ActionButtonProps): ReactElement | null {
   const { moment } = useViewing();
   const [state, setState] = useState<'idle' | 'asking' | 'busy'>('idle');
-  const [fault, setFault] = useState('');
+  const [errorText, setErrorText] = useState('');
   if (moment.kind === 'past') return null;
   const run = async (): Promise<void> => {
     setState('busy');
-    setFault('');
+    setErrorText('');
     try {
       await act();
     } catch (error) {
-      setFault(error instanceof Error ? error.message : String(error));
+      setErrorText(error instanceof Error ? error.message : String(error));
     }
     setState('idle');
   };
@@ -45,9 +45,9 @@ export function ActionButton({ act, children, question }: ActionButtonProps): Re
       >
         {children}
       </button>
-      {fault === '' ? null : (
+      {errorText === '' ? null : (
         <span className="fault" role="alert">
-          {fault}
+          {errorText}
         </span>
       )}
     </>

@@ -8,23 +8,23 @@ import {
   useMemo,
   useState,
 } from 'react';
-import { onSessionOver } from '../cluster/api-request.ts';
+import { onSessionExpired } from '../cluster/api-request.ts';
 import { Cluster, type Moment } from '../cluster/cluster.ts';
 import { parseMoment, printMoment } from '../cluster/moment.ts';
-import { enter, leave, type Person, takeLinkCode, whoAmI } from '../cluster/session.ts';
+import { type SessionUser, signIn, signOut, takeLinkCode, whoAmI } from '../cluster/session.ts';
 import { type Viewing, ViewingProvider } from '../cluster/viewing.ts';
 import { FleetView } from '../fleet/fleet-view.tsx';
 import type { ViewName } from '../model/route.ts';
-import { TimeRail } from '../timeline/time-rail.tsx';
-import { Entrance } from './entrance.tsx';
+import { TimeSlider } from '../timeline/time-slider.tsx';
 import { Loading } from './notice.tsx';
 import { PageFrame } from './page-frame.tsx';
 import { type Routing, useRouting } from './routing.ts';
+import { SignIn } from './sign-in.tsx';
 
 type Access =
   | { readonly kind: 'loading' }
   | { readonly kind: 'signedOut'; readonly problem: string | undefined }
-  | { readonly kind: 'signedIn'; readonly person: Person };
+  | { readonly kind: 'signedIn'; readonly sessionUser: SessionUser };
 
 const retryMs = 2_000;
 
@@ -32,45 +32,47 @@ const retryMs = 2_000;
 export function App(): ReactElement {
   const [access, setAccess] = useState<Access>({ kind: 'loading' });
   useEffect(() => {
-    const asking = new AbortController();
-    void find(asking.signal, setAccess);
-    const forget = onSessionOver(() =>
+    const pending = new AbortController();
+    void find(pending.signal, setAccess);
+    const forget = onSessionExpired(() =>
       setAccess((before) =>
         before.kind === 'signedIn' ? { kind: 'signedOut', problem: 'Your session has expired.' } : before,
       ),
     );
     return () => {
-      asking.abort();
+      pending.abort();
       forget();
     };
   }, []);
-  const onEnter = useCallback((person: Person) => setAccess({ kind: 'signedIn', person }), []);
-  const onLeave = useCallback(() => {
-    void leave().finally(() => setAccess({ kind: 'signedOut', problem: undefined }));
+  const onSignIn = useCallback((sessionUser: SessionUser) => setAccess({ kind: 'signedIn', sessionUser }), []);
+  const onSignOut = useCallback(() => {
+    void signOut().finally(() => setAccess({ kind: 'signedOut', problem: undefined }));
   }, []);
   switch (access.kind) {
     case 'loading':
       return <Loading what="the cluster" />;
     case 'signedOut':
-      return <Entrance problem={access.problem} onEnter={onEnter} />;
+      return <SignIn problem={access.problem} onSignIn={onSignIn} />;
     default:
-      return <Inside person={access.person} onLeave={onLeave} />;
+      return <SignedIn sessionUser={access.sessionUser} onSignOut={onSignOut} />;
   }
 }
 
 /** Signs in with the link's code or resumes an existing session, retrying while the server is unreachable. */
-async function find(signal: AbortSignal, tell: (access: Access) => void): Promise<void> {
+async function find(signal: AbortSignal, setAccess: (access: Access) => void): Promise<void> {
   const code = takeLinkCode();
   for (;;) {
     try {
-      const person = code === undefined ? await whoAmI() : await enter({ code });
+      const sessionUser = code === undefined ? await whoAmI() : await signIn({ code });
       if (!signal.aborted)
-        tell(person === undefined ? { kind: 'signedOut', problem: undefined } : { kind: 'signedIn', person });
+        setAccess(
+          sessionUser === undefined ? { kind: 'signedOut', problem: undefined } : { kind: 'signedIn', sessionUser },
+        );
       return;
     } catch (error) {
       if (signal.aborted) return;
       if (code !== undefined) {
-        tell({ kind: 'signedOut', problem: error instanceof Error ? error.message : String(error) });
+        setAccess({ kind: 'signedOut', problem: error instanceof Error ? error.message : String(error) });
         return;
       }
       await new Promise((resolve) => setTimeout(resolve, retryMs));
@@ -78,7 +80,7 @@ async function find(signal: AbortSignal, tell: (access: Access) => void): Promis
   }
 }
 
-function Inside({ onLeave, person }: { readonly person: Person; onLeave(): void }): ReactElement {
+function SignedIn({ onSignOut, sessionUser }: { readonly sessionUser: SessionUser; onSignOut(): void }): ReactElement {
   const routing = useRouting();
   const { go, route } = routing;
   const { at, namespace } = route;
@@ -94,12 +96,12 @@ function Inside({ onLeave, person }: { readonly person: Person; onLeave(): void 
   const View = views[route.view];
   return (
     <ViewingProvider value={viewing}>
-      <PageFrame routing={routing} person={person} onLeave={onLeave}>
+      <PageFrame routing={routing} sessionUser={sessionUser} onSignOut={onSignOut}>
         <Suspense fallback={<Loading what="this view" />}>
           <View routing={routing} />
         </Suspense>
       </PageFrame>
-      <TimeRail
+      <TimeSlider
         onDrag={(atMs) => setDragged(momentAt(atMs))}
         onSettle={(atMs) => {
           go({ at: printMoment(momentAt(atMs)) });

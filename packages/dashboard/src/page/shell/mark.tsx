@@ -7,11 +7,11 @@ export function Mark({ health }: { readonly health: Health }): ReactElement {
 }
 
 /** A health icon with its status text. */
-export function ConditionText({ health, word }: Condition): ReactElement {
+export function ConditionText({ health, label }: Condition): ReactElement {
   return (
     <span className="condition">
       <Mark health={health} />
-      {word}
+      {label}
     </span>
   );
 }

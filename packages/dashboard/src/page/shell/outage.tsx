@@ -1,5 +1,5 @@
 import type { ReactElement } from 'react';
-import { useAnswer } from '../cluster/use-answer.ts';
+import { useApiQuery } from '../cluster/use-api-query.ts';
 import { useObjects, useViewing } from '../cluster/viewing.ts';
 
 interface ServerList {
@@ -10,7 +10,7 @@ interface ServerList {
 export function Outage(): ReactElement | null {
   const { moment } = useViewing();
   const { state } = useObjects('namespaces');
-  const { value } = useAnswer<ServerList>('/berth/v1/servers');
+  const { value } = useApiQuery<ServerList>('/berth/v1/servers');
   if (state !== 'stale' || moment.kind === 'past') return null;
   const others = (value?.items ?? []).filter(({ apiAddress }) => apiAddress !== location.host);
   return (

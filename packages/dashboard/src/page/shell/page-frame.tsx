@@ -1,5 +1,5 @@
 import { type ReactElement, type ReactNode, useEffect } from 'react';
-import type { Person } from '../cluster/session.ts';
+import type { SessionUser } from '../cluster/session.ts';
 import { useObjects } from '../cluster/viewing.ts';
 import { byName } from '../model/fleet.ts';
 import { type ViewName, viewNames } from '../model/route.ts';
@@ -17,16 +17,16 @@ const titles: Readonly<Record<ViewName, string>> = {
 
 interface PageFrameProps {
   readonly routing: Routing;
-  readonly person: Person;
+  readonly sessionUser: SessionUser;
   readonly children: ReactNode;
-  onLeave(): void;
+  onSignOut(): void;
 }
 
 /** The header and navigation around every view. */
-export function PageFrame({ children, onLeave, person, routing }: PageFrameProps): ReactElement {
+export function PageFrame({ children, onSignOut, sessionUser, routing }: PageFrameProps): ReactElement {
   const { href, route } = routing;
-  const { namespaces = [] } = person;
-  const [, ofAccount] = /^system:serviceaccount:([^:]+):/.exec(person.user) ?? [];
+  const { namespaces = [] } = sessionUser;
+  const [, ofAccount] = /^system:serviceaccount:([^:]+):/.exec(sessionUser.user) ?? [];
   const own = namespaces.find((name) => name === ofAccount) ?? namespaces[0] ?? ofAccount;
   return (
     <>
@@ -50,12 +50,12 @@ export function PageFrame({ children, onLeave, person, routing }: PageFrameProps
         </nav>
         <NamespaceChoice routing={routing} bound={namespaces} />
         <details className="person">
-          <summary>{person.user}</summary>
+          <summary>{sessionUser.user}</summary>
           <div className="menu">
             <p>
-              Signed in as <strong>{person.user}</strong>, served by {person.servedBy}.
+              Signed in as <strong>{sessionUser.user}</strong>, served by {sessionUser.servedBy}.
             </p>
-            <button type="button" onClick={onLeave}>
+            <button type="button" onClick={onSignOut}>
               Sign out
             </button>
           </div>

@@ -1,6 +1,6 @@
 import type { ToldChange } from '@berth/api';
 import { type ReactElement, useMemo, useState } from 'react';
-import { type Story, storiesOf } from '../model/change.ts';
+import { type ChangeGroup, groupByCause } from '../model/change.ts';
 import { Empty, Loading } from '../shell/notice.tsx';
 import type { Routing } from '../shell/routing.ts';
 import { ChangeSentence, timeText } from './change-sentence.tsx';
@@ -8,9 +8,9 @@ import { useChanges } from './use-changes.ts';
 
 /** Lists all changes with their causes, up to the selected time. */
 export function TimelineView({ routing }: { readonly routing: Routing }): ReactElement {
-  const [onlyPeople, setOnlyPeople] = useState(false);
-  const { items, more, problem, state } = useChanges(onlyPeople ? 'user' : undefined);
-  const stories = useMemo(() => storiesOf(items), [items]);
+  const [onlyUsers, setOnlyUsers] = useState(false);
+  const { items, more, problem, state } = useChanges(onlyUsers ? 'user' : undefined);
+  const groups = useMemo(() => groupByCause(items), [items]);
   return (
     <>
       <header className="opening">
@@ -19,8 +19,8 @@ export function TimelineView({ routing }: { readonly routing: Routing }): ReactE
           <label className="together">
             <input
               type="checkbox"
-              checked={onlyPeople}
-              onChange={(event) => setOnlyPeople(event.currentTarget.checked)}
+              checked={onlyUsers}
+              onChange={(event) => setOnlyUsers(event.currentTarget.checked)}
             />
             Only changes by users
           </label>
@@ -33,14 +33,14 @@ export function TimelineView({ routing }: { readonly routing: Routing }): ReactE
       )}
       {state === 'loading' && problem === undefined ? <Loading what="the history" /> : null}
       {state === 'current' && items.length === 0 ? (
-        <Empty title='No changes yet'>
+        <Empty title="No changes yet">
           <p>New changes appear here.</p>
         </Empty>
       ) : null}
       <ol className="stories">
-        {stories.map((story) => (
-          <li key={keyOf(story.change)}>
-            <StoryEntry story={story} routing={routing} />
+        {groups.map((group) => (
+          <li key={keyOf(group.change)}>
+            <GroupEntry group={group} routing={routing} />
           </li>
         ))}
       </ol>
@@ -53,8 +53,8 @@ export function TimelineView({ routing }: { readonly routing: Routing }): ReactE
   );
 }
 
-function StoryEntry({ routing, story }: { readonly story: Story; readonly routing: Routing }): ReactElement {
-  const { change, followed } = story;
+function GroupEntry({ routing, group }: { readonly group: ChangeGroup; readonly routing: Routing }): ReactElement {
+  const { change, followed } = group;
   return (
     <>
       <a

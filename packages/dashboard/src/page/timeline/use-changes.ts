@@ -1,6 +1,6 @@
 import type { ToldChange } from '@berth/api';
 import { useCallback, useEffect, useState } from 'react';
-import { ask } from '../cluster/api-request.ts';
+import { apiRequest } from '../cluster/api-request.ts';
 import { useViewing } from '../cluster/viewing.ts';
 import type { ChangeList } from '../model/change.ts';
 
@@ -40,15 +40,15 @@ export function useChanges(by: string | undefined): Changes {
         ...(by === undefined ? {} : { by }),
         ...query,
       });
-      return ask<ChangeList>(`/berth/v1/history?${parameters}`, signal === undefined ? {} : { signal });
+      return apiRequest<ChangeList>(`/berth/v1/history?${parameters}`, signal === undefined ? {} : { signal });
     },
     [by, namespace],
   );
   useEffect(() => {
-    const leaving = new AbortController();
-    const { signal } = leaving;
+    const cleanup = new AbortController();
+    const { signal } = cleanup;
     void follow(read, until, signal, setKnown, setProblem);
-    return () => leaving.abort();
+    return () => cleanup.abort();
   }, [read, until]);
   const { before, isRead, items } = known;
   return {

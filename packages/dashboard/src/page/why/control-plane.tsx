@@ -1,5 +1,5 @@
 import type { ReactElement } from 'react';
-import { useAnswer } from '../cluster/use-answer.ts';
+import { useApiQuery } from '../cluster/use-api-query.ts';
 import type { Health } from '../model/health.ts';
 import { ConditionText } from '../shell/mark.tsx';
 import { Wide } from '../shell/wide.tsx';
@@ -32,19 +32,21 @@ const lagMax = 1_000;
 
 /** Shows the servers, the leader and whether writes are possible. Hidden from users who may not list the servers. */
 export function ControlPlane(): ReactElement | null {
-  const { isForbidden, problem, value } = useAnswer<ServerList>('/berth/v1/servers', { everyMs });
-  const { value: members } = useAnswer<MemberList>(value === undefined ? undefined : '/berth/v1/members', { everyMs });
+  const { isForbidden, problem, value } = useApiQuery<ServerList>('/berth/v1/servers', { everyMs });
+  const { value: members } = useApiQuery<MemberList>(value === undefined ? undefined : '/berth/v1/members', {
+    everyMs,
+  });
   const lastIndex = members?.log?.lastIndex;
   const matches = new Map(members?.items.map(({ matchIndex, name }) => [name, matchIndex]));
-  const stateOf = (name: string): { readonly health: Health; readonly word: string } => {
-    if (name === value?.leader) return { health: 'good', word: 'leader' };
+  const stateOf = (name: string): { readonly health: Health; readonly label: string } => {
+    if (name === value?.leader) return { health: 'good', label: 'leader' };
     const match = matches.get(name);
     if (match === undefined || lastIndex === undefined)
-      return { health: 'good', word: name === value?.servedBy ? 'responding' : 'member' };
+      return { health: 'good', label: name === value?.servedBy ? 'responding' : 'member' };
     const lag = lastIndex - match;
     return lag > lagMax
-      ? { health: 'bad', word: `${lag.toLocaleString('en')} entries behind` }
-      : { health: 'good', word: 'up to date' };
+      ? { health: 'bad', label: `${lag.toLocaleString('en')} entries behind` }
+      : { health: 'good', label: 'up to date' };
   };
   if (isForbidden === true) return null;
   return (

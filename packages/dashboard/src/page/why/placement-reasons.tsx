@@ -1,6 +1,6 @@
 import type { Pod, Stored } from '@berth/api';
 import { type ReactElement, useMemo } from 'react';
-import { useAnswer } from '../cluster/use-answer.ts';
+import { useApiQuery } from '../cluster/use-api-query.ts';
 import { type Explanation, type VerdictGroup, verdictTable } from '../model/placement.ts';
 import { Wide } from '../shell/wide.tsx';
 
@@ -11,7 +11,7 @@ const nodesMax = 2_000;
 export function PlacementReasons({ pod }: { readonly pod: Stored<Pod> }): ReactElement {
   const { name, namespace = '', resourceVersion } = pod.metadata;
   const path = `/berth/v1/explain/${encodeURIComponent(namespace)}/${encodeURIComponent(name)}?nodes=${nodesMax}`;
-  const { problem, value } = useAnswer<Explanation>(path, { of: resourceVersion });
+  const { problem, value } = useApiQuery<Explanation>(path, { of: resourceVersion });
   const table = useMemo(() => verdictTable(value?.nodes ?? []), [value]);
   if (value === undefined) return <p role="status">{problem ?? 'Querying the scheduler…'}</p>;
   return (

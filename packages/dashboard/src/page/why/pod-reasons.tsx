@@ -1,11 +1,11 @@
 import type { Pod, Stored, ToldChange } from '@berth/api';
 import type { ReactElement } from 'react';
 import { pathOfObject } from '../cluster/actions.ts';
-import { useAnswer } from '../cluster/use-answer.ts';
+import { useApiQuery } from '../cluster/use-api-query.ts';
 import { useObjects, useViewing } from '../cluster/viewing.ts';
 import type { CauseList } from '../model/change.ts';
 import { podCondition } from '../model/health.ts';
-import { troubleOf } from '../model/pod-trouble.ts';
+import { podProblemText } from '../model/pod-problem.ts';
 import { ConditionText } from '../shell/mark.tsx';
 import type { Routing } from '../shell/routing.ts';
 import { ChangeSentence } from '../timeline/change-sentence.tsx';
@@ -25,12 +25,10 @@ export function PodReasons({ pod, routing }: { readonly pod: Stored<Pod>; readon
           ×
         </a>
       </header>
-      <ConditionText health={condition.health} word={condition.word} />
-      <p>{troubleOf(pod) ?? 'No problem was reported.'}</p>
+      <ConditionText health={condition.health} label={condition.label} />
+      <p>{podProblemText(pod) ?? 'No problem was reported.'}</p>
       <p>
-        <a href={routing.href({ view: 'applications', chosen: ['pods', namespace, name] })}>
-          Logs and other replicas
-        </a>
+        <a href={routing.href({ view: 'applications', chosen: ['pods', namespace, name] })}>Logs and other replicas</a>
       </p>
       {isUnplaced && moment.kind === 'now' ? <PlacementReasons pod={pod} /> : null}
       <Causes pod={pod} />
@@ -45,14 +43,14 @@ function Causes({ pod }: { readonly pod: Stored<Pod> }): ReactElement | null {
   const { name, namespace, resourceVersion } = pod.metadata;
   const until = moment.kind === 'now' ? '' : `&until=${encodeURIComponent(new Date(moment.atMs).toISOString())}`;
   const path = `${pathOfObject({ kind: 'pods', name, namespace })}?causes=true${until}`;
-  const { value } = useAnswer<CauseList>(path, { of: resourceVersion });
+  const { value } = useApiQuery<CauseList>(path, { of: resourceVersion });
   if (value === undefined) return null;
   const { items, origin } = value;
   return (
     <section aria-labelledby="causes-title">
       <h3 id="causes-title">Chain of causes</h3>
       <ol className="causes">
-        {withoutEcho(items).map((change) => (
+        {withoutRepeats(items).map((change) => (
           <li key={`${change.revision} ${change.object.name}`}>
             <ChangeSentence change={change} />
           </li>
@@ -64,7 +62,7 @@ function Causes({ pod }: { readonly pod: Stored<Pod> }): ReactElement | null {
 }
 
 /** Collapses consecutive changes by the same writer to the same object into the latest one. */
-function withoutEcho(items: readonly ToldChange[]): readonly ToldChange[] {
+function withoutRepeats(items: readonly ToldChange[]): readonly ToldChange[] {
   const isSame = (one: ToldChange, other: ToldChange | undefined): boolean =>
     one.object.kind === other?.object.kind && one.object.name === other.object.name && one.by.name === other.by.name;
   return items.filter((change, place) => !isSame(change, items[place - 1]));

@@ -1,6 +1,6 @@
 import { formatAge, type HealthAnswer, type HealthProblem, subjectText } from '@berth/api';
 import { type ReactElement, useMemo } from 'react';
-import { useAnswer } from '../cluster/use-answer.ts';
+import { useApiQuery } from '../cluster/use-api-query.ts';
 import { useClock, useObjects, useViewing } from '../cluster/viewing.ts';
 import { pastProblems, problemTarget } from '../model/problems.ts';
 import { ConditionText } from '../shell/mark.tsx';
@@ -19,7 +19,9 @@ export function WhyView({ routing }: { readonly routing: Routing }): ReactElemen
   const pods = useObjects('pods');
   const { moment, namespace: scope } = useViewing();
   const query = scope === undefined ? '' : `?namespace=${encodeURIComponent(scope)}`;
-  const health = useAnswer<HealthAnswer>(moment.kind === 'past' ? undefined : `/berth/v1/health${query}`, { everyMs });
+  const health = useApiQuery<HealthAnswer>(moment.kind === 'past' ? undefined : `/berth/v1/health${query}`, {
+    everyMs,
+  });
   const problems = useMemo(
     () => (moment.kind === 'past' ? pastProblems(nodes.items, pods.items, moment.atMs) : health.value?.problems),
     [moment, nodes.items, pods.items, health.value],
@@ -66,7 +68,7 @@ function ProblemEntry({ isShown, problem, routing }: ProblemEntryProps): ReactEl
   const age = formatAge(since, nowMs);
   return (
     <a href={routing.href(problemTarget(problem))} aria-current={isShown}>
-      <ConditionText health={severity === 'Critical' ? 'bad' : 'waiting'} word={code} />
+      <ConditionText health={severity === 'Critical' ? 'bad' : 'waiting'} label={code} />
       <span className="name">{subjectText(subject)}</span>
       <small>{age.startsWith('<') ? severity : `${severity}, for ${age}`}</small>
       <span className="sentence">{message}</span>

@@ -24,18 +24,18 @@ export const protobufPackage = "csi.v1";
 export const protobufFileName = "csi/v1/csi.proto";
 
 /**
- * The part of the Container Storage Interface 1.x that an agent speaks with storage drivers on its node, over their Unix sockets. Names and
- * numbers are those of the interface.
+ * The subset of the Container Storage Interface 1.x that an agent uses with the drivers on its node, over their Unix
+ * sockets. Names and field numbers are those of the specification.
  */
 
 export interface NodeStageVolumeRequest {
   volumeId: string;
-  /** What the driver said when the volume was attached to the node. */
+  /** Returned by the driver when the volume was attached to the node. */
   publishContext: { [key: string]: string };
   stagingTargetPath: string;
   volumeCapability?: VolumeCapability | undefined;
   secrets: { [key: string]: string };
-  /** What the driver said when it made the volume. */
+  /** Returned by the driver when it created the volume. */
   volumeContext: { [key: string]: string };
 }
 
@@ -70,7 +70,7 @@ export interface NodePublishVolumeRequest {
   publishContext: { [key: string]: string };
   /** Empty for drivers that do not stage. */
   stagingTargetPath: string;
-  /** Made by the driver; the folder above it is there. */
+  /** Created by the driver. Its parent directory exists. */
   targetPath: string;
   volumeCapability?: VolumeCapability | undefined;
   readonly: boolean;
@@ -106,7 +106,7 @@ export interface NodeUnpublishVolumeResponse {
 
 export interface NodeExpandVolumeRequest {
   volumeId: string;
-  /** Where it is published. */
+  /** The path where the volume is published. */
   volumePath: string;
   capacityRange?: CapacityRange | undefined;
   stagingTargetPath: string;
@@ -137,7 +137,7 @@ export interface BlockVolume {
 export interface MountVolume {
   fsType: string;
   mountFlags: string[];
-  /** The group that may use the files, for drivers that see to it themselves. */
+  /** The group that may use the files, for drivers that set ownership themselves. */
   volumeMountGroup: string;
 }
 
@@ -211,14 +211,14 @@ export interface NodeGetInfoRequest {
 }
 
 export interface NodeGetInfoResponse {
-  /** How the driver calls the node. */
+  /** The driver's ID for the node. */
   nodeId: string;
-  /** Volumes that can be attached to it at a time; 0: as many as there are. */
+  /** The maximum number of volumes attached to the node; 0 for no limit. */
   maxVolumesPerNode: number;
   accessibleTopology?: Topology | undefined;
 }
 
-/** Labels of the places from which volumes can be reached. */
+/** The topology labels that determine which volumes the node can access. */
 export interface Topology {
   segments: { [key: string]: string };
 }
@@ -1942,7 +1942,7 @@ export const Topology_SegmentsEntry: MessageFns<Topology_SegmentsEntry> = {
 
 export type NodeService = typeof NodeService;
 export const NodeService = {
-  /** Makes a volume ready at a place that all pods of the node share, for drivers that can. */
+  /** Stages a volume at a path that all pods of the node share, if the driver supports staging. */
   nodeStageVolume: {
     path: "/csi.v1.Node/NodeStageVolume" as const,
     requestStream: false as const,
@@ -1965,7 +1965,7 @@ export const NodeService = {
       Buffer.from(NodeUnstageVolumeResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): NodeUnstageVolumeResponse => NodeUnstageVolumeResponse.decode(value),
   },
-  /** Mounts a volume for one pod. Each of these may be repeated. */
+  /** Mounts a volume for one pod. All of these calls are idempotent. */
   nodePublishVolume: {
     path: "/csi.v1.Node/NodePublishVolume" as const,
     requestStream: false as const,
@@ -1988,7 +1988,7 @@ export const NodeService = {
       Buffer.from(NodeUnpublishVolumeResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): NodeUnpublishVolumeResponse => NodeUnpublishVolumeResponse.decode(value),
   },
-  /** Lets a published volume use the room that the driver's controller has added. May be repeated. */
+  /** Expands a published volume into the capacity that the driver's controller has added. Idempotent. */
   nodeExpandVolume: {
     path: "/csi.v1.Node/NodeExpandVolume" as const,
     requestStream: false as const,
@@ -2023,20 +2023,20 @@ export const NodeService = {
 } as const;
 
 export interface NodeServer extends UntypedServiceImplementation {
-  /** Makes a volume ready at a place that all pods of the node share, for drivers that can. */
+  /** Stages a volume at a path that all pods of the node share, if the driver supports staging. */
   nodeStageVolume: handleUnaryCall<NodeStageVolumeRequest, NodeStageVolumeResponse>;
   nodeUnstageVolume: handleUnaryCall<NodeUnstageVolumeRequest, NodeUnstageVolumeResponse>;
-  /** Mounts a volume for one pod. Each of these may be repeated. */
+  /** Mounts a volume for one pod. All of these calls are idempotent. */
   nodePublishVolume: handleUnaryCall<NodePublishVolumeRequest, NodePublishVolumeResponse>;
   nodeUnpublishVolume: handleUnaryCall<NodeUnpublishVolumeRequest, NodeUnpublishVolumeResponse>;
-  /** Lets a published volume use the room that the driver's controller has added. May be repeated. */
+  /** Expands a published volume into the capacity that the driver's controller has added. Idempotent. */
   nodeExpandVolume: handleUnaryCall<NodeExpandVolumeRequest, NodeExpandVolumeResponse>;
   nodeGetCapabilities: handleUnaryCall<NodeGetCapabilitiesRequest, NodeGetCapabilitiesResponse>;
   nodeGetInfo: handleUnaryCall<NodeGetInfoRequest, NodeGetInfoResponse>;
 }
 
 export interface NodeClient extends Client {
-  /** Makes a volume ready at a place that all pods of the node share, for drivers that can. */
+  /** Stages a volume at a path that all pods of the node share, if the driver supports staging. */
   nodeStageVolume(
     request: NodeStageVolumeRequest,
     callback: (error: ServiceError | null, response: NodeStageVolumeResponse) => void,
@@ -2067,7 +2067,7 @@ export interface NodeClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: NodeUnstageVolumeResponse) => void,
   ): ClientUnaryCall;
-  /** Mounts a volume for one pod. Each of these may be repeated. */
+  /** Mounts a volume for one pod. All of these calls are idempotent. */
   nodePublishVolume(
     request: NodePublishVolumeRequest,
     callback: (error: ServiceError | null, response: NodePublishVolumeResponse) => void,
@@ -2098,7 +2098,7 @@ export interface NodeClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: NodeUnpublishVolumeResponse) => void,
   ): ClientUnaryCall;
-  /** Lets a published volume use the room that the driver's controller has added. May be repeated. */
+  /** Expands a published volume into the capacity that the driver's controller has added. Idempotent. */
   nodeExpandVolume(
     request: NodeExpandVolumeRequest,
     callback: (error: ServiceError | null, response: NodeExpandVolumeResponse) => void,

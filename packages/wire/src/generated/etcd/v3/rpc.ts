@@ -26,14 +26,14 @@ export const protobufPackage = "etcdserverpb";
 export const protobufFileName = "etcd/v3/rpc.proto";
 
 /**
- * The part of etcd's v3 API that Berth speaks: field numbers and service names are etcd's public wire contract, the text is ours.
- * Identifiers of members and clusters are random 64-bit numbers which JavaScript's numbers cannot hold: they are texts here, and left out
- * where nothing needs them (unknown fields are skipped).
+ * The subset of etcd's v3 API that Berth uses. Field numbers and service names are etcd's public wire protocol; the
+ * comments are our own. Member and cluster IDs are random 64-bit numbers that do not fit in a JavaScript number, so
+ * they are strings here and are omitted where unused (unknown fields are skipped).
  */
 
 export const AlarmType = {
   NONE: 0,
-  /** NOSPACE - The quota is reached: writes are refused until the alarm is disarmed. */
+  /** NOSPACE - The quota is reached. Writes are rejected until the alarm is disarmed. */
   NOSPACE: 1,
   CORRUPT: 2,
   UNRECOGNIZED: -1,
@@ -49,7 +49,7 @@ export namespace AlarmType {
 }
 
 export interface ResponseHeader {
-  /** Revision of the key space when the answer was made. */
+  /** The revision of the key space at the time of the response. */
   revision: number;
 }
 
@@ -129,7 +129,7 @@ export interface Compare {
     | { $case: "createRevision"; value: number }
     | { $case: "modRevision"; value: number }
     | undefined;
-  /** With an end the comparison must hold for every key of the range; for an empty range it compares with version 0. */
+  /** If set, the comparison must hold for every key in the range. An empty range compares as version 0. */
   rangeEnd: Buffer;
 }
 
@@ -170,7 +170,7 @@ export interface TxnResponse {
 
 export interface CompactionRequest {
   revision: number;
-  /** Answer only when the space is free. */
+  /** Respond only after the space has been reclaimed. */
   physical: boolean;
 }
 
@@ -194,7 +194,7 @@ export interface WatchResponse {
   header?: ResponseHeader | undefined;
   created: boolean;
   canceled: boolean;
-  /** Not 0 when the watch ended because its start was compacted. */
+  /** Non-zero if the watch was cancelled because its start revision was compacted. */
   compactRevision: number;
   cancelReason: string;
   events: Event[];
@@ -254,9 +254,9 @@ export interface StatusRequest {
 export interface StatusResponse {
   header?: ResponseHeader | undefined;
   version: string;
-  /** Bytes of the file, which never shrinks by itself; the quota is about them. */
+  /** The size of the database file, which never shrinks by itself. The quota applies to this size. */
   dbSize: number;
-  /** Bytes of it that hold something. */
+  /** The bytes of the file that are in use. */
   dbSizeInUse: number;
   /** Since etcd 3.6; 0 before. */
   dbSizeQuota: number;

@@ -26,8 +26,8 @@ export const protobufPackage = "berth.agent.v1";
 export const protobufFileName = "berth/agent/v1/agent.proto";
 
 /**
- * The contract between a node's agent and the servers. The agent opens one connection outwards, so it works
- * behind NAT; the servers never dial a node. API objects travel as the JSON bytes that the store holds.
+ * The protocol between a node's agent and the servers. The agent opens one outbound connection, so it works behind NAT;
+ * servers never dial a node. API objects are sent as the JSON bytes that the store holds.
  */
 
 export interface ServingCertificateRequest {
@@ -57,28 +57,28 @@ export interface KubeletRequestReview {
 
 export interface PodTokenRequest {
   podUid: string;
-  /** As the volume says it; empty for the API server. */
+  /** As specified in the volume; empty for the API server. */
   audience: string;
-  /** As the volume says it. */
+  /** As specified in the volume. */
   expirationSeconds: number;
 }
 
 export interface PodToken {
-  /** A JSON Web Token. It ends with the pod, whatever life it has left. */
+  /** A JSON Web Token. It becomes invalid when the pod is deleted, even before it expires. */
   token: string;
 }
 
 export interface PodKeyProof {
   podUid: string;
   volume: string;
-  /** Which of the volume's sources, from 0. */
+  /** The index in the volume's sources, from 0. */
   source: number;
-  /** PKCS #10 in DER, signed with the key that is to be certified. Nobody reads the names in it. */
+  /** PKCS #10 in DER, signed with the key to be certified. The names in it are ignored. */
   request: Buffer;
 }
 
 export interface RequestedPodCertificate {
-  /** Of the PodCertificateRequest, in the namespace of the pod. */
+  /** The name of the PodCertificateRequest, in the pod's namespace. */
   name: string;
 }
 
@@ -99,43 +99,51 @@ export interface AgentMessage {
 
 export interface Hello {
   nodeName: string;
-  /** Random per agent process: a second session with the same name and another id ends the first, unless that is of an older process that still runs. */
+  /**
+   * Random per agent process. A second session with the same name and another ID replaces the first, unless the first
+   * belongs to an older process that is still running.
+   */
   processId: string;
   protocolVersion: number;
   agentVersion: string;
   /** core/v1 Node as the agent describes itself: labels, taints to register with, addresses, capacity, allocatable, nodeInfo. */
   node: Buffer;
-  /** Understands the requests of `OpenTunnel` that have a `server_address`. Agents that do not say so are never sent one. */
+  /** The agent supports `OpenTunnel` requests with a `server_address`. Other agents are never sent one. */
   opensStreams?:
     | boolean
     | undefined;
-  /** Understands a `server_address` with `logs` too: what is written comes on channels 1 and 2. Without it, logs go through a `Tunnel`. */
+  /**
+   * The agent also supports a `server_address` with `logs`, and sends the output on channels 1 and 2. Otherwise logs
+   * use a `Tunnel`.
+   */
   streamsLogs?:
     | boolean
     | undefined;
   /**
-   * True when the agent has a session with an impaired server and looks for a better one: a server that is impaired too answers UNAVAILABLE.
-   * An agent that sets this field, to either value, understands `Impairment`. Other agents are sent `Goodbye` instead.
+   * True if the agent has a session with an impaired server and is looking for a healthy one. A server that is also
+   * impaired returns UNAVAILABLE. An agent that sets this field to either value supports `Impairment`; other agents are
+   * sent `Goodbye` instead.
    */
   hasSession?:
     | boolean
     | undefined;
-  /** How long the agent process has run. Of two live processes with one identity, the younger is refused. */
+  /** How long the agent process has run. Of two live processes with one identity, the younger is rejected. */
   processAgeMs?:
     | number
     | undefined;
-  /** This process has had a session before, so the server need not ask the others about duplicates before its welcome. */
+  /** This process has had a session before, so the server need not check the other servers for duplicates first. */
   wasWelcomed?:
     | boolean
     | undefined;
   /**
-   * This process was refused as a duplicate. It is refused again, and asks only so that the node's condition `DuplicateAgent` stays true.
-   * An agent that sets this field, to either value, is refused with ALREADY_EXISTS, any other with FAILED_PRECONDITION.
+   * This process was rejected as a duplicate. It is rejected again, and connects only to keep the node's
+   * `DuplicateAgent` condition true. An agent that sets this field to either value is rejected with ALREADY_EXISTS, and
+   * any other with FAILED_PRECONDITION.
    */
   isDuplicate?: boolean | undefined;
 }
 
-/** Sent every `heartbeat_interval_ms` of the welcome. Never goes through the log. */
+/** Sent at the `heartbeat_interval_ms` given in `Welcome`. Never written to the Raft log. */
 export interface Heartbeat {
   sequence: number;
   /** The node's clock in milliseconds since the Unix epoch, for the condition `ClockSkew`. */
@@ -157,7 +165,7 @@ export interface PodStatus {
   gone: boolean;
 }
 
-/** Something worth telling the owner of an object, e.g. BackOff, Pulled, Unhealthy. */
+/** An event for a pod or the node, e.g. BackOff, Pulled, Unhealthy. */
 export interface AgentEvent {
   namespace: string;
   podName: string;
@@ -170,39 +178,42 @@ export interface AgentEvent {
   message: string;
 }
 
-/** The kernel of this node now routes as `NetworkTable.version` says. */
+/** The node has applied the network table with this `NetworkTable.version`. */
 export interface NetworkApplied {
   version: number;
 }
 
 /**
- * What the node and its pods use, every 5 s. Kept in memory and never written to the log; only the latest counts, so none is repeated.
- * Servers of earlier versions ignore it.
+ * The resource usage of the node and its pods, sent every 5 s. It is kept in memory and never written to the Raft log.
+ * Only the latest report matters, so none is resent. Older servers ignore it.
  */
 export interface NodeUsage {
   /** Milliseconds since the Unix epoch, by the clock of the node. */
   takenAtMs: number;
-  /** The whole machine, with what is no container of Berth. */
+  /** The whole machine, including processes outside Berth's containers. */
   node?:
     | Usage
     | undefined;
   /** Pods all of whose running containers could be measured. */
   pods: PodUsage[];
-  /** Pods that ask to be read (annotation `prometheus.io/scrape`) and have answered. */
+  /** Pods with the annotation `prometheus.io/scrape` that were scraped successfully. */
   series: PodSeries[];
 }
 
-/** What a pod tells of itself: at most 200 series, and 2,000 of a node, shared equally among its namespaces. */
+/**
+ * The metrics that a pod exposes: at most 200 series per pod and 2,000 per node, shared equally among the node's
+ * namespaces.
+ */
 export interface PodSeries {
   uid: string;
   series: Series[];
 }
 
 export interface Series {
-  /** Of a counter without `_total`. */
+  /** For a counter, the name without `_total`. */
   name: string;
   labels: { [key: string]: string };
-  /** Of a counter its growth a second over the last half minute. */
+  /** For a counter, its rate per second over the last 30 seconds. */
   value: number;
 }
 
@@ -221,39 +232,42 @@ export interface ContainerUsage {
   usage?:
     | Usage
     | undefined;
-  /** Absent before the first good answer, and from agents of earlier versions: no release is then judged by it. */
+  /** Absent before the first successful probe, and from older agents. Rollouts then do not evaluate probe latency. */
   probe?: ProbeTimes | undefined;
 }
 
-/** The last good answers, at most 5, of this run of a container to its readiness probe, or without one to its liveness probe. */
+/**
+ * The latency of this container run's last successful readiness probes (at most 5), or of its liveness probes if it has
+ * no readiness probe.
+ */
 export interface ProbeTimes {
   answers: number;
   fastestMs: number;
   slowestMs: number;
-  /** At some time since the first of them the machine was short of processors, or waited for its disks. */
+  /** The machine was under CPU or I/O pressure at some time since the first of these probes. */
   nodeWasBusy: boolean;
 }
 
 export interface Usage {
-  /** Average over the window: 1,000,000,000 is one processor. */
+  /** The average over the window; 1,000,000,000 is one CPU. */
   cpuNanocores: number;
-  /** Working set: what the kernel could not free without harm. */
+  /** The working set: memory that the kernel cannot easily reclaim. */
   memoryBytes: number;
   windowMs: number;
 }
 
-/** The storage drivers (CSI) that have made themselves known on this node, all of them; said again when one comes or goes, and in each session. */
+/** All CSI drivers that are registered on this node. Sent in each session and whenever the set changes. */
 export interface NodeDrivers {
   drivers: StorageDriver[];
 }
 
 export interface StorageDriver {
   name: string;
-  /** How the driver calls the node. */
+  /** The driver's ID for the node. */
   nodeId: string;
-  /** Volumes that can be attached to the node at a time; 0: the driver does not say. */
+  /** The maximum number of volumes attached to the node; 0 if the driver reports no limit. */
   volumesMax: number;
-  /** Labels of the places from which the node reaches volumes. */
+  /** The topology labels that determine which volumes the node can access. */
   topology: { [key: string]: string };
 }
 
@@ -262,29 +276,29 @@ export interface StorageDriver_TopologyEntry {
   value: string;
 }
 
-/** What became of a persistent volume that is a folder of this node. Said again in each session, for as long as the agent runs. */
+/** The state of a local volume's directory on this node. Resent in each session for as long as the agent runs. */
 export interface FolderReport {
-  /** Of the PersistentVolume. */
+  /** The name and UID of the PersistentVolume. */
   name: string;
   uid: string;
-  /** Nothing is left of it. Absent: it was made, and has held data since. */
+  /** True if the directory was deleted. False means that it was created and may hold data. */
   gone: boolean;
 }
 
 /**
- * What came of expanding the volume of a claim on this node. Said again in each session; it counts only while the claim waits for that size, and a
- * pod of the node uses it. Servers of earlier versions ignore it.
+ * The result of expanding a claim's volume on this node. Resent in each session. It is accepted only while the claim
+ * waits for that size and a pod on the node uses it. Older servers ignore it.
  */
 export interface ExpansionReport {
-  /** Of the PersistentVolumeClaim. */
+  /** The namespace, name and UID of the PersistentVolumeClaim. */
   namespace: string;
   name: string;
   uid: string;
-  /** The capacity of its volume, as the volume says it. */
+  /** The capacity, exactly as in the PersistentVolume. */
   size: string;
-  /** The driver's words; empty when the volume has that size now. */
+  /** The driver's error message; empty if the expansion succeeded. */
   error: string;
-  /** The driver says that asking again will not help. */
+  /** The driver reports that a retry will not help. */
   infeasible: boolean;
 }
 
@@ -320,14 +334,14 @@ export interface Welcome {
 }
 
 /**
- * Every server of the cluster as this one knows them, whole: the first word after `welcome`, and again within a second of each
- * change. The agent keeps it on disk: it must find another server when this one dies, and also after a restart.
+ * The complete server list as this server knows it. It is the first message after `welcome`, and is resent within a
+ * second of each change. The agent stores it on disk, to find another server when this one fails and after a restart.
  */
 export interface Servers {
   servers: ServerAddress[];
   /**
-   * Certificates (PEM) of every authority that servers may show, in place of those the agent had. The first one signs the certificates of nodes: an agent
-   * whose own certificate is of another one renews it at once. Empty from servers that do not say.
+   * The CA certificates (PEM) to trust for servers, replacing the agent's previous ones. The first CA signs node
+   * certificates, so an agent whose certificate is from another CA renews it immediately. Empty from older servers.
    */
   authorities: string;
 }
@@ -339,43 +353,49 @@ export interface ServerAddress {
   gatewayAddress: string;
 }
 
-/** A pod bound to this node, as stored. Sent again when spec, metadata or the condition of a readiness gate changes; for no other status. */
+/**
+ * A pod bound to this node, as stored. Resent when its spec, metadata or a readiness gate condition changes, but not
+ * for other status changes.
+ */
 export interface Pod {
   pod: Buffer;
 }
 
-/** The object no longer exists: whatever runs of it is stopped at once. */
+/** The pod no longer exists, so its containers are stopped immediately. */
 export interface PodGone {
   uid: string;
 }
 
-/** What the agent reported of this pod has been overwritten, as by a leader that took the node for lost: say it again. */
+/**
+ * Asks the agent to report this pod again because its status was overwritten, for example by a leader that considered
+ * the node lost.
+ */
 export interface ReportPod {
   uid: string;
 }
 
 /**
- * A persistent volume that is a folder of this node is no longer wanted by anybody: its data goes. Answered by `FolderReport.gone`, also
- * when there is no such folder. Agents that do not know this message keep it, and the volume's object stays.
+ * Asks the agent to delete the directory of a local volume. The agent responds with `FolderReport.gone`, even if the
+ * directory does not exist. Older agents keep the directory, and the PersistentVolume then remains.
  */
 export interface RemoveFolder {
-  /** Of the PersistentVolume. */
+  /** The name and UID of the PersistentVolume. */
   name: string;
   uid: string;
-  /** Of the folder: its name below `volumes` in the agent's data directory. */
+  /** The directory's name under `volumes` in the agent's data directory. */
   folder: string;
 }
 
 /**
- * All persistent volumes that are directories of this node: before the first `synced`, and again with each change. Servers of earlier versions do not
- * send it, and agents of earlier versions ignore it.
+ * All local volumes of this node. Sent before the first `synced` and on each change. Older servers do not send it, and
+ * older agents ignore it.
  */
 export interface NodeVolumes {
   volumes: NodeVolume[];
 }
 
 export interface NodeVolume {
-  /** Of the PersistentVolume. */
+  /** The name and UID of the PersistentVolume. */
   name: string;
   uid: string;
   /** As in `RemoveFolder`. */
@@ -385,15 +405,15 @@ export interface NodeVolume {
   claimName: string;
   /** The agent has reported that it created the directory. */
   made: boolean;
-  /** `RemoveFolder` is ordered for it. */
+  /** `RemoveFolder` is sent for this volume. */
   removing: boolean;
 }
 
-/** An object that a pod of this node refers to, or the volume of a claim that one does. */
+/** An object that a pod on this node refers to, or the volume of such a claim. */
 export interface ConfigObject {
   /**
-   * ConfigMap, Secret, ServiceAccount, PersistentVolumeClaim, PersistentVolume, VolumeAttachment, CSIDriver, RuntimeClass, ClusterTrustBundle or
-   * PodCertificateRequest. Agents leave kinds alone that they do not know.
+   * ConfigMap, Secret, ServiceAccount, PersistentVolumeClaim, PersistentVolume, VolumeAttachment, CSIDriver,
+   * RuntimeClass, ClusterTrustBundle or PodCertificateRequest. Agents ignore unknown kinds.
    */
   kind: string;
   object: Buffer;
@@ -406,11 +426,12 @@ export interface ConfigGone {
 }
 
 /**
- * What was sent before is complete and was confirmed by a quorum to be current: containers of pods that were not sent may be
- * removed. A server without a quorum sends what it knows and leaves `synced` out until it has one.
+ * The state sent so far is complete, and a quorum has confirmed that it is current. The agent may now remove the
+ * containers of pods that were not sent. A server without a quorum sends its known state and delays `synced` until it
+ * has one.
  */
 export interface Synced {
-  /** Of the store: the state sent is at least this new. */
+  /** The store revision. The state sent is at least this new. */
   revision: number;
 }
 
@@ -424,8 +445,8 @@ export interface HeartbeatAck {
 }
 
 /**
- * What the kernel of every node must know, whole. `version` is the revision of the store it was made from: an agent that
- * has applied a newer one (from a server that was ahead) ignores an older one.
+ * The complete network configuration for every node. `version` is the store revision that it was built from. An agent
+ * that has applied a newer table, from a server that was ahead, ignores an older one.
  */
 export interface NetworkTable {
   version: number;
@@ -457,20 +478,23 @@ export interface ServiceEntry {
   ports: ServicePort[];
   /** ClientIP seconds; 0 = none. */
   affinitySeconds: number;
-  /** Of an ExternalName service (DNS only). */
+  /** The target of an ExternalName Service (DNS only). */
   externalName: string;
   publishNotReadyAddresses: boolean;
   externalIps: string[];
   /** Cluster or Local. */
   externalTrafficPolicy: string;
   internalTrafficPolicy: string;
-  /** Blocks of clients whom `balancer_ips` let through; empty = everybody. */
+  /** The client CIDRs that may connect to `balancer_ips`; empty allows all. */
   sourceRanges: string[];
   /** Where each node reports by HTTP whether it has a ready endpoint. Agents that do not know this field do not listen there. */
   healthCheckNodePort?:
     | number
     | undefined;
-  /** Milliseconds since the Unix epoch, of a Service with external IPs or a load balancer: of two that ask for one address and port, the older gets it. */
+  /**
+   * The creation time, in milliseconds since the Unix epoch, of a Service with external IPs or a load balancer. If two
+   * request the same address and port, the older gets it.
+   */
   createdAtMs?:
     | number
     | undefined;
@@ -485,7 +509,10 @@ export interface ServicePort {
   port: number;
   nodePort: number;
   endpoints: Endpoint[];
-  /** Addresses of nodes that answer at `port` for a service of type LoadBalancer, each for itself. Agents that do not know this field do not answer. */
+  /**
+   * The node addresses that serve `port` for a LoadBalancer Service; each node serves its own. Older agents ignore this
+   * field.
+   */
   balancerIps: string[];
 }
 
@@ -521,20 +548,21 @@ export interface OpenTunnel {
     | { $case: "connect"; value: ConnectRequest }
     | undefined;
   /**
-   * `host:port` of the API of the server that a client waits at, which need not be the one that holds the session. With it, the agent
-   * opens a TLS connection of its own there (certificate of the node) and asks for `GET /berth/v1/streams/TUNNEL_ID` with `Upgrade: berth-stream`.
-   * After the answer 101 both sides speak messages: length as 32 bits big-endian, then so many bytes, the first of which is the channel:
-   *   0 input, 1 output, 2 error output, 3 a metav1.Status as JSON, 4 size of the terminal as JSON {"Width","Height"},
-   *   255 the channel named by the next byte is at its end.
-   * The agent's first message is a Status: what was asked for runs, or why it does not. So is its last one: how it ended. Messages on channel 1
-   * without bytes only show that somebody is there. A connection that is lost ends the input of what runs, and soon that itself.
-   * When its client has closed in order, the server closes channels 0 and 1 and then its side of the connection: a command without a terminal is then
-   * left to finish. Agents of earlier versions treat that as a lost connection.
+   * The API `host:port` of the server that the client is connected to, which need not hold the session. If it is
+   * set, the agent opens a separate TLS connection there with its node certificate, and requests
+   * `GET /berth/v1/streams/TUNNEL_ID` with `Upgrade: berth-stream`. After the 101 response, both sides exchange
+   * messages: a 32-bit big-endian length, then that many bytes, the first of which is the channel:
+   *   0 stdin, 1 stdout, 2 stderr, 3 a metav1.Status as JSON, 4 the terminal size as JSON {"Width","Height"},
+   *   255 closes the channel given in the next byte.
+   * The agent's first message is a Status that says whether the request started, and its last is a Status with the
+   * result. Empty messages on channel 1 are keep-alives. A lost connection closes the command's stdin and soon
+   * terminates the command. When the client closes cleanly, the server closes channels 0 and 1 and then its side of
+   * the connection, and a command without a terminal is left to finish. Older agents treat that as a lost connection.
    */
   serverAddress?: string | undefined;
 }
 
-/** A command beside the program of a running container. */
+/** Runs an additional command in a running container. */
 export interface ExecRequest {
   podUid: string;
   container: string;
@@ -545,7 +573,7 @@ export interface ExecRequest {
   tty: boolean;
 }
 
-/** The streams of a running container's own program. */
+/** Attaches to the standard streams of a running container's main process. */
 export interface AttachRequest {
   podUid: string;
   container: string;
@@ -555,8 +583,9 @@ export interface AttachRequest {
 }
 
 /**
- * A TCP connection, made inside the network of a pod to its `localhost`, or to that of the node when no pod is named. What is to be sent over it goes
- * on channel 0, what comes back on channel 1; either direction may end first. Port 0 of the node leads to what its agent tells of itself by HTTP.
+ * Opens a TCP connection to `localhost` in a pod's network namespace, or on the node if no pod is named. Outgoing bytes
+ * use channel 0 and incoming bytes channel 1; either direction may close first. Port 0 on the node connects to the
+ * agent's own HTTP endpoints.
  */
 export interface ConnectRequest {
   podUid: string;
@@ -596,15 +625,16 @@ export interface TunnelEnd {
 }
 
 /**
- * The server runs but cannot serve the node: it has no leader, the leader does not receive its session reports, or its state is behind.
- * The agent looks for another server and keeps this session until one welcomes it. Sent again whenever the reason changes.
+ * The server is running but cannot serve the node: it has no leader, the leader does not receive its session reports,
+ * or its state is stale. The agent looks for another server and keeps this session until one accepts it. Resent
+ * whenever the reason changes.
  */
 export interface Impairment {
   /** Empty when the server has recovered: the agent stops looking. */
   reason: string;
 }
 
-/** The server is going away; the agent opens its next session elsewhere before this stream ends. */
+/** The server is shutting down. The agent opens a session with another server before this stream closes. */
 export interface Goodbye {
   reason: string;
 }
@@ -5171,10 +5201,11 @@ export const Goodbye: MessageFns<Goodbye> = {
 export type AgentGatewayService = typeof AgentGatewayService;
 export const AgentGatewayService = {
   /**
-   * One session at a time per agent process. The first message of the agent is `hello`, the first of the server `welcome`.
-   * Then the server sends everything assigned to the node, `synced`, and changes from there on. What a pod refers to is sent
-   * before the pod. Of an object that changes faster than the agent reads, only the latest state is sent.
-   * Ends with PERMISSION_DENIED when the certificate is not this node's, with UNAVAILABLE when another server should be tried.
+   * One session at a time per agent process. The agent's first message is `hello`, and the server's is `welcome`. The
+   * server then sends everything assigned to the node, `synced`, and all later changes. The objects that a pod refers
+   * to are sent before the pod. If an object changes faster than the agent reads, only its latest state is sent. Fails
+   * with PERMISSION_DENIED if the certificate is not this node's, and with UNAVAILABLE if the agent should try another
+   * server.
    */
   session: {
     path: "/berth.agent.v1.AgentGateway/Session" as const,
@@ -5186,9 +5217,9 @@ export const AgentGatewayService = {
     responseDeserialize: (value: Buffer): ServerMessage => ServerMessage.decode(value),
   },
   /**
-   * Opened by the agent for each `open_tunnel` it was sent, within 10 s. Its first frame carries the tunnel id: with `end` when the
-   * request is refused (the client is then answered with that Status), otherwise with data or nothing. The agent ends
-   * its direction with `end`; the server cancels the call when nobody wants the output any more.
+   * The agent opens this within 10 s for each `open_tunnel` that it receives. Its first frame carries the tunnel ID,
+   * with `end` if the request is rejected (the client then gets that Status), and otherwise with data or nothing. The
+   * agent closes its direction with `end`. The server cancels the call when the client disconnects.
    */
   tunnel: {
     path: "/berth.agent.v1.AgentGateway/Tunnel" as const,
@@ -5200,8 +5231,9 @@ export const AgentGatewayService = {
     responseDeserialize: (value: Buffer): TunnelFrame => TunnelFrame.decode(value),
   },
   /**
-   * A token of the service account of a pod that is bound to the caller's node, for a volume of that pod that asks for one, or whose storage driver does. Asked again at four fifths of its life.
-   * Servers that do not know this call answer UNIMPLEMENTED: the volume then waits for a newer one.
+   * Issues a service account token for a pod on the caller's node, if one of the pod's volumes or its CSI driver
+   * requests one. The agent renews it after four fifths of its lifetime. Older servers return UNIMPLEMENTED, and the
+   * volume then waits for a newer server.
    */
   issuePodToken: {
     path: "/berth.agent.v1.AgentGateway/IssuePodToken" as const,
@@ -5213,8 +5245,8 @@ export const AgentGatewayService = {
     responseDeserialize: (value: Buffer): PodToken => PodToken.decode(value),
   },
   /**
-   * Makes a PodCertificateRequest for a volume of a pod that is bound to the caller's node. The signer may take his time: what he answers comes as a
-   * `ConfigObject`. Servers that do not know this call answer UNIMPLEMENTED.
+   * Creates a PodCertificateRequest for a volume of a pod on the caller's node. Signing is asynchronous, and the result
+   * arrives as a `ConfigObject`. Older servers return UNIMPLEMENTED.
    */
   requestPodCertificate: {
     path: "/berth.agent.v1.AgentGateway/RequestPodCertificate" as const,
@@ -5226,7 +5258,10 @@ export const AgentGatewayService = {
       Buffer.from(RequestedPodCertificate.encode(value).finish()),
     responseDeserialize: (value: Buffer): RequestedPodCertificate => RequestedPodCertificate.decode(value),
   },
-  /** A TLS server certificate for the kubelet port of the caller's node. Servers that do not know this call answer UNIMPLEMENTED: the port stays closed. */
+  /**
+   * Issues a TLS serving certificate for the kubelet port of the caller's node. Older servers return UNIMPLEMENTED, and
+   * the port then stays closed.
+   */
   issueServingCertificate: {
     path: "/berth.agent.v1.AgentGateway/IssueServingCertificate" as const,
     requestStream: false as const,
@@ -5252,29 +5287,34 @@ export const AgentGatewayService = {
 
 export interface AgentGatewayServer extends UntypedServiceImplementation {
   /**
-   * One session at a time per agent process. The first message of the agent is `hello`, the first of the server `welcome`.
-   * Then the server sends everything assigned to the node, `synced`, and changes from there on. What a pod refers to is sent
-   * before the pod. Of an object that changes faster than the agent reads, only the latest state is sent.
-   * Ends with PERMISSION_DENIED when the certificate is not this node's, with UNAVAILABLE when another server should be tried.
+   * One session at a time per agent process. The agent's first message is `hello`, and the server's is `welcome`. The
+   * server then sends everything assigned to the node, `synced`, and all later changes. The objects that a pod refers
+   * to are sent before the pod. If an object changes faster than the agent reads, only its latest state is sent. Fails
+   * with PERMISSION_DENIED if the certificate is not this node's, and with UNAVAILABLE if the agent should try another
+   * server.
    */
   session: handleBidiStreamingCall<AgentMessage, ServerMessage>;
   /**
-   * Opened by the agent for each `open_tunnel` it was sent, within 10 s. Its first frame carries the tunnel id: with `end` when the
-   * request is refused (the client is then answered with that Status), otherwise with data or nothing. The agent ends
-   * its direction with `end`; the server cancels the call when nobody wants the output any more.
+   * The agent opens this within 10 s for each `open_tunnel` that it receives. Its first frame carries the tunnel ID,
+   * with `end` if the request is rejected (the client then gets that Status), and otherwise with data or nothing. The
+   * agent closes its direction with `end`. The server cancels the call when the client disconnects.
    */
   tunnel: handleBidiStreamingCall<TunnelFrame, TunnelFrame>;
   /**
-   * A token of the service account of a pod that is bound to the caller's node, for a volume of that pod that asks for one, or whose storage driver does. Asked again at four fifths of its life.
-   * Servers that do not know this call answer UNIMPLEMENTED: the volume then waits for a newer one.
+   * Issues a service account token for a pod on the caller's node, if one of the pod's volumes or its CSI driver
+   * requests one. The agent renews it after four fifths of its lifetime. Older servers return UNIMPLEMENTED, and the
+   * volume then waits for a newer server.
    */
   issuePodToken: handleUnaryCall<PodTokenRequest, PodToken>;
   /**
-   * Makes a PodCertificateRequest for a volume of a pod that is bound to the caller's node. The signer may take his time: what he answers comes as a
-   * `ConfigObject`. Servers that do not know this call answer UNIMPLEMENTED.
+   * Creates a PodCertificateRequest for a volume of a pod on the caller's node. Signing is asynchronous, and the result
+   * arrives as a `ConfigObject`. Older servers return UNIMPLEMENTED.
    */
   requestPodCertificate: handleUnaryCall<PodKeyProof, RequestedPodCertificate>;
-  /** A TLS server certificate for the kubelet port of the caller's node. Servers that do not know this call answer UNIMPLEMENTED: the port stays closed. */
+  /**
+   * Issues a TLS serving certificate for the kubelet port of the caller's node. Older servers return UNIMPLEMENTED, and
+   * the port then stays closed.
+   */
   issueServingCertificate: handleUnaryCall<ServingCertificateRequest, ServingCertificate>;
   /** Authenticates a client of the caller's kubelet port, and checks that it may `get` a subresource of the caller's Node. */
   reviewKubeletRequest: handleUnaryCall<KubeletRequest, KubeletRequestReview>;
@@ -5282,25 +5322,27 @@ export interface AgentGatewayServer extends UntypedServiceImplementation {
 
 export interface AgentGatewayClient extends Client {
   /**
-   * One session at a time per agent process. The first message of the agent is `hello`, the first of the server `welcome`.
-   * Then the server sends everything assigned to the node, `synced`, and changes from there on. What a pod refers to is sent
-   * before the pod. Of an object that changes faster than the agent reads, only the latest state is sent.
-   * Ends with PERMISSION_DENIED when the certificate is not this node's, with UNAVAILABLE when another server should be tried.
+   * One session at a time per agent process. The agent's first message is `hello`, and the server's is `welcome`. The
+   * server then sends everything assigned to the node, `synced`, and all later changes. The objects that a pod refers
+   * to are sent before the pod. If an object changes faster than the agent reads, only its latest state is sent. Fails
+   * with PERMISSION_DENIED if the certificate is not this node's, and with UNAVAILABLE if the agent should try another
+   * server.
    */
   session(): ClientDuplexStream<AgentMessage, ServerMessage>;
   session(options: Partial<CallOptions>): ClientDuplexStream<AgentMessage, ServerMessage>;
   session(metadata: Metadata, options?: Partial<CallOptions>): ClientDuplexStream<AgentMessage, ServerMessage>;
   /**
-   * Opened by the agent for each `open_tunnel` it was sent, within 10 s. Its first frame carries the tunnel id: with `end` when the
-   * request is refused (the client is then answered with that Status), otherwise with data or nothing. The agent ends
-   * its direction with `end`; the server cancels the call when nobody wants the output any more.
+   * The agent opens this within 10 s for each `open_tunnel` that it receives. Its first frame carries the tunnel ID,
+   * with `end` if the request is rejected (the client then gets that Status), and otherwise with data or nothing. The
+   * agent closes its direction with `end`. The server cancels the call when the client disconnects.
    */
   tunnel(): ClientDuplexStream<TunnelFrame, TunnelFrame>;
   tunnel(options: Partial<CallOptions>): ClientDuplexStream<TunnelFrame, TunnelFrame>;
   tunnel(metadata: Metadata, options?: Partial<CallOptions>): ClientDuplexStream<TunnelFrame, TunnelFrame>;
   /**
-   * A token of the service account of a pod that is bound to the caller's node, for a volume of that pod that asks for one, or whose storage driver does. Asked again at four fifths of its life.
-   * Servers that do not know this call answer UNIMPLEMENTED: the volume then waits for a newer one.
+   * Issues a service account token for a pod on the caller's node, if one of the pod's volumes or its CSI driver
+   * requests one. The agent renews it after four fifths of its lifetime. Older servers return UNIMPLEMENTED, and the
+   * volume then waits for a newer server.
    */
   issuePodToken(
     request: PodTokenRequest,
@@ -5318,8 +5360,8 @@ export interface AgentGatewayClient extends Client {
     callback: (error: ServiceError | null, response: PodToken) => void,
   ): ClientUnaryCall;
   /**
-   * Makes a PodCertificateRequest for a volume of a pod that is bound to the caller's node. The signer may take his time: what he answers comes as a
-   * `ConfigObject`. Servers that do not know this call answer UNIMPLEMENTED.
+   * Creates a PodCertificateRequest for a volume of a pod on the caller's node. Signing is asynchronous, and the result
+   * arrives as a `ConfigObject`. Older servers return UNIMPLEMENTED.
    */
   requestPodCertificate(
     request: PodKeyProof,
@@ -5336,7 +5378,10 @@ export interface AgentGatewayClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: RequestedPodCertificate) => void,
   ): ClientUnaryCall;
-  /** A TLS server certificate for the kubelet port of the caller's node. Servers that do not know this call answer UNIMPLEMENTED: the port stays closed. */
+  /**
+   * Issues a TLS serving certificate for the kubelet port of the caller's node. Older servers return UNIMPLEMENTED, and
+   * the port then stays closed.
+   */
   issueServingCertificate(
     request: ServingCertificateRequest,
     callback: (error: ServiceError | null, response: ServingCertificate) => void,

@@ -26,8 +26,8 @@ export const protobufPackage = "berth.consensus.v1";
 export const protobufFileName = "berth/consensus/v1/consensus.proto";
 
 /**
- * The contract between the consensus cores of the members of one cluster. Mutual TLS with server certificates; who speaks is named by
- * the certificate, what it may say by the handshake.
+ * The Raft transport between the members of one cluster. It uses mutual TLS with server certificates. The certificate
+ * identifies the sender, and the handshake determines what it may send.
  */
 
 export interface PeerFrame {
@@ -40,33 +40,33 @@ export interface PeerFrame {
 }
 
 export interface PeerHello {
-  /** Changes when a cluster is restored or recovered, so that left-over members of the old one are kept away. */
+  /** Changes when a cluster is restored or recovered, so that leftover members of the old cluster are rejected. */
   groupId: string;
   member: number;
-  /** Whom the connection is meant for. */
+  /** The ID of the intended recipient. */
   peer: number;
   /** UUID of the sender's data directory. */
   directory: string;
   /** Counts the processes that ran on that directory. */
   incarnation: number;
-  /** Versions of the message layout the sender understands, inclusive. */
+  /** The range of protocol versions that the sender supports, inclusive. */
   protocolMin: number;
   protocolMax: number;
-  /** Where the sender can be called back: a member's record as in the configuration. */
+  /** The sender's address, in the format of a member record in the Raft configuration. */
   address: string;
 }
 
 export interface PeerRefusal {
-  /** For the operator of the refused process. */
+  /** A message for the operator of the rejected process. */
   message: string;
-  /** The caller was a member and is none any more. For ever: ids are not used again. */
+  /** The caller was removed from the cluster. This is permanent, because member IDs are never reused. */
   removed: boolean;
 }
 
 export interface PeerMessages {
   /** Encoded by the consensus core. */
   messages: Buffer[];
-  /** How late the sender's thread is with its work: of a hundred ticks in the last seconds all but one came sooner. */
+  /** The sender's event loop lag: the 99th percentile over the last few seconds. */
   loopLagMs: number;
 }
 
@@ -93,10 +93,10 @@ export interface MemberRecord {
 }
 
 export interface AdministerResponse {
-  /** Empty when the change is in force. */
+  /** Empty if the change took effect. */
   refusalReason: string;
   refusalMessage: string;
-  /** Of the new member. */
+  /** The ID of the new member. */
   member: number;
 }
 
@@ -726,8 +726,9 @@ export const AdministerResponse: MessageFns<AdministerResponse> = {
 export type ConsensusServiceService = typeof ConsensusServiceService;
 export const ConsensusServiceService = {
   /**
-   * Opened by each member towards each other one, once per channel, over connections of their own. The caller sends `hello` first; the
-   * callee answers `welcome` or `refusal`; then messages flow from caller to callee only. May lose everything at any time.
+   * Each member opens this to every other member, once per channel, on separate connections. The caller sends `hello`,
+   * and the callee responds with `welcome` or `refusal`. After that, messages flow only from caller to callee. Any
+   * message may be lost.
    */
   converse: {
     path: "/berth.consensus.v1.ConsensusService/Converse" as const,
@@ -738,7 +739,7 @@ export const ConsensusServiceService = {
     responseSerialize: (value: PeerFrame): Buffer => Buffer.from(PeerFrame.encode(value).finish()),
     responseDeserialize: (value: Buffer): PeerFrame => PeerFrame.decode(value),
   },
-  /** Any member to the leader, on behalf of an operator or of a server that joins. */
+  /** Sent by any member to the leader, on behalf of an operator or a joining server. */
   administer: {
     path: "/berth.consensus.v1.ConsensusService/Administer" as const,
     requestStream: false as const,
@@ -752,23 +753,25 @@ export const ConsensusServiceService = {
 
 export interface ConsensusServiceServer extends UntypedServiceImplementation {
   /**
-   * Opened by each member towards each other one, once per channel, over connections of their own. The caller sends `hello` first; the
-   * callee answers `welcome` or `refusal`; then messages flow from caller to callee only. May lose everything at any time.
+   * Each member opens this to every other member, once per channel, on separate connections. The caller sends `hello`,
+   * and the callee responds with `welcome` or `refusal`. After that, messages flow only from caller to callee. Any
+   * message may be lost.
    */
   converse: handleBidiStreamingCall<PeerFrame, PeerFrame>;
-  /** Any member to the leader, on behalf of an operator or of a server that joins. */
+  /** Sent by any member to the leader, on behalf of an operator or a joining server. */
   administer: handleUnaryCall<AdministerRequest, AdministerResponse>;
 }
 
 export interface ConsensusServiceClient extends Client {
   /**
-   * Opened by each member towards each other one, once per channel, over connections of their own. The caller sends `hello` first; the
-   * callee answers `welcome` or `refusal`; then messages flow from caller to callee only. May lose everything at any time.
+   * Each member opens this to every other member, once per channel, on separate connections. The caller sends `hello`,
+   * and the callee responds with `welcome` or `refusal`. After that, messages flow only from caller to callee. Any
+   * message may be lost.
    */
   converse(): ClientDuplexStream<PeerFrame, PeerFrame>;
   converse(options: Partial<CallOptions>): ClientDuplexStream<PeerFrame, PeerFrame>;
   converse(metadata: Metadata, options?: Partial<CallOptions>): ClientDuplexStream<PeerFrame, PeerFrame>;
-  /** Any member to the leader, on behalf of an operator or of a server that joins. */
+  /** Sent by any member to the leader, on behalf of an operator or a joining server. */
   administer(
     request: AdministerRequest,
     callback: (error: ServiceError | null, response: AdministerResponse) => void,

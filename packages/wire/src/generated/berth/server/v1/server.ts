@@ -26,8 +26,8 @@ export const protobufPackage = "berth.server.v1";
 export const protobufFileName = "berth/server/v1/server.proto";
 
 /**
- * The contract between the edges of servers: what they tell each other beside the replicated log. Never carries state
- * that must survive: everything here can be learned anew in a second.
+ * The protocol that servers use with each other outside the Raft log. It carries no durable state: everything here can
+ * be rebuilt within a second.
  */
 
 export interface SessionReport {
@@ -41,7 +41,7 @@ export interface AgentSession {
   nodeName: string;
   processId: string;
   connected: boolean;
-  /** Milliseconds since this server last heard of the agent. */
+  /** Milliseconds since this server last received a message from the agent. */
   silentMs: number;
 }
 
@@ -57,13 +57,13 @@ export interface AgentProcesses {
 export interface AgentProcess {
   nodeName: string;
   processId: string;
-  /** Milliseconds since the Unix epoch, by the clock of the server that it asked for a session. */
+  /** Milliseconds since the Unix epoch, on the clock of the server that it connected to. */
   startedAtMs: number;
-  /** From where it connects. */
+  /** The address that it connects from. */
   address: string;
-  /** In its session so far: a number that grows shows that the process is alive. */
+  /** The number of messages received in its session. An increase shows that the process is alive. */
   messagesHeard: number;
-  /** It was refused as a duplicate: the server that has the node's session sets the condition `DuplicateAgent`. */
+  /** It was rejected as a duplicate. The server with the node's session sets the `DuplicateAgent` condition. */
   rejected: boolean;
 }
 
@@ -110,7 +110,7 @@ export interface AskNodeRequest {
 export interface AskNodeResponse {
   /** The node's session is here. */
   found: boolean;
-  /** Its agent was asked; false when it is of an earlier version that cannot do this, or has too much to read. */
+  /** The request was sent to the agent. False if the agent is too old to support it or its queue is full. */
   asked: boolean;
 }
 
@@ -1112,8 +1112,9 @@ export const CheckHealthResponse: MessageFns<CheckHealthResponse> = {
 export type ServerServiceService = typeof ServerServiceService;
 export const ServerServiceService = {
   /**
-   * Every server to the leader: which agents have a session here. Sent whole when opened, then changes. The leader
-   * acknowledges each report and keeps the stream open while it reigns; a server that does not lead ends it with FAILED_PRECONDITION.
+   * Every server to the leader: the agents that have a session on it. The first report is complete and later ones are
+   * changes. The leader acknowledges each report and keeps the stream open during its term. A server that is not the
+   * leader fails the call with FAILED_PRECONDITION.
    */
   reportSessions: {
     path: "/berth.server.v1.ServerService/ReportSessions" as const,
@@ -1135,8 +1136,8 @@ export const ServerServiceService = {
     responseDeserialize: (value: Buffer): RelayFrame => RelayFrame.decode(value),
   },
   /**
-   * Any server to all others, before it welcomes a new agent process and every 5 s for all its sessions. The answer lists the other processes that
-   * have a session here for the same nodes. A server of an earlier version answers UNIMPLEMENTED.
+   * Any server to all others, before it accepts a new agent process and every 5 s for all its sessions. The response
+   * lists the other processes that have a session for the same nodes. Older servers return UNIMPLEMENTED.
    */
   findRivals: {
     path: "/berth.server.v1.ServerService/FindRivals" as const,
@@ -1147,7 +1148,7 @@ export const ServerServiceService = {
     responseSerialize: (value: AgentProcesses): Buffer => Buffer.from(AgentProcesses.encode(value).finish()),
     responseDeserialize: (value: Buffer): AgentProcesses => AgentProcesses.decode(value),
   },
-  /** Any server to all others, every 2 s. A server of an earlier version answers UNIMPLEMENTED. */
+  /** Any server to all others, every 2 s. Older servers return UNIMPLEMENTED. */
   readClock: {
     path: "/berth.server.v1.ServerService/ReadClock" as const,
     requestStream: false as const,
@@ -1157,7 +1158,7 @@ export const ServerServiceService = {
     responseSerialize: (value: ClockReading): Buffer => Buffer.from(ClockReading.encode(value).finish()),
     responseDeserialize: (value: Buffer): ClockReading => ClockReading.decode(value),
   },
-  /** Where a node's session is, as far as this server knows. */
+  /** Returns whether the called server has the node's session. */
   locateNode: {
     path: "/berth.server.v1.ServerService/LocateNode" as const,
     requestStream: false as const,
@@ -1168,8 +1169,8 @@ export const ServerServiceService = {
     responseDeserialize: (value: Buffer): LocateNodeResponse => LocateNodeResponse.decode(value),
   },
   /**
-   * Any server to all others: whoever holds the node's session passes the request on to its agent, which then connects to the server that the
-   * request names. A server of an earlier version answers UNIMPLEMENTED.
+   * Any server to all others. The server with the node's session forwards the request to its agent, which then connects
+   * to the server named in the request. Older servers return UNIMPLEMENTED.
    */
   askNode: {
     path: "/berth.server.v1.ServerService/AskNode" as const,
@@ -1181,8 +1182,9 @@ export const ServerServiceService = {
     responseDeserialize: (value: Buffer): AskNodeResponse => AskNodeResponse.decode(value),
   },
   /**
-   * The server that holds an agent's session to all others: what the nodes use, so that each of them can answer and the leader can scale by it.
-   * Only in memory; what is lost comes again with the next report. A server of an earlier version answers UNIMPLEMENTED.
+   * The server with an agent's session to all others: node usage, so that every server can serve metrics and the leader
+   * can autoscale. It is kept only in memory, and the next report replaces a lost one. Older servers return
+   * UNIMPLEMENTED.
    */
   shareUsage: {
     path: "/berth.server.v1.ServerService/ShareUsage" as const,
@@ -1194,8 +1196,8 @@ export const ServerServiceService = {
     responseDeserialize: (value: Buffer): UsageShareAck => UsageShareAck.decode(value),
   },
   /**
-   * Any server to all others, when it evaluates the health model: the problems that the called server sees in itself.
-   * A server of an earlier version answers UNIMPLEMENTED.
+   * Any server to all others, when it evaluates the health model. Returns the called server's own problems. Older
+   * servers return UNIMPLEMENTED.
    */
   checkHealth: {
     path: "/berth.server.v1.ServerService/CheckHealth" as const,
@@ -1210,42 +1212,45 @@ export const ServerServiceService = {
 
 export interface ServerServiceServer extends UntypedServiceImplementation {
   /**
-   * Every server to the leader: which agents have a session here. Sent whole when opened, then changes. The leader
-   * acknowledges each report and keeps the stream open while it reigns; a server that does not lead ends it with FAILED_PRECONDITION.
+   * Every server to the leader: the agents that have a session on it. The first report is complete and later ones are
+   * changes. The leader acknowledges each report and keeps the stream open during its term. A server that is not the
+   * leader fails the call with FAILED_PRECONDITION.
    */
   reportSessions: handleBidiStreamingCall<SessionReport, SessionReportAck>;
   /** Any server to the one that holds an agent's session: run this request on the node and stream the result. */
   relayTunnel: handleBidiStreamingCall<RelayFrame, RelayFrame>;
   /**
-   * Any server to all others, before it welcomes a new agent process and every 5 s for all its sessions. The answer lists the other processes that
-   * have a session here for the same nodes. A server of an earlier version answers UNIMPLEMENTED.
+   * Any server to all others, before it accepts a new agent process and every 5 s for all its sessions. The response
+   * lists the other processes that have a session for the same nodes. Older servers return UNIMPLEMENTED.
    */
   findRivals: handleUnaryCall<AgentProcesses, AgentProcesses>;
-  /** Any server to all others, every 2 s. A server of an earlier version answers UNIMPLEMENTED. */
+  /** Any server to all others, every 2 s. Older servers return UNIMPLEMENTED. */
   readClock: handleUnaryCall<ReadClockRequest, ClockReading>;
-  /** Where a node's session is, as far as this server knows. */
+  /** Returns whether the called server has the node's session. */
   locateNode: handleUnaryCall<LocateNodeRequest, LocateNodeResponse>;
   /**
-   * Any server to all others: whoever holds the node's session passes the request on to its agent, which then connects to the server that the
-   * request names. A server of an earlier version answers UNIMPLEMENTED.
+   * Any server to all others. The server with the node's session forwards the request to its agent, which then connects
+   * to the server named in the request. Older servers return UNIMPLEMENTED.
    */
   askNode: handleUnaryCall<AskNodeRequest, AskNodeResponse>;
   /**
-   * The server that holds an agent's session to all others: what the nodes use, so that each of them can answer and the leader can scale by it.
-   * Only in memory; what is lost comes again with the next report. A server of an earlier version answers UNIMPLEMENTED.
+   * The server with an agent's session to all others: node usage, so that every server can serve metrics and the leader
+   * can autoscale. It is kept only in memory, and the next report replaces a lost one. Older servers return
+   * UNIMPLEMENTED.
    */
   shareUsage: handleUnaryCall<UsageShare, UsageShareAck>;
   /**
-   * Any server to all others, when it evaluates the health model: the problems that the called server sees in itself.
-   * A server of an earlier version answers UNIMPLEMENTED.
+   * Any server to all others, when it evaluates the health model. Returns the called server's own problems. Older
+   * servers return UNIMPLEMENTED.
    */
   checkHealth: handleUnaryCall<CheckHealthRequest, CheckHealthResponse>;
 }
 
 export interface ServerServiceClient extends Client {
   /**
-   * Every server to the leader: which agents have a session here. Sent whole when opened, then changes. The leader
-   * acknowledges each report and keeps the stream open while it reigns; a server that does not lead ends it with FAILED_PRECONDITION.
+   * Every server to the leader: the agents that have a session on it. The first report is complete and later ones are
+   * changes. The leader acknowledges each report and keeps the stream open during its term. A server that is not the
+   * leader fails the call with FAILED_PRECONDITION.
    */
   reportSessions(): ClientDuplexStream<SessionReport, SessionReportAck>;
   reportSessions(options: Partial<CallOptions>): ClientDuplexStream<SessionReport, SessionReportAck>;
@@ -1258,8 +1263,8 @@ export interface ServerServiceClient extends Client {
   relayTunnel(options: Partial<CallOptions>): ClientDuplexStream<RelayFrame, RelayFrame>;
   relayTunnel(metadata: Metadata, options?: Partial<CallOptions>): ClientDuplexStream<RelayFrame, RelayFrame>;
   /**
-   * Any server to all others, before it welcomes a new agent process and every 5 s for all its sessions. The answer lists the other processes that
-   * have a session here for the same nodes. A server of an earlier version answers UNIMPLEMENTED.
+   * Any server to all others, before it accepts a new agent process and every 5 s for all its sessions. The response
+   * lists the other processes that have a session for the same nodes. Older servers return UNIMPLEMENTED.
    */
   findRivals(
     request: AgentProcesses,
@@ -1276,7 +1281,7 @@ export interface ServerServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: AgentProcesses) => void,
   ): ClientUnaryCall;
-  /** Any server to all others, every 2 s. A server of an earlier version answers UNIMPLEMENTED. */
+  /** Any server to all others, every 2 s. Older servers return UNIMPLEMENTED. */
   readClock(
     request: ReadClockRequest,
     callback: (error: ServiceError | null, response: ClockReading) => void,
@@ -1292,7 +1297,7 @@ export interface ServerServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ClockReading) => void,
   ): ClientUnaryCall;
-  /** Where a node's session is, as far as this server knows. */
+  /** Returns whether the called server has the node's session. */
   locateNode(
     request: LocateNodeRequest,
     callback: (error: ServiceError | null, response: LocateNodeResponse) => void,
@@ -1309,8 +1314,8 @@ export interface ServerServiceClient extends Client {
     callback: (error: ServiceError | null, response: LocateNodeResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Any server to all others: whoever holds the node's session passes the request on to its agent, which then connects to the server that the
-   * request names. A server of an earlier version answers UNIMPLEMENTED.
+   * Any server to all others. The server with the node's session forwards the request to its agent, which then connects
+   * to the server named in the request. Older servers return UNIMPLEMENTED.
    */
   askNode(
     request: AskNodeRequest,
@@ -1328,8 +1333,9 @@ export interface ServerServiceClient extends Client {
     callback: (error: ServiceError | null, response: AskNodeResponse) => void,
   ): ClientUnaryCall;
   /**
-   * The server that holds an agent's session to all others: what the nodes use, so that each of them can answer and the leader can scale by it.
-   * Only in memory; what is lost comes again with the next report. A server of an earlier version answers UNIMPLEMENTED.
+   * The server with an agent's session to all others: node usage, so that every server can serve metrics and the leader
+   * can autoscale. It is kept only in memory, and the next report replaces a lost one. Older servers return
+   * UNIMPLEMENTED.
    */
   shareUsage(
     request: UsageShare,
@@ -1347,8 +1353,8 @@ export interface ServerServiceClient extends Client {
     callback: (error: ServiceError | null, response: UsageShareAck) => void,
   ): ClientUnaryCall;
   /**
-   * Any server to all others, when it evaluates the health model: the problems that the called server sees in itself.
-   * A server of an earlier version answers UNIMPLEMENTED.
+   * Any server to all others, when it evaluates the health model. Returns the called server's own problems. Older
+   * servers return UNIMPLEMENTED.
    */
   checkHealth(
     request: CheckHealthRequest,

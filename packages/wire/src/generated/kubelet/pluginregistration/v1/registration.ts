@@ -24,8 +24,8 @@ export const protobufPackage = "pluginregistration";
 export const protobufFileName = "kubelet/pluginregistration/v1/registration.proto";
 
 /**
- * How programs that extend a node make themselves known: each has a socket in the folder `plugins_registry`, and answers there. Names and numbers are
- * those that Kubernetes' registrars use.
+ * The kubelet plugin registration protocol. Each plugin serves it on a socket in the directory `plugins_registry`.
+ * Names and field numbers are those that Kubernetes registrars use.
  */
 
 export interface InfoRequest {
@@ -35,7 +35,7 @@ export interface PluginInfo {
   /** `CSIPlugin` for storage drivers. */
   type: string;
   name: string;
-  /** Path of the socket where the driver itself answers. */
+  /** The path of the driver's own socket. */
   endpoint: string;
   supportedVersions: string[];
 }
@@ -265,7 +265,7 @@ export const RegistrationService = {
     responseSerialize: (value: PluginInfo): Buffer => Buffer.from(PluginInfo.encode(value).finish()),
     responseDeserialize: (value: Buffer): PluginInfo => PluginInfo.decode(value),
   },
-  /** The program ends when it was not taken, and is started again. */
+  /** If registration failed, the registrar exits and is restarted. */
   notifyRegistrationStatus: {
     path: "/pluginregistration.Registration/NotifyRegistrationStatus" as const,
     requestStream: false as const,
@@ -280,7 +280,7 @@ export const RegistrationService = {
 
 export interface RegistrationServer extends UntypedServiceImplementation {
   getInfo: handleUnaryCall<InfoRequest, PluginInfo>;
-  /** The program ends when it was not taken, and is started again. */
+  /** If registration failed, the registrar exits and is restarted. */
   notifyRegistrationStatus: handleUnaryCall<RegistrationStatus, RegistrationStatusResponse>;
 }
 
@@ -297,7 +297,7 @@ export interface RegistrationClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: PluginInfo) => void,
   ): ClientUnaryCall;
-  /** The program ends when it was not taken, and is started again. */
+  /** If registration failed, the registrar exits and is restarted. */
   notifyRegistrationStatus(
     request: RegistrationStatus,
     callback: (error: ServiceError | null, response: RegistrationStatusResponse) => void,

@@ -1,7 +1,7 @@
 import { rmdirSync } from 'node:fs';
 
 /** Removes a directory if it exists and is empty. */
-export function removeEmptyFolder(path: string): void {
+export function removeEmptyDirectory(path: string): void {
   try {
     rmdirSync(path);
   } catch (error) {

@@ -1,6 +1,6 @@
 import { formatDuration } from '@berth/api';
 import { type ReactElement, useEffect, useMemo, useRef, useState } from 'react';
-import { useAnswer } from '../cluster/use-answer.ts';
+import { useApiQuery } from '../cluster/use-api-query.ts';
 import { useViewing } from '../cluster/viewing.ts';
 import type { ChangeList } from '../model/change.ts';
 import { timeText } from './change-sentence.tsx';
@@ -18,7 +18,7 @@ const steps = 600;
 const paceMs = 120;
 const marksEveryMs = 15_000;
 
-interface TimeRailProps {
+interface TimeSliderProps {
   /** Called during a drag; undefined means the present. */
   onDrag(atMs: number | undefined): void;
   /** Called when the slider is released. */
@@ -26,7 +26,7 @@ interface TimeRailProps {
 }
 
 /** A slider over the retained history. The whole page shows the selected time. */
-export function TimeRail({ onDrag, onSettle }: TimeRailProps): ReactElement {
+export function TimeSlider({ onDrag, onSettle }: TimeSliderProps): ReactElement {
   const { moment, namespace } = useViewing();
   const [minutes, setMinutes] = useState<number>(spans[1].minutes);
   const [place, setPlace] = useState<number>();
@@ -47,7 +47,7 @@ export function TimeRail({ onDrag, onSettle }: TimeRailProps): ReactElement {
   return (
     <footer className="rail">
       <select
-        aria-label='Time range'
+        aria-label="Time range"
         value={minutes}
         onChange={(event) => setMinutes(Number(event.currentTarget.value))}
       >
@@ -58,10 +58,10 @@ export function TimeRail({ onDrag, onSettle }: TimeRailProps): ReactElement {
         ))}
       </select>
       <div className="line">
-        <PeoplesMarks startMs={startMs} spanMs={spanMs} namespace={namespace} />
+        <UserChangeMarks startMs={startMs} spanMs={spanMs} namespace={namespace} />
         <input
           type="range"
-          aria-label='Time shown'
+          aria-label="Time shown"
           aria-valuetext={text}
           min={0}
           max={steps}
@@ -121,14 +121,14 @@ function usePace(run: (atMs: number | undefined) => void): {
   };
 }
 
-interface PeoplesMarksProps {
+interface UserChangeMarksProps {
   readonly startMs: number;
   readonly spanMs: number;
   readonly namespace: string | undefined;
 }
 
 /** Marks changes by users on the slider, because one usually looks for the time just before one. */
-function PeoplesMarks({ namespace, spanMs, startMs }: PeoplesMarksProps): ReactElement {
+function UserChangeMarks({ namespace, spanMs, startMs }: UserChangeMarksProps): ReactElement {
   const query = new URLSearchParams({
     by: 'user',
     limit: '500',
@@ -136,7 +136,7 @@ function PeoplesMarks({ namespace, spanMs, startMs }: PeoplesMarksProps): ReactE
     since: new Date(Math.floor(startMs / (spanMs / 20)) * (spanMs / 20)).toISOString(),
     ...(namespace === undefined ? {} : { namespace }),
   });
-  const { value } = useAnswer<ChangeList>(`/berth/v1/history?${query}`, { everyMs: marksEveryMs });
+  const { value } = useApiQuery<ChangeList>(`/berth/v1/history?${query}`, { everyMs: marksEveryMs });
   const places = useMemo(() => {
     const items = value?.items ?? [];
     const shares = items

@@ -1,15 +1,15 @@
 import type { Terminal } from './terminal.ts';
 
 /** The progress of one task. */
-export interface BoardRow {
+export interface ProgressRow {
   readonly name: string;
   readonly note: string;
   readonly mark: 'running' | 'done' | 'failed';
 }
 
 /** Shows the progress of concurrent tasks, one line each. */
-export interface Board {
-  show(rows: readonly BoardRow[]): void;
+export interface ProgressDisplay {
+  show(rows: readonly ProgressRow[]): void;
   /** Leaves the lines as they are now. */
   end(): void;
 }
@@ -18,8 +18,8 @@ const marks = { running: '…', done: '✓', failed: '✗' } as const;
 const styles = { running: 'dim', done: 'green', failed: 'red' } as const;
 
 /** On a terminal the lines change in place; elsewhere each change is a line of its own. */
-export function terminalBoard(terminal: Terminal): Board {
-  let rows: readonly BoardRow[] = [];
+export function progressDisplay(terminal: Terminal): ProgressDisplay {
+  let rows: readonly ProgressRow[] = [];
   const printed = new Map<string, string>();
   const width = (): number => Math.max(0, ...rows.map(({ name }) => name.length));
   return {

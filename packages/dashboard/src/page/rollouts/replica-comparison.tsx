@@ -1,12 +1,16 @@
 import type { ReactElement } from 'react';
-import type { Copy } from '../model/applications.ts';
+import type { Replica } from '../model/applications.ts';
 import type { Rollout } from '../model/rollouts.ts';
 import { Mark } from '../shell/mark.tsx';
 
 /** Shows old and new replicas side by side while old ones remain. */
-export function Sides({ rollout: { current, earlier, name, wanted } }: { readonly rollout: Rollout }): ReactElement {
-  const old = earlier.filter(({ copies }) => copies.length > 0);
-  const fresh = current?.copies ?? [];
+export function ReplicaComparison({
+  rollout: { current, earlier, name, wanted },
+}: {
+  readonly rollout: Rollout;
+}): ReactElement {
+  const old = earlier.filter(({ replicas }) => replicas.length > 0);
+  const fresh = current?.replicas ?? [];
   return (
     <div className="sides">
       {old.length === 0 ? null : (
@@ -14,7 +18,7 @@ export function Sides({ rollout: { current, earlier, name, wanted } }: { readonl
           title="Old"
           of={name}
           images={old.flatMap(({ images }) => images)}
-          copies={old.flatMap(({ copies }) => copies)}
+          replicas={old.flatMap(({ replicas }) => replicas)}
           missing={0}
         />
       )}
@@ -22,7 +26,7 @@ export function Sides({ rollout: { current, earlier, name, wanted } }: { readonl
         title="New"
         of={name}
         images={current?.images ?? []}
-        copies={fresh}
+        replicas={fresh}
         missing={Math.max(0, wanted - fresh.length)}
       />
     </div>
@@ -34,22 +38,23 @@ interface SideProps {
   /** Name of the application. */
   readonly of: string;
   readonly images: readonly string[];
-  readonly copies: readonly Copy[];
+  readonly replicas: readonly Replica[];
   /** Desired replicas that have not been created yet. */
   readonly missing: number;
 }
 
-function Side({ copies, images, missing, of, title }: SideProps): ReactElement {
-  const ready = copies.filter(({ isReady }) => isReady).length;
+function Side({ replicas, images, missing, of, title }: SideProps): ReactElement {
+  const ready = replicas.filter(({ isReady }) => isReady).length;
   return (
     <section aria-label={`${title} replicas of ${of}`}>
       <p>
-        <strong>{title}</strong> <small>{copies.length === 0 ? 'none' : `${ready} of ${copies.length} ready`}</small>
+        <strong>{title}</strong>{' '}
+        <small>{replicas.length === 0 ? 'none' : `${ready} of ${replicas.length} ready`}</small>
       </p>
       <p className="images">{[...new Set(images)].join(', ')}</p>
       <span className="copies" aria-hidden="true">
-        {copies.map((copy) => (
-          <Mark key={copy.pod.metadata.uid} health={copy.health} />
+        {replicas.map((replica) => (
+          <Mark key={replica.pod.metadata.uid} health={replica.health} />
         ))}
         {Array.from({ length: Math.min(missing, 100) }, (_, place) => (
           // biome-ignore lint/suspicious/noArrayIndexKey: they are all alike.

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { localTime, namedMoment } from '../src/client/named-moment.ts';
+import { localTime, parsePointInTime } from '../src/client/point-in-time.ts';
 
 /** In the local time zone. */
 const now = new Date(2026, 2, 29, 14, 30, 0);
@@ -19,28 +19,31 @@ test.each([
   ['2026-03-27 02:13 +01:00', '2026-03-27T01:13:00.000Z'],
   ['2026-03-27T02:13:04.250Z', '2026-03-27T02:13:04.250Z'],
 ])('%s is %s', (text, meant) => {
-  expect(namedMoment(text, now.getTime())).toBe(meant);
+  expect(parsePointInTime(text, now.getTime())).toBe(meant);
 });
 
 test('a time of day with a zone means its most recent occurrence in that zone', () => {
   const nowMs = Date.UTC(2026, 2, 29, 1, 0);
-  expect(namedMoment('00:30Z', nowMs)).toBe('2026-03-29T00:30:00.000Z');
-  expect(namedMoment('02:00Z', nowMs)).toBe('2026-03-28T02:00:00.000Z');
-  expect(namedMoment('02:30+02:00', nowMs)).toBe('2026-03-29T00:30:00.000Z');
+  expect(parsePointInTime('00:30Z', nowMs)).toBe('2026-03-29T00:30:00.000Z');
+  expect(parsePointInTime('02:00Z', nowMs)).toBe('2026-03-28T02:00:00.000Z');
+  expect(parsePointInTime('02:30+02:00', nowMs)).toBe('2026-03-29T00:30:00.000Z');
 });
 
-test.each(['yesterday', '25:00', '2026-02-30 12:00', '10m', ''])('"%s" is rejected with the accepted formats', (text) => {
-  expect(() => namedMoment(text, now.getTime())).toThrow(
-    `wanted a time such as 02:13, "2026-03-29 02:13" or -10m, or a revision, got "${text}"`,
-  );
-});
+test.each(['yesterday', '25:00', '2026-02-30 12:00', '10m', ''])(
+  '"%s" is rejected with the accepted formats',
+  (text) => {
+    expect(() => parsePointInTime(text, now.getTime())).toThrow(
+      `wanted a time such as 02:13, "2026-03-29 02:13" or -10m, or a revision, got "${text}"`,
+    );
+  },
+);
 
 test('a time in the future is rejected', () => {
-  expect(() => namedMoment('2026-03-30 12:00', now.getTime())).toThrow('still to come');
+  expect(() => parsePointInTime('2026-03-30 12:00', now.getTime())).toThrow('still to come');
 });
 
 test('a printed time can be parsed again', () => {
   const printed = localTime(now.getTime());
   expect(printed).toBe('2026-03-29 14:30:00');
-  expect(namedMoment(printed, now.getTime())).toBe(now.toISOString());
+  expect(parsePointInTime(printed, now.getTime())).toBe(now.toISOString());
 });

@@ -2,7 +2,7 @@ import { createInterface } from 'node:readline/promises';
 import type { Terminal } from './terminal.ts';
 
 /** Prints a warning and asks for confirmation. Without an interactive terminal, `yes` is required. */
-export async function agreed(terminal: Terminal, warning: string, yes: boolean): Promise<boolean> {
+export async function confirmed(terminal: Terminal, warning: string, yes: boolean): Promise<boolean> {
   terminal.line(warning);
   if (yes) return true;
   if (!terminal.isInteractive || process.stdin.isTTY !== true)

@@ -5,14 +5,14 @@ import { inParallel } from '../image/image-transfer.ts';
 import { localImage } from '../image/local-images.ts';
 import { isForbidden, NamespaceImages } from '../image/node-images.ts';
 import { terminalSteps } from '../terminal/steps.ts';
-import type { StackPlace } from './stack-objects.ts';
+import type { StackContext } from './stack-objects.ts';
 import type { LiveService } from './stack-view.ts';
 
 /** The nodes of the cluster; undefined if the user may not list them. */
 export async function knownNodes({
   client,
   namespace,
-}: Pick<StackPlace, 'client' | 'namespace'>): Promise<readonly ImageNode[] | undefined> {
+}: Pick<StackContext, 'client' | 'namespace'>): Promise<readonly ImageNode[] | undefined> {
   try {
     return await new NamespaceImages(client, namespace).nodes();
   } catch (error) {
@@ -27,7 +27,7 @@ export function areLocal(nodes: readonly ImageNode[] | undefined): boolean {
   return nodes?.every(({ address }) => address === '' || own.has(address)) === true;
 }
 
-export interface SurveyRequest {
+export interface InspectionRequest {
   readonly services: readonly StackService[];
   readonly live: ReadonlyMap<string, LiveService>;
   readonly nodes: readonly ImageNode[];
@@ -39,7 +39,7 @@ export interface SurveyRequest {
 }
 
 /** The results of inspecting a stack's images on the nodes. */
-export interface Survey {
+export interface ImageInspections {
   /** Keyed by the image name in the Compose file. */
   readonly images: ReadonlyMap<string, ImageFacts>;
   /** Why an image could not be inspected, keyed by its name in the Compose file. */
@@ -47,7 +47,7 @@ export interface Survey {
   /** By workload name: the new ID of an image whose tag no longer points to what the pods run. */
   readonly newer: ReadonlyMap<string, string>;
   /** Nodes that could not be queried. */
-  readonly silentNodes: ReadonlySet<string>;
+  readonly unreachableNodes: ReadonlySet<string>;
 }
 
 const imagesAtOnce = 3;
@@ -55,8 +55,8 @@ const imagesAtOnce = 3;
 const nodesMax = 10;
 
 /** Inspects every image on the nodes that run it, or on others, and has one of them pull it if needed. */
-export async function surveyImages(place: StackPlace, request: SurveyRequest): Promise<Survey> {
-  const inspector = new Inspector(place, request);
+export async function inspectImages(context: StackContext, request: InspectionRequest): Promise<ImageInspections> {
+  const inspector = new Inspector(context, request);
   const images = new Map<string, ImageFacts>();
   const failures = new Map<string, string>();
   const newer = new Map<string, string>();
@@ -83,7 +83,7 @@ export async function surveyImages(place: StackPlace, request: SurveyRequest): P
     }
     if (!images.has(name)) failures.set(name, failure);
   });
-  return { images, failures, newer, silentNodes: inspector.silentNodes };
+  return { images, failures, newer, unreachableNodes: inspector.unreachableNodes };
 }
 
 function recordedFacts(live: LiveService | undefined, image: string): ImageFacts | undefined {
@@ -98,17 +98,17 @@ function recordedFacts(live: LiveService | undefined, image: string): ImageFacts
 
 /** Asks each node about each image at most once. */
 class Inspector {
-  readonly silentNodes = new Set<string>();
-  readonly #place: StackPlace;
-  readonly #request: SurveyRequest;
+  readonly unreachableNodes = new Set<string>();
+  readonly #context: StackContext;
+  readonly #request: InspectionRequest;
   readonly #images: NamespaceImages;
   readonly #answers = new Map<string, InspectedImage | undefined>();
   readonly #pulled = new Set<string>();
 
-  constructor(place: StackPlace, request: SurveyRequest) {
-    this.#place = place;
+  constructor(context: StackContext, request: InspectionRequest) {
+    this.#context = context;
     this.#request = request;
-    this.#images = new NamespaceImages(place.client, place.namespace);
+    this.#images = new NamespaceImages(context.client, context.namespace);
   }
 
   /** Rejects with the reason when no node has the image or can pull it. */
@@ -120,7 +120,7 @@ class Inspector {
     let found: InspectedImage | undefined;
     for (const node of candidates)
       if (found === undefined || own.includes(node)) found = (await this.#inspect(node, name)) ?? found;
-    const node = candidates.find((each) => !this.silentNodes.has(each));
+    const node = candidates.find((each) => !this.unreachableNodes.has(each));
     const isDue = pull === 'always' || (pull === 'missing' && found === undefined);
     if (isDue && node !== undefined && pullTimeoutMs !== undefined && !this.#pulled.has(name)) {
       this.#pulled.add(name);
@@ -148,23 +148,23 @@ class Inspector {
     if (this.#answers.has(key)) return this.#answers.get(key);
     const { nodes, pullSecrets } = this.#request;
     const isReady = nodes.some((each) => each.name === node && each.ready);
-    if (!isReady) this.silentNodes.add(node);
+    if (!isReady) this.unreachableNodes.add(node);
     let answer: InspectedImage | undefined;
-    if (!this.silentNodes.has(node)) {
+    if (!this.unreachableNodes.has(node)) {
       answer = await this.#images.inspect(node, { name, pull: 'never', pullSecrets }).catch(() => {
-        this.silentNodes.add(node);
+        this.unreachableNodes.add(node);
         return undefined;
       });
     }
     // An old agent on this machine shares its engine.
-    if (isReady && this.silentNodes.has(node) && areLocal(nodes))
+    if (isReady && this.unreachableNodes.has(node) && areLocal(nodes))
       answer = await localImage(name).catch(() => undefined);
     this.#answers.set(key, answer);
     return answer;
   }
 
   async #pull(node: string, inspection: ImageInspection, timeoutMs: number): Promise<InspectedImage | undefined> {
-    const { terminal, world } = this.#place;
+    const { terminal, world } = this.#context;
     const late = new AbortController();
     using _limit = world.timers.after(timeoutMs, () => late.abort());
     const answer = await terminalSteps(terminal, world.clock).run(`pull ${inspection.name} on ${node}`, () =>

@@ -9,7 +9,7 @@ const dayMs = unitMs.d;
  * `02:13:30` and `2026-03-29 02:13`, with an optional zone (`Z`, `+01:00`) that defaults to local time. A time of day
  * means its most recent occurrence.
  */
-export function namedMoment(text: string, nowMs: number): string {
+export function parsePointInTime(text: string, nowMs: number): string {
   const wanted = text.trim();
   if (/^\d{1,15}$/.test(wanted)) return wanted;
   const wallMs = agoMs(wanted, nowMs) ?? timeOfDayMs(wanted, nowMs) ?? dateMs(wanted);
@@ -22,8 +22,8 @@ export function namedMoment(text: string, nowMs: number): string {
 }
 
 /** The parser for flags such as `--at`. */
-export function momentFlag(text: string): string {
-  return namedMoment(text, Date.now());
+export function pointInTimeFlag(text: string): string {
+  return parsePointInTime(text, Date.now());
 }
 
 function agoMs(text: string, nowMs: number): number | undefined {
@@ -46,10 +46,10 @@ function dateMs(text: string): number | undefined {
   const [, date, hour, minute, second = '00', fraction = '', zone] =
     /^(\d{4}-\d\d-\d\d)[ Tt](\d\d?):(\d\d)(?::(\d\d)(\.\d{1,9})?)? ?([Zz]|[+-]\d\d:\d\d)?$/.exec(text) ?? [];
   if (date === undefined || hour === undefined) return undefined;
-  const told = `${date}T${hour.padStart(2, '0')}:${minute}:${second}${fraction}`;
+  const timestamp = `${date}T${hour.padStart(2, '0')}:${minute}:${second}${fraction}`;
   // Reject dates such as February 30, which Date would roll over into March.
-  if (parseTime(`${told}Z`) === undefined) return undefined;
-  return zone === undefined ? new Date(told).getTime() : parseTime(`${told}${zone}`);
+  if (parseTime(`${timestamp}Z`) === undefined) return undefined;
+  return zone === undefined ? new Date(timestamp).getTime() : parseTime(`${timestamp}${zone}`);
 }
 
 /** Formats local time as `2026-03-29 02:13:04`, which `--at` accepts. */

@@ -3,17 +3,17 @@ import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 
 /** An `admin` has full access; a `user` has the access that RBAC grants. */
-export type Rank = 'admin' | 'user';
+export type AccountType = 'admin' | 'user';
 
 /** An entry of `GET /berth/v1/admins` or `.../users`. Times are RFC 3339. */
-interface PersonEntry {
+interface AccountEntry {
   readonly name: string;
   readonly state: 'valid' | 'expired' | 'revoked';
   readonly expiresAt?: string;
   readonly revokedAt?: string;
 }
 
-export interface NewPersonFlags {
+export interface NewAccountFlags {
   /** Seconds. */
   readonly ttl?: number;
   /** `https://host:port` to put into the kubeconfig. */
@@ -23,10 +23,15 @@ export interface NewPersonFlags {
 }
 
 const styles = { valid: 'green', expired: 'yellow', revoked: 'red' } as const;
-const rights: Readonly<Record<Rank, string>> = { admin: 'has full access', user: 'has the access granted by roles' };
+const rights: Readonly<Record<AccountType, string>> = {
+  admin: 'has full access',
+  user: 'has the access granted by roles',
+};
 
-export async function listPeople(client: ApiClient, terminal: Terminal, rank: Rank): Promise<number> {
-  const { items } = await client.json<{ readonly items: readonly PersonEntry[] }>({ path: `/berth/v1/${rank}s` });
+export async function listAccounts(client: ApiClient, terminal: Terminal, accountType: AccountType): Promise<number> {
+  const { items } = await client.json<{ readonly items: readonly AccountEntry[] }>({
+    path: `/berth/v1/${accountType}s`,
+  });
   const rows = items.map(({ expiresAt = '', name, revokedAt, state }) => [
     name,
     terminal.style(styles[state], state),
@@ -37,11 +42,11 @@ export async function listPeople(client: ApiClient, terminal: Terminal, rank: Ra
 }
 
 /** Prints a kubeconfig for one person. The private key is generated locally and never sent to the server. */
-export async function addPerson(
+export async function addAccount(
   client: ApiClient,
   terminal: Terminal,
-  { name, rank }: { readonly name: string; readonly rank: Rank },
-  { group: groups, server = client.server, ttl: ttlSeconds }: NewPersonFlags,
+  { name, accountType }: { readonly name: string; readonly accountType: AccountType },
+  { group: groups, server = client.server, ttl: ttlSeconds }: NewAccountFlags,
 ): Promise<number> {
   if (!URL.canParse(server) || new URL(server).protocol !== 'https:')
     throw new Error(`--server must look like https://10.0.0.1:6443, got "${server}"`);
@@ -54,7 +59,7 @@ export async function addPerson(
     readonly expiresAt: string;
   }>({
     method: 'POST',
-    path: `/berth/v1/${rank}s`,
+    path: `/berth/v1/${accountType}s`,
     body: {
       name,
       certificateRequest,
@@ -65,16 +70,18 @@ export async function addPerson(
   const { caCertificate, certificate: clientCertificate, expiresAt } = made;
   const entry = { server, clusterName: 'berth', userName: name, caCertificate, clientCertificate };
   terminal.line(printKubeconfig({ ...entry, clientKey: keys.privateKey }).trimEnd());
-  terminal.error(`${name} ${rights[rank]} until ${expiresAt}; "berth ${rank} revoke ${name}" revokes it earlier.`);
+  terminal.error(
+    `${name} ${rights[accountType]} until ${expiresAt}; "berth ${accountType} revoke ${name}" revokes it earlier.`,
+  );
   return 0;
 }
 
-export async function revokePerson(
+export async function revokeAccount(
   client: ApiClient,
   terminal: Terminal,
-  { name, rank }: { readonly name: string; readonly rank: Rank },
+  { name, accountType }: { readonly name: string; readonly accountType: AccountType },
 ): Promise<number> {
-  await client.json({ method: 'DELETE', path: `/berth/v1/${rank}s/${encodeURIComponent(name)}` });
+  await client.json({ method: 'DELETE', path: `/berth/v1/${accountType}s/${encodeURIComponent(name)}` });
   terminal.line(`${name} is revoked: all kubeconfigs with this name are invalid, and open connections were closed`);
   return 0;
 }

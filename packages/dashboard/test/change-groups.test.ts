@@ -1,6 +1,6 @@
 import type { ToldChange } from '@berth/api';
 import { expect, test } from 'vitest';
-import { storiesOf } from '../src/page/model/change.ts';
+import { groupByCause } from '../src/page/model/change.ts';
 
 function change(revision: number, name: string, follows?: number): ToldChange {
   return {
@@ -21,8 +21,8 @@ test("a group starts with a user's change and lists its effects in order", () =>
   const wish = { ...change(2, 'deployment'), by: { kind: 'user', name: 'jane' } };
   const report = { ...change(6, 'pod-1'), by: { kind: 'node', name: 'n1' } };
   const changes = [report, change(5, 'pod-2', 3), change(4, 'pod-1', 3), change(3, 'set', 2), wish];
-  const stories = storiesOf(changes);
-  expect(stories.map((story) => [story.change.object.name, namesOf(story.followed)])).toEqual([
+  const groups = groupByCause(changes);
+  expect(groups.map((group) => [group.change.object.name, namesOf(group.followed)])).toEqual([
     ['deployment', ['set', 'pod-1', 'pod-2', 'pod-1']],
   ]);
 });
@@ -33,9 +33,9 @@ test('a much later change to the same object starts a new group', () => {
     time: '2026-05-02T11:00:00Z',
     by: { kind: 'controller', name: 'node-lifecycle' },
   };
-  expect(storiesOf([lost, change(4, 'node')])).toHaveLength(2);
+  expect(groupByCause([lost, change(4, 'node')])).toHaveLength(2);
 });
 
 test('a change whose cause is not loaded yet forms its own group', () => {
-  expect(namesOf(storiesOf([change(5, 'b', 1), change(4, 'a')]).map((story) => story.change))).toEqual(['b', 'a']);
+  expect(namesOf(groupByCause([change(5, 'b', 1), change(4, 'a')]).map((group) => group.change))).toEqual(['b', 'a']);
 });

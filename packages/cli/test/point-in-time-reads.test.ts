@@ -4,7 +4,7 @@ import { propertySeed } from '../../../test/property-seed.ts';
 import { dice } from '../../node-agent/test/support/dice.ts';
 import type { ApiClient } from '../src/client/api-client.ts';
 import { get } from '../src/commands/get.ts';
-import { paper } from './cluster-fixture.ts';
+import { recordingTerminal } from './cluster-fixture.ts';
 import { EmbeddedServers } from './embedded-servers.ts';
 
 // A real server keeps the newest 16 MiB of its history in memory. These reads reach back to the history on disk.
@@ -26,7 +26,7 @@ interface Copy {
 }
 
 async function printed(client: ApiClient, at?: string): Promise<readonly string[]> {
-  const terminal = paper();
+  const terminal = recordingTerminal();
   await get(client, terminal, ['configmaps'], { output: 'yaml', ...(at === undefined ? {} : { at }) });
   return terminal.take().out;
 }
@@ -36,11 +36,11 @@ async function changeSomething(client: ApiClient): Promise<void> {
   const name = `thing-${roll(4)}`;
   const text = String(roll(1_000_000)).repeat(textLength).slice(0, textLength);
   const body = { metadata: { name }, data: { text } };
-  const isThere = await client.json({ path: `${path}/${name}` }).then(
+  const isAvailable = await client.json({ path: `${path}/${name}` }).then(
     () => true,
     () => false,
   );
-  if (!isThere) await client.json({ method: 'POST', path, body });
+  if (!isAvailable) await client.json({ method: 'POST', path, body });
   else if (roll(5) === 0) await client.json({ method: 'DELETE', path: `${path}/${name}` });
   else await client.json({ method: 'PUT', path: `${path}/${name}`, body });
 }

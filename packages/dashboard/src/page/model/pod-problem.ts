@@ -1,10 +1,10 @@
 import type { ContainerStatus, Pod } from '@berth/api';
 
 /** Why a pod is unhealthy, as reported in its status; undefined if no reason is reported. */
-export function troubleOf({ status }: Pod): string | undefined {
+export function podProblemText({ status }: Pod): string | undefined {
   const containers = [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])];
-  const said = containers.map(containerTrouble).find((trouble) => trouble !== undefined);
-  if (said !== undefined) return said;
+  const reported = containers.map(containerProblemText).find((problem) => problem !== undefined);
+  if (reported !== undefined) return reported;
   const unscheduled = status?.conditions?.find(({ status: is, type }) => type === 'PodScheduled' && is === 'False');
   const pieces =
     unscheduled === undefined ? [status?.reason, status?.message] : [unscheduled.message ?? unscheduled.reason];
@@ -15,7 +15,7 @@ export function troubleOf({ status }: Pod): string | undefined {
 /** Waiting reasons that are part of a normal start. */
 const beginnings: ReadonlySet<string> = new Set(['ContainerCreating', 'PodInitializing']);
 
-function containerTrouble({ lastState, name, state }: ContainerStatus): string | undefined {
+function containerProblemText({ lastState, name, state }: ContainerStatus): string | undefined {
   const { terminated, waiting } = state ?? {};
   if (waiting?.reason !== undefined && !beginnings.has(waiting.reason)) {
     const { message, reason } = waiting;

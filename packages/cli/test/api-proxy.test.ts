@@ -4,7 +4,7 @@ import type { Duplex } from 'node:stream';
 import { realWorld } from '@berth/world';
 import { afterEach, expect, test } from 'vitest';
 import { freePorts } from '../../store/test/free-port.ts';
-import { openFrontDoor } from '../src/dev/front-door.ts';
+import { startApiProxy } from '../src/dev/api-proxy.ts';
 import { serverTls } from './cluster-fixture.ts';
 
 const tls = await serverTls();
@@ -54,9 +54,9 @@ afterEach(async () => {
   opening = new AsyncDisposableStack();
 });
 
-async function openDoor(servers: readonly string[], world = realWorld): Promise<number> {
+async function startProxy(servers: readonly string[], world = realWorld): Promise<number> {
   const options = { port: 0, servers, ca: tls.ca, world, probeIntervalMs: 10 };
-  return opening.use(await openFrontDoor(options)).port;
+  return opening.use(await startApiProxy(options)).port;
 }
 
 /** The name of the server behind the proxy; undefined if the proxy closes the connection. */
@@ -83,7 +83,7 @@ async function until(port: number, wanted: string | undefined): Promise<void> {
 
 test('a connection goes to the first server that is ready, and to another while it is not', async () => {
   const [one, two] = [await openBackend('one'), await openBackend('two')];
-  const port = await openDoor([one.address, two.address]);
+  const port = await startProxy([one.address, two.address]);
   await until(port, 'one');
   one.ready = false;
   await until(port, 'two');
@@ -95,13 +95,13 @@ test('if no server is ready, the first that accepts the connection can report wh
   const [gone] = await freePorts(1);
   const unready = await openBackend('unready');
   unready.ready = false;
-  const port = await openDoor([`127.0.0.1:${gone}`, unready.address]);
+  const port = await startProxy([`127.0.0.1:${gone}`, unready.address]);
   expect(await ask(port)).toBe('unready');
 });
 
 test('no connection fails when a server dies while connections are being opened', async () => {
   const [one, two] = [await openBackend('one'), await openBackend('two')];
-  const port = await openDoor([one.address, two.address]);
+  const port = await startProxy([one.address, two.address]);
   await until(port, 'one');
   const asking = Array.from({ length: 20 }, async (_, index) => {
     if (index === 5) await one[Symbol.asyncDispose]();
@@ -113,7 +113,7 @@ test('no connection fails when a server dies while connections are being opened'
 
 test('the proxy closes the connection if no server is running', async () => {
   const [gone] = await freePorts(1);
-  expect(await ask(await openDoor([`127.0.0.1:${gone}`]))).toBeUndefined();
+  expect(await ask(await startProxy([`127.0.0.1:${gone}`]))).toBeUndefined();
 });
 
 /** A client with an open connection. `closed` resolves when the connection is closed. */
@@ -128,7 +128,7 @@ async function enter(port: number): Promise<{ readonly client: Socket; readonly 
 test('connections to a failed server are closed only once another server is ready', async () => {
   const [one, two] = [await openBackend('one'), await openBackend('two')];
   two.ready = false;
-  const port = await openDoor([one.address, two.address]);
+  const port = await startProxy([one.address, two.address]);
   await until(port, 'one');
   const { closed } = await enter(port);
   one.ready = false;
@@ -145,7 +145,7 @@ test('a server that is briefly not ready, as during a leader election, keeps its
     realWorld.timers.every(intervalMs, () => {
       if (one.ready || one.questions < questionsMax) probe();
     });
-  const port = await openDoor([one.address, two.address], { ...realWorld, timers: { ...realWorld.timers, every } });
+  const port = await startProxy([one.address, two.address], { ...realWorld, timers: { ...realWorld.timers, every } });
   await until(port, 'one');
   const { client, closed } = await enter(port);
   one.ready = false;
@@ -161,15 +161,15 @@ test('a server that is briefly not ready, as during a leader election, keeps its
 test('closing the proxy closes all connections', async () => {
   const backend = await openBackend('one');
   const options = { port: 0, servers: [backend.address], ca: tls.ca, world: realWorld, probeIntervalMs: 10 };
-  const door = await openFrontDoor(options);
-  await until(door.port, 'one');
-  const client = connect({ host: '127.0.0.1', port: door.port });
+  const proxy = await startApiProxy(options);
+  await until(proxy.port, 'one');
+  const client = connect({ host: '127.0.0.1', port: proxy.port });
   client.on('error', () => undefined);
   const closed = new Promise((resolve) => client.once('close', resolve));
   await new Promise((connected) => client.once('connect', connected));
-  await door[Symbol.asyncDispose]();
+  await proxy[Symbol.asyncDispose]();
   await closed;
-  expect(await ask(door.port)).toBeUndefined();
+  expect(await ask(proxy.port)).toBeUndefined();
 });
 
 test('on a machine so busy that connecting takes a second, the only server is still reached', async () => {
@@ -178,5 +178,5 @@ test('on a machine so busy that connecting takes a second, the only server is st
     return new DisposableStack();
   };
   const { address } = await openBackend('one');
-  expect(await ask(await openDoor([address], { ...realWorld, timers: { ...realWorld.timers, after } }))).toBe('one');
+  expect(await ask(await startProxy([address], { ...realWorld, timers: { ...realWorld.timers, after } }))).toBe('one');
 });

@@ -2,7 +2,7 @@ import { connect, createServer, type Server, type Socket } from 'node:net';
 import type { World } from '@berth/world';
 import { ServerProbe } from './server-probe.ts';
 
-export interface FrontDoorOptions {
+export interface ApiProxyOptions {
   /** Default: loopback. */
   readonly address?: string;
   /** 0 lets the kernel choose. */
@@ -15,7 +15,7 @@ export interface FrontDoorOptions {
   readonly probeIntervalMs?: number;
 }
 
-const usualProbeIntervalMs = 500;
+const defaultProbeIntervalMs = 500;
 const connectTimeoutMs = 500;
 /** The timeout for the last candidate. It is longer because a failure drops the client, and busy machines are slow. */
 const lastConnectTimeoutMs = 10_000;
@@ -23,50 +23,50 @@ const lastConnectTimeoutMs = 10_000;
  * After this many unanswered probes while another server is ready, a server's connections are closed so that its
  * clients reconnect elsewhere.
  */
-const silencesMax = 2;
+const timeoutsMax = 2;
 /**
  * The limit for a server that responds but is not ready. It usually lost the leader only briefly, and exec and log
  * streams need no leader.
  */
-const refusalsMax = 20;
+const failuresMax = 20;
 
 /**
  * A local TCP proxy to a healthy server. TLS stays end to end. A connection goes to the first server that passes
  * `/readyz`. If none does, it goes to the first that accepts it, whose response then explains the problem.
  */
-export async function openFrontDoor(options: FrontDoorOptions): Promise<OpenFrontDoor> {
-  const door = new FrontDoor(options);
-  const port = await door.listen(options.port, options.address ?? '127.0.0.1');
-  return { port, trust: (ca) => door.trust(ca), [Symbol.asyncDispose]: () => door.close() };
+export async function startApiProxy(options: ApiProxyOptions): Promise<RunningApiProxy> {
+  const proxy = new ApiProxy(options);
+  const port = await proxy.listen(options.port, options.address ?? '127.0.0.1');
+  return { port, trust: (ca) => proxy.trust(ca), [Symbol.asyncDispose]: () => proxy.close() };
 }
 
-interface OpenFrontDoor extends AsyncDisposable {
+interface RunningApiProxy extends AsyncDisposable {
   readonly port: number;
   /** Replaces the trusted CA bundle (PEM), which holds both CAs during a rotation. */
   readonly trust: (ca: string) => void;
 }
 
-class FrontDoor {
+class ApiProxy {
   readonly #probes: readonly ServerProbe[];
   readonly #probing: Disposable;
   readonly #timers: World['timers'];
-  readonly #door: Server;
+  readonly #proxy: Server;
   /** Open client connections, each with its upstream server once connected. */
   readonly #clients = new Map<Socket, string | undefined>();
 
-  constructor({ ca, probeIntervalMs = usualProbeIntervalMs, servers, world }: FrontDoorOptions) {
+  constructor({ ca, probeIntervalMs = defaultProbeIntervalMs, servers, world }: ApiProxyOptions) {
     this.#probes = servers.map((server) => new ServerProbe(server, ca));
     this.#timers = world.timers;
     this.#probing = world.timers.every(probeIntervalMs, () => void this.#probe());
-    this.#door = createServer({ pauseOnConnect: true }, (client) => this.#welcome(client));
+    this.#proxy = createServer({ pauseOnConnect: true }, (client) => this.#accept(client));
     void this.#probe();
   }
 
   listen(port: number, host: string): Promise<number> {
     return new Promise((resolve, reject) => {
-      this.#door.once('error', reject);
-      this.#door.listen(port, host, () => {
-        const address = this.#door.address();
+      this.#proxy.once('error', reject);
+      this.#proxy.listen(port, host, () => {
+        const address = this.#proxy.address();
         resolve(typeof address === 'object' && address !== null ? address.port : port);
       });
     });
@@ -79,7 +79,7 @@ class FrontDoor {
   async close(): Promise<void> {
     this.#probing[Symbol.dispose]();
     for (const probe of this.#probes) probe[Symbol.dispose]();
-    const closed = new Promise((resolve) => this.#door.close(resolve));
+    const closed = new Promise((resolve) => this.#proxy.close(resolve));
     for (const client of this.#clients.keys()) client.destroy();
     await closed;
   }
@@ -89,13 +89,13 @@ class FrontDoor {
     if (!this.#probes.some(({ isReady }) => isReady)) return;
     const lost = new Set(
       this.#probes
-        .filter(({ failures, silences }) => silences >= silencesMax || failures >= refusalsMax)
+        .filter(({ failures, timeouts }) => timeouts >= timeoutsMax || failures >= failuresMax)
         .map(({ server }) => server),
     );
     for (const [client, server] of this.#clients) if (server !== undefined && lost.has(server)) client.destroy();
   }
 
-  #welcome(client: Socket): void {
+  #accept(client: Socket): void {
     this.#clients.set(client, undefined);
     client.on('close', () => this.#clients.delete(client));
     client.on('error', () => client.destroy());
@@ -122,11 +122,11 @@ class FrontDoor {
       this.#pass(client, others);
     };
     const timeoutMs = others.length === 0 ? lastConnectTimeoutMs : connectTimeoutMs;
-    const patience = this.#timers.after(timeoutMs, () => upstream.destroy(new Error('no response')));
-    upstream.once('close', () => patience[Symbol.dispose]());
+    const connectTimer = this.#timers.after(timeoutMs, () => upstream.destroy(new Error('no response')));
+    upstream.once('close', () => connectTimer[Symbol.dispose]());
     upstream.once('error', tryNext);
     upstream.once('connect', () => {
-      patience[Symbol.dispose]();
+      connectTimer[Symbol.dispose]();
       upstream.off('error', tryNext);
       upstream.on('error', () => client.destroy());
       upstream.once('close', () => client.destroy());

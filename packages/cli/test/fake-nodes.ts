@@ -6,7 +6,7 @@ import type { ApiClient } from '../src/client/api-client.ts';
 export type PodState = 'healthy' | 'unhealthy' | 'done' | 'exited' | 'crashing';
 
 /** Simulates the nodes: once a pod is schedulable, its status is set according to `stateOf`. */
-export function playNodes(
+export function fakeNodes(
   client: ApiClient,
   namespace: string,
   stateOf: (pod: Pod) => PodState,

@@ -2,25 +2,25 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { extract } from 'tar-stream';
-import type { ClusterState, DevFolder } from '../cluster-state.ts';
-import { removeEmptyFolder } from '../empty-folder.ts';
+import type { ClusterState, DevDirectory } from '../cluster-state.ts';
+import { removeEmptyDirectory } from '../empty-directory.ts';
 import type { ClusterContainer } from './cluster-container.ts';
 
 /** What remains in the cluster's container: nothing, data for the next `up`, or running processes. */
 export type ClusterPresence = 'gone' | 'kept' | 'runs';
 
 /** Copies the kubeconfig, and optionally the logs, from the cluster's directory to the user's. */
-export async function bringFiles(
+export async function fetchFiles(
   cluster: ClusterContainer,
-  folder: DevFolder,
+  directory: DevDirectory,
   options: { readonly logs: boolean },
 ): Promise<ClusterPresence> {
   const [state] = (await filesAt(cluster, 'cluster.json')).values();
   if (state === undefined) return 'gone';
   for (const name of ['kubeconfig', ...(options.logs ? ['logs'] : [])]) {
-    rmSync(join(folder.path, name), { recursive: true, force: true });
+    rmSync(join(directory.path, name), { recursive: true, force: true });
     for (const [path, content] of await filesAt(cluster, name)) {
-      const own = join(folder.path, path);
+      const own = join(directory.path, path);
       mkdirSync(dirname(own), { recursive: true });
       writeFileSync(own, content, { mode: 0o600 });
     }
@@ -29,18 +29,19 @@ export async function bringFiles(
   return frontDoor === undefined && Object.keys(processes).length === 0 ? 'kept' : 'runs';
 }
 
-export function forgetFiles(folder: DevFolder): void {
-  for (const path of [folder.kubeconfig, join(folder.path, 'logs')]) rmSync(path, { recursive: true, force: true });
-  removeEmptyFolder(folder.path);
-  if (basename(dirname(folder.path)) === '.berth') removeEmptyFolder(dirname(folder.path));
+export function removeFetchedFiles(directory: DevDirectory): void {
+  for (const path of [directory.kubeconfig, join(directory.path, 'logs')])
+    rmSync(path, { recursive: true, force: true });
+  removeEmptyDirectory(directory.path);
+  if (basename(dirname(directory.path)) === '.berth') removeEmptyDirectory(dirname(directory.path));
 }
 
 /** Reads a file or subdirectory of the cluster's directory, keyed by relative path. Empty if it does not exist. */
-async function filesAt({ container, folder }: ClusterContainer, name: string): Promise<ReadonlyMap<string, Buffer>> {
+async function filesAt({ container, directory }: ClusterContainer, name: string): Promise<ReadonlyMap<string, Buffer>> {
   const files = new Map<string, Buffer>();
   let archive: NodeJS.ReadableStream;
   try {
-    archive = await container.getArchive({ path: join(folder, name) });
+    archive = await container.getArchive({ path: join(directory, name) });
   } catch (error) {
     if ((error as { readonly statusCode?: number }).statusCode === 404) return files;
     throw error;

@@ -3,33 +3,33 @@ import { FaultList, faultText, type Message, type NodeStatus, structuralDecode, 
 type Fields = Readonly<Record<string, unknown>>;
 
 /** Called with a description of each dropped value and the reason. */
-export type LeftOut = (what: string) => void;
+export type OnDropped = (what: string) => void;
 
 /**
  * Returns the valid fields of an untrusted message. List items and map entries are validated individually, so that an
  * invalid one does not affect the others. The result passes validation.
  */
-export function soundFields<T extends object>(message: Message<T>, given: Fields, leftOut: LeftOut): Partial<T> {
+export function validFields<T extends object>(message: Message<T>, given: Fields, onDropped: OnDropped): Partial<T> {
   const whole = structuralDecode(message, given);
-  if (whole.typeFaults.length === 0 && faultsOf(message, whole.value).length === 0) return whole.value as Partial<T>;
-  const sound: Record<string, unknown> = {};
+  if (whole.typeFaults.length === 0 && errorsOf(message, whole.value).length === 0) return whole.value as Partial<T>;
+  const valid: Record<string, unknown> = {};
   for (const [name, value] of Object.entries(given)) {
     const kind = message.fieldsByName.get(name)?.type.kind;
     if (kind === undefined || value === undefined || value === null) continue;
     const good = partsOf(kind, value).flatMap((part) => {
-      const checked = soundPart(message, name, part, leftOut);
+      const checked = validPart(message, name, part, onDropped);
       return checked === undefined ? [] : [checked];
     });
-    if (good.length > 0) sound[name] = joined(kind, good);
+    if (good.length > 0) valid[name] = joined(kind, good);
   }
   // Drop a whole field whose parts are invalid only in combination, such as duplicates.
-  for (const fault of faultsOf(message, sound)) {
-    const name = Object.keys(sound).find((field) => isAt(fault, field));
+  for (const problem of errorsOf(message, valid)) {
+    const name = Object.keys(valid).find((field) => isAt(problem, field));
     if (name === undefined) continue;
-    delete sound[name];
-    leftOut(fault);
+    delete valid[name];
+    onDropped(problem);
   }
-  return sound as Partial<T>;
+  return valid as Partial<T>;
 }
 
 /** Lists of one element, maps of one entry, or the value itself. */
@@ -45,15 +45,15 @@ function joined(kind: string, parts: readonly unknown[]): unknown {
   return kind === 'map' ? Object.assign({}, ...parts) : parts[0];
 }
 
-function soundPart(message: Message<object>, name: string, part: unknown, leftOut: LeftOut): unknown {
+function validPart(message: Message<object>, name: string, part: unknown, onDropped: OnDropped): unknown {
   const { value, typeFaults } = structuralDecode(message, { [name]: part });
-  const fault = typeFaults[0]?.message ?? faultsOf(message, value).find((text) => isAt(text, name));
-  if (fault === undefined) return (value as Fields)[name];
-  leftOut(fault);
+  const problem = typeFaults[0]?.message ?? errorsOf(message, value).find((text) => isAt(text, name));
+  if (problem === undefined) return (value as Fields)[name];
+  onDropped(problem);
   return undefined;
 }
 
-function faultsOf(message: Message<object>, value: object): readonly string[] {
+function errorsOf(message: Message<object>, value: object): readonly string[] {
   const faults = new FaultList();
   validateFields(message, value, faults);
   checkReported(value, faults);
@@ -77,6 +77,6 @@ function checkReported(
     if (!type || !address) faults.required(`addresses[${index}]`, 'type and address');
 }
 
-function isAt(fault: string, field: string): boolean {
-  return fault.startsWith(field) && /^[.[:]/.test(fault.slice(field.length));
+function isAt(problem: string, field: string): boolean {
+  return problem.startsWith(field) && /^[.[:]/.test(problem.slice(field.length));
 }

@@ -1,7 +1,7 @@
 import { useEffect, useState } from 'react';
-import { ask, Refusal } from './api-request.ts';
+import { ApiError, apiRequest } from './api-request.ts';
 
-export interface Answer<T> {
+export interface QueryResult<T> {
   /** The last response, which is kept during a refresh. */
   readonly value: T | undefined;
   /** Why the last request failed. */
@@ -10,15 +10,15 @@ export interface Answer<T> {
   readonly isForbidden?: boolean;
 }
 
-interface AnswerOptions {
+interface QueryOptions {
   /** The request is repeated when `of` changes, and every `everyMs`. */
   readonly of?: string | undefined;
   readonly everyMs?: number;
 }
 
 /** Fetches a path with GET. No request is sent while the path is undefined. */
-export function useAnswer<T>(path: string | undefined, { everyMs, of }: AnswerOptions = {}): Answer<T> {
-  const [answer, setAnswer] = useState<Answer<T> & { readonly path: string | undefined }>({
+export function useApiQuery<T>(path: string | undefined, { everyMs, of }: QueryOptions = {}): QueryResult<T> {
+  const [answer, setAnswer] = useState<QueryResult<T> & { readonly path: string | undefined }>({
     path,
     value: undefined,
     problem: undefined,
@@ -26,24 +26,24 @@ export function useAnswer<T>(path: string | undefined, { everyMs, of }: AnswerOp
   // biome-ignore lint/correctness/useExhaustiveDependencies: `of` is not sent, but a change of it triggers a refresh.
   useEffect(() => {
     if (path === undefined) return undefined;
-    const leaving = new AbortController();
-    const { signal } = leaving;
+    const cleanup = new AbortController();
+    const { signal } = cleanup;
     let waiting: ReturnType<typeof setTimeout> | undefined;
     const look = async (): Promise<void> => {
       try {
-        const value = await ask<T>(path, { signal });
+        const value = await apiRequest<T>(path, { signal });
         setAnswer({ path, value, problem: undefined });
       } catch (error) {
         if (signal.aborted) return;
         const problem = error instanceof Error ? error.message : String(error);
-        const isForbidden = error instanceof Refusal && error.code === 403;
+        const isForbidden = error instanceof ApiError && error.code === 403;
         setAnswer((before) => ({ path, value: before.path === path ? before.value : undefined, problem, isForbidden }));
       }
       if (everyMs !== undefined && !signal.aborted) waiting = setTimeout(() => void look(), everyMs);
     };
     void look();
     return () => {
-      leaving.abort();
+      cleanup.abort();
       clearTimeout(waiting);
     };
   }, [path, everyMs, of]);

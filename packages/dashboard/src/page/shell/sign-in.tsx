@@ -1,25 +1,25 @@
 import { type FormEvent, type ReactElement, useId, useState } from 'react';
-import { enter, type Person } from '../cluster/session.ts';
+import { type SessionUser, signIn } from '../cluster/session.ts';
 import { Wordmark } from './wordmark.tsx';
 
-interface EntranceProps {
+interface SignInProps {
   /** Why the last attempt failed. */
   readonly problem: string | undefined;
-  onEnter(person: Person): void;
+  onSignIn(sessionUser: SessionUser): void;
 }
 
 /** The sign-in form. */
-export function Entrance({ onEnter, problem }: EntranceProps): ReactElement {
+export function SignIn({ onSignIn, problem }: SignInProps): ReactElement {
   const field = useId();
-  const [fault, setFault] = useState(problem);
+  const [errorText, setErrorText] = useState(problem);
   const [isBusy, setBusy] = useState(false);
   const submit = async (event: FormEvent<HTMLFormElement>): Promise<void> => {
     event.preventDefault();
     setBusy(true);
     try {
-      onEnter(await enter({ token: String(new FormData(event.currentTarget).get('token') ?? '') }));
+      onSignIn(await signIn({ token: String(new FormData(event.currentTarget).get('token') ?? '') }));
     } catch (error) {
-      setFault(error instanceof Error ? error.message : String(error));
+      setErrorText(error instanceof Error ? error.message : String(error));
       setBusy(false);
     }
   };
@@ -40,7 +40,7 @@ export function Entrance({ onEnter, problem }: EntranceProps): ReactElement {
           </button>
         </div>
         <p className="fault" role="alert">
-          {fault}
+          {errorText}
         </p>
       </form>
     </main>

@@ -16,7 +16,7 @@ import { writeReport } from './report-write.ts';
 
 const { persistentVolumes } = resources;
 
-export interface FolderReportsOptions {
+export interface LocalVolumeReportsOptions {
   readonly registry: Pick<Registry, 'modify'>;
   readonly cache: Pick<ObjectCache, 'of'>;
   readonly world: World;
@@ -51,12 +51,12 @@ export function mustRemove(volume: Stored<PersistentVolume>, nodeName: string): 
 }
 
 /** Records agents' reports that the directory of a local volume was created or deleted. */
-export class FolderReports {
-  readonly #options: FolderReportsOptions;
+export class LocalVolumeReports {
+  readonly #options: LocalVolumeReportsOptions;
   /** The writes in progress, keyed by node and volume. */
   readonly #writing = new Set<string>();
 
-  constructor(options: FolderReportsOptions) {
+  constructor(options: LocalVolumeReportsOptions) {
     this.#options = options;
   }
 

@@ -4,17 +4,17 @@ import { join } from 'node:path';
 import type { World } from '@berth/world';
 import { berthProgram } from '../installation.ts';
 import type { HostPlan } from './cluster-plan.ts';
-import type { ClusterState, DevFolder } from './cluster-state.ts';
+import type { ClusterState, DevDirectory } from './cluster-state.ts';
 import { launch, signal } from './launched-process.ts';
 import { apiPort } from './process-arguments.ts';
 import { waitFor } from './waiting.ts';
 
 /** The conventional port of a Kubernetes API server. */
-export const usualPort = 6443;
+export const defaultPort = 6443;
 const openTimeoutMs = 180_000;
 
-export interface FrontDoorLaunch {
-  readonly folder: DevFolder;
+export interface ApiProxyLaunch {
+  readonly directory: DevDirectory;
   readonly world: World;
   /** The admin kubeconfig that a server maintains. */
   readonly adminKubeconfig: string;
@@ -28,17 +28,17 @@ export interface FrontDoorLaunch {
 }
 
 /** Starts the API proxy as a separate process and waits until it listens. */
-export async function launchFrontDoor(options: FrontDoorLaunch): Promise<NonNullable<ClusterState['frontDoor']>> {
-  const { address, adminKubeconfig, folder, name, servers, world } = options;
+export async function launchApiProxy(options: ApiProxyLaunch): Promise<NonNullable<ClusterState['frontDoor']>> {
+  const { address, adminKubeconfig, directory, name, servers, world } = options;
   const port = await choosePort(address, options.port);
-  const portFile = join(folder.path, 'front-door.port');
+  const portFile = join(directory.path, 'front-door.port');
   rmSync(portFile, { force: true });
-  const logFile = folder.logOf('front-door');
+  const logFile = directory.logOf('front-door');
   const launched = launch({
     program: berthProgram,
     args: [
       ...['dev', 'front-door', '--address', address, '--port', String(port), '--port-file', portFile],
-      ...['--admin', adminKubeconfig, '--kubeconfig', folder.kubeconfig, '--name', name],
+      ...['--admin', adminKubeconfig, '--kubeconfig', directory.kubeconfig, '--name', name],
       ...servers.flatMap((server) => ['--server', `${server.address}:${apiPort}`]),
     ],
     logFile,
@@ -61,7 +61,7 @@ export async function expectFreePort(port: number | undefined, address = '127.0.
 }
 
 async function choosePort(address: string, wanted: number | undefined): Promise<number> {
-  if (wanted === undefined) return (await isFree(address, usualPort)) ? usualPort : 0;
+  if (wanted === undefined) return (await isFree(address, defaultPort)) ? defaultPort : 0;
   await expectFreePort(wanted, address);
   return wanted;
 }

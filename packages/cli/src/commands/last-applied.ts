@@ -9,7 +9,7 @@ interface Annotated {
 }
 
 /** Adds the last-applied-configuration annotation, from which a later apply determines the fields to delete. */
-export function withAppliedRecord(object: ManifestObject, namespace: string | undefined): ManifestObject {
+export function withLastApplied(object: ManifestObject, namespace: string | undefined): ManifestObject {
   const { [annotation]: _before, ...annotations } = object.metadata.annotations ?? {};
   const metadata = { ...object.metadata, ...(namespace === undefined ? {} : { namespace }), annotations };
   const record = `${goJson({ ...object, metadata })}\n`;
@@ -17,7 +17,7 @@ export function withAppliedRecord(object: ManifestObject, namespace: string | un
 }
 
 /** The last applied configuration; undefined if the annotation is missing or invalid. */
-export function appliedBefore(live: Annotated): ManifestObject | undefined {
+export function lastApplied(live: Annotated): ManifestObject | undefined {
   const record = live.metadata.annotations?.[annotation];
   if (record === undefined) return undefined;
   try {

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ApiClient } from '../src/client/api-client.ts';
 import { deleteObjects } from '../src/commands/delete.ts';
 import { get } from '../src/commands/get.ts';
-import { paper, serverTls } from './cluster-fixture.ts';
+import { recordingTerminal, serverTls } from './cluster-fixture.ts';
 
 /** The expected requests and their response lines. The server closes every response, including watches. */
 type Script = readonly (readonly [request: string, ...answer: readonly object[]])[];
@@ -65,7 +65,7 @@ test('delete lists again when its watch closes, and finishes once the name belon
     ['GET', listed('7', 'new')],
   ]);
   using _client = client;
-  await expect(deleteObjects(client, paper(), ['configmap', 'a'], { wait: true })).resolves.toBe(0);
+  await expect(deleteObjects(client, recordingTerminal(), ['configmap', 'a'], { wait: true })).resolves.toBe(0);
   expect(left()).toBe(0);
 });
 
@@ -83,7 +83,7 @@ test('get -w resumes after a watch closes, and prints nothing twice', async () =
     ['WATCH from 10', { type: 'ERROR', object: { message: 'that is all' } }],
   ]);
   using _client = client;
-  const terminal = paper();
+  const terminal = recordingTerminal();
   await expect(get(client, terminal, ['configmap'], { watch: true })).rejects.toThrow('that is all');
   expect(terminal.take().out).toEqual(['NAME', 'a', 'b', 'c']);
   expect(left()).toBe(0);

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { verdictTable } from '../src/page/model/placement.ts';
-import { troubleOf } from '../src/page/model/pod-trouble.ts';
+import { podProblemText } from '../src/page/model/pod-problem.ts';
 import { pastProblems, problemTarget } from '../src/page/model/problems.ts';
 import { pod, unplaced } from './objects.ts';
 
@@ -22,7 +22,7 @@ test('a crash-looping container is described by its last termination', () => {
     ...each,
     lastState: { terminated: { exitCode: 3, reason: 'Error' } },
   }));
-  expect(troubleOf({ ...crashing, status: { ...crashing.status, containerStatuses } })).toBe(
+  expect(podProblemText({ ...crashing, status: { ...crashing.status, containerStatuses } })).toBe(
     'CrashLoopBackOff: main ended with exit code 3 and is started again 20s later',
   );
 });

@@ -1,0 +1,49 @@
+import type { Command } from 'commander';
+import type { AccountType, NewAccountFlags } from './account.ts';
+import { seconds } from './flag-values.ts';
+import type { ObjectCommands } from './object-commands.ts';
+
+const described: Readonly<Record<AccountType, { readonly all: string; readonly list: string }>> = {
+  admin: {
+    all: 'manage administrators, who have full access and their own kubeconfig',
+    list: 'list administrators and when their access expires',
+  },
+  user: {
+    all: 'manage users, who have RBAC-controlled access and their own kubeconfig',
+    list: 'list users with a certificate and when it expires',
+  },
+};
+
+/** `berth admin list|add|revoke` and `berth user list|add|revoke`. */
+export function accountCommands(
+  berth: Command,
+  accountType: AccountType,
+  { terminal, withClient }: ObjectCommands,
+): void {
+  const accounts = berth.command(accountType).description(described[accountType].all);
+  accounts
+    .command('list')
+    .description(described[accountType].list)
+    .action(async () =>
+      withClient(async (client) => (await import('./account.ts')).listAccounts(client, terminal, accountType)),
+    );
+  const add = accounts
+    .command('add <name>')
+    .description('create and print a kubeconfig for one person; it is shown only once')
+    .option('--ttl <time>', 'certificate lifetime, 1m to 365d (default 90d)', seconds)
+    .option('--server <url>', 'server address for the kubeconfig (default: the current server)')
+    .action(async (name: string, flags: NewAccountFlags) =>
+      withClient(async (client) =>
+        (await import('./account.ts')).addAccount(client, terminal, { name, accountType }, flags),
+      ),
+    );
+  if (accountType === 'user') add.option('--group <name...>', 'groups of the user, to which roles can be bound');
+  accounts
+    .command('revoke <name>')
+    .description('revoke all kubeconfigs with this name immediately')
+    .action(async (name: string) =>
+      withClient(async (client) =>
+        (await import('./account.ts')).revokeAccount(client, terminal, { name, accountType }),
+      ),
+    );
+}
