@@ -44,7 +44,9 @@ test('a dashboard link signs in one browser and prints the certificate fingerpri
   expect(out).toEqual([
     expect.stringMatching(new RegExp(`^${cluster.client.server}/dashboard/#enter=[0-9a-f]{16}\\.[0-9a-f]{32}$`)),
   ]);
-  expect(err.join('\n')).toMatch(/^Good once, until 20.*Z\.[\s\S]*SHA-256[\s\S]*\n(?:[0-9A-F]{2}:){31}[0-9A-F]{2}$/);
+  expect(err.join('\n')).toMatch(
+    /^This link works once and expires at 20.*Z\.[\s\S]*SHA-256[\s\S]*\n(?:[0-9A-F]{2}:){31}[0-9A-F]{2}$/,
+  );
 });
 
 test("an administrator's kubeconfig is shown once and is valid until it is revoked", async () => {
@@ -56,7 +58,7 @@ test("an administrator's kubeconfig is shown once and is valid until it is revok
     { ttl: 3_600, server: 'https://127.0.0.1:6443' },
   );
   const made = terminal.take();
-  expect(made.err[0]).toMatch(/^jane may do everything until 20.*Z; "berth admin revoke jane" ends it before\.$/);
+  expect(made.err[0]).toMatch(/^jane has full access until 20.*Z; "berth admin revoke jane" revokes it earlier\.$/);
   const file = await cluster.file('jane.kubeconfig', made.out.join('\n'));
   expect(loadKubeconfig(file).server).toBe('https://127.0.0.1:6443');
   using jane = new ApiClient({ ...loadKubeconfig(file), server: cluster.client.server });
@@ -67,7 +69,7 @@ test("an administrator's kubeconfig is shown once and is valid until it is revok
   };
   await expect.poll(states).toEqual(['NAME STATE', 'berth-admin@server-1 valid', 'jane valid']);
   await revokeAccount(cluster.client, terminal, { name: 'jane', accountType: 'admin' });
-  expect(terminal.take().out[0]).toContain('jane is shut out');
+  expect(terminal.take().out[0]).toContain('jane is revoked');
   using again = new ApiClient({ ...loadKubeconfig(file), server: cluster.client.server });
   await expect(status(again, recordingTerminal())).rejects.toThrow(/^the kubeconfig of jane was revoked at 20/);
   await expect.poll(states).toEqual(['NAME STATE', 'berth-admin@server-1 valid', 'jane revoked']);
@@ -97,7 +99,7 @@ test('kubeconfig prints the one in use or the one in a data directory, optionall
 });
 
 test.each([
-  [{ dataDir: '/nowhere' }, '/nowhere/admin.kubeconfig is not there: it is made when a server'],
+  [{ dataDir: '/nowhere' }, '/nowhere/admin.kubeconfig does not exist: it is created when a server'],
   [{ server: '127.0.0.1:1' }, '--server must look like https://127.0.0.1:6443, got "127.0.0.1:1"'],
   [{ server: 'http://127.0.0.1' }, '--server must look like'],
 ])('kubeconfig with %j reports the error', (options, message) => {
@@ -157,7 +159,7 @@ test('node remove drains and removes a node, and lists the join tokens that are 
   const terminal = recordingTerminal();
   expect(await removeNode(client, terminal, realWorld, 'old', { drain: true, timeout: 60 })).toBe(0);
   const { err, out } = terminal.take();
-  expect(out).toEqual(['default/moving evicted', expect.stringMatching(/^old is shut out: /)]);
+  expect(out).toEqual(['default/moving evicted', expect.stringMatching(/^old was removed: /)]);
   expect(err[0]).toContain(`can still join: ${id}`);
   await expect(client.json({ path: '/api/v1/nodes/old' })).rejects.toThrow('not found');
   await expect(removeNode(client, terminal, realWorld, 'new', { drain: false, timeout: 1 })).rejects.toThrow(
@@ -168,7 +170,7 @@ test('node remove drains and removes a node, and lists the join tokens that are 
 test('an unreachable server is named in the error', async () => {
   using client = new ApiClient({ ...loadKubeconfig(cluster.kubeconfig), server: 'https://127.0.0.1:1' });
   await expect(status(client, recordingTerminal())).rejects.toThrow(
-    /^https:\/\/127\.0\.0\.1:1 does not answer: .*ECONNREFUSED/,
+    /^https:\/\/127\.0\.0\.1:1 is not responding: .*ECONNREFUSED/,
   );
 });
 
@@ -190,8 +192,8 @@ test('a kubeconfig is read with inline data, relative file paths or a token', as
 test.each([
   ['no YAML', '{', /cannot be read: /],
   ['not a map', 'hello', /is not a kubeconfig/],
-  ['no such context', '{current-context: x, contexts: []}', /no context called "x" among contexts/],
-  ['a plug-in', kubeconfig('{exec: {command: x}}'), /needs a plug-in/],
+  ['no such context', '{current-context: x, contexts: []}', /context "x" not found in contexts/],
+  ['a plug-in', kubeconfig('{exec: {command: x}}'), /requires an authentication plugin/],
 ])('a kubeconfig with %s is rejected with its path', async (_title, content, message) => {
   const file = await cluster.file('broken', content);
   expect(() => loadKubeconfig(file)).toThrow(message);
@@ -199,7 +201,7 @@ test.each([
 });
 
 test('the file given with --kubeconfig must exist', () => {
-  expect(() => findKubeconfig('/nowhere/k', '/nowhere/dev')).toThrow('--kubeconfig: there is no file /nowhere/k');
+  expect(() => findKubeconfig('/nowhere/k', '/nowhere/dev')).toThrow('--kubeconfig: file /nowhere/k does not exist');
 });
 
 test('removing a node that holds the only copy of a volume lists the claim and requires confirmation', async () => {

@@ -151,7 +151,7 @@ test('an object that was not created by apply is adopted with a one-time warning
   const file = '{apiVersion: v1, kind: ConfigMap, metadata: {name: found}, data: {added: "2"}}';
   const first = await applied('found.yaml', file);
   expect(first.out).toEqual(['configmap/found configured']);
-  expect(first.err).toEqual([expect.stringContaining('configmap/found was not made by apply')]);
+  expect(first.err).toEqual([expect.stringContaining('configmap/found was not created by apply')]);
   expect((await applied('found.yaml', file)).err).toEqual([]);
   expect((await live('/api/v1/namespaces/default/configmaps/found')).data).toEqual({ kept: '1', added: '2' });
 });
@@ -203,7 +203,7 @@ test('each server warning is printed once', async () => {
 test('a namespace on the command line must not contradict the file', async () => {
   const file = '{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: default}}';
   const { code, err } = await applied('ns.yaml', file, { namespace: 'other' });
-  expect(err).toEqual(['ns.yaml:1:1: ConfigMap "a" says namespace "default", the command line says "other"']);
+  expect(err).toEqual(['ns.yaml:1:1: ConfigMap "a" has namespace "default", but --namespace is "other"']);
   expect(code).toBe(1);
 });
 

@@ -39,7 +39,7 @@ test('a second command reports that it is waiting, then acquires the lock', asyn
   await first[Symbol.asyncDispose]();
   await second;
   expect(order).toEqual(['first ends', 'second begins']);
-  expect(titles).toEqual(['waiting for another command of `berth dev`']);
+  expect(titles).toEqual(['waiting for another `berth dev` command']);
 });
 
 test('clusters in other directories are not blocked', async () => {
@@ -70,7 +70,7 @@ test('the lock is released when its holder is killed', async () => {
   const source = new URL('../src/dev/cluster-lock.ts', import.meta.url).href;
   const program = `
     const { clusterLock } = await import(${JSON.stringify(source)});
-    await clusterLock({ folder: { path: ${JSON.stringify(context.directory.path)} } });
+    await clusterLock({ directory: { path: ${JSON.stringify(context.directory.path)} } });
     process.stdout.write('held');
     setInterval(() => {}, 1000);`;
   const holder = spawn(process.execPath, ['--input-type=module', '--eval', program], {

@@ -54,7 +54,7 @@ test('a plan reports its topology and rejects a different one', () => {
   expect(topologyOf(plan)).toEqual(defaultTopology);
   expect(() => expectTopology(plan, {})).not.toThrow();
   expect(() => expectTopology(plan, { servers: 3, dataCenters: 2 })).not.toThrow();
-  expect(() => expectTopology(plan, { dataCenters: 3 })).toThrow('was made with --dcs 2, not 3');
+  expect(() => expectTopology(plan, { dataCenters: 3 })).toThrow('was created with --dcs 2, not 3');
   expect(() => expectTopology(plan, { isolated: true })).toThrow('has no isolated hosts');
 });
 
@@ -71,12 +71,14 @@ test('the scheduler profiles are passed to every server, also after a restart, a
   expect(
     processArguments(planCluster(defaultTopology, networks), plan.hosts[0] as HostPlan, files, undefined),
   ).not.toContain('--scheduler-config');
-  expect(() => expectTopology(plan, { schedulerConfig: '/etc/other.yaml' })).toThrow('with another --scheduler-config');
+  expect(() => expectTopology(plan, { schedulerConfig: '/etc/other.yaml' })).toThrow(
+    'with a different --scheduler-config',
+  );
 });
 
 test('the error for an unknown host lists the existing hosts', () => {
   expect(() => hostNamed(planCluster(defaultTopology, networks), 'node-9')).toThrow(
-    'no host is called "node-9"; there are server-1,',
+    'host "node-9" not found; available hosts: server-1,',
   );
 });
 

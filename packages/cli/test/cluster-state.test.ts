@@ -45,7 +45,7 @@ test('a corrupt file or one from another version is rejected with its path', () 
   writeFileSync(join(directory.path, 'cluster.json'), '{"version": 2}');
   expect(() => readState(directory)).toThrow(`${directory.path}/cluster.json was written by another version`);
   writeFileSync(join(directory.path, 'cluster.json'), '{"ver');
-  expect(() => readState(directory)).toThrow(`${directory.path}/cluster.json is damaged`);
+  expect(() => readState(directory)).toThrow(`${directory.path}/cluster.json is corrupt`);
 });
 
 test('removing leaves nothing; keeping data leaves data and plan', () => {
@@ -76,7 +76,9 @@ test("the user's files in the directory are kept, and a new cluster is rejected 
   expect(readdirSync(directory.path)).toEqual(['notes.txt']);
   mkdirSync(join(directory.path, 'data'));
   writeFileSync(join(directory.path, 'data/photos'), '');
-  expect(() => expectEmptyDirectories(directory)).toThrow(`${directory.path}/data holds files of no local cluster`);
+  expect(() => expectEmptyDirectories(directory)).toThrow(
+    `${directory.path}/data contains files that do not belong to a local cluster`,
+  );
 });
 
 test('a cluster is complete only if all its processes are running, including the API proxy', () => {

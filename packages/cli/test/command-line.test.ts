@@ -20,17 +20,17 @@ function berth(...args: readonly string[]): Ended {
 }
 
 test.each([
-  [['gte'], "berth: unknown command 'gte'\n(Did you mean get?)\n(`--help` tells how it is used)\n"],
+  [['gte'], "berth: unknown command 'gte'\n(Did you mean get?)\n(run with `--help` for usage)\n"],
   [['get', 'pods', '--outptu', 'yaml'], "berth: unknown option '--outptu'\n(Did you mean --output?)\n"],
   [['get'], "berth: missing required argument 'types'"],
   [['get', 'pods', '-o', 'xml'], 'wanted one of wide, yaml, json, name, got "xml"'],
-  [['apply'], 'berth: name what to apply: -f FILE or -k FOLDER'],
+  [['apply'], 'berth: specify what to apply: -f FILE or -k DIRECTORY'],
   [['dev', 'upp'], "berth: unknown command 'upp'\n(Did you mean up?)\n"],
   [['dev', 'up', '--nodes', 'two'], 'wanted a whole number, got "two"'],
   [['token', 'create', '--role', 'king'], 'wanted one of server, agent, got "king"'],
   [['get', 'pods'], 'berth: no kubeconfig found: start a local cluster with `berth dev up`'],
   [['dev', 'status'], 'berth: there is no local cluster; `berth dev up` starts one'],
-  [['kubeconfig', '--data-dir', '/nowhere'], 'berth: /nowhere/admin.kubeconfig is not there'],
+  [['kubeconfig', '--data-dir', '/nowhere'], 'berth: /nowhere/admin.kubeconfig does not exist'],
 ])('berth %j fails with a message', (args, sentence) => {
   const { code, err, out } = berth(...args);
   expect(err).toContain(sentence);

@@ -46,6 +46,6 @@ test('nothing is written outside the target, by path or through an existing syml
   await symlink(at('outside'), at('to/link'));
   const copied = (name: string) => unpackFiles(packFiles(at('file'), name), 'copy', at('to'));
   await expect(copied('outside/file')).rejects.toThrow('is outside of copy');
-  await expect(copied('copy/link/file')).rejects.toThrow('writes through the link');
+  await expect(copied('copy/link/file')).rejects.toThrow('writes through the symlink');
   expect(await readdir(at('outside'))).toEqual([]);
 });

@@ -72,7 +72,7 @@ test('get and describe show objects as they were', async () => {
   expect(described.out).toContain('  replicas: 1');
   expect(described.out).toContain('Events: <none>');
   await expect(get(client, recordingTerminal(), ['pods'], { at: first, watch: true })).rejects.toThrow(
-    'leave --at away',
+    'cannot be combined with --at',
   );
 });
 
@@ -92,10 +92,10 @@ test('history without arguments names the objects; an empty result says where th
   const nothing = await historyOutput(['cm/nothing']);
   expect(nothing).toMatchObject({ code: 1, out: [] });
   expect(nothing.err[0]).toMatch(
-    /^Nothing is known of configmap\/nothing in namespace default; the history is kept since 20/,
+    /^No changes found for configmap\/nothing in namespace default; the history starts at 20/,
   );
   expect((await historyOutput(['deploy/web'], { limit: 1 })).err[0]).toMatch(
-    /^There is more: --limit 2, or --until \d+\.$/,
+    /^More changes exist: use --limit 2, or --until \d+\.$/,
   );
 });
 
@@ -105,7 +105,7 @@ test('a deletion that waits for finalizers is shown as marked for deletion', asy
   await cluster.client.json({ method: 'POST', path, body });
   await cluster.client.json({ method: 'DELETE', path: `${path}/held` });
   const { out } = await historyOutput(['configmap/held']);
-  expect(out[1]).toMatch(/berth-admin\S* +is to be deleted$/);
+  expect(out[1]).toMatch(/berth-admin\S* +marked for deletion$/);
 });
 
 test('why traces a pod back to the user who caused it', async () => {
@@ -133,8 +133,8 @@ test('if the last change came from a timer, why also shows the last change by a 
   await expect
     .poll(lines)
     .toEqual([
-      'Origin: the time had come for the deployment controller',
-      expect.stringMatching(/^Asked for: .*berth-admin.*: created$/),
+      'Origin: a timer of the deployment controller',
+      expect.stringMatching(/^Last user change: .*berth-admin.*: created$/),
     ]);
 });
 
@@ -155,7 +155,7 @@ test('restore reverts changes and deletions, and shows the diff first', async ()
   const at = metadata.resourceVersion;
   const back = (yes: boolean) => printed((terminal) => restore(client, terminal, ['cm/settings'], { at, yes }));
   await client.json({ method: 'PUT', path: `${path}/settings`, body: { ...body, data: { colour: 'blue' } } });
-  await expect(back(false)).rejects.toThrow('nothing was changed: say --yes');
+  await expect(back(false)).rejects.toThrow('nothing was changed: pass --yes');
   const changed = await back(true);
   expect(changed.out).toContain('-  colour: blue');
   expect(changed.out).toContain('+  colour: red');

@@ -32,12 +32,12 @@ async function boot(directory: string) {
   const host = ['unshare', ...namespaces, '--propagation=unchanged', '--fork', '--kill-child'];
   const init = ['bash', script, 'node-1', run, '/var/lib/disk', 'no', ''];
   const machine = spawn('unshare', ['--mount', 'sh', '-ec', machineScript, directory, ...host, ...init]);
-  const said = text(machine.stderr);
+  const output = text(machine.stderr);
   const ended = once(machine, 'exit');
   while (!existsSync(join(run, 'booted')) && machine.exitCode === null)
     await Promise.race([once(watcher, 'change'), ended]);
   watcher.close();
-  if (machine.exitCode !== null) throw new Error(await said);
+  if (machine.exitCode !== null) throw new Error(await output);
   const [pid = Number.NaN] = childrenOf(machine.pid ?? Number.NaN).flatMap(childrenOf);
   const shell = ['--target', String(pid), ...namespaces, 'sh', '-ec'];
   return {

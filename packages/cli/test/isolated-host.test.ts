@@ -18,9 +18,9 @@ function hostDirectories(): HostDirectories {
 async function noteProcess({ run }: HostDirectories, argument: string): Promise<number> {
   const outer = spawn('sh', ['-c', `sh -c 'echo $$; read line'; true`, 'outer', argument]);
   onTestFinished(() => void outer.stdin.end());
-  const [said] = await once(outer.stdout, 'data');
+  const [output] = await once(outer.stdout, 'data');
   writeFileSync(join(run, 'outer.pid'), String(outer.pid));
-  return Number(said);
+  return Number(output);
 }
 
 test('the init process of a host is the child of the process that booted it', async () => {

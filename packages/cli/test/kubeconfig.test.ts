@@ -35,14 +35,14 @@ function load(fields: object, context?: string) {
 test('the current context is used unless another is given', () => {
   expect(load({})).toEqual({ server: 'https://b.example', namespace: 'default' });
   expect(load({}, 'a')).toEqual({ server: 'https://a.example', namespace: 'shop', token: 'of a' });
-  expect(() => load({}, 'c')).toThrow('no context called "c"');
+  expect(() => load({}, 'c')).toThrow('context "c" not found');
 });
 
 test.each([
   ['certificate-authority', 'ca'],
   ['client-certificate', 'clientCertificate'],
   ['client-key', 'clientKey'],
-] as const)('%s stands in the kubeconfig, or else in a file that is looked for from there', (name, field) => {
+] as const)('%s is read inline, or from a file relative to the kubeconfig', (name, field) => {
   expect(load({ [name]: 'beside.pem' })[field]).toBe('in a file');
   expect(load({ [name]: join(directory, 'beside.pem') })[field]).toBe('in a file');
   expect(load({ [name]: 'beside.pem', [`${name}-data`]: btoa('inline') })[field]).toBe('inline');
@@ -50,7 +50,7 @@ test.each([
 
 test.each(['exec', 'auth-provider'])(
   'a user that requires %s causes an error instead of an anonymous request',
-  (connectHost) => {
-    expect(() => load({ [connectHost]: {} })).toThrow('needs a plug-in');
+  (plugin) => {
+    expect(() => load({ [plugin]: {} })).toThrow('requires an authentication plugin');
   },
 );

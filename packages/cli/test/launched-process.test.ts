@@ -78,19 +78,21 @@ test('waitFor fails with the log of a process that has exited', async () => {
   const launched = launch(command);
   writeFileSync(go, '');
   const processes = [{ launched, logFile: command.logFile }];
-  const waiting = waitFor(realWorld, { what: 'it answers', timeoutMs: graceMs, processes }, async () => undefined);
-  await expect(waiting).rejects.toThrow(`it answers: the process ended; the end of ${command.logFile}:\nno such port`);
+  const waiting = waitFor(realWorld, { what: 'it responds', timeoutMs: graceMs, processes }, async () => undefined);
+  await expect(waiting).rejects.toThrow(
+    `failed while waiting until it responds: the process exited; last lines of ${command.logFile}:\nno such port`,
+  );
 });
 
 test("waitFor fails with the last error on timeout, and with the signal's reason on abort", async () => {
-  const refuse = async (): Promise<undefined> => {
+  const fail = async (): Promise<undefined> => {
     throw new Error('refused');
   };
-  await expect(waitFor(realWorld, { what: 'it answers', timeoutMs: 0 }, refuse)).rejects.toThrow(
-    'it answers: not within 0 s; last: refused',
+  await expect(waitFor(realWorld, { what: 'it responds', timeoutMs: 0 }, fail)).rejects.toThrow(
+    'timed out after 0 s waiting until it responds; last error: refused',
   );
   const signal = AbortSignal.abort(new Error('another part has failed'));
-  await expect(waitFor(realWorld, { what: 'it answers', timeoutMs: graceMs, signal }, refuse)).rejects.toThrow(
+  await expect(waitFor(realWorld, { what: 'it responds', timeoutMs: graceMs, signal }, fail)).rejects.toThrow(
     'another part has failed',
   );
 });

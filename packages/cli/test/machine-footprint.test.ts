@@ -69,7 +69,7 @@ test('a stopped cluster does not restart if another cluster has taken its networ
     writeState(devFolder(directory), emptyState(planCluster({ ...defaultTopology, isolated: true }, networks)));
     expectNetworksFree(kept, [{ number: 0, directory }]);
   };
-  expect(beside(usual)).toThrow(`needs the network 10.89.0.0/16, which the local cluster in ${directory} has taken`);
+  expect(beside(usual)).toThrow(`needs the network 10.89.0.0/16, which the local cluster in ${directory} now uses`);
   expect(beside({ ...free, serviceCidr: usual.serviceCidr })).toThrow('needs the network 10.96.0.0/16');
   expect(beside(free)).not.toThrow();
 });

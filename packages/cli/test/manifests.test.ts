@@ -40,25 +40,29 @@ test.each([
   ['a bad indent', 'apiVersion: v1\nkind: Pod\n metadata: {}\n', 'f.yaml:3:10: this belongs to nothing before it'],
   ['a tab', 'apiVersion: v1\nkind: Pod\nmetadata:\n\tname: a\n', 'f.yaml:4:1: a tab stands where spaces must indent'],
   ['an unclosed bracket', 'apiVersion: v1\nkind: Pod\nmetadata: {name: a\n', 'f.yaml:3:11: the closing } is missing'],
-  ['a text', 'hello\n', 'f.yaml:1:1: an object with apiVersion and kind must stand here, got "hello"'],
-  ['a list', '- a\n', 'f.yaml:1:1: an object with apiVersion and kind must stand here, got ["a"]'],
-  ['no kind', '\napiVersion: v1\n', 'f.yaml:2:1: the object needs kind, a text, got nothing'],
-  ['no apiVersion', 'kind: Pod\n', 'f.yaml:1:1: the object needs apiVersion, a text, got nothing'],
-  ['no name', 'apiVersion: v1\nkind: Pod\n', 'f.yaml:1:1: Pod needs metadata.name, a text, got nothing'],
+  ['a text', 'hello\n', 'f.yaml:1:1: expected an object with apiVersion and kind, got "hello"'],
+  ['a list', '- a\n', 'f.yaml:1:1: expected an object with apiVersion and kind, got ["a"]'],
+  ['no kind', '\napiVersion: v1\n', 'f.yaml:2:1: kind must be a non-empty string, got nothing'],
+  ['no apiVersion', 'kind: Pod\n', 'f.yaml:1:1: apiVersion must be a non-empty string, got nothing'],
+  [
+    'no name',
+    'apiVersion: v1\nkind: Pod\n',
+    'f.yaml:1:1: metadata.name of Pod must be a non-empty string, got nothing',
+  ],
   [
     'a name that is a number',
     '---\napiVersion: v1\nkind: Pod\nmetadata: {name: 7}\n',
-    'f.yaml:2:1: Pod needs metadata.name, a text, got 7',
+    'f.yaml:2:1: metadata.name of Pod must be a non-empty string, got 7',
   ],
   [
     'a second document without a kind',
     'apiVersion: v1\nkind: Pod\nmetadata: {name: a}\n---\napiVersion: v1\n',
-    'f.yaml:5:1: the object needs kind',
+    'f.yaml:5:1: kind must be a non-empty string',
   ],
   [
     'an item without a kind',
     'apiVersion: v1\nkind: List\nitems:\n  - apiVersion: v1\n',
-    'f.yaml:4:5: the object needs',
+    'f.yaml:4:5: kind must be a non-empty string',
   ],
 ])('%s is rejected with file, line and column', (_title, content, message) => {
   expect(() => parseManifests('f.yaml', content)).toThrow(message);
@@ -171,9 +175,9 @@ test('an unreadable file is reported and does not stop the others', async () => 
     names: ['good'],
     errors: [
       '1.yaml:2:7: the closing ] is missing',
-      'kustomization.yaml:1:1: a Kustomization is no object of a cluster: its folder is what -k takes',
+      'kustomization.yaml:1:1: a Kustomization is not an API object; pass its directory with -k',
       'latin.yaml:1:4: this is not UTF-8: save the file in that encoding',
-      'none.yaml: there is no such file or folder',
+      'none.yaml: no such file or directory',
     ],
     warnings: [],
   });
@@ -185,7 +189,7 @@ test('a file from Windows is read, and a duplicate key causes a warning', async 
   expect(await loaded({ 'w.yaml': bytes }, (directory) => ({ filename: [directory] }))).toEqual({
     names: ['windows'],
     errors: [],
-    warnings: ['w.yaml:5:3: metadata.name stands twice, the last one counts'],
+    warnings: ['w.yaml:5:3: duplicate key metadata.name; the last value is used'],
   });
 });
 

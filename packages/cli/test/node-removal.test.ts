@@ -11,7 +11,7 @@ const daemon = {
 
 /** Drains and removes a node with two pods within 5 s. Evictions return these codes, and the last one repeats. */
 async function removal(codes: readonly number[]) {
-  const [written, said]: [string[], string[]] = [[], []];
+  const [written, messages]: [string[], string[]] = [[], []];
   let [nowMs, evictions, pods] = [0, 0, [web, daemon]];
   const json = async ({ method, path }: { readonly method?: string; readonly path: string }) => {
     if (method === undefined) return { items: path === '/api/v1/pods' ? pods : [] };
@@ -19,14 +19,14 @@ async function removal(codes: readonly number[]) {
     if (!path.endsWith('/eviction')) return {};
     const code = codes[evictions++] ?? codes.at(-1) ?? 201;
     if (code === 201 || code === 404) pods = [daemon];
-    if (code !== 201) throw new ApiFailure(code, '', `refused with ${code}`);
+    if (code !== 201) throw new ApiFailure(code, '', `rejected with ${code}`);
     return {};
   };
   const sleep = async (ms: number) => {
     nowMs += ms;
   };
   const world = { clock: { monotonicMs: () => nowMs }, timers: { sleep } } as unknown as World;
-  const terminal = { line: (text: string) => said.push(text) } as unknown as Terminal;
+  const terminal = { line: (text: string) => messages.push(text) } as unknown as Terminal;
   const failure = await removeNode({ json } as unknown as ApiClient, terminal, world, 'n1', {
     drain: true,
     timeout: 5,
@@ -34,7 +34,7 @@ async function removal(codes: readonly number[]) {
     () => undefined,
     ({ message }: Error) => message,
   );
-  return { failure, said, written };
+  return { failure, messages, written };
 }
 
 test.each([[[201]], [[404]], [[429, 429, 201]]])(
@@ -47,16 +47,16 @@ test.each([[[201]], [[404]], [[429, 429, 201]]])(
 );
 
 test.each([
-  [403, 'refused with 403'],
-  [500, 'refused with 500'],
-  [429, 'n1 is cordoned, but not empty after 5 s, and was not removed: shop/web: refused with 429'],
+  [403, 'rejected with 403'],
+  [500, 'rejected with 500'],
+  [429, 'n1 is cordoned but was not removed, because it still has pods after 5 s: shop/web: rejected with 429'],
 ])('a node is not removed if an eviction keeps returning %i, and the reason is reported', async (code, why) => {
-  const { failure, said, written } = await removal([code]);
-  expect([failure, said]).toEqual([why, []]);
+  const { failure, messages, written } = await removal([code]);
+  expect([failure, messages]).toEqual([why, []]);
   expect(written).not.toContain('n1/remove');
 });
 
 test('a pod that was blocked by its disruption budget is reported when it is evicted', async () => {
-  const { said } = await removal([429, 201]);
-  expect(said).toEqual(['shop/web evicted', expect.stringContaining('n1 is shut out')]);
+  const { messages } = await removal([429, 201]);
+  expect(messages).toEqual(['shop/web evicted', expect.stringContaining('n1 was removed')]);
 });

@@ -117,8 +117,10 @@ test('yaml and json print the object for one name, and a List with kinds for sev
 });
 
 test('an unknown type is rejected with the available types', async () => {
-  await expect(got(['podz'])).rejects.toThrow(/doesn't have a resource type "podz"; it has .*pods, .*deployments/);
-  await expect(got(['pods/a', 'b'])).rejects.toThrow('all must be, got "b"');
+  await expect(got(['podz'])).rejects.toThrow(
+    /doesn't have a resource type "podz"; available types: .*pods, .*deployments/,
+  );
+  await expect(got(['pods/a', 'b'])).rejects.toThrow('all arguments must have it, got "b"');
 });
 
 test('get -w prints the current objects, then every change', async () => {
@@ -223,11 +225,11 @@ test('logs of an owner are those of one of its pods', async () => {
   await expect(logs(cluster.client, terminal, 'deployment/idle', {})).rejects.toThrow(
     'deployment/idle has no pods in namespace default',
   );
-  await expect(logs(cluster.client, terminal, 'cm/red', {})).rejects.toThrow('configmaps select no pods');
+  await expect(logs(cluster.client, terminal, 'cm/red', {})).rejects.toThrow('configmaps have no pod selector');
   await expect(logs(cluster.client, terminal, 'green', {})).rejects.toThrow('pods "green" not found');
-  await expect(logs(cluster.client, terminal, undefined, {})).rejects.toThrow('name a pod, or choose pods');
+  await expect(logs(cluster.client, terminal, undefined, {})).rejects.toThrow('specify either a pod or --selector');
   const both = { container: 'web', allContainers: true };
-  await expect(logs(cluster.client, terminal, 'green', both)).rejects.toThrow('exclude each other');
+  await expect(logs(cluster.client, terminal, 'green', both)).rejects.toThrow('cannot be used together');
   expect(await logs(cluster.client, terminal, undefined, { selector: 'app=idle' })).toBe(0);
   expect(terminal.take().err).toEqual(['No resources found in default namespace.']);
 });
@@ -279,10 +281,10 @@ test('delete waits until the object is gone', async () => {
 });
 
 test.each([
-  [['cm'], {}, 'by NAME, by -l SELECTOR, or --all'],
-  [['cm', 'a'], { all: true }, 'one of these'],
-  [[], {}, 'name what to delete'],
-  [['cm', 'a'], { filename: ['x.yaml'] }, 'not by both'],
-] as const)('delete %j with %j says what is missing', async (words, options, message) => {
+  [['cm'], {}, 'exactly one of NAME, -l SELECTOR and --all'],
+  [['cm', 'a'], { all: true }, 'with exactly one of'],
+  [[], {}, 'specify what to delete'],
+  [['cm', 'a'], { filename: ['x.yaml'] }, 'or TYPE NAME, not both'],
+] as const)('delete %j with %j reports what is missing', async (words, options, message) => {
   await expect(deleted(words, options)).rejects.toThrow(message);
 });

@@ -59,7 +59,7 @@ test('member add prints the start command, and the new member becomes a voter au
   const flags = (out[0] ?? '').split(' ').slice(4);
   await (await servers.start('s2', flags)).ready();
   await untilVoters(client, 2);
-  await expect(addMember(client, terminal, 's2')).rejects.toThrow('there is a member s2 already (127.0.0.1:');
+  await expect(addMember(client, terminal, 's2')).rejects.toThrow('member s2 already exists (127.0.0.1:');
 });
 
 test('member list shows roles, zones and replication lag', async () => {
@@ -76,7 +76,7 @@ test('members change roles, and invalid changes are rejected with a message', as
   using client = servers.client('s1');
   const terminal = recordingTerminal();
   await changeMember(client, terminal, 'transfer', 's2');
-  expect(terminal.take().out).toEqual(['s2 leads']);
+  expect(terminal.take().out).toEqual(['s2 is now the leader']);
   await until(() => changeMember(client, terminal, 'transfer', 's1'));
   await expect(changeMember(client, terminal, 'demote', 's7')).rejects.toThrow('there is no member "s7"');
 });
@@ -99,7 +99,7 @@ test('a snapshot is saved, inspected and verified, and a corrupt one is detected
   await inspect(terminal, file);
   expect(terminal.take().out).toEqual(saved);
   await verify(terminal, file);
-  expect(terminal.take().out.at(-1)).toBe('whole: every record and the state hash verify');
+  expect(terminal.take().out.at(-1)).toBe('valid: all records and the state hash were verified');
   await writeFile(join(servers.directory, 'b.snapshot'), 'not a snapshot');
   await expect(verify(terminal, join(servers.directory, 'b.snapshot'))).rejects.toThrow(/snapshot/);
 });
@@ -115,7 +115,7 @@ test('a snapshot is restored as a single-server cluster that existing clients st
     expect.stringMatching(/^restored at revision \d+; start it: berth server --name s3 --data-dir /),
   ]);
   await expect(restore(terminal, realWorld, join(servers.directory, 'a.snapshot'), { dataDir })).rejects.toThrow(
-    'holds a store already',
+    'already contains a store',
   );
   const server = await servers.start('s3');
   await server.ready();
@@ -134,7 +134,7 @@ test('a restore without the Secret encryption key reports the missing key, and c
   const snapshot = join(servers.directory, 'a.snapshot');
   await restore(terminal, realWorld, snapshot, { dataDir, replace: true });
   expect(terminal.take().out.at(-1)).toMatch(
-    /^its Secrets are encrypted with key [0-9a-f]{16}, .*: put secret-keys\.json of the old cluster into .*pki, or restore again with --replace --without-secrets/,
+    /^the Secrets in the snapshot are encrypted with key [0-9a-f]{16}, .*: copy secret-keys\.json from the old cluster to .*pki, or restore again with --replace --without-secrets/,
   );
   await restore(terminal, realWorld, snapshot, { dataDir, replace: true, withoutSecrets: true });
   const server = await servers.start('s3');
@@ -159,7 +159,7 @@ test('restore --replace sets the old store aside', async () => {
   const terminal = recordingTerminal();
   const dataDir = servers.dataDir('s3');
   await restore(terminal, realWorld, join(servers.directory, 'a.snapshot'), { dataDir, replace: true });
-  const aside = (terminal.take().out[0] ?? '').replace('the old store is set aside: ', '');
+  const aside = (terminal.take().out[0] ?? '').replace('the old store was moved to ', '');
   expect(existsSync(aside)).toBe(true);
 });
 
@@ -167,7 +167,7 @@ test('without a quorum, recover queries the running servers, prints the steps an
   using client = servers.client('s1');
   const terminal = recordingTerminal();
   expect(await lookForSurvivors(client, terminal)).toBe(0);
-  expect(terminal.take().out.at(-1)).toBe('There is a leader: nothing is to be recovered.');
+  expect(terminal.take().out.at(-1)).toBe('The cluster has a leader, so no recovery is needed.');
   await servers.stop('s2');
   await until(async () => {
     expect((await readMembers(client)).items.some(({ leader }) => leader)).toBe(false);
@@ -175,10 +175,10 @@ test('without a quorum, recover queries the running servers, prints the steps an
   expect(await lookForSurvivors(client, terminal)).toBe(0);
   const text = terminal.take().out.join('\n');
   expect(text).toMatch(/SERVER +STATE +LAST ENTRY +COMMITTED +DATA DIRECTORY/);
-  expect(text).toMatch(/s1 +runs +\d+ of term \d+/);
-  expect(text).toMatch(/s2 +no answer/);
-  expect(text).toContain('1 of 2 servers answer; 2 voters are needed for a quorum.');
-  expect(text).toContain(`On the machine of s1: berth recover --data-dir ${servers.dataDir('s1')}`);
+  expect(text).toMatch(/s1 +running +\d+ of term \d+/);
+  expect(text).toMatch(/s2 +unreachable/);
+  expect(text).toContain('1 of 2 servers respond; 2 voters are needed for a quorum.');
+  expect(text).toContain(`On the machine of s1, run: berth recover --data-dir ${servers.dataDir('s1')}`);
 });
 
 test('a running server cannot be recovered, and nothing happens without confirmation', async () => {
@@ -188,7 +188,7 @@ test('a running server cannot be recovered, and nothing happens without confirma
     'another process uses the data directory',
   );
   await servers.stop('s1');
-  await expect(recover(terminal, realWorld, flags)).rejects.toThrow('nothing was changed: say --yes');
+  await expect(recover(terminal, realWorld, flags)).rejects.toThrow('nothing was changed: pass --yes');
 });
 
 test('recover makes the most up-to-date survivor a single-server cluster with all acknowledged writes', async () => {
@@ -196,7 +196,9 @@ test('recover makes the most up-to-date survivor a single-server cluster with al
   const dataDir = [servers.dataDir('s2'), servers.dataDir('s1')];
   expect(await recover(terminal, realWorld, { dataDir, yes: true })).toBe(0);
   const { out } = terminal.take();
-  expect(out.join('\n')).toMatch(/s1 becomes the only member of its cluster|s2 becomes the only member of its cluster/);
+  expect(out.join('\n')).toMatch(
+    /s1 will become the only member of its cluster|s2 will become the only member of its cluster/,
+  );
   const survivor = out.join('\n').includes(`${servers.dataDir('s1')} becomes`) ? 's1' : 's2';
   const server = await servers.start(survivor);
   await server.ready();

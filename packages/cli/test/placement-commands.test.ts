@@ -39,11 +39,11 @@ test('explain lists why each node was rejected, and what would make the pod fit'
 
 test('only pods are explained', async () => {
   const asked = explain(cluster.client, recordingTerminal(), 'service', 'web', {});
-  await expect(asked).rejects.toThrow('only pods have a place: berth explain pod NAME, not service');
+  await expect(asked).rejects.toThrow('only pods can be explained, got service; use berth explain pod NAME');
 });
 
 test('rebalance prints the plan, or that there is nothing to do', async () => {
   const terminal = recordingTerminal();
   expect(await rebalance(cluster.client, terminal, {})).toBe(0);
-  expect(terminal.take().out).toEqual(['every pod is where it should be']);
+  expect(terminal.take().out).toEqual(['no pods need to move']);
 });

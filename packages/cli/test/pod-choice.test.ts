@@ -5,12 +5,12 @@ import { containerFor, podOf } from '../src/client/pod-choice.ts';
 import type { Terminal } from '../src/terminal/terminal.ts';
 
 test.each([
-  { containers: ['web'], said: [], chosen: 'web' },
-  { containers: ['web', 'proxy'], said: ['Defaulted container "web" out of: web, proxy'], chosen: 'web' },
+  { containers: ['web'], messages: [], chosen: 'web' },
+  { containers: ['web', 'proxy'], messages: ['Defaulted container "web" out of: web, proxy'], chosen: 'web' },
   {
     containers: ['proxy', 'web'],
     preferred: 'web',
-    said: ['Defaulted container "web" out of: proxy, web'],
+    messages: ['Defaulted container "web" out of: proxy, web'],
     chosen: 'web',
   },
 ])('a command in a pod of $containers that prefers $preferred runs in $chosen', async (given) => {
@@ -21,10 +21,10 @@ test.each([
     spec: { containers: given.containers.map((name) => ({ name })) },
   } as unknown as Pod;
   const client = { json: async () => pod } as unknown as ApiClient;
-  const said: string[] = [];
-  const terminal = { error: (line: string) => said.push(line) } as unknown as Terminal;
+  const messages: string[] = [];
+  const terminal = { error: (line: string) => messages.push(line) } as unknown as Terminal;
   expect(await containerFor(client, terminal, 'default', 'box')).toBe(given.chosen);
-  expect(said).toEqual(given.said);
+  expect(messages).toEqual(given.messages);
 });
 
 test('a workload resolves to its first running pod, or else its first pod', async () => {

@@ -18,7 +18,7 @@ interface Versioned {
   readonly metadata: { readonly resourceVersion: string };
 }
 
-interface Copy {
+interface Recording {
   /** The point in time as a user would give it: a time or a revision. */
   readonly at: string;
   readonly list: string;
@@ -60,29 +60,29 @@ async function nextMillisecond(): Promise<void> {
 test('100 random point-in-time reads equal the output recorded at that time, also after a server restart', async () => {
   await using servers = await EmbeddedServers.open();
   await (await servers.start('server-1')).ready();
-  const copies: Copy[] = [];
+  const recordings: Recording[] = [];
   {
     using client = servers.client('server-1');
     // The leader creates the namespace and this ConfigMap shortly after it starts.
     await expect.poll(() => client.json({ path: `${path}/kube-root-ca.crt` })).toBeDefined();
-    while (copies.length < momentCount) {
+    while (recordings.length < momentCount) {
       for (let changes = roll(4); changes >= 0; changes--) await changeSomething(client);
       const list = await client.text({ path });
       const { resourceVersion } = (JSON.parse(list) as Versioned).metadata;
-      copies.push({ at: resourceVersion, list, printed: await printed(client) });
+      recordings.push({ at: resourceVersion, list, printed: await printed(client) });
       const at = new Date().toISOString();
       await nextMillisecond();
       // A read would miss a server write that already has its timestamp but has not reached the disk.
-      if (copies.length % 2 === 0 && (await nextRevision(client)) === Number(resourceVersion) + 1)
-        copies.push({ at, list, printed: await printed(client) });
+      if (recordings.length % 2 === 0 && (await nextRevision(client)) === Number(resourceVersion) + 1)
+        recordings.push({ at, list, printed: await printed(client) });
     }
-    for (const copy of copies) {
-      expect((await client.asOf(copy.at).text({ path })) === copy.list, copy.at).toBe(true);
-      expect(await printed(client, copy.at)).toEqual(copy.printed);
+    for (const recording of recordings) {
+      expect((await client.asOf(recording.at).text({ path })) === recording.list, recording.at).toBe(true);
+      expect(await printed(client, recording.at)).toEqual(recording.printed);
     }
   }
   await servers.stop('server-1');
   await (await servers.start('server-1')).ready();
   using client = servers.client('server-1');
-  for (const { at, list } of copies) expect((await client.asOf(at).text({ path })) === list, at).toBe(true);
+  for (const { at, list } of recordings) expect((await client.asOf(at).text({ path })) === list, at).toBe(true);
 });

@@ -33,13 +33,13 @@ test.each(['yesterday', '25:00', '2026-02-30 12:00', '10m', ''])(
   '"%s" is rejected with the accepted formats',
   (text) => {
     expect(() => parsePointInTime(text, now.getTime())).toThrow(
-      `wanted a time such as 02:13, "2026-03-29 02:13" or -10m, or a revision, got "${text}"`,
+      `expected a time such as 02:13, "2026-03-29 02:13" or -10m, or a revision, got "${text}"`,
     );
   },
 );
 
 test('a time in the future is rejected', () => {
-  expect(() => parsePointInTime('2026-03-30 12:00', now.getTime())).toThrow('still to come');
+  expect(() => parsePointInTime('2026-03-30 12:00', now.getTime())).toThrow('is in the future');
 });
 
 test('a printed time can be parsed again', () => {

@@ -62,7 +62,7 @@ test('a server is installed, prints the next steps, lets another server join, an
   writeFileSync(tokenFile, token);
   second.enter();
   const joining = [...(await serverFlags(second, 'server-2')), '--join', url, '--token-file', tokenFile];
-  expect((await installed(second, 'server', joining)).out).toContain('It has joined the cluster');
+  expect((await installed(second, 'server', joining)).out).toContain('The server has joined the cluster');
   const { items } = await client.json<{ items: readonly { name: string }[] }>({ path: '/berth/v1/members' });
   expect(items.map(({ name }) => name).sort()).toEqual(['server-1', 'server-2']);
   // The flags are world-readable, but only root can read the token.
@@ -70,9 +70,9 @@ test('a server is installed, prints the next steps, lets another server join, an
   expect(statSync(join(second.settings, 'server.token')).mode & 0o777).toBe(0o600);
 
   const terminal = recordingTerminal();
-  await expect(uninstall(second.view(), terminal, realWorld, {})).rejects.toThrow('nothing was changed: say --yes');
+  await expect(uninstall(second.view(), terminal, realWorld, {})).rejects.toThrow('nothing was changed: pass --yes');
   expect(await uninstall(second.view(), terminal, realWorld, { yes: true })).toBe(0);
-  expect(terminal.take().out.at(-1)).toContain('on another server, berth member remove server-2');
+  expect(terminal.take().out.at(-1)).toContain('on another server, run: berth member remove server-2');
   expect(readdirSync(second.units)).toEqual([]);
   for (const gone of [second.settings, join(second.directory, 'server-2'), join(second.directory, 'server-2.marker')])
     expect(existsSync(gone)).toBe(false);
@@ -88,8 +88,8 @@ test('a failed check is reported with its fix, and nothing is installed', async 
   other.close();
   expect(code).toBe(1);
   expect(out).toContain(`✗ ports              ${port} is in use by another program`);
-  expect(out).toContain(`→ "ss -ltnp sport = :${port}" says by which; --listen chooses another port`);
-  expect(err).toContain('Nothing was installed: one thing is in the way');
+  expect(out).toContain(`→ "ss -ltnp sport = :${port}" shows which one; --listen chooses another port`);
+  expect(err).toContain('Nothing was installed: 1 check failed');
   expect(readdirSync(machine.units)).toEqual([]);
 });
 
@@ -106,7 +106,7 @@ test('an agent requires a container engine, and an invalid flag is rejected as t
   const socket = join(machine.directory, 'no.sock');
   const { code, out } = await installed(machine, 'agent', ['--engine-socket', socket], { check: true });
   expect(code).toBe(1);
-  expect(out).toContain(`✗ container engine   none answers at ${socket}`);
+  expect(out).toContain(`✗ container engine   no engine responds at ${socket}`);
   await expect(installed(machine, 'agent', ['--max-pods', 'many'])).rejects.toThrow('--max-pods');
 });
 
@@ -116,11 +116,11 @@ test('a firewall that blocks required ports is reported with the command that op
   expect(await checkFirewall([6443, 6444, 6445], '10.244.0.0/16')).toEqual({
     title: 'firewall',
     state: 'warning',
-    detail: 'ufw is active and keeps out port 6444, port 6445, pods of other nodes',
+    detail: 'ufw is active and blocks port 6444, port 6445, pods of other nodes',
     remedy: 'ufw allow proto tcp to any port 6444,6445 && ufw allow from 10.244.0.0/16',
   });
   machine.answers('ufw', 'Status: active\n\n6443:6445/tcp    ALLOW    Anywhere\nAnywhere    ALLOW    10.244.0.0/16');
-  expect(await checkFirewall([6443, 6444, 6445], '10.244.0.0/16')).toMatchObject({ state: 'good' });
+  expect(await checkFirewall([6443, 6444, 6445], '10.244.0.0/16')).toMatchObject({ state: 'passed' });
   machine.answers('ufw', 'Status: inactive');
   machine.answers('firewall-cmd', 'running');
   expect(await checkFirewall([6443])).toMatchObject({

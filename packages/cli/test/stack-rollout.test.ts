@@ -91,9 +91,9 @@ const rolledBackScript: Script = { from: { 1: 'failed', 3: 'rolling back', 4: 'r
 test('a waiting service names its dependencies, except those without their own pod', async () => {
   const web: Script = { from: { 0: 'gated', 4: 'ready' }, waitsFor: ['db', 'cache', 'sidecar'].map(healthy) };
   const { lines } = await rolledOut({ web, db: { from: { 1: 'ready' } }, cache: { from: { 3: 'ready' } } });
-  expect(lines.filter((line) => line.includes('waits'))).toEqual([
-    '… web: waits for db, cache',
-    '… web: waits for cache',
+  expect(lines.filter((line) => line.includes('waiting for'))).toEqual([
+    '… web: waiting for db, cache',
+    '… web: waiting for cache',
   ]);
 });
 
@@ -113,22 +113,32 @@ test.each([
 });
 
 test.each<[string, Script, string, number]>([
-  ['a server counts as soon as it is ready', { from: { 1: 'ready' } }, 'ready', 1],
-  ['a job counts as soon as it is done', { kind: 'Job', from: { 1: 'done' } }, 'ready', 1],
-  ['a job that runs for five seconds is taken for a server', { kind: 'Job', from: { 1: 'ready' } }, 'ready', 6],
+  ['a long-running service succeeds as soon as it is ready', { from: { 1: 'ready' } }, 'ready', 1],
+  ['a Job succeeds as soon as it completes', { kind: 'Job', from: { 1: 'done' } }, 'ready', 1],
   [
-    'these seconds begin anew after a break',
+    'a Job that runs for five seconds is treated as a long-running service',
+    { kind: 'Job', from: { 1: 'ready' } },
+    'ready',
+    6,
+  ],
+  [
+    'that period restarts after an interruption',
     { kind: 'Job', from: { 1: 'ready', 3: 'running', 4: 'ready' } },
     'ready',
     9,
   ],
-  ['a job that fails within them fails the stack', { kind: 'Job', from: { 1: 'ready', 5: 'failed' } }, 'failed', 5],
-  ['who never gets ready is late', { from: { 1: 'running' } }, 'timedOut', 60.5],
-  ['who is ready at the last look is not', { from: { 60.5: 'ready' } }, 'ready', 60.5],
+  [
+    'a Job that fails within that period fails the stack',
+    { kind: 'Job', from: { 1: 'ready', 5: 'failed' } },
+    'failed',
+    5,
+  ],
+  ['a service that never becomes ready times out', { from: { 1: 'running' } }, 'timedOut', 60.5],
+  ['a service that is ready at the last poll does not time out', { from: { 60.5: 'ready' } }, 'ready', 60.5],
   ['an update is rolled back when the earlier revision is ready again', rolledBackScript, 'rolledBack', 4],
   ['no rollback is awaited unless the file asks for it', { ...rolledBackScript, hasRollback: false }, 'failed', 1],
-  ['a first start has nothing to go back to', { ...rolledBackScript, generation: 1 }, 'failed', 1],
-  ['a rollback that does not begin is not awaited for ever', { ...rolledBackScript, ...failing }, 'failed', 36.5],
+  ['a first rollout has no revision to roll back to', { ...rolledBackScript, generation: 1 }, 'failed', 1],
+  ['a rollback that does not start is not awaited forever', { ...rolledBackScript, ...failing }, 'failed', 36.5],
   [
     'the earlier revision may fail too',
     { ...rolledBackScript, from: { 1: 'rolling back', 2: 'old one crashes' } },
@@ -140,16 +150,21 @@ test.each<[string, Script, string, number]>([
 });
 
 test.each<[string, Script, Script, string]>([
-  ['a failure outweighs an update that was undone', rolledBackScript, failing, 'failed'],
+  ['a failure outweighs an update that was rolled back', rolledBackScript, failing, 'failed'],
   [
-    'a failure stays one though a restart succeeds',
+    'a failure is kept even if a restart succeeds',
     { from: { 1: 'failed', 2: 'ready' } },
     { from: { 9: 'ready' } },
     'failed',
   ],
-  ['what was undone stays so while others start', rolledBackScript, { from: { 9: 'ready' } }, 'rolledBack'],
   [
-    'who was ready and is no more is waited for again',
+    'a rolled-back service stays rolled back while others start',
+    rolledBackScript,
+    { from: { 9: 'ready' } },
+    'rolledBack',
+  ],
+  [
+    'a service that is no longer ready is awaited again',
     { from: { 1: 'ready', 2: 'running', 5: 'failed' } },
     { from: { 3: 'ready' } },
     'failed',

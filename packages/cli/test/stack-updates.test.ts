@@ -268,8 +268,8 @@ test('scale sets the replicas of some services, or multiplies those of all', asy
     [3, 0],
   ]);
   await expect(scaled(['a=5', 'job=2'])).rejects.toThrow('job cannot be scaled: it is a Job');
-  await expect(scaled(['a'])).rejects.toThrow('wanted SERVICE=REPLICAS, such as web=3, got "a"');
-  await expect(scaled(['a=1'], 2)).rejects.toThrow('give either');
+  await expect(scaled(['a'])).rejects.toThrow('expected SERVICE=REPLICAS, such as web=3, got "a"');
+  await expect(scaled(['a=1'], 2)).rejects.toThrow('specify either');
   expect(await scaled([], 1)).toEqual([3, 0]);
 });
 

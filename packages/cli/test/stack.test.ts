@@ -36,14 +36,14 @@ async function deployed(stack: string, content: string, options: Partial<typeof 
   terminal.take();
   const project = await read(stack, content);
   const place = { ...contextOf(stack), world };
-  const code = project === undefined ? 'refused' : await deploy(place, project, { ...usual, ...options });
+  const code = project === undefined ? 'rejected' : await deploy(place, project, { ...usual, ...options });
   return { code, ...terminal.take() };
 }
 
 const nodes = (namespace: string, stateOf: (pod: Pod) => PodState) => fakeNodes(cluster.client, namespace, stateOf);
 
 /** Resolves when a line of stdout starts with the given text. */
-async function said(beginning: string): Promise<void> {
+async function untilPrinted(beginning: string): Promise<void> {
   for (let count = 1; ; count += 1) {
     if ((await terminal.until(count)).some((line) => line.startsWith(beginning))) return;
   }
@@ -104,12 +104,12 @@ test('services start in dependency order, and the stack is ready when all are', 
 test('the diff is shown, and objects that are no longer in the file are deleted', async () => {
   const smaller = `services: {web: {image: "web:2", ${check}, ports: ["8080:80"]}}`;
   const project = await read('shop', smaller);
-  if (project === undefined) throw new Error('refused');
+  if (project === undefined) throw new Error('rejected');
   expect(await showChanges(contextOf('shop'), project)).toBe(1);
   const { out } = terminal.take();
   expect(out).toContain('-          image: web:1');
   expect(out).toContain('+          image: web:2');
-  expect(out).toContain('deployment.apps/db goes: it is not in the file');
+  expect(out).toContain('deployment.apps/db will be deleted: it is not in the file');
 
   using _nodes = nodes('shop', () => 'healthy');
   const result = await deployed('shop', smaller);
@@ -125,7 +125,7 @@ test('a built image counts as unchanged until it is rebuilt', async () => {
   expect((await deployed('built', file('').replace('build: ., ', '').replace(':dev', ':0123456789ab'))).code).toBe(0);
   const changesOf = async (more: string): Promise<readonly string[]> => {
     const project = await read('built', file(more));
-    if (project === undefined) throw new Error('refused');
+    if (project === undefined) throw new Error('rejected');
     await showChanges(contextOf('built'), project);
     return terminal.take().out.filter((line) => /^[-+] /.test(line));
   };
@@ -151,7 +151,7 @@ test('a service that cannot start fails the stack, and its dependents are not st
     'services: {db: {image: a}, web: {image: b, depends_on: {db: {condition: service_healthy}}}}',
   );
   expect(code).toBe(1);
-  expect(out).toContain('✗ db: 0/1 ready: db ended with code 3, 10 times');
+  expect(out).toContain('✗ db: 0/1 ready: db exited with code 3, 10 times');
   expect(out).toContain('✗ web: not started: db failed');
 });
 
@@ -169,7 +169,7 @@ test('without nodes, the deploy times out', async () => {
   const { code, err } = await deployed('late', 'services: {web: {image: a}}', { timeoutSeconds: 1 });
   expect([code, err.at(-1)]).toEqual([
     4,
-    'berth: not ready within 1 s; it goes on by itself, see `berth stack ps late`',
+    'berth: not ready within 1 s; the rollout continues in the background, see `berth stack ps late`',
   ]);
 });
 
@@ -189,7 +189,7 @@ test('on timeout, the last health check failure is printed', async () => {
   using _nodes = nodes('unhealthy', complain);
   // The timeout expires only after the pod is running and its probe has failed.
   let nowMs = 0;
-  const listed = (plural: string) => cluster.client.text({ path: `/api/v1/namespaces/unwell/${plural}` });
+  const listed = (plural: string) => cluster.client.text({ path: `/api/v1/namespaces/unhealthy/${plural}` });
   const sleep = async (delayMs: number): Promise<void> => {
     if ((await listed('pods')).includes('"Running"') && (await listed('events')).includes('no database'))
       nowMs += 2 * usual.timeoutSeconds * 1000;
@@ -205,13 +205,13 @@ test('on timeout, the last health check failure is printed', async () => {
 test('a temporary server outage does not abort a deploy or a removal', async () => {
   await using proxy = await startProxy(new URL(cluster.client.server));
   const project = await read('patient', `services: {web: {image: a, ${check}}}`);
-  if (project === undefined) throw new Error('refused');
+  if (project === undefined) throw new Error('rejected');
   terminal.take();
   const place = { ...contextOf('patient'), client: cluster.client.at(`https://127.0.0.1:${proxy.port}`) };
   const code = deploy(place, project, usual);
-  await said('… web: ');
+  await untilPrinted('… web: ');
   await proxy.shut();
-  await said('… the cluster: ');
+  await untilPrinted('… the cluster: ');
   await proxy.open();
   using _nodes = nodes('patient', () => 'healthy');
   expect(await code).toBe(0);
@@ -241,7 +241,7 @@ test('external objects must exist, and the error shows how to create them', asyn
   const { code, err } = await deployed('outside', file, { wait: false });
   expect(code).toBe(1);
   expect(err).toEqual([
-    'secrets.db_key is external, and Secret db-key is not there; make it first: kubectl -n outside create secret generic db-key --from-file=db_key=FILE',
+    'secrets.db_key is external, and Secret db-key does not exist; create it first: kubectl -n outside create secret generic db-key --from-file=db_key=FILE',
   ]);
 });
 
@@ -254,7 +254,7 @@ test('an object with the same name that does not belong to the stack is not chan
     body: { apiVersion: 'v1', kind: 'Service', metadata, spec },
   });
   const project = await read('mine', 'services: {web: {image: a}}');
-  if (project === undefined) throw new Error('refused');
+  if (project === undefined) throw new Error('rejected');
   await expect(deploy({ ...contextOf('mine'), namespace: 'default' }, project, usual)).rejects.toThrow(
     'service/web in the namespace default does not belong to a stack: use another namespace with -n',
   );
@@ -270,21 +270,18 @@ test.each([
   ['/apis/networking.k8s.io/v1', 'NetworkPolicy', 'networkpolicies', 'networkpolicy.networking.k8s.io/theirs'],
   ['/api/v1', 'ServiceAccount', 'serviceaccounts', 'serviceaccount/theirs'],
   ['/api/v1', 'ConfigMap', 'configmaps', 'configmap/theirs'],
-])(
-  'the namespace of a stack stays while somebody else has something in it: %s %s',
-  async (root, kind, plural, name) => {
-    await deployed(plural, 'services: {web: {image: a}}', { wait: false });
-    const body = { apiVersion: root.replace(/^\/apis?\//, ''), kind, metadata: { name: 'theirs' } };
-    await cluster.client.json({ method: 'POST', path: `${root}/namespaces/${plural}/${plural}`, body });
-    expect(await removeStack(contextOf(plural), { volumes: true })).toBe(0);
-    expect(terminal.take().out.at(-1)).toBe(`namespace/${plural} stays: it still holds ${name}`);
-    const { metadata } = await cluster.client.json<{ metadata: object }>({ path: `/api/v1/namespaces/${plural}` });
-    expect(metadata).not.toHaveProperty('deletionTimestamp');
-  },
-);
+])('the namespace of a stack is kept while it contains other objects: %s %s', async (root, kind, plural, name) => {
+  await deployed(plural, 'services: {web: {image: a}}', { wait: false });
+  const body = { apiVersion: root.replace(/^\/apis?\//, ''), kind, metadata: { name: 'theirs' } };
+  await cluster.client.json({ method: 'POST', path: `${root}/namespaces/${plural}/${plural}`, body });
+  expect(await removeStack(contextOf(plural), { volumes: true })).toBe(0);
+  expect(terminal.take().out.at(-1)).toBe(`namespace/${plural} was kept: it still contains ${name}`);
+  const { metadata } = await cluster.client.json<{ metadata: object }>({ path: `/api/v1/namespaces/${plural}` });
+  expect(metadata).not.toHaveProperty('deletionTimestamp');
+});
 
 test('an invalid file is reported with positions, and a file can be converted without a cluster', async () => {
-  expect((await deployed('wrong', 'services: {web: {imag: a}}')).code).toBe('refused');
+  expect((await deployed('wrong', 'services: {web: {imag: a}}')).code).toBe('rejected');
   const good = await cluster.file('good.yaml', 'services: {web: {image: a}}');
   expect(await convertStack('good', { composeFile: [good] }, terminal)).toBe(0);
   expect(terminal.take().out.filter((line) => line.startsWith('kind:'))).toEqual(['kind: Service', 'kind: Deployment']);
@@ -316,14 +313,19 @@ const stuck = { conditions: [{ type: 'Progressing', reason: 'ProgressDeadlineExc
 
 test.each([
   [
-    'a service is not ready while the copy that serves may be an old one',
+    'a service is not ready while the replica that serves may be an old one',
     1,
     { ...oneReady, replicas: 2 },
     'progressing',
   ],
-  ['a service that wants no copy is ready without one', 0, {}, 'ready'],
+  ['a service with zero replicas is ready', 0, {}, 'ready'],
   ['a service that makes no progress has failed', 1, stuck, 'failed'],
-  ['but not when that was said of the update before', 1, { ...stuck, observedGeneration: 1 }, 'progressing'],
+  [
+    'a missed progress deadline of the previous update is ignored',
+    1,
+    { ...stuck, observedGeneration: 1 },
+    'progressing',
+  ],
 ])('%s', (_, replicas, status, phase) => {
   expect(stateOfWeb(replicas, status).phase).toBe(phase);
 });
@@ -346,6 +348,6 @@ test('a service is done only when all its containers have exited successfully', 
 
 test('stack names must be valid namespace names', () => {
   expect(() => checkStackName('My_Shop')).toThrow(
-    'a stack is called by small letters, digits and hyphens, e.g. my-shop; got "My_Shop"',
+    'a stack name must consist of lowercase letters, digits and hyphens, e.g. my-shop; got "My_Shop"',
   );
 });

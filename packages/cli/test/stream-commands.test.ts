@@ -48,13 +48,13 @@ test.each([
 });
 
 test.each([
-  [['exec', 'web', '--colour', '--', 'ls'], 'unknown option --colour: the command begins behind "--"'],
-  [['exec', 'web', '-c', 'other'], 'which command? It begins behind "--"'],
-  [['cp', '/nowhere', 'web:/tmp'], 'there is no file or folder /nowhere here'],
+  [['exec', 'web', '--colour', '--', 'ls'], 'unknown option --colour: put the command after "--"'],
+  [['exec', 'web', '-c', 'other'], 'no command given: put it after "--"'],
+  [['cp', '/nowhere', 'web:/tmp'], '/nowhere: no such file or directory'],
 ])('berth %j fails with a message', async (args, sentence) => {
   expect(await asked(args)).toBe(sentence);
 });
 
 test('port-forward fails for a pod that is not running', async () => {
-  expect(await asked(['port-forward', 'web', ':80'], 'Pending')).toBe('pod web does not run: it is Pending');
+  expect(await asked(['port-forward', 'web', ':80'], 'Pending')).toBe('pod web is not running: its phase is Pending');
 });

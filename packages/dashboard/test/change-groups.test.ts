@@ -18,9 +18,9 @@ function change(revision: number, name: string, follows?: number): ToldChange {
 const namesOf = (changes: readonly ToldChange[]) => changes.map(({ object }) => object.name);
 
 test("a group starts with a user's change and lists its effects in order", () => {
-  const wish = { ...change(2, 'deployment'), by: { kind: 'user', name: 'jane' } };
+  const userChange = { ...change(2, 'deployment'), by: { kind: 'user', name: 'jane' } };
   const report = { ...change(6, 'pod-1'), by: { kind: 'node', name: 'n1' } };
-  const changes = [report, change(5, 'pod-2', 3), change(4, 'pod-1', 3), change(3, 'set', 2), wish];
+  const changes = [report, change(5, 'pod-2', 3), change(4, 'pod-1', 3), change(3, 'set', 2), userChange];
   const groups = groupByCause(changes);
   expect(groups.map((group) => [group.change.object.name, namesOf(group.followed)])).toEqual([
     ['deployment', ['set', 'pod-1', 'pod-2', 'pod-1']],

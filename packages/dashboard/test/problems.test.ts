@@ -23,7 +23,7 @@ test('a crash-looping container is described by its last termination', () => {
     lastState: { terminated: { exitCode: 3, reason: 'Error' } },
   }));
   expect(podProblemText({ ...crashing, status: { ...crashing.status, containerStatuses } })).toBe(
-    'CrashLoopBackOff: main ended with exit code 3 and is started again 20s later',
+    'CrashLoopBackOff: main terminated with exit code 3 and restarts after 20s',
   );
 });
 

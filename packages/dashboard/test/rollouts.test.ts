@@ -55,9 +55,9 @@ test('a rollout shows old and new replicas, what changed, and what it waits for'
     ['a', 'b'],
   ]);
   expect(waitsFor).toEqual([
-    '1 new copy not ready: ImagePullBackOff: no such image',
-    '1 new copy still to be made.',
-    '2 old copies still to go.',
+    '1 new replica not ready: ImagePullBackOff: no such image',
+    '1 new replica still to be created.',
+    '2 old replicas still to be terminated.',
   ]);
 });
 
@@ -66,7 +66,7 @@ test("an unschedulable replica is reported with the scheduler's message", () => 
   const only = set(web, 1, 'web:2');
   const message = '0/4 nodes are available: 4 Insufficient cpu.';
   const pods = ['a', 'b', 'c'].map((name) => unplaced(name, message, { owner: only }));
-  expect(rollout(web, [only], pods).waitsFor).toEqual([`3 new copies not ready: ${message}`]);
+  expect(rollout(web, [only], pods).waitsFor).toEqual([`3 new replicas not ready: ${message}`]);
 });
 
 test("the controller's own message comes first", () => {

@@ -169,7 +169,7 @@ describe('session admission', () => {
   test.each([
     { what: 'a hello with another name', hello: { nodeName: 'n2' }, code: status.PERMISSION_DENIED },
     { what: 'another version of the protocol', hello: { protocolVersion: 9 }, code: status.FAILED_PRECONDITION },
-    { what: 'a node that is no JSON', hello: { node: Buffer.from('{') }, code: status.INVALID_ARGUMENT },
+    { what: 'a node that is not JSON', hello: { node: Buffer.from('{') }, code: status.INVALID_ARGUMENT },
   ])('$what is rejected', async ({ hello, code }) => {
     const agent = await bench.agent('n1');
     agent.hello(hello);
@@ -270,7 +270,10 @@ describe('timeouts', () => {
     agent.hello();
     await agent.next('welcome');
     const end = await agent.end();
-    expect(end).toMatchObject({ code: status.DEADLINE_EXCEEDED, details: 'nothing was heard from the agent' });
+    expect(end).toMatchObject({
+      code: status.DEADLINE_EXCEEDED,
+      details: 'no message was received from the agent in time',
+    });
   });
 });
 
@@ -293,7 +296,7 @@ test('an agent that does not read its messages is disconnected, and until then c
   }
   expect(await promise).toBe(false);
   agent.resume();
-  expect((await agent.end())?.details).toBe('the agent does not read what it is sent');
+  expect((await agent.end())?.details).toBe('the agent is not reading its messages');
 });
 
 test('without a quorum, an agent gets the known state, and synced only when the quorum returns', async () => {

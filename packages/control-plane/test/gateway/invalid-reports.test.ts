@@ -116,7 +116,7 @@ test('a node that reports a thousand invalid values affects no others, and is lo
   });
   good.podStatus(other, ready(goodIp));
 
-  for (let said = 0; said < 1_000; said += 1) {
+  for (let reported = 0; reported < 1_000; reported += 1) {
     const text = (fields: readonly string[]): Buffer =>
       roll(20) === 0
         ? Buffer.from('{"a')
@@ -124,7 +124,7 @@ test('a node that reports a thousand invalid values affects no others, and is lo
     if (roll(2) === 0) liar.send({ $case: 'nodeStatus', value: { status: text(nodeFields) } });
     else
       liar.send({ $case: 'podStatus', value: { ...pick([mine, mine, other]), status: text(podFields), gone: false } });
-    if (said % 100 === 0) await liar.roundTrip();
+    if (reported % 100 === 0) await liar.roundTrip();
   }
 
   // Its valid values are still accepted.

@@ -36,11 +36,11 @@ test.each([
 ])(
   'a condition that changes by %j has the heartbeat time %s and the transition time %s',
   (change, lastHeartbeatTime, lastTransitionTime) => {
-    const said = { type: 'DiskPressure', status: 'False', reason: 'Room', message: 'enough' };
+    const reported = { type: 'DiskPressure', status: 'False', reason: 'Room', message: 'enough' };
     const ofOthers = { type: 'example.com/Fan', status: 'True' };
-    const stored = [{ ...said, lastHeartbeatTime: earlier, lastTransitionTime: earlier }, ofOthers];
-    expect(merged({ conditions: stored }, { conditions: [{ ...said, ...change }] })?.conditions).toEqual([
-      { ...said, ...change, lastHeartbeatTime, lastTransitionTime },
+    const stored = [{ ...reported, lastHeartbeatTime: earlier, lastTransitionTime: earlier }, ofOthers];
+    expect(merged({ conditions: stored }, { conditions: [{ ...reported, ...change }] })?.conditions).toEqual([
+      { ...reported, ...change, lastHeartbeatTime, lastTransitionTime },
       expect.objectContaining({ type: 'Ready', status: 'True' }),
       ofOthers,
     ]);

@@ -23,8 +23,8 @@ test.each<[string, string, object, boolean]>([
     log: { warn: () => undefined },
     recordEvent: (event: unknown) => events.push(event),
   } as unknown as ReportCheckOptions);
-  const said = { phase: 'Running', podIP: ip, podIPs: [{ ip }] };
-  const taken = check.podStatus({ namespace: 'default', name: 'web', uid: 'u' }, Buffer.from(JSON.stringify(said)));
-  expect(taken).toEqual(isTaken ? said : { phase: 'Running' });
+  const reported = { phase: 'Running', podIP: ip, podIPs: [{ ip }] };
+  const taken = check.podStatus({ namespace: 'default', name: 'web', uid: 'u' }, Buffer.from(JSON.stringify(reported)));
+  expect(taken).toEqual(isTaken ? reported : { phase: 'Running' });
   expect(events).toMatchObject(isTaken ? [] : [{ reason: 'ReportLeftOut' }]);
 });

@@ -54,12 +54,12 @@ type Reported = readonly (readonly [name: string, labels: Readonly<Record<string
 /** Creates pods of the Service on node `n1` and reports their metrics. */
 async function report(pods: Readonly<Record<string, Reported>>): Promise<void> {
   const series = [];
-  for (const [name, told] of Object.entries(pods)) {
+  for (const [name, reported] of Object.entries(pods)) {
     const spec = { nodeName: 'n1', containers: [{ name: 'main', image: 'i' }] };
     await server.registry.create('pods', 'default', { metadata: { name, labels: { app: 'shop' } }, spec }, admin);
     const { metadata } = (await server.call('GET', `/api/v1/namespaces/default/pods/${name}`)).json;
-    const said = told.map(([metric, labels, value]) => ({ name: metric, labels, value }));
-    series.push({ uid: metadata.uid as string, series: said });
+    const entries = reported.map(([metric, labels, value]) => ({ name: metric, labels, value }));
+    series.push({ uid: metadata.uid as string, series: entries });
   }
   await server.cache.waitFor(server.store.status().revision);
   directory.put('n1', reportedUsage(server.cache, 'n1', { takenAtMs, node: undefined, pods: [], series }));
@@ -124,7 +124,7 @@ test.each([custom, external])('%s lists only the metrics of namespaces that the 
 
 test('an unreported metric is not found, and an invalid selector is rejected', async () => {
   const missing = await server.call('GET', `${custom}/namespaces/default/pods/shop-1/unheard`);
-  expect([missing.code, missing.json.message]).toEqual([404, expect.stringContaining('nobody tells it')]);
+  expect([missing.code, missing.json.message]).toEqual([404, expect.stringContaining('no pod reports it')]);
   expect((await server.call('GET', `${custom}/namespaces/default/pods/*/requests?labelSelector=a%3D%3D%3D`)).code).toBe(
     400,
   );
@@ -134,11 +134,11 @@ test('a node can report only on its own pods, and only valid series within the l
   const { uid } = server.cache.of(resources.pods).get('default/shop-1')?.metadata ?? { uid: '' };
   const good = { name: 'fine', labels: {}, value: 1 };
   const long = { name: 'long', labels: { text: 'x'.repeat(600) }, value: 1 };
-  const told = [
+  const reported = [
     { uid: 'of-another-node', series: [good] },
     { uid, series: [good, { ...good, name: 'a b' }, { ...good, value: Number.NaN }, long] },
   ];
-  expect(reportedUsage(server.cache, 'n1', { takenAtMs, node: undefined, pods: [], series: told }).series).toEqual([
+  expect(reportedUsage(server.cache, 'n1', { takenAtMs, node: undefined, pods: [], series: reported }).series).toEqual([
     { uid, series: [good] },
   ]);
 });

@@ -55,8 +55,8 @@ async function report(...names: readonly string[]): Promise<void> {
       return { uid: metadata.uid as string, containers };
     }),
   );
-  const told = { takenAtMs, node: usage(2_000_000_000, 512), pods, series: [] };
-  directory.put('n1', reportedUsage(server.cache, 'n1', told));
+  const reported = { takenAtMs, node: usage(2_000_000_000, 512), pods, series: [] };
+  directory.put('n1', reportedUsage(server.cache, 'n1', reported));
 }
 
 test('a node and its pods are served with the usage that their agent reported', async () => {
@@ -84,7 +84,7 @@ test('a node and its pods are served with the usage that their agent reported', 
 test('the response is 503 before any node has reported, and 404 for a pod without metrics', async () => {
   expect((await server.call('GET', `${base}/pods`)).json).toMatchObject({
     code: 503,
-    message: expect.stringContaining('no node has told what it uses yet'),
+    message: expect.stringContaining('no node has reported its usage yet'),
   });
   await report('db');
   expect((await server.call('GET', `${base}/namespaces/default/pods/web`)).json).toMatchObject({
