@@ -34,7 +34,7 @@ test('explain lists why each node was rejected, and what would make the pod fit'
   expect(out[0]).toMatch(/^pod default\/wide is \w+; it fits on 0 of 2 nodes$/);
   expect(out[1]).toBe('  2 x Insufficient cpu');
   expect(out).toContainEqual(expect.stringMatching(/^large +- +NodeResourcesFit: Insufficient cpu$/));
-  expect(out).toContain('would fit on large if it asked for at most 4 cpu');
+  expect(out).toContain('would fit on large if it requested at most 4 cpu');
 });
 
 test('only pods are explained', async () => {

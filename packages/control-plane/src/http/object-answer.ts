@@ -50,7 +50,9 @@ export function listResponse(call: ApiCall, page: ObjectPage): ApiResponse {
   const head = { kind: listKind, apiVersion, ...metadata };
   // As in Kubernetes, items of custom resource lists include kind and apiVersion, which untyped clients need.
   const namesKinds = call.kind.isCustom === true;
-  const glance = queryFlag(call.query, 'glance') === true ? glanceFor(call.kind.kind) : undefined;
+  // `glance` is the original name of `summary`.
+  const isSummary = queryFlag(call.query, 'summary') === true || queryFlag(call.query, 'glance') === true;
+  const glance = isSummary ? glanceFor(call.kind.kind) : undefined;
   if (form.kind === 'object' && glance !== undefined) {
     const items = page.items.map((item) => glance(decodeStored(item)));
     return whole(call, form, write({ kind: listKind, apiVersion, metadata, items }, form.encoding), 200, page.revision);

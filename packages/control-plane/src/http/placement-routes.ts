@@ -36,11 +36,9 @@ export function placementRoutes(
   app.get<{ Params: { namespace: string; name: string } }>(
     '/berth/v1/headroom/:namespace/:name',
     async ({ params, query }) => {
-      const answered = await questions.headroom(
-        params.namespace,
-        params.name,
-        countIn(query, 'copies', replicasDefault),
-      );
+      // `copies` is the original name of `replicas`.
+      const replicasMax = countIn(query, 'replicas', countIn(query, 'copies', replicasDefault));
+      const answered = await questions.headroom(params.namespace, params.name, replicasMax);
       if (answered === undefined) throw notFound({ group: '', resource: 'pods' }, params.name);
       const { revision, answer } = answered;
       return { ...params, revision, ...answer, byNode: Object.fromEntries(answer.byNode) };

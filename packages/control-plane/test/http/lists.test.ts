@@ -30,9 +30,9 @@ describe('a list', () => {
     );
   });
 
-  test('of pods is small with glance=true', async () => {
+  test.each(['summary', 'glance'])('of pods is small with %s=true', async (parameter) => {
     await server.registry.create('pods', 'default', pod('p'), admin);
-    const { json } = await server.call('GET', '/api/v1/pods?glance=true');
+    const { json } = await server.call('GET', `/api/v1/pods?${parameter}=true`);
     expect(json).toMatchObject({ kind: 'PodList', items: [{ metadata: { name: 'p' }, status: { phase: 'Pending' } }] });
     expect(json.items[0].spec).toEqual({ containers: [{ name: 'c', resources: {} }] });
   });

@@ -129,10 +129,17 @@ test('reports the headroom for a pod, and which pods would be stranded by the lo
   expect(loss.json).toMatchObject({ moved: 0, stranded: ['default/p1', 'default/p2'] });
 });
 
+test.each(['replicas', 'copies'])('the headroom search stops at the limit in ?%s=', async (parameter) => {
+  await using server = await serverWith({ a1: '8' });
+  await createPod(server, 'p1', '1', { nodeName: 'a1' });
+  const { json } = await server.call('GET', `/berth/v1/headroom/default/p1?${parameter}=2`);
+  expect(json).toMatchObject({ fits: 2, isLimited: true });
+});
+
 test('missing pods and invalid counts are rejected with a message', async () => {
   await using server = await serverWith({ a1: '2' });
   const missing = await server.call('GET', '/berth/v1/explain/default/ghost');
   expect([missing.code, missing.json.message]).toEqual([404, 'pods "ghost" not found']);
   const wrong = await server.call('GET', '/berth/v1/rebalance?moves=some');
-  expect([wrong.code, wrong.json.message]).toEqual([400, 'moves: must be a whole number from 0, got "some"']);
+  expect([wrong.code, wrong.json.message]).toEqual([400, 'moves: must be a non-negative integer, got "some"']);
 });

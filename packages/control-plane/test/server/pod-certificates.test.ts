@@ -141,6 +141,6 @@ describe('certificates of pods', () => {
     await expect(ask({ podUid: elsewhere.metadata.uid ?? '' })).rejects.toThrow(/^node n1 has no pod/);
     const own = await podWith('plain', { downwardAPI: {} });
     await agent.next('pod', ({ pod }) => String(pod).includes('"plain"'));
-    await expect(ask({ podUid: own.metadata.uid ?? '' })).rejects.toThrow('asks for no certificate');
+    await expect(ask({ podUid: own.metadata.uid ?? '' })).rejects.toThrow('does not request a certificate');
   });
 });

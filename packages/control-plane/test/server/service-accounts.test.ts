@@ -153,7 +153,7 @@ describe('a pod', () => {
     expect((await ask(await askAsNode(request), '/api')).body.message).toContain('the token is for the audience vault');
     const { uid: podUid = '' } = (await podOnNode('undriven')).metadata;
     for (const other of [{ podUid }, { audience: 'bank' }, { expirationSeconds: 86_400 }])
-      await expect(askAsNode({ ...request, ...other })).rejects.toThrow('no volume of the pod asks for a token');
+      await expect(askAsNode({ ...request, ...other })).rejects.toThrow('no volume of the pod requests a token');
   });
 
   test('gets a token through its node, which cannot get any other token', async () => {
@@ -161,10 +161,10 @@ describe('a pod', () => {
     const token = await askAsNode({ podUid: pod.metadata.uid ?? '' });
     expect((await ask(token, '/api')).status).toBe(200);
     await expect(askAsNode({ podUid: pod.metadata.uid ?? '', audience: 'vault' })).rejects.toThrow(
-      'no volume of the pod asks for a token for "vault"',
+      'no volume of the pod requests a token for "vault"',
     );
     await expect(askAsNode({ podUid: pod.metadata.uid ?? '', expirationSeconds: 86_400 })).rejects.toThrow(
-      'no volume of the pod asks for a token',
+      'no volume of the pod requests a token',
     );
     const { body: elsewhere } = await create(`${core}/pods`, {
       metadata: { name: 'elsewhere' },
