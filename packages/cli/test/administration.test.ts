@@ -80,8 +80,8 @@ test("an administrator's kubeconfig is shown once and is valid until it is revok
 
 test.each([
   ['Jane', {}, 'name must be lower-case letters'],
-  ['berth-admin', {}, 'choose the name of a person'],
-  ['jane', { ttl: 1 }, 'ttlSeconds: must be a whole number from 60 to 31536000, got 1'],
+  ['berth-admin', {}, 'is reserved for the kubeconfigs of the servers: choose another name'],
+  ['jane', { ttl: 1 }, 'ttlSeconds: must be an integer from 60 to 31536000, got 1'],
   ['jane', { server: '10.0.0.1' }, '--server must look like https://10.0.0.1:6443, got "10.0.0.1"'],
 ])('admin add %s with %j reports the error', async (name, flags, message) => {
   await expect(addAccount(cluster.client, recordingTerminal(), { name, accountType: 'admin' }, flags)).rejects.toThrow(

@@ -49,7 +49,7 @@ async function settingsOfJoin(name: string): Promise<object> {
 
 test('a restored server takes the networks and the domain of the snapshot, and rejects others', async () => {
   await expect(servers.start('s2', ['--service-cidr', '10.96.0.0/16'])).rejects.toThrow(
-    'serviceCidr is 10.60.0.0/16 since the cluster was made and cannot become 10.96.0.0/16',
+    'serviceCidr was set to 10.60.0.0/16 when the cluster was created and cannot be changed to 10.96.0.0/16',
   );
   expect(await settingsOfJoin('n1')).toEqual(settings);
 });
