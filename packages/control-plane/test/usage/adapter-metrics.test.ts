@@ -95,7 +95,9 @@ test("an adapter's failure reason is kept for the autoscaler to report", async (
   metrics.external('default', { name: 'queue' });
   expect(why()).toBe('the adapter of external.metrics.k8s.io has not responded yet');
   await world.advance(1);
-  expect(why()).toBe('unable to fetch metrics from external.metrics.k8s.io: the server responded with status 404: no such metric');
+  expect(why()).toBe(
+    'unable to fetch metrics from external.metrics.k8s.io: the server responded with status 404: no such metric',
+  );
   answers['/apis/external.metrics.k8s.io/v1beta1/namespaces/default/queue'] = { items: [] };
   await world.advance(10_000);
   expect(why()).toBe('no metrics returned from external.metrics.k8s.io');
