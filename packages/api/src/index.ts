@@ -473,6 +473,7 @@ export { formatAge, formatDuration } from './text/age.ts';
 export { type CronSchedule, parseCronSchedule } from './text/cron-schedule.ts';
 export { latestCronTime, nextCronTime } from './text/cron-time.ts';
 export { checkEndpointAddress } from './text/endpoint-address.ts';
+export { parseDurationMs } from './text/duration.ts';
 export { isIpAddress } from './text/ip-address.ts';
 export { type LinearPattern, linearPattern } from './text/linear-pattern.ts';
 export { checkDnsSubdomain, checkQualifiedName } from './text/name-format.ts';

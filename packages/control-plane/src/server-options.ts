@@ -1,8 +1,8 @@
 import { hostname, networkInterfaces } from 'node:os';
 import { join as joinPath } from 'node:path';
+import { Flags, type FlagTable, type ListenAddress, UsageError, usageText } from '@berth/flags';
 import { messageOf } from '@berth/world';
 import { type AuditSettings, auditFileBytes, auditFilesKept, parseAuditPolicy } from './audit/audit-settings.ts';
-import { type Flag, Flags, type ListenAddress, UsageError } from './flag-reader.ts';
 import { type LogLevel, logLevels } from './logging/log.ts';
 import { isLoopback } from './metrics/metrics-listener.ts';
 import { type SchedulerChoice, standardSchedulers } from './scheduling/placement-engine.ts';
@@ -11,22 +11,22 @@ import type { ClusterSettings } from './security/join-messages.ts';
 import type { OidcSettings } from './security/oidc.ts';
 import { oidcSettings } from './security/oidc-flags.ts';
 
-/** Where the key space lies. */
+/** The store that holds the cluster's state. */
 export type StoreChoice =
   | { readonly kind: 'embedded' }
   | {
       readonly kind: 'etcd';
       /** `host:port`. */
       readonly endpoints: readonly string[];
-      /** Files, PEM. All or none. */
+      /** Paths of PEM files. */
       readonly tls?: { readonly ca: string; readonly certificate: string; readonly key: string };
     };
 
-/** Of elections in the embedded store and of the loss of nodes, in milliseconds; what is absent has the part's own default. */
+/** Timings of Raft elections and of node loss detection. For an absent field, the component uses its default. */
 export interface ServerTimings {
   readonly tickMs?: number;
   readonly heartbeatMs?: number;
-  /** A voter campaigns after one to two of these without a leader. */
+  /** A voter starts an election after one to two times this duration without a leader. */
   readonly electionMs?: number;
   readonly nodeLossAfterMs?: number;
   readonly newLeaderGraceMs?: number;
@@ -34,128 +34,125 @@ export interface ServerTimings {
   readonly lostPodLifetimeMs?: number;
 }
 
-/** Snapshots that a server saves by itself. */
+/** The schedule of automatic snapshots. */
 export interface SnapshotSchedule {
   readonly folder: string;
   readonly everyMs: number;
-  /** So many of the newest stay. */
+  /** How many of the newest snapshots are kept. */
   readonly keep: number;
 }
 
-/** A server's configuration, complete and checked. */
+/** A server's configuration, validated and with defaults. */
 export interface ServerOptions {
   readonly name: string;
   readonly dataDir: string;
-  /** See `markerFileOf`. Absent: none is read or written. */
+  /** See `markerFileOf`. If absent, no marker is read or written. */
   readonly markerFile?: string;
   readonly listen: ListenAddress;
   readonly gatewayListen: ListenAddress;
   readonly peerListen: ListenAddress;
-  /** Host under which other machines reach this server. */
+  /** The host name or address at which other machines reach this server. */
   readonly advertiseAddress: string;
   /** More names for the server's certificate. */
   readonly tlsNames: readonly string[];
   readonly join?: { readonly urls: readonly string[]; readonly token: string };
   readonly region?: string;
   readonly zone?: string;
-  /** For a new cluster; of an existing one they are fixed. */
+  /** Settings for a new cluster. Those of an existing cluster cannot be changed. */
   readonly settings: Partial<ClusterSettings>;
   readonly metricsListen?: ListenAddress;
   readonly logLevel: LogLevel;
   readonly store: StoreChoice;
   readonly timings: ServerTimings;
-  /** Absent: none are saved. */
+  /** If absent, no snapshots are saved automatically. */
   readonly snapshots?: SnapshotSchedule;
-  /** Absent: nothing is written down. */
+  /** If absent, no audit log is written. */
   readonly audit?: AuditSettings;
-  /** Absent: certificates and service accounts alone say who asks. */
+  /** If absent, clients authenticate only with certificates and service account tokens. */
   readonly oidc?: OidcSettings;
   readonly http2: boolean;
-  /** Infinity: no limit. Absent: the default. */
+  /** Infinity means no limit. If absent, the default applies. */
   readonly namespaceWriteBytesPerHour?: number;
-  /** What the scheduler of the leader does for pods, by the scheduler that they name. */
+  /** The scheduler profiles, which pods select with `spec.schedulerName`. */
   readonly schedulers: readonly SchedulerChoice[];
 }
 
-/** Every flag of `berth server`; the command line's help and the documentation are made from it. */
-export const serverFlags: Readonly<Record<string, Flag>> = {
+/** Every flag of `berth server`. The help and the manual are generated from this table. */
+export const serverFlags: FlagTable = {
   name: { value: 'NAME', help: 'name of this server, unique in the cluster (default: host name)' },
-  'data-dir': { value: 'DIR', help: 'keys, log and state (default: /var/lib/berth/server)' },
-  listen: { value: 'HOST:PORT', help: 'HTTPS API (default: 0.0.0.0:6443)' },
-  'gateway-listen': { value: 'HOST:PORT', help: 'gRPC for agents and servers (default: 0.0.0.0:6444)' },
-  'peer-listen': { value: 'HOST:PORT', help: 'gRPC of the consensus group (default: 0.0.0.0:6445)' },
-  'advertise-address': { value: 'HOST', help: 'how other machines reach this one (default: its first address)' },
-  'tls-san': { value: 'NAME', multiple: true, help: 'further name or address for the certificate' },
-  join: { value: 'URL', multiple: true, help: 'join the cluster of this server instead of making a new one' },
-  token: { value: 'TOKEN', help: 'join token of role server' },
-  'token-file': { value: 'FILE', help: 'the same, read from a file' },
+  'data-dir': { value: 'DIR', help: 'directory for keys, the Raft log and the state (default: /var/lib/berth/server)' },
+  listen: { value: 'HOST:PORT', help: 'address of the HTTPS API (default: 0.0.0.0:6443)' },
+  'gateway-listen': { value: 'HOST:PORT', help: 'address of the gRPC listener for agents and other servers (default: 0.0.0.0:6444)' },
+  'peer-listen': { value: 'HOST:PORT', help: 'address of the gRPC listener for Raft (default: 0.0.0.0:6445)' },
+  'advertise-address': { value: 'HOST', help: 'address at which other machines reach this server (default: its first address)' },
+  'tls-san': { value: 'NAME', multiple: true, help: 'additional name or address in the serving certificate; can be repeated' },
+  join: { value: 'URL', multiple: true, help: 'URL of a server whose cluster to join, instead of creating a cluster; can be repeated' },
+  token: { value: 'TOKEN', help: 'join token with the role server' },
+  'token-file': { value: 'FILE', help: 'file that contains the join token' },
   region: { value: 'NAME', help: 'topology.kubernetes.io/region of this server' },
   zone: { value: 'NAME', help: 'topology.kubernetes.io/zone of this server' },
-  'pod-cidr': { value: 'CIDR', help: 'network of all pods, for a new cluster (default: 10.244.0.0/16)' },
-  'service-cidr': { value: 'CIDR', help: 'network of services, for a new cluster (default: 10.96.0.0/16)' },
+  'pod-cidr': { value: 'CIDR', help: 'pod network, for a new cluster (default: 10.244.0.0/16)' },
+  'service-cidr': { value: 'CIDR', help: 'Service network, for a new cluster (default: 10.96.0.0/16)' },
   'cluster-domain': { value: 'NAME', help: 'DNS domain, for a new cluster (default: cluster.local)' },
-  'metrics-listen': { value: 'HOST:PORT', help: 'metrics without TLS, on a loopback address only (default: none)' },
-  'log-level': { value: 'LEVEL', help: `${logLevels.join(', ')} (default: info)` },
+  'metrics-listen': { value: 'HOST:PORT', help: 'loopback address for metrics without TLS (default: none)' },
+  'log-level': { value: 'LEVEL', help: `one of ${logLevels.join(', ')} (default: info)` },
   store: { value: 'URL', help: 'embedded, or etcd://HOST:PORT[,HOST:PORT] (default: embedded)' },
   'store-ca': { value: 'FILE', help: "etcd's CA certificate" },
   'store-cert': { value: 'FILE', help: 'client certificate for etcd' },
-  'store-key': { value: 'FILE', help: 'key of that certificate' },
+  'store-key': { value: 'FILE', help: 'private key of the client certificate for etcd' },
   'snapshot-every': {
     value: 'DURATION',
-    help: 'time between snapshots that this server saves; off for none (default: 12h)',
+    help: 'interval between automatic snapshots; off for none (default: 12h)',
   },
-  'snapshot-dir': { value: 'DIR', help: 'where they go, best on another disk (default: snapshots in --data-dir)' },
-  'snapshot-keep': { value: 'COUNT', help: 'how many are kept (default: 5)' },
-  'audit-policy': { value: 'FILE', help: 'which requests to log, audit.k8s.io/v1 Policy (default: none)' },
-  'audit-log': { value: 'FILE', help: 'where to (default: audit.log in --data-dir)' },
-  'audit-log-size': { value: 'MIB', help: 'at which a new file is begun (default: 100)' },
-  'audit-log-keep': { value: 'COUNT', help: 'how many full files are kept (default: 10)' },
-  'oidc-issuer-url': { value: 'URL', help: 'identity provider whose ID tokens say who asks (default: none)' },
-  'oidc-client-id': { value: 'ID', help: 'audience that its tokens must name' },
-  'oidc-username-claim': { value: 'CLAIM', help: 'name of the user (default: sub)' },
+  'snapshot-dir': { value: 'DIR', help: 'directory for automatic snapshots, preferably on another disk (default: snapshots in --data-dir)' },
+  'snapshot-keep': { value: 'COUNT', help: 'number of automatic snapshots to keep (default: 5)' },
+  'audit-policy': { value: 'FILE', help: 'audit.k8s.io/v1 Policy that selects the requests to log (default: none)' },
+  'audit-log': { value: 'FILE', help: 'path of the audit log (default: audit.log in --data-dir)' },
+  'audit-log-size': { value: 'MIB', help: 'size at which the audit log is rotated (default: 100)' },
+  'audit-log-keep': { value: 'COUNT', help: 'number of rotated audit logs to keep (default: 10)' },
+  'oidc-issuer-url': { value: 'URL', help: 'URL of the OpenID Connect provider whose ID tokens are accepted (default: none)' },
+  'oidc-client-id': { value: 'ID', help: 'audience that ID tokens must have' },
+  'oidc-username-claim': { value: 'CLAIM', help: 'claim that holds the user name (default: sub)' },
   'oidc-username-prefix': {
     value: 'TEXT',
-    help: 'before the name; - for none (default: the URL and #, none for email)',
+    help: 'prefix of user names; - for none (default: the issuer URL and #, or none for the claim email)',
   },
-  'oidc-groups-claim': { value: 'CLAIM', help: 'groups of the user (default: none)' },
-  'oidc-groups-prefix': { value: 'TEXT', help: 'before each group (default: none)' },
-  'oidc-required-claim': { value: 'CLAIM=VALUE', multiple: true, help: 'a claim that every token must have' },
-  'oidc-ca-file': { value: 'FILE', help: "the provider's CA certificate (default: those of Node)" },
+  'oidc-groups-claim': { value: 'CLAIM', help: 'claim that holds the groups (default: none)' },
+  'oidc-groups-prefix': { value: 'TEXT', help: 'prefix of group names (default: none)' },
+  'oidc-required-claim': { value: 'CLAIM=VALUE', multiple: true, help: 'claim that every ID token must have; can be repeated' },
+  'oidc-ca-file': { value: 'FILE', help: "the provider's CA certificate (default: the system's CAs)" },
   'namespace-write-limit': {
     value: 'MIB',
-    help: "what a namespace's own users may write in an hour; off for no limit (default: 128)",
+    help: "data that a namespace's users may write in an hour; off for no limit (default: 128)",
   },
   'scheduler-config': {
     value: 'FILE',
-    help: 'profiles of the scheduler, the same on all servers (default: default-scheduler packs)',
+    help: 'scheduler profiles, the same on all servers (default: default-scheduler with bin packing)',
   },
-  tick: { value: 'DURATION', help: 'unit of consensus time (default: 50ms)' },
-  heartbeat: { value: 'DURATION', help: 'of the leader to its followers (default: 100ms)' },
+  tick: { value: 'DURATION', help: 'interval of the Raft clock (default: 50ms)' },
+  heartbeat: { value: 'DURATION', help: 'interval of the leader\'s heartbeats (default: 100ms)' },
   'election-timeout': {
     value: 'DURATION',
-    help: 'silence of the leader before an election, up to twice that (default: 1s)',
+    help: 'time without a leader before an election, randomized up to twice this value (default: 1s)',
   },
-  'node-loss-after': { value: 'DURATION', help: 'from the end of a session to Ready=Unknown (default: 2s)' },
-  'new-leader-grace': { value: 'DURATION', help: 'for all nodes to report to a new leader (default: 4s)' },
-  'replace-lost-after': { value: 'DURATION', help: 'from Ready=Unknown to replacements elsewhere (default: 1s)' },
-  'lost-pod-lifetime': { value: 'DURATION', help: 'how long a lost pod may come back (default: 10m)' },
+  'node-loss-after': { value: 'DURATION', help: 'time after an agent disconnects until its node is Ready=Unknown (default: 2s)' },
+  'new-leader-grace': { value: 'DURATION', help: 'time that nodes get to report to a new leader (default: 4s)' },
+  'replace-lost-after': { value: 'DURATION', help: 'time after a node is Ready=Unknown until its pods are replaced (default: 1s)' },
+  'lost-pod-lifetime': { value: 'DURATION', help: 'how long the pods of a lost node are kept in case it returns (default: 10m)' },
   http2: { value: 'true|false', help: 'offer HTTP/2 on the API port (default: false)' },
 };
 
 export function serverUsage(): string {
-  const rows = Object.entries(serverFlags).map(([name, { help, value }]) => [`  --${name} ${value}`, help] as const);
-  const width = Math.max(...rows.map(([flag]) => flag.length)) + 2;
-  const lines = rows.map(([flag, help]) => `${flag.padEnd(width)}${help}`);
-  return `Usage: berth server [flags]\n\nRuns a server of the control plane.\n\n${lines.join('\n')}\n`;
+  return usageText('berth server', 'Runs a control plane server.', serverFlags);
 }
 
 export interface OptionSources {
   readFile(path: string): string;
-  /** Whether the server with this data directory has been a member before. Default: no. */
+  /** Whether the server with this data directory has already joined a cluster. The default is false. */
   hasJoined?(dataDir: string): boolean;
 }
 
-/** Throws a `UsageError`. `argv` is without the program and the command. */
+/** Throws a `UsageError`. `argv` does not include the program and the command. */
 export function parseServerOptions(argv: readonly string[], sources: OptionSources): ServerOptions {
   const flags = new Flags(argv, serverFlags);
   const listen = flags.address('listen') ?? { host: '0.0.0.0', port: 6443 };
@@ -200,7 +197,7 @@ function joinOptions(flags: Flags, dataDir: string, { hasJoined, readFile }: Opt
   const file = flags.text('token-file');
   if (file !== undefined && flags.text('token') !== undefined)
     throw new UsageError('--token and --token-file exclude each other');
-  // A token is a secret that is removed once it was used, while the command line stays with whatever starts the server.
+  // The token file may be deleted after the join, while the flag stays in the service definition.
   if (file !== undefined && hasJoined?.(dataDir) === true) return undefined;
   const token =
     file === undefined ? flags.text('token') : parsedFile('token-file', file, readFile, (text) => text.trim());
@@ -208,21 +205,21 @@ function joinOptions(flags: Flags, dataDir: string, { hasJoined, readFile }: Opt
   if (urls.length === 0)
     throw new UsageError('--token is for joining: --join must name a server, e.g. https://10.0.0.1:6443');
   if (token === undefined)
-    throw new UsageError('--join needs --token: make one with "berth token create --role server"');
+    throw new UsageError('--join needs --token: create one with "berth token create --role server"');
   return { urls, token };
 }
 
 function namespaceWriteLimit(flags: Flags): number | undefined {
   if (flags.text('namespace-write-limit') === 'off') return Number.POSITIVE_INFINITY;
-  const mebibytes = flags.count('namespace-write-limit');
+  const mebibytes = flags.integer('namespace-write-limit');
   return mebibytes === undefined ? undefined : mebibytes * 1024 * 1024;
 }
 
 function auditSettings(flags: Flags, dataDir: string, { readFile }: OptionSources): AuditSettings | undefined {
   const file = flags.text('audit-policy');
   const path = flags.text('audit-log') ?? joinPath(dataDir, 'audit.log');
-  const mebibytes = flags.count('audit-log-size');
-  const keep = flags.count('audit-log-keep') ?? auditFilesKept;
+  const mebibytes = flags.integer('audit-log-size');
+  const keep = flags.integer('audit-log-keep') ?? auditFilesKept;
   if (file === undefined) {
     if (flags.text('audit-log') !== undefined) throw new UsageError('--audit-log needs --audit-policy');
     return undefined;
@@ -282,21 +279,21 @@ const defaultSnapshotKeep = 5;
 
 function snapshotSchedule(flags: Flags, dataDir: string): SnapshotSchedule | undefined {
   const folder = flags.text('snapshot-dir') ?? joinPath(dataDir, 'snapshots');
-  const keep = flags.count('snapshot-keep') ?? defaultSnapshotKeep;
+  const keep = flags.integer('snapshot-keep') ?? defaultSnapshotKeep;
   if (flags.text('snapshot-every') === 'off') return undefined;
   const everyMs = flags.durationMs('snapshot-every') ?? defaultSnapshotEveryMs;
   if (everyMs < 1_000) throw new UsageError('--snapshot-every must be at least 1s, or off');
   return { folder, everyMs, keep };
 }
 
-/** The first address others can use; with a loopback listener there are no others. */
+/** The listener's address or, for a wildcard listener, the machine's first external IPv4 address. */
 function reachableHost(listenHost: string): string {
   if (listenHost !== '0.0.0.0' && listenHost !== '::') return listenHost;
   const addresses = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? []);
   return addresses.find(({ family, internal }) => family === 'IPv4' && !internal)?.address ?? '127.0.0.1';
 }
 
-/** Without the fields that are undefined. */
+/** Omits the fields that are undefined. */
 function present<T extends object>(fields: { readonly [K in keyof T]: T[K] | undefined }): Partial<T> {
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as Partial<T>;
 }

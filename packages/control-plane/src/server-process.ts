@@ -1,18 +1,18 @@
 import { readFileSync } from 'node:fs';
+import { UsageError } from '@berth/flags';
 import { keepCompiledCode } from '@berth/world';
 import { hasServerHome } from './composition/server-home.ts';
 import { markerFileOf, markerVariable } from './composition/server-marker.ts';
-import { UsageError } from './flag-reader.ts';
 import { JoinError } from './security/join-client.ts';
 import { type Server, startServer } from './server.ts';
 import { parseServerOptions, type ServerOptions, serverUsage } from './server-options.ts';
 
-/** After a second signal, or so long after the first, the process ends without ceremony. */
+/** The process exits without finishing its shutdown this long after the first signal, or at a second signal. */
 const stopLimitMs = 15_000;
 
 /**
- * A server as a process: runs until SIGTERM or SIGINT. Sets the exit code: 0 after an orderly end, 1 when it could not start, 2 for a
- * mistake on the command line. SIGKILL at any moment loses nothing that was acknowledged.
+ * Runs a server until SIGTERM or SIGINT. Sets the exit code: 0 after a graceful shutdown, 1 if it could not start, 2 for
+ * an invalid command line. SIGKILL at any moment loses nothing that was acknowledged.
  */
 export async function runServer(argv: readonly string[]): Promise<void> {
   if (argv.includes('--help') || argv.includes('-h')) {
@@ -24,7 +24,7 @@ export async function runServer(argv: readonly string[]): Promise<void> {
     const options = parseServerOptions(argv, { readFile, hasJoined: hasServerHome });
     await serveUntilStopped({ ...options, markerFile: process.env[markerVariable] || markerFileOf(options.dataDir) });
   } catch (error) {
-    process.stderr.write(`berth server: ${sentence(error)}\n`);
+    process.stderr.write(`berth server: ${describeError(error)}\n`);
     process.exitCode = error instanceof UsageError ? 2 : 1;
   }
 }
@@ -32,20 +32,20 @@ export async function runServer(argv: readonly string[]): Promise<void> {
 async function serveUntilStopped(options: ServerOptions): Promise<void> {
   const stopping = stopSignal();
   const server = await Promise.race([startServer(options), stopping]);
-  // A server that still waits for somebody to let it join has nothing to put in order.
+  // A server that is still waiting to join has nothing to shut down.
   if (server === undefined) process.exit(0);
-  // At once: later, those who are served by then would wait for it.
+  // Write the compile cache now: doing it later would delay requests.
   keepCompiledCode(0);
   void announce(server);
   await stopping;
   setTimeout(() => process.exit(1), stopLimitMs);
   process.once('SIGTERM', () => process.exit(1)).once('SIGINT', () => process.exit(1));
   await server[Symbol.asyncDispose]();
-  // Connections to peers that hang would keep the process.
+  // Connections to peers that hang would keep the process alive.
   process.exit(0);
 }
 
-/** One line for people and scripts that wait for it; none if the server is stopped before it was ready. */
+/** Prints a line when the server is ready, which scripts can wait for. */
 async function announce(server: Server): Promise<void> {
   await server.ready().then(
     () =>
@@ -62,11 +62,11 @@ function stopSignal(): Promise<undefined> {
   });
 }
 
-/** What an operator can act on stands alone; a fault of the program comes with its trace. */
-function sentence(error: unknown): string {
+/** Formats an error for the operator. Only programming errors include a stack trace. */
+function describeError(error: unknown): string {
   if (error instanceof UsageError) return `${error.message}\nberth server --help lists all flags`;
   if (error instanceof JoinError) return `cannot join: ${error.message}`;
-  const isFault = [TypeError, RangeError, ReferenceError, SyntaxError].some((kind) => error instanceof kind);
-  if (error instanceof Error) return `cannot start: ${isFault ? error.stack : error.message}`;
+  const isBug = [TypeError, RangeError, ReferenceError, SyntaxError].some((kind) => error instanceof kind);
+  if (error instanceof Error) return `cannot start: ${isBug ? error.stack : error.message}`;
   return `cannot start: ${String(error)}`;
 }

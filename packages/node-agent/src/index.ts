@@ -1,5 +1,6 @@
 export { type Agent, startAgent } from './agent.ts';
-export { agentUsage, FlagError, parseAgentOptions } from './agent-flags.ts';
+export { UsageError as FlagError } from '@berth/flags';
+export { agentFlags, agentUsage, parseAgentOptions } from './agent-flags.ts';
 export type { AgentOptions, LogLevel } from './agent-options.ts';
 export { type CleanupOptions, cleanup } from './cleanup.ts';
 export { inspectEngine } from './engine/docker-engine.ts';

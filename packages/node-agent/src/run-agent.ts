@@ -1,6 +1,7 @@
 import { keepCompiledCode } from '@berth/world';
 import { startAgent } from './agent.ts';
-import { agentUsage, FlagError, parseAgentOptions } from './agent-flags.ts';
+import { UsageError } from '@berth/flags';
+import { agentUsage, parseAgentOptions } from './agent-flags.ts';
 import type { AgentOptions } from './agent-options.ts';
 
 /**
@@ -16,7 +17,7 @@ export async function runAgent(args: readonly string[]): Promise<void> {
     await runUntilStopped(parseAgentOptions(args));
   } catch (error) {
     process.stderr.write(`berth agent: ${formatError(error)}\n`);
-    process.exitCode = error instanceof FlagError ? 2 : 1;
+    process.exitCode = error instanceof UsageError ? 2 : 1;
   }
 }
 
@@ -32,7 +33,7 @@ async function runUntilStopped(options: AgentOptions): Promise<void> {
 
 /** Formats an error for the operator. Only programming errors get a stack trace. */
 function formatError(error: unknown): string {
-  if (error instanceof FlagError) return `${error.message}\nberth agent --help lists all flags`;
+  if (error instanceof UsageError) return `${error.message}\nberth agent --help lists all flags`;
   const isBug = [TypeError, RangeError, ReferenceError, SyntaxError].some((kind) => error instanceof kind);
   if (error instanceof Error) return (isBug ? error.stack : undefined) ?? error.message;
   return String(error);

@@ -1,3 +1,5 @@
+import { parseDurationMs } from '@berth/api';
+
 /** Parsers for sizes, durations, booleans and numbers. Each returns undefined for invalid input. */
 
 const byteUnits: Readonly<Record<string, number>> = { '': 1, b: 1, k: 2 ** 10, m: 2 ** 20, g: 2 ** 30, t: 2 ** 40 };
@@ -12,24 +14,10 @@ export function parseBytes(text: string): number | undefined {
   return Math.round(Number(count) * scale);
 }
 
-const durationUnits: Readonly<Record<string, number>> = {
-  ns: 1e-9,
-  us: 1e-6,
-  µs: 1e-6,
-  ms: 1e-3,
-  s: 1,
-  m: 60,
-  h: 3_600,
-  d: 86_400,
-  w: 604_800,
-};
-
 /** `1m30s`, `500ms`, `2.5s`, `0` in seconds. */
 export function parseSeconds(text: string): number | undefined {
-  if (text === '0') return 0;
-  const parts = [...text.matchAll(/(\d+(?:\.\d+)?)(ns|us|µs|ms|s|m|h|d|w)/g)];
-  if (parts.length === 0 || parts.map(([whole]) => whole).join('') !== text) return undefined;
-  return parts.reduce((sum, [, count, unit = '']) => sum + Number(count) * (durationUnits[unit] ?? 0), 0);
+  const ms = parseDurationMs(text);
+  return ms === undefined ? undefined : ms / 1_000;
 }
 
 const truths: ReadonlyMap<string, boolean> = new Map([

@@ -1,4 +1,4 @@
-import { type Flags, UsageError } from '../flag-reader.ts';
+import { type Flags, UsageError } from '@berth/flags';
 import type { OidcSettings } from './oidc.ts';
 
 /** Reads the OIDC flags. Returns undefined if no provider is configured. Throws a `UsageError`. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { UsageError } from '../../src/flag-reader.ts';
+import { UsageError } from '@berth/flags';
 import { parseServerOptions, serverFlags, serverUsage } from '../../src/server-options.ts';
 
 const sources = { readFile: (path: string): string => `contents of ${path}\n` };
@@ -71,7 +71,7 @@ test('snapshots use the configured directory and interval, or are disabled', () 
   expect(parse(...flags).snapshots).toEqual({ directory: '/backup', everyMs: 3_600_000, keep: 48 });
   expect(parse('--snapshot-every', 'off').snapshots).toBeUndefined();
   expect(() => parse('--snapshot-every', '10ms')).toThrow('--snapshot-every must be at least 1s, or off');
-  expect(() => parse('--snapshot-keep', '0')).toThrow('--snapshot-keep must be a whole number from 1 on, got "0"');
+  expect(() => parse('--snapshot-keep', '0')).toThrow('--snapshot-keep must be a whole number from 1 to 9999999, got "0"');
 });
 
 test.each([
@@ -100,9 +100,9 @@ test.each([
     message: 'etcd with TLS needs --store-ca, --store-cert and --store-key',
   },
   { argv: ['--store-ca', 'ca'], message: 'are for etcd' },
-  { argv: ['--tick', '50'], message: '--tick must look like "500ms", "2s" or "10m", got "50"' },
+  { argv: ['--tick', '50'], message: '--tick must be a duration such as 500ms, 90s, 1h30m or 7d, got "50"' },
   { argv: ['--name', ''], message: '--name must not be empty' },
-  { argv: ['--unknown'], message: "Unknown option '--unknown'" },
+  { argv: ['--unknown'], message: "unknown option '--unknown'" },
   { argv: ['extra'], message: 'extra' },
 ])('$argv is rejected: $message', ({ argv, message }) => {
   const parsing = (): unknown => parse(...argv);

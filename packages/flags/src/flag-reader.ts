@@ -1,0 +1,114 @@
+import { parseDurationMs } from '@berth/api';
+import { Command, CommanderError, Option } from 'commander';
+
+export interface ListenAddress {
+  readonly host: string;
+  readonly port: number;
+}
+
+export interface Flag {
+  /** The placeholder for the value in the help. It is empty for a flag that takes no value. */
+  readonly value: string;
+  /** The flag can be repeated. */
+  readonly multiple?: true;
+  readonly help: string;
+}
+
+/** Flags by name, without the leading dashes. */
+export type FlagTable = Readonly<Record<string, Flag>>;
+
+/** An invalid command line. The message names the flag. */
+export class UsageError extends Error {
+  constructor(message: string, options?: ErrorOptions) {
+    super(message, options);
+    this.name = 'UsageError';
+  }
+}
+
+/** The output of `--help`, with one line for each flag. */
+export function usageText(command: string, description: string, table: FlagTable): string {
+  const rows = Object.entries(table).map(([name, { help, value }]) => [`  --${name} ${value}`, help] as const);
+  const width = Math.max(...rows.map(([flag]) => flag.length)) + 2;
+  const lines = rows.map(([flag, help]) => `${flag.padEnd(width)}${help}`);
+  return `Usage: ${command} [flags]\n\n${description}\n\n${lines.join('\n')}\n`;
+}
+
+/** A parsed command line. Each accessor validates the value, throws a `UsageError` if it is invalid, and returns undefined for an absent flag. */
+export class Flags<Table extends FlagTable = FlagTable> {
+  readonly #values = new Map<keyof Table, string[]>();
+
+  /** `argv` does not include the program and the command. */
+  constructor(argv: readonly string[], table: Table) {
+    const command = new Command().helpOption(false).exitOverride().configureOutput({ writeErr: () => undefined });
+    for (const [name, { value }] of Object.entries(table)) {
+      command.addOption(new Option(value === '' ? `--${name}` : `--${name} <value>`));
+      command.on(`option:${name}`, (given: string = '') => {
+        // Commander would take the next flag as the value, for example when a shell variable is empty.
+        if (given.startsWith('--') && !argv.includes(`--${name}=${given}`))
+          throw new UsageError(`--${name} needs a value, but is followed by ${given}`);
+        this.#values.set(name, [...this.texts(name), given]);
+      });
+    }
+    command.argument('[rest...]').action(([first]: readonly string[]) => {
+      if (first !== undefined) throw new UsageError(`unexpected argument ${JSON.stringify(first)}: expected a flag`);
+    });
+    try {
+      command.parse(argv, { from: 'user' });
+    } catch (error) {
+      if (!(error instanceof CommanderError)) throw error;
+      throw new UsageError(error.message.replace(/^error: /, ''), { cause: error });
+    }
+  }
+
+  has(name: keyof Table & string): boolean {
+    return this.#values.has(name);
+  }
+
+  /** All values of a flag that can be repeated. */
+  texts(name: keyof Table & string): readonly string[] {
+    return this.#values.get(name) ?? [];
+  }
+
+  /** The last value, which may be empty. */
+  raw(name: keyof Table & string): string | undefined {
+    return this.texts(name).at(-1);
+  }
+
+  /** The last value, which must not be empty. */
+  text(name: keyof Table & string): string | undefined {
+    const value = this.raw(name);
+    if (value === '') throw new UsageError(`--${name} must not be empty`);
+    return value;
+  }
+
+  oneOf<T extends string>(name: keyof Table & string, allowed: readonly T[]): T | undefined {
+    return this.#parsed(name, `be one of ${allowed.join(', ')}`, (text) => allowed.find((each) => each === text));
+  }
+
+  address(name: keyof Table & string): ListenAddress | undefined {
+    return this.#parsed(name, 'look like "0.0.0.0:6443" or "[::]:6443"', (text) => {
+      const [, bracketed, plain, port] = /^(?:\[([0-9a-fA-F:]+)\]|([^:]*)):([0-9]{1,5})$/.exec(text) ?? [];
+      if (port === undefined || Number(port) > 65_535) return undefined;
+      return { host: bracketed ?? (plain || '0.0.0.0'), port: Number(port) };
+    });
+  }
+
+  /** A whole number from `min` to `max`, inclusive. `note` explains the range in the error. */
+  integer(name: keyof Table & string, { min = 1, max = 9_999_999, note = '' } = {}): number | undefined {
+    return this.#parsed(name, `be a whole number from ${min} to ${max}${note === '' ? '' : ` (${note})`}`, (text) =>
+      /^\d+$/.test(text) && Number(text) >= min && Number(text) <= max ? Number(text) : undefined,
+    );
+  }
+
+  durationMs(name: keyof Table & string): number | undefined {
+    return this.#parsed(name, 'be a duration such as 500ms, 90s, 1h30m or 7d', parseDurationMs);
+  }
+
+  #parsed<T>(name: keyof Table & string, expected: string, parse: (text: string) => T | undefined): T | undefined {
+    const text = this.text(name);
+    if (text === undefined) return undefined;
+    const value = parse(text);
+    if (value === undefined) throw new UsageError(`--${name} must ${expected}, got ${JSON.stringify(text)}`);
+    return value;
+  }
+}
