@@ -160,7 +160,10 @@ export const ruleProofs: Readonly<Record<number, RuleProof>> = {
   55: {
     scenarios: ['disk-low'],
     tests: [
-      ['store/test/embedded/disk-full.test.ts', 'rule 55: a full disk refuses writes and recovers when space returns'],
+      [
+        'store/test/embedded/disk-full.test.ts',
+        'rule 55: a full disk refuses writes, accepts deletions and recovers when space returns',
+      ],
     ],
   },
   56: {

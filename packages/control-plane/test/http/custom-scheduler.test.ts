@@ -9,6 +9,8 @@ async function addNode(server: ServerFixture, name: string, cpu: string): Promis
   await server.call('POST', '/api/v1/nodes', { metadata: { name } });
   const status = { allocatable: { cpu, memory: '8Gi', pods: '110' } };
   await server.call('PATCH', `/api/v1/nodes/${name}/status`, { status }, mergePatch);
+  // No controller runs here that would remove the not-ready taint of a new node.
+  await server.call('PATCH', `/api/v1/nodes/${name}`, { spec: { taints: null } }, mergePatch);
 }
 
 const mergePatch = { 'content-type': 'application/merge-patch+json' };

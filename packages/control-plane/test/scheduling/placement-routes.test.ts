@@ -33,6 +33,8 @@ async function serverWith(nodes: Readonly<Record<string, string>>): Promise<Serv
     await server.call('POST', '/api/v1/nodes', { metadata: { name, labels } });
     const status = { capacity: { cpu, memory: '8Gi', pods: '110' }, allocatable: { cpu, memory: '8Gi', pods: '110' } };
     await server.call('PATCH', `/api/v1/nodes/${name}/status`, { status }, mergePatch);
+    // No controller runs here that would remove the not-ready taint of a new node.
+    await server.call('PATCH', `/api/v1/nodes/${name}`, { spec: { taints: null } }, mergePatch);
   }
   return server;
 }
