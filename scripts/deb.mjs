@@ -16,7 +16,7 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { machineFolders, serviceRoles, unitName, unitText } from '../packages/cli/src/service/service-files.ts';
+import { machineDirectories, serviceRoles, unitName, unitText } from '../packages/cli/src/service/service-files.ts';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const target = resolve(process.argv[2] ?? root);
@@ -39,7 +39,7 @@ Description: ${description}
 `;
 
 const whereSystemdRuns = '[ -d "$DPKG_ROOT/run/systemd/system" ] || exit 0';
-const settings = `$DPKG_ROOT${machineFolders.settings}`;
+const settings = `$DPKG_ROOT${machineDirectories.settings}`;
 /** A marker file written on removal, so that the next installation enables exactly the units that were enabled. */
 const wasEnabled = `${settings}/$unit.was-enabled`;
 const units = serviceRoles.map(unitName).join(' ');
@@ -63,7 +63,7 @@ done
 systemctl disable --now ${units}`,
   // Data is kept, because external volumes may be mounted below it. Run "berth uninstall" before removing the package
   // to delete it.
-  postrm: `rm -rf ${home}/node_modules\n[ "$1" != purge ] || rm -rf ${machineFolders.settings}\n${whereSystemdRuns}\nsystemctl daemon-reload`,
+  postrm: `rm -rf ${home}/node_modules\n[ "$1" != purge ] || rm -rf ${machineDirectories.settings}\n${whereSystemdRuns}\nsystemctl daemon-reload`,
 };
 
 const tree = mkdtempSync(join(tmpdir(), 'berth-deb-'));
@@ -78,7 +78,8 @@ try {
     cpSync(join(root, path), join(tree, home, path), { recursive: true });
   write('DEBIAN/control', control);
   for (const [name, text] of Object.entries(scripts)) write(`DEBIAN/${name}`, `#!/bin/sh\nset -e\n${text}\n`, 0o755);
-  for (const role of serviceRoles) write(join(machineFolders.packagedUnits, unitName(role)), unitText(role, program));
+  for (const role of serviceRoles)
+    write(join(machineDirectories.packagedUnits, unitName(role)), unitText(role, program));
   mkdirSync(join(tree, dirname(program)), { recursive: true });
   symlinkSync('../lib/berth/berth', join(tree, program));
   const file = join(target, `berth_${version}_${architecture}.deb`);

@@ -1,7 +1,7 @@
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { hostNamed } from '../../packages/cli/src/dev/cluster-plan.ts';
-import { devFolder, readState } from '../../packages/cli/src/dev/cluster-state.ts';
+import { devDirectory, readState } from '../../packages/cli/src/dev/cluster-state.ts';
 import { isAlive, signal } from '../../packages/cli/src/dev/launched-process.ts';
 import { footprintOf } from '../../packages/cli/src/dev/machine-footprint.ts';
 import { processArguments } from '../../packages/cli/src/dev/process-arguments.ts';
@@ -62,7 +62,7 @@ export class ChaosHost {
 
   /** The directories in which the agent keeps pod files. */
   get directories(): readonly string[] {
-    const dataDir = devFolder(this.#cluster.directory).dataOf(this.name);
+    const dataDir = devDirectory(this.#cluster.directory).dataOf(this.name);
     return [dataDir, defaultRuntimeDir(this.name, dataDir)];
   }
 
@@ -115,7 +115,7 @@ export class ChaosHost {
   }
 
   async #stopBerth(name: Signal): Promise<void> {
-    const process = readState(devFolder(this.#cluster.directory))?.processes[this.name];
+    const process = readState(devDirectory(this.#cluster.directory))?.processes[this.name];
     if (process === undefined) throw new Error(`${this.name} has no Berth process`);
     signal(process, name);
     await until({
@@ -132,7 +132,7 @@ export class ChaosHost {
    */
   async #startEarlier(): Promise<string> {
     const { directory, plan } = this.#cluster;
-    const { dataOf, logOf } = devFolder(directory);
+    const { dataOf, logOf } = devDirectory(directory);
     const files = { dataDir: dataOf(this.name), engineSocket: '/run/host/docker.sock' };
     const [role = '', ...flags] = processArguments(plan, hostNamed(plan, this.name), files, undefined);
     const program = join(this.checkout, 'berth');
@@ -157,7 +157,7 @@ export class ChaosHost {
   }
 
   #writeSettings(): void {
-    const file = join(footprintOf(this.#cluster.plan).diskFolder, this.name, 'etc-docker/daemon.json');
+    const file = join(footprintOf(this.#cluster.plan).diskDirectory, this.name, 'etc-docker/daemon.json');
     writeFileSync(file, JSON.stringify(this.settings));
   }
 

@@ -14,7 +14,7 @@ const computedKeys: Readonly<Record<string, string>> = {
   'packages/api/src/annotation/annotation-changes.ts': 'applies the table',
   'packages/api/src/admission/pod-security/baseline-checks.ts': 'refuses seccomp annotations, which have no effect',
   'packages/api/src/autoscaling/v1/autoscaler-conversion.ts': 'loops over the autoscaling.alpha.kubernetes.io keys',
-  'packages/controllers/src/volume/waiting-claim.ts': 'compares the annotations that it is about to write',
+  'packages/controllers/src/volume/pending-claim.ts': 'compares the annotations that it is about to write',
   'packages/scheduler/src/pod/scheduling-view.ts': 'copies the keys in schedulingAnnotations',
 };
 

@@ -36,7 +36,7 @@ function refusedFields(): ReadonlySet<string> {
     if (seen.has(message)) return;
     seen.add(message);
     for (const field of message.fieldList) {
-      if (field.refused !== undefined) found.add(`${message.name.split('.').at(-1)}.${field.name}`);
+      if (field.unsupported !== undefined) found.add(`${message.name.split('.').at(-1)}.${field.name}`);
       else for (const inner of messagesIn(field.type)) visit(inner);
     }
   };

@@ -9,7 +9,7 @@ import { root } from './source-tree.ts';
 const committed = `${root}packages/wire/src/generated`;
 
 test('packages/wire is what proto/ generates', async () => {
-  await using folder = await temporaryFolder();
+  await using folder = await temporaryDirectory();
   // Needs protoc, which `npm test` installs.
   await promisify(execFile)(process.execPath, [`${root}scripts/generate-wire.mjs`, folder.path], { cwd: root });
   expect(await contentsOf(committed)).toEqual(await contentsOf(folder.path));
@@ -22,7 +22,7 @@ async function contentsOf(folder: string): Promise<Readonly<Record<string, strin
   return Object.fromEntries(files.map((name, index) => [name, texts[index] ?? '']));
 }
 
-async function temporaryFolder(): Promise<AsyncDisposable & { readonly path: string }> {
+async function temporaryDirectory(): Promise<AsyncDisposable & { readonly path: string }> {
   const path = await mkdtemp(join(tmpdir(), 'berth-wire-'));
   return { path, [Symbol.asyncDispose]: () => rm(path, { recursive: true, force: true }) };
 }

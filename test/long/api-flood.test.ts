@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { expect, test } from 'vitest';
 import { defaultLimits } from '../../packages/control-plane/src/http/server-options.ts';
-import { ApiClient, freePorts, temporaryFolder } from '../../packages/control-plane/test/server/running-server.ts';
+import { ApiClient, freePorts, temporaryDirectory } from '../../packages/control-plane/test/server/running-server.ts';
 import { joinScriptedNode } from '../../packages/control-plane/test/server/server-with-node.ts';
 import type { TurnReport } from '../../packages/control-plane/test/server/turn-meter.ts';
 import { issueIdentity } from '../../packages/control-plane/test/tenancy/team-cluster.ts';
@@ -26,7 +26,7 @@ test.each([
   'while one user floods a server with ten times its request limit ($mode), an administrator writes and the node stays ready',
   async ({ mode, path, rejections }) => {
     await using stack = new AsyncDisposableStack();
-    const { path: dataDir } = stack.use(await temporaryFolder());
+    const { path: dataDir } = stack.use(await temporaryDirectory());
     const ports = await freePorts(3);
     const [api = '', gateway = '', peer = ''] = ports.map((port) => `127.0.0.1:${port}`);
     const flags = ['--name', 's1', '--data-dir', dataDir, '--log-level', 'warn', '--listen', api];

@@ -13,7 +13,7 @@ const user = 'berth-test-user';
 const directory = join(tmpdir(), 'berth-docker-group-user');
 const home = join(directory, 'home');
 const checkout = join(directory, 'checkout');
-const devFolder = join(home, 'dev');
+const devDirectory = join(home, 'dev');
 
 let before: readonly string[] = [];
 let printed = '';
@@ -31,7 +31,12 @@ async function imagesOfBerth(): Promise<readonly string[]> {
 
 /** Runs a command in the checkout as a member of the docker group who has no other privileges. */
 function asUser(...command: readonly string[]): Promise<CommandResult> {
-  const environment = [`HOME=${home}`, `BERTH_DEV_DIR=${devFolder}`, 'NO_COLOR=1', 'PATH=/usr/local/bin:/usr/bin:/bin'];
+  const environment = [
+    `HOME=${home}`,
+    `BERTH_DEV_DIR=${devDirectory}`,
+    'NO_COLOR=1',
+    'PATH=/usr/local/bin:/usr/bin:/bin',
+  ];
   const shell = ['sh', '-c', 'cd "$0" && exec "$@"', checkout, ...command];
   return attempt('runuser', ['--user', user, '--', 'env', '--ignore-environment', ...environment, ...shell]);
 }
@@ -49,9 +54,9 @@ async function removeUser(): Promise<void> {
 }
 
 beforeAll(async () => {
-  if (existsSync(join(checkout, 'berth')) && existsSync(devFolder)) await asUser('./berth', 'dev', 'down');
+  if (existsSync(join(checkout, 'berth')) && existsSync(devDirectory)) await asUser('./berth', 'dev', 'down');
   await removeUser();
-  before = await berthResources(devFolder);
+  before = await berthResources(devDirectory);
   const dockerGroup = String(statSync('/var/run/docker.sock').gid);
   mkdirSync(checkout, { recursive: true });
   await run('useradd', ['--create-home', '--home-dir', home, '--groups', dockerGroup, user]);
@@ -60,7 +65,7 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
-  if (existsSync(devFolder)) await asUser('./berth', 'dev', 'down');
+  if (existsSync(devDirectory)) await asUser('./berth', 'dev', 'down');
   await removeUser();
 });
 
@@ -73,9 +78,9 @@ test('npm run up gives a member of the docker group a cluster with a working dem
 test('the user owns the kubeconfig, state and logs, but not the data of servers and nodes', async () => {
   const owner = statSync(home).uid;
   for (const path of ['', 'kubeconfig', 'cluster.json', 'logs', 'logs/server-1.log'])
-    expect([path, statSync(join(devFolder, path)).uid]).toEqual([path, owner]);
-  expect(statSync(join(devFolder, 'data/server-1')).uid).toBe(0);
-  expect((await asUser('ls', join(devFolder, 'data/server-1'))).code).not.toBe(0);
+    expect([path, statSync(join(devDirectory, path)).uid]).toEqual([path, owner]);
+  expect(statSync(join(devDirectory, 'data/server-1')).uid).toBe(0);
+  expect((await asUser('ls', join(devDirectory, 'data/server-1'))).code).not.toBe(0);
 });
 
 test('the processes run as root, outside of the container that started them', async () => {
@@ -107,7 +112,7 @@ test('a failing command prints the same error and exit code as for root', async 
 
 test('npm run down leaves nothing behind, not even the helper image', async () => {
   expect(await succeeding('npm', 'run', 'down', '--silent')).toContain('The local cluster is gone.');
-  expect(existsSync(devFolder)).toBe(false);
-  await expectNoLeftovers(devFolder, before);
+  expect(existsSync(devDirectory)).toBe(false);
+  await expectNoLeftovers(devDirectory, before);
   expect(await imagesOfBerth()).toEqual([]);
 });

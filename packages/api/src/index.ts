@@ -4,8 +4,8 @@ export {
   admissionRequest,
   type GroupVersionResource,
 } from './admission/admission-attributes.ts';
-export type { Authority } from './admission/authorizer.ts';
-export { podSecurityHome, podSecuritySettings } from './admission/pod-security/cluster-settings.ts';
+export type { AuthorizeFn } from './admission/authorizer.ts';
+export { podSecuritySettings, podSecuritySettingsNamespace } from './admission/pod-security/cluster-settings.ts';
 export {
   checkPodSecurityLabels,
   podSecurityPolicy,
@@ -15,10 +15,10 @@ export {
 export { mutatedByPolicy } from './admission/policy-mutation.ts';
 export { type PolicyOutcome, policyOutcome } from './admission/policy-outcome.ts';
 export { conditionsProgram } from './admission/policy-program.ts';
-export { circumstanceValues, conditionsHold } from './admission/policy-run.ts';
+export { conditionsHold, expressionValues } from './admission/policy-run.ts';
 export { policyTypeWarnings } from './admission/policy-type-check.ts';
-export { type AnyPolicy, type PolicyScene, policyUses, type Settings } from './admission/policy-use.ts';
-export { isGated, matchedVersion, mayMatch } from './admission/request-match.ts';
+export { type AnyPolicy, type ParamSource, type PolicyContext, policyUses } from './admission/policy-use.ts';
+export { hasDynamicAdmission, matchedVersion, mayMatch } from './admission/request-match.ts';
 export type * from './admissionregistration/v1/mutating-admission-policy.ts';
 export type * from './admissionregistration/v1/mutating-admission-policy-binding.ts';
 export type * from './admissionregistration/v1/mutating-webhook-configuration.ts';
@@ -42,12 +42,12 @@ export {
 export type * from './apiregistration/v1/api-service.ts';
 export type { APIService } from './apiregistration/v1/api-service.ts';
 export { frontProxyName } from './apiregistration/v1/api-service.ts';
-export { type Application, type Applied, applyObject } from './apply/applied-object.ts';
+export { type Applied, type ApplyRequest, applyObject } from './apply/applied-object.ts';
 export { applyConflict } from './apply/apply-conflict.ts';
+export { ignoredFields } from './apply/ignored-fields.ts';
 export { UnmergeableError } from './apply/item-identity.ts';
 export { type MergeType, mergeTypeOf } from './apply/merge-type.ts';
 export { managedFieldsAfterUpdate } from './apply/tracked-update.ts';
-export { fieldsBeside } from './apply/written-part.ts';
 export { autoRollbackAnnotation, monitorSeconds } from './apps/v1/auto-rollback.ts';
 export type * from './apps/v1/controller-revision.ts';
 export type * from './apps/v1/daemon-set.ts';
@@ -82,7 +82,7 @@ export { tokenRequestMessage } from './authentication/v1/token-request.ts';
 export type * from './authentication/v1/token-review.ts';
 export { tokenReview } from './authentication/v1/token-review.ts';
 export type { UserInfo } from './authentication/v1/user-info.ts';
-export type { AskedAttributes } from './authorization/v1/access-attributes.ts';
+export type { AccessAttributes } from './authorization/v1/access-attributes.ts';
 export type * from './authorization/v1/access-reviews.ts';
 export {
   localSubjectAccessReview,
@@ -109,7 +109,7 @@ export { compileExpression, expressionCostMax, type Outcome, type Program, untyp
 export { checkRuleDefinitions } from './cel/schema/rule-definition.ts';
 export type { RuleSchema, ValidationRule } from './cel/schema/rule-schema.ts';
 export { type RuleOutcome, type SchemaRules, schemaRules } from './cel/schema/schema-rules.ts';
-export { ExpressionFault } from './cel/syntax/syntax-fault.ts';
+export { ExpressionError } from './cel/syntax/expression-error.ts';
 export { type CelValue, Failure } from './cel/value/cel-value.ts';
 export { jsonValue } from './cel/value/json-value.ts';
 export type * from './certificates/v1/certificate-signing-request.ts';
@@ -119,9 +119,9 @@ export {
   type PodCertificateRequest,
   type PodCertificateRequestSpec,
   type PodCertificateRequestStatus,
-  podCertificateAnswer,
+  podCertificateOutcome,
 } from './certificates/v1/pod-certificate-request.ts';
-export { takesBundle, trustAnchors } from './certificates/v1/trust-anchors.ts';
+export { selectsBundle, trustAnchors } from './certificates/v1/trust-anchors.ts';
 export type { Lease, LeaseSpec } from './coordination/v1/lease.ts';
 export { lease } from './coordination/v1/lease.ts';
 export { annotatedAppArmorProfile } from './core/v1/app-armor-annotation.ts';
@@ -135,7 +135,7 @@ export type { Container, ContainerPort } from './core/v1/container.ts';
 export type { Lifecycle, LifecycleHandler, SleepAction } from './core/v1/container-lifecycle.ts';
 export type * from './core/v1/container-probe.ts';
 export type { ContainerResizePolicy, ResourceClaim, ResourceRequirements } from './core/v1/container-resources.ts';
-export { endsWhenDone, endsWhenDoneKey, isDoneOnSuccess } from './core/v1/container-restart-annotation.ts';
+export { isDoneOnSuccess, restartAnnotationKey, restartOnFailure } from './core/v1/container-restart-annotation.ts';
 export type * from './core/v1/container-status.ts';
 export { dependencyAnnotations, type StartDependency, startDependencies } from './core/v1/dependency-conditions.ts';
 export { dnsAliasesAnnotation, dnsAliasesOf, isDnsAlias } from './core/v1/dns-aliases.ts';
@@ -199,16 +199,16 @@ export {
   type ConfigKind,
   type ConfigReference,
   configKey,
-  mayConcern,
+  mayAffectPod,
   podReferences,
   wantsCertificate,
 } from './core/v1/pod-references.ts';
 export {
+  appliedSizes,
   countedSpec,
   type PodSizes,
   podSizes,
   sameSizes,
-  sizesInForce,
   withSizes,
 } from './core/v1/pod-sizes.ts';
 export type { PodOS, PodReadinessGate, PodResourceClaim, PodSchedulingGate, PodSpec } from './core/v1/pod-spec.ts';
@@ -255,13 +255,13 @@ export type * from './core/v1/volume-network.ts';
 export { type VolumePlacement, volumePlacementAnnotation, volumePlacementOf } from './core/v1/volume-placement.ts';
 export type * from './core/v1/volume-projected.ts';
 export { attachmentName, volumeReferences } from './core/v1/volume-references.ts';
-export { customForm } from './custom/custom-form.ts';
-export { type AskForVersion, customKinds } from './custom/custom-kind.ts';
+export { customKinds, type WebhookConverter } from './custom/custom-kind.ts';
+export { customObjectSchema } from './custom/custom-object-schema.ts';
 export type * from './discovery/v1/endpoint-slice.ts';
 export { endpointSlice } from './discovery/v1/endpoint-slice.ts';
 export { ApiError } from './errors/api-error.ts';
-export { type Fault, type FaultKind, faultText, invalid } from './errors/fault.ts';
-export { FaultList } from './errors/fault-list.ts';
+export { type FieldError, type FieldErrorKind, fieldErrorText, invalid } from './errors/field-error.ts';
+export { FieldErrorList } from './errors/field-error-list.ts';
 export {
   type AccessAttempt,
   accessDenied,
@@ -296,7 +296,7 @@ export {
   unsupportedMediaType,
   verbNotAllowed,
 } from './errors/request-error.ts';
-export { type StatusReason, type StatusReasonFacts, statusReasons } from './errors/status-reason.ts';
+export { type StatusReason, type StatusReasonInfo, statusReasons } from './errors/status-reason.ts';
 export {
   autoupdateSpecAnnotation,
   defaultFlowSchemas,
@@ -311,7 +311,7 @@ export {
   type ClusterHealth,
   type ControlPlaneHealth,
   clusterHealth,
-  type HealthAnswer,
+  type HealthResponse,
   healthKinds,
   type ServerHealth,
 } from './health/cluster-health.ts';
@@ -328,18 +328,26 @@ export {
 } from './health/health-problem.ts';
 export { nodeProblems } from './health/node-health.ts';
 export { standalonePodProblems } from './health/pod-health.ts';
+export { type ChangeRecord, requestsDeletion } from './history/change-record.ts';
 export { type FieldDifference, type ObjectDifference, objectDifference } from './history/object-difference.ts';
-export { beginsRemoval, type ToldChange } from './history/told-change.ts';
 export { JsonPathError, parseJsonPath, parseTemplate } from './json-path/json-path.ts';
 export { templateText, valuesAt, valueText } from './json-path/path-values.ts';
 export type { ApiObject, Stored, StoredMeta } from './kind/api-object.ts';
 export { bodyMessages } from './kind/body-messages.ts';
-export { glanceFor } from './kind/glance.ts';
-export type { Disruption, GroupVersionKind, Kind, KindEnding, ScalePlaces, Subresource, Verb } from './kind/kind.ts';
+export type {
+  Disruption,
+  GracefulDeletion,
+  GroupVersionKind,
+  Kind,
+  ScalePaths,
+  Subresource,
+  Verb,
+} from './kind/kind.ts';
 export { isStored, type KindConversion, storedKind, storedKinds } from './kind/kind-conversion.ts';
 export { type DecodedObject, decodeObject, strictDecodingError } from './kind/object-decode.ts';
 export { encodeObject, encodeOrdered, orderedObject } from './kind/object-encode.ts';
 export { applyObjectDefaults, prepareForCreate, prepareForUpdate, withStatus } from './kind/object-lifecycle.ts';
+export { summarizerFor } from './kind/object-summary.ts';
 export { columnDefinitions, type IncludeObject, tableRow } from './kind/object-table.ts';
 export {
   creationChecks,
@@ -349,7 +357,7 @@ export {
   validateStatusUpdate,
   validateUpdate,
   validateVersion,
-  withoutFaultsOfOwner,
+  withoutInheritedErrors,
 } from './kind/object-validation.ts';
 export { creationWarnings, objectWarnings } from './kind/object-warnings.ts';
 export { type OpenApiDocument, openApiDocument } from './kind/openapi-document.ts';
@@ -384,7 +392,7 @@ export type * from './networking/v1/service-cidr.ts';
 export type * from './node/v1/runtime-class.ts';
 export { applyJsonPatch } from './patch/json-patch.ts';
 export { applyMergePatch } from './patch/merge-patch.ts';
-export { PatchError, type PatchFault } from './patch/patch-error.ts';
+export { PatchError, type PatchErrorKind } from './patch/patch-error.ts';
 export { applyStrategicMergePatch } from './patch/strategic-merge-patch.ts';
 export { type AppliedVersions, threeWayPatch } from './patch/three-way-patch.ts';
 export type { Eviction } from './policy/v1/eviction.ts';
@@ -430,7 +438,7 @@ export { duplicateFields, endOfString } from './schema/duplicate-fields.ts';
 export { validateFields } from './schema/field-validation.ts';
 export { type Int64, int64Of, parseExactJson, secondsToMs } from './schema/int64.ts';
 export type { Draft, Message } from './schema/message.ts';
-export { type Decoded, structuralDecode, type TypeFault } from './schema/structural-decode.ts';
+export { type Decoded, type DecodeError, structuralDecode } from './schema/structural-decode.ts';
 export {
   type FieldRequirement,
   type FieldRequirements,
@@ -455,12 +463,12 @@ export type * from './storage/v1/csi-driver.ts';
 export type * from './storage/v1/csi-node.ts';
 export type * from './storage/v1/csi-storage-capacity.ts';
 export {
-  folderDriver,
-  folderFinalizer,
-  folderMadeAnnotation,
-  type VolumeFolder,
-  volumeFolder,
-} from './storage/v1/folder-volume.ts';
+  directoryCreatedAnnotation,
+  type LocalVolumeLocation,
+  localVolumeDriver,
+  localVolumeFinalizer,
+  localVolumeLocation,
+} from './storage/v1/local-volume.ts';
 export type * from './storage/v1/storage-class.ts';
 export type * from './storage/v1/volume-attachment.ts';
 export type * from './storage/v1/volume-attributes-class.ts';
@@ -472,8 +480,8 @@ export {
 export { formatAge, formatDuration } from './text/age.ts';
 export { type CronSchedule, parseCronSchedule } from './text/cron-schedule.ts';
 export { latestCronTime, nextCronTime } from './text/cron-time.ts';
-export { checkEndpointAddress } from './text/endpoint-address.ts';
 export { parseDurationMs } from './text/duration.ts';
+export { checkEndpointAddress } from './text/endpoint-address.ts';
 export { isIpAddress } from './text/ip-address.ts';
 export { type LinearPattern, linearPattern } from './text/linear-pattern.ts';
 export { checkDnsSubdomain, checkQualifiedName } from './text/name-format.ts';
@@ -482,7 +490,7 @@ export { pemBlocks, pemText } from './text/pem-blocks.ts';
 export { podTemplateHash } from './text/pod-template-hash.ts';
 export { formatMicroTime, formatTime, parseTime } from './text/time.ts';
 export { unreachable } from './unreachable.ts';
-export { type TextPlace, YamlError } from './yaml/text-cursor.ts';
+export { type TextPosition, YamlError } from './yaml/text-cursor.ts';
 export { decodeYamlText, readYaml, type YamlDocument } from './yaml/yaml-document.ts';
 export type { YamlBounds, YamlNode } from './yaml/yaml-node.ts';
 export { formatYaml } from './yaml/yaml-writer.ts';

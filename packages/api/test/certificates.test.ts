@@ -1,4 +1,4 @@
-import { faultText, resources, validateStatusUpdate } from '@berth/api';
+import { fieldErrorText, resources, validateStatusUpdate } from '@berth/api';
 import { describe, expect, test } from 'vitest';
 import { createdObject, createErrors, updated } from './created-object.ts';
 import { sampleBody } from './sample-objects.ts';
@@ -8,7 +8,7 @@ const pem = (body: string, label = 'CERTIFICATE'): string =>
   `-----BEGIN ${label}-----\n${body}\n-----END ${label}-----\n`;
 
 describe('a ClusterTrustBundle', () => {
-  const faults = (name: string, spec: object): string =>
+  const errors = (name: string, spec: object): string =>
     createErrors(clusterTrustBundles, { metadata: { name }, spec: { trustBundle: pem('eA=='), ...spec } }).join('\n');
 
   test.each([
@@ -22,13 +22,13 @@ describe('a ClusterTrustBundle', () => {
     ['mesh', { trustBundle: pem('Proc-Type: 4\n\neA==') }, /entry 0 has PEM block headers/],
     ['mesh', { trustBundle: `${pem('eA==')}# again\n${pem('eA==')}` }, /duplicate trust anchor \(indices \[0 1\]\)/],
   ])('%s with %j', (name, spec, fault) => {
-    expect(faults(name, spec)).toMatch(fault);
+    expect(errors(name, spec)).toMatch(fault);
   });
 
   test('cannot change its signer', () => {
     const body = { metadata: { name: 'a.b:c:d' }, spec: { signerName: 'a.b/c', trustBundle: pem('eA==') } };
     const next = { ...body, spec: { signerName: 'a.b/d', trustBundle: pem('eQ==') } };
-    expect(updated(clusterTrustBundles, createdObject(clusterTrustBundles, body), next).faults).toEqual([
+    expect(updated(clusterTrustBundles, createdObject(clusterTrustBundles, body), next).errors).toEqual([
       expect.stringMatching(/^spec\.signerName: .*immutable/),
     ]);
   });
@@ -65,11 +65,11 @@ describe('a PodCertificateRequest', () => {
     [{}, { conditions: [{ ...condition, type: 'Denied' }], certificateChain: 'a' }, /must be empty when denying/],
     [{ conditions: [condition] }, {}, /^status: .*immutable after PodCertificateRequest is issued/],
   ])('with the status %j, updated to %j', (old, next, fault) => {
-    const faults = validateStatusUpdate(
+    const errors = validateStatusUpdate(
       podCertificateRequests,
       { ...request, status: next },
       { ...request, status: old },
     );
-    expect(faults.map(faultText).join('\n')).toMatch(fault);
+    expect(errors.map(fieldErrorText).join('\n')).toMatch(fault);
   });
 });

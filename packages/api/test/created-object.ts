@@ -2,7 +2,7 @@ import {
   type ApiObject,
   applyObjectDefaults,
   decodeObject,
-  faultText,
+  fieldErrorText,
   type Kind,
   prepareForCreate,
   prepareForUpdate,
@@ -21,7 +21,7 @@ export function createdObject<T extends ApiObject>(kind: Kind<T>, body: object):
 
 /** The validation errors of a new object, as strings. */
 export function createErrors<T extends ApiObject>(kind: Kind<T>, body: object): readonly string[] {
-  return validateCreate(kind, createdObject(kind, body)).map(faultText);
+  return validateCreate(kind, createdObject(kind, body)).map(fieldErrorText);
 }
 
 /** The object that an update would store, and its validation errors. */
@@ -29,10 +29,10 @@ export function updated<T extends ApiObject>(
   kind: Kind<T>,
   old: T,
   body: object,
-): { object: T; faults: readonly string[] } {
+): { object: T; errors: readonly string[] } {
   const { object } = decodeObject(kind, body);
   applyObjectDefaults(kind, object);
   prepareForUpdate(kind, object, old);
   const next = object as T;
-  return { object: next, faults: validateUpdate(kind, next, old).map(faultText) };
+  return { object: next, errors: validateUpdate(kind, next, old).map(fieldErrorText) };
 }

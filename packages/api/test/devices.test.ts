@@ -1,4 +1,4 @@
-import { faultText, resources, validateCreate } from '@berth/api';
+import { fieldErrorText, resources, validateCreate } from '@berth/api';
 import { describe, expect, test } from 'vitest';
 import { createdObject, createErrors, updated } from './created-object.ts';
 
@@ -35,7 +35,7 @@ describe('a ResourceClaim', () => {
     const metadata = { name: 'gpu', namespace: 'default' };
     const claim = createdObject(resourceClaims, { metadata, spec: { devices: { requests } } });
     const other = { metadata, spec: { devices: { requests: [{ name: 'gpu', exactly }] } } };
-    expect(updated(resourceClaims, claim, other).faults).toEqual([
+    expect(updated(resourceClaims, claim, other).errors).toEqual([
       expect.stringMatching(/^spec: Invalid value: .*field is immutable/),
     ]);
   });
@@ -45,11 +45,11 @@ test('a ResourceSlice selects its nodes in exactly one way', () => {
   const pool = { name: 'node-1', generation: 1, resourceSliceCount: 1 };
   const devices = [{ name: 'gpu-0', attributes: { model: { string: 'a' } }, capacity: { memory: { value: '80Gi' } } }];
   const spec = { driver: 'gpu.example.com', pool, devices };
-  const faults = (place: object): string =>
+  const errors = (place: object): string =>
     createErrors(resourceSlices, { metadata: { name: 'a' }, spec: { ...spec, ...place } }).join('\n');
-  expect(faults({ nodeName: 'node-1' })).toBe('');
-  expect(faults({})).toMatch(/spec: Required value: exactly one of `nodeName`/);
-  expect(faults({ nodeName: 'node-1', allNodes: true })).toMatch(/multiple fields are set/);
+  expect(errors({ nodeName: 'node-1' })).toBe('');
+  expect(errors({})).toMatch(/spec: Required value: exactly one of `nodeName`/);
+  expect(errors({ nodeName: 'node-1', allNodes: true })).toMatch(/multiple fields are set/);
 });
 
 test('a DeviceClass selects devices by an expression', () => {
@@ -57,5 +57,5 @@ test('a DeviceClass selects devices by an expression', () => {
     metadata: { name: 'gpu.example.com' },
     spec: { selectors: [{ cel: { expression: 'device.driver == "a"' } }] },
   });
-  expect(validateCreate(deviceClasses, made).map(faultText)).toEqual([]);
+  expect(validateCreate(deviceClasses, made).map(fieldErrorText)).toEqual([]);
 });

@@ -1,4 +1,13 @@
-import { FaultList, faultText, kinds, type Message, objectWarnings, pod, service, validateFields } from '@berth/api';
+import {
+  FieldErrorList,
+  fieldErrorText,
+  kinds,
+  type Message,
+  objectWarnings,
+  pod,
+  service,
+  validateFields,
+} from '@berth/api';
 import { describe, expect, test } from 'vitest';
 import { createdObject, createErrors } from './created-object.ts';
 import { container } from './sample-specs.ts';
@@ -13,7 +22,7 @@ function unsupportedFields(): readonly { name: string; message: Message<object>;
     if (seen.has(message)) return [];
     seen.add(message);
     return message.fieldList.flatMap((field) =>
-      field.refused === undefined
+      field.unsupported === undefined
         ? messagesIn(field.type).flatMap(visit)
         : [{ name: `${message.name}.${field.name}`, message, field }],
     );
@@ -43,9 +52,9 @@ const emptyByType: Readonly<Record<FieldType['kind'], unknown>> = {
 const unsupportedList = unsupportedFields();
 
 function errorsWith({ message, field }: (typeof unsupportedList)[number]): readonly string[] {
-  const faults = new FaultList();
-  validateFields(message, { [field.name]: emptyByType[field.type.kind] }, faults);
-  return faults.faults.map(faultText).filter((text) => text.startsWith(`${field.name}: Forbidden`));
+  const errors = new FieldErrorList();
+  validateFields(message, { [field.name]: emptyByType[field.type.kind] }, errors);
+  return errors.errors.map(fieldErrorText).filter((text) => text.startsWith(`${field.name}: Forbidden`));
 }
 
 describe('an unsupported field', () => {

@@ -97,14 +97,14 @@ test('details name the object by its plural, as kubectl expects', () => {
 });
 
 test('an invalid object lists every error as a cause', () => {
-  const faults = new api.FaultList();
-  faults.enter('spec');
-  faults.required('selector');
-  faults.within('ports', () =>
-    faults.within(0, () => faults.invalid('port', 0, 'must be between 1 and 65535, inclusive')),
+  const errors = new api.FieldErrorList();
+  errors.enter('spec');
+  errors.required('selector');
+  errors.within('ports', () =>
+    errors.within(0, () => errors.invalid('port', 0, 'must be between 1 and 65535, inclusive')),
   );
-  faults.leave();
-  const error = api.invalid({ group: 'apps', kind: 'Deployment' }, 'web', faults.faults);
+  errors.leave();
+  const error = api.invalid({ group: 'apps', kind: 'Deployment' }, 'web', errors.errors);
   expect(error.message).toBe(
     'Deployment.apps "web" is invalid: [spec.selector: Required value, spec.ports[0].port: Invalid value: 0: must be between 1 and 65535, inclusive]',
   );
@@ -124,14 +124,14 @@ test('an invalid object lists every error as a cause', () => {
 });
 
 test('a single error has no brackets, and hundreds are summarized by a count', () => {
-  const one = new api.FaultList();
+  const one = new api.FieldErrorList();
   one.duplicate('a', 'x');
-  expect(api.invalid({ group: '', kind: 'Pod' }, 'web', one.faults).message).toBe(
+  expect(api.invalid({ group: '', kind: 'Pod' }, 'web', one.errors).message).toBe(
     'Pod "web" is invalid: a: Duplicate value: "x"',
   );
-  const many = new api.FaultList();
+  const many = new api.FieldErrorList();
   for (let index = 0; index < 150; index += 1) many.required(`f${index}`);
-  const error = api.invalid({ group: '', kind: 'Pod' }, 'web', many.faults);
+  const error = api.invalid({ group: '', kind: 'Pod' }, 'web', many.errors);
   expect(error.message).toContain('f99: Required value, and 50 more]');
   expect(error.status.details?.causes).toHaveLength(100);
 });

@@ -3,7 +3,7 @@ import {
   configMap,
   deployment,
   endpointSlice,
-  faultText,
+  fieldErrorText,
   type Kind,
   namespace,
   node,
@@ -77,8 +77,8 @@ test.each<[string, Kind, object, object, string]>([
     'spec.podCIDRs: Forbidden: node updates may not change podCIDR except from "" to valid',
   ],
 ])('the %s cannot be changed', (_title, kind, before, after, fault) => {
-  const { faults } = updated(kind, stored(kind, before), after);
-  expect(faults).toEqual([expect.stringContaining(fault)]);
+  const { errors } = updated(kind, stored(kind, before), after);
+  expect(errors).toEqual([expect.stringContaining(fault)]);
 });
 
 test('a new template raises the generation of a deployment, its status does not', () => {
@@ -92,11 +92,11 @@ test('a new template raises the generation of a deployment, its status does not'
 test('an update of a service may leave out what was allocated', () => {
   const spec = { type: 'NodePort', clusterIP: '10.96.0.1', ports: [{ port: 80, nodePort: 30_080 }] };
   const old = stored(service, { metadata, spec });
-  const { object, faults } = updated(service, old, {
+  const { object, errors } = updated(service, old, {
     metadata,
     spec: { type: 'NodePort', ports: [{ port: 80 }, { port: 81, name: 'b' }] },
   });
-  expect(faults).toEqual(['spec.ports[0].name: Required value']);
+  expect(errors).toEqual(['spec.ports[0].name: Required value']);
   expect(object).toMatchObject({
     spec: { clusterIP: '10.96.0.1', clusterIPs: ['10.96.0.1'], ports: [{ port: 80, nodePort: 30_080 }, { port: 81 }] },
   });
@@ -107,11 +107,11 @@ test.each([
   { clusterIP: undefined, said: [] },
 ])('an update of only clusterIP to $clusterIP also applies to clusterIPs', ({ clusterIP, said }) => {
   const spec = { ports, clusterIP: '10.96.0.1', clusterIPs: ['10.96.0.1'] };
-  const { object, faults } = updated(service, stored(service, { metadata, spec }), {
+  const { object, errors } = updated(service, stored(service, { metadata, spec }), {
     metadata,
     spec: { ...spec, clusterIP },
   });
-  expect(faults).toEqual(said);
+  expect(errors).toEqual(said);
   if (clusterIP === undefined) expect(object.spec).toMatchObject({ clusterIP: '10.96.0.1', clusterIPs: ['10.96.0.1'] });
 });
 
@@ -123,11 +123,11 @@ test('a Service that is no longer exposed externally releases its node ports', (
     ports: [{ port: 80, nodePort: 30_080 }],
     externalTrafficPolicy: 'Cluster',
   };
-  const { object, faults } = updated(service, stored(service, { metadata, spec }), {
+  const { object, errors } = updated(service, stored(service, { metadata, spec }), {
     metadata,
     spec: { ...spec, type: 'ClusterIP' },
   });
-  expect(faults).toEqual([]);
+  expect(errors).toEqual([]);
   expect(object).toMatchObject({ spec: { type: 'ClusterIP', clusterIP: '10.96.0.1' } });
   expect(object).not.toHaveProperty('spec.ports[0].nodePort');
   expect(object).not.toHaveProperty('spec.externalTrafficPolicy');
@@ -135,18 +135,18 @@ test('a Service that is no longer exposed externally releases its node ports', (
 
 test('a Service that becomes an ExternalName releases its cluster IP', () => {
   const spec = { clusterIP: '10.96.0.1', ports };
-  const { object, faults } = updated(service, stored(service, { metadata, spec }), {
+  const { object, errors } = updated(service, stored(service, { metadata, spec }), {
     metadata,
     spec: { ...spec, type: 'ExternalName', externalName: 'example.com' },
   });
-  expect(faults).toEqual([]);
+  expect(errors).toEqual([]);
   expect(object).not.toHaveProperty('spec.clusterIP');
 });
 
 test('an update does not change the spec.finalizers of a namespace', () => {
   const old = stored(namespace, { metadata: { name: 'team' } });
-  const { object, faults } = updated(namespace, old, { metadata: { name: 'team' }, spec: { finalizers: [] } });
-  expect(faults).toEqual([]);
+  const { object, errors } = updated(namespace, old, { metadata: { name: 'team' }, spec: { finalizers: [] } });
+  expect(errors).toEqual([]);
   expect(object).toHaveProperty('spec.finalizers', ['kubernetes']);
   expect(object).toHaveProperty('metadata.labels', { 'kubernetes.io/metadata.name': 'team' });
 });
@@ -154,7 +154,7 @@ test('an update does not change the spec.finalizers of a namespace', () => {
 test('a namespace is Terminating exactly while it is being deleted', () => {
   const old = stored(namespace, { metadata: { name: 'team' } });
   const next = { ...old, status: { phase: 'Terminating' } };
-  expect(validateStatusUpdate(namespace, next, old).map(faultText)).toEqual([
+  expect(validateStatusUpdate(namespace, next, old).map(fieldErrorText)).toEqual([
     'status.phase: Invalid value: "Terminating": may only be \'Active\' if `deletionTimestamp` is empty',
   ]);
 });
@@ -162,7 +162,7 @@ test('a namespace is Terminating exactly while it is being deleted', () => {
 test('the status of a deployment cannot count more ready pods than pods', () => {
   const old = stored(deployment, { metadata, spec: workload });
   const next = { ...old, status: { replicas: 1, readyReplicas: 2 } };
-  expect(validateStatusUpdate(deployment, next, old).map(faultText)).toEqual([
+  expect(validateStatusUpdate(deployment, next, old).map(fieldErrorText)).toEqual([
     'status.readyReplicas: Invalid value: 2: cannot be greater than status.replicas',
   ]);
 });

@@ -288,9 +288,9 @@ const invalidCases: readonly (readonly [Kind, object, string])[] = [
 test.each(invalidCases.map(([kind, body, fault]) => ({ kind, body, fault, what: kind.singular })))(
   '$what: $fault',
   ({ kind, body, fault }) => {
-    const faults = createErrors(kind, body);
-    expect(faults.join('\n')).toContain(fault);
-    expect(faults.length).toBeLessThanOrEqual(2);
+    const errors = createErrors(kind, body);
+    expect(errors.join('\n')).toContain(fault);
+    expect(errors.length).toBeLessThanOrEqual(2);
   },
 );
 

@@ -65,7 +65,7 @@ function whole(resourcesOfPod: object, ...containers: readonly object[]) {
   const { object } = decodeObject(resources.pods, sent);
   applyObjectDefaults(resources.pods, object as never);
   const pod = object as unknown as Pod;
-  return { pod, faults: validateCreate(resources.pods, pod).map(({ body, path }) => `${path}: ${body}`) };
+  return { pod, errors: validateCreate(resources.pods, pod).map(({ body, path }) => `${path}: ${body}`) };
 }
 
 test.each<{ what: string; limits: Amounts; containers: readonly object[]; requests: Amounts; qos: string }>([
@@ -84,20 +84,20 @@ test.each<{ what: string; limits: Amounts; containers: readonly object[]; reques
     qos: 'Burstable',
   },
 ])('the total requests of a pod come from $what', ({ containers, limits, qos, requests }) => {
-  const { faults, pod } = whole({ limits }, ...containers);
-  expect(faults).toEqual([]);
+  const { errors, pod } = whole({ limits }, ...containers);
+  expect(errors).toEqual([]);
   expect(pod.spec.resources).toEqual({ limits, requests });
   expect(qosClass(pod.spec)).toBe(qos);
   expect(podAmounts(pod.spec, 'requests').size).toBe(2);
 });
 
 test('containers stay within the pod-level resources', () => {
-  const { faults } = whole(
+  const { errors } = whole(
     { requests: { cpu: '1', 'example.com/gpu': '1' }, limits: { cpu: '1', 'example.com/gpu': '1' } },
     { requests: { cpu: '900m' }, limits: { cpu: '2' } },
     { requests: { cpu: '200m' } },
   );
-  expect(faults).toEqual([
+  expect(errors).toEqual([
     expect.stringContaining('spec.resources.limits[example.com/gpu]: Unsupported value'),
     expect.stringContaining('spec.resources.requests[example.com/gpu]: Unsupported value'),
     expect.stringContaining('must be greater than or equal to aggregate container requests of 1100m'),

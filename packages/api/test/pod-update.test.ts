@@ -1,4 +1,4 @@
-import { faultText, type Pod, pod, validateStatusUpdate, withStatus } from '@berth/api';
+import { fieldErrorText, type Pod, pod, validateStatusUpdate, withStatus } from '@berth/api';
 import { expect, test } from 'vitest';
 import { createdObject, updated } from './created-object.ts';
 
@@ -27,21 +27,21 @@ const update = (spec: object, metadata: object = {}) =>
   updated(pod, stored, { ...body, metadata: { ...body.metadata, ...metadata }, spec: { ...body.spec, ...spec } });
 
 test('server-set fields are kept, whether or not the update includes them', () => {
-  const { object, faults } = update({});
-  expect(faults).toEqual([]);
+  const { object, errors } = update({});
+  expect(errors).toEqual([]);
   expect(object.metadata).toMatchObject({ uid: 'u', creationTimestamp: '2024-01-01T00:00:00Z', generation: 1 });
   expect(object.status).toEqual(stored.status);
 });
 
 test('a new image is allowed and raises the generation', () => {
-  const { object, faults } = update({ containers: [{ ...container, image: 'nginx:2' }] });
-  expect(faults).toEqual([]);
+  const { object, errors } = update({ containers: [{ ...container, image: 'nginx:2' }] });
+  expect(errors).toEqual([]);
   expect(object.metadata.generation).toBe(2);
 });
 
 test('labels may change without a new generation', () => {
-  const { object, faults } = update({}, { labels: { a: 'b' } });
-  expect(faults).toEqual([]);
+  const { object, errors } = update({}, { labels: { a: 'b' } });
+  expect(errors).toEqual([]);
   expect(object.metadata.generation).toBe(1);
 });
 
@@ -57,7 +57,7 @@ test.each<[string, object]>([
   ],
   ['an earlier deadline', { activeDeadlineSeconds: 30 }],
 ])('%s is allowed', (_title, spec) => {
-  expect(update(spec).faults).toEqual([]);
+  expect(update(spec).errors).toEqual([]);
 });
 
 test.each<[string, object, string]>([
@@ -89,7 +89,7 @@ test.each<[string, object, string]>([
     "spec.schedulingGates[0].name: Forbidden: only deletion is allowed, but found new scheduling gate 'g'",
   ],
 ])('%s is rejected', (_title, spec, fault) => {
-  expect(update(spec).faults.join('\n')).toContain(fault);
+  expect(update(spec).errors.join('\n')).toContain(fault);
 });
 
 test.each<[string, object, string]>([
@@ -97,7 +97,7 @@ test.each<[string, object, string]>([
   ['uid', { uid: 'other' }, 'metadata.uid: Invalid value: "other": field is immutable'],
   ['deletion', { deletionTimestamp: '2025-01-01T00:00:00Z' }, 'metadata.deletionTimestamp: Invalid value'],
 ])('the %s of an object cannot be changed', (_title, metadata, fault) => {
-  expect(update({}, metadata).faults[0]).toContain(fault);
+  expect(update({}, metadata).errors[0]).toContain(fault);
 });
 
 test('a terminating object can lose finalizers but not gain them', () => {
@@ -106,10 +106,10 @@ test('a terminating object can lose finalizers but not gain them', () => {
     metadata: { ...stored.metadata, finalizers: ['a/x'], deletionTimestamp: '2025-01-01T00:00:00Z' },
   };
   const more = updated(pod, going, { ...body, metadata: { ...body.metadata, finalizers: ['a/x', 'b/y'] } });
-  expect(more.faults).toEqual([
+  expect(more.errors).toEqual([
     'metadata.finalizers: Forbidden: no new finalizers can be added if the object is being deleted, found new finalizers ["b/y"]',
   ]);
-  expect(updated(pod, going, body).faults).toEqual([]);
+  expect(updated(pod, going, body).errors).toEqual([]);
 });
 
 test('a write to the status takes the status and nothing else', () => {
@@ -128,7 +128,7 @@ test('a write to the status takes the status and nothing else', () => {
 
 test('the status is checked too', () => {
   const next: Pod = { ...stored, status: { nominatedNodeName: 'a b', qosClass: 'Guaranteed' } };
-  expect(validateStatusUpdate(pod, next, stored).map(faultText)).toEqual([
+  expect(validateStatusUpdate(pod, next, stored).map(fieldErrorText)).toEqual([
     expect.stringContaining('status.nominatedNodeName: Invalid value: "a b"'),
     'status.qosClass: Invalid value: "Guaranteed": field is immutable',
   ]);
@@ -148,7 +148,7 @@ test.each<[string, unknown]>([
     [without, withIt],
     [withIt, without],
   ] as const) {
-    const { faults } = updated(pod, { ...stored, spec: createdObject(pod, before).spec }, after);
-    expect(faults).toEqual([expect.stringMatching(`(?:^|changed: )spec.${field}`)]);
+    const { errors } = updated(pod, { ...stored, spec: createdObject(pod, before).spec }, after);
+    expect(errors).toEqual([expect.stringMatching(`(?:^|changed: )spec.${field}`)]);
   }
 });

@@ -184,9 +184,9 @@ test.each<[object, string]>([
     'spec.affinity.nodeAffinity.preferredDuringSchedulingIgnoredDuringExecution[0].weight: Invalid value: 101: must be in the range 1-100',
   ],
 ])('a pod with %j: %s', (spec, fault) => {
-  const faults = errorsOf(spec);
-  expect(faults).toHaveLength(1);
-  expect(faults[0]).toContain(fault);
+  const errors = errorsOf(spec);
+  expect(errors).toHaveLength(1);
+  expect(errors[0]).toContain(fault);
 });
 
 test.each<[object, string]>([
@@ -318,18 +318,18 @@ test.each<[object, string]>([
     'securityContext: Invalid value: {"privileged":true,"allowPrivilegeEscalation":false}: cannot set `allowPrivilegeEscalation` to false and `privileged` to true',
   ],
 ])('a container with %j: %s', (fields, fault) => {
-  const faults = inContainer(fields);
+  const errors = inContainer(fields);
   // An invalid limit is also the default request, so it is reported there too.
-  expect(faults.filter((text) => !text.includes('.requests['))).toHaveLength(faults[0]?.includes('.requests[') ? 0 : 1);
-  expect(faults[0]).toContain(`spec.containers[0].${fault}`);
+  expect(errors.filter((text) => !text.includes('.requests['))).toHaveLength(errors[0]?.includes('.requests[') ? 0 : 1);
+  expect(errors[0]).toContain(`spec.containers[0].${fault}`);
 });
 
 test('with hostNetwork, the host port must equal the container port', () => {
-  const faults = errorsOf({
+  const errors = errorsOf({
     hostNetwork: true,
     containers: [{ ...container, ports: [{ containerPort: 80, hostPort: 81 }] }],
   });
-  expect(faults).toEqual([
+  expect(errors).toEqual([
     'spec.containers[0].ports[0].hostPort: Invalid value: 81: must match `containerPort` when `hostNetwork` is true',
   ]);
 });

@@ -91,9 +91,9 @@ test.each<[object, string]>([
     'volumes[0].projected: Invalid value: "key": conflicting duplicate paths',
   ],
 ])('a volume with %j: %s', (source, fault) => {
-  const faults = withVolume(source);
-  expect(faults).toHaveLength(1);
-  expect(faults[0]).toContain(`spec.${fault}`);
+  const errors = withVolume(source);
+  expect(errors).toHaveLength(1);
+  expect(errors[0]).toContain(`spec.${fault}`);
 });
 
 test.each<[object, string]>([
@@ -110,9 +110,9 @@ test.each<[object, string]>([
   ],
   [{ recursiveReadOnly: 'Enabled' }, 'recursiveReadOnly: Forbidden: the mode Enabled is not served by Berth yet'],
 ])('a mount with %j: %s', (mount, fault) => {
-  const faults = withVolume({ emptyDir: {} }, mount);
-  expect(faults).toHaveLength(1);
-  expect(faults[0]).toContain(`spec.containers[0].volumeMounts[0].${fault}`);
+  const errors = withVolume({ emptyDir: {} }, mount);
+  expect(errors).toHaveLength(1);
+  expect(errors[0]).toContain(`spec.containers[0].volumeMounts[0].${fault}`);
 });
 
 test('two mounts may not have one path', () => {
@@ -145,6 +145,6 @@ test.each([
     { name, devicePath },
   ];
   const containers = [{ ...container, volumeDevices, volumeMounts: [{ name: 'files', mountPath: '/files' }] }];
-  const faults = errorsOf({ volumes: [...claims, { name: 'scratch', emptyDir: {} }], containers });
-  expect(faults).toEqual(fault === undefined ? [] : [expect.stringContaining(`volumeDevices[1].${fault}`)]);
+  const errors = errorsOf({ volumes: [...claims, { name: 'scratch', emptyDir: {} }], containers });
+  expect(errors).toEqual(fault === undefined ? [] : [expect.stringContaining(`volumeDevices[1].${fault}`)]);
 });

@@ -1,4 +1,4 @@
-import { encodeObject, faultText, type Kind, kindOfName, kinds, objectWarnings, validateCreate } from '@berth/api';
+import { encodeObject, fieldErrorText, type Kind, kindOfName, kinds, objectWarnings, validateCreate } from '@berth/api';
 import { expect, test } from 'vitest';
 import { createdObject, createErrors, updated } from './created-object.ts';
 import { sampleBody, sampleName } from './sample-objects.ts';
@@ -19,7 +19,7 @@ function bodyOf(nameOrKind: string | Kind, more: object = {}): object {
 
 test.each(kinds)('a small $kind is taken, and comes back as it was stored', (kind) => {
   const object = createdObject(kind, bodyOf(kind));
-  expect(validateCreate(kind, object).map(faultText)).toEqual([]);
+  expect(validateCreate(kind, object).map(fieldErrorText)).toEqual([]);
   const stored = JSON.parse(new TextDecoder().decode(encodeObject(kind, object))) as object;
   expect(createdObject(kind, stored)).toEqual(object);
 });
@@ -81,7 +81,7 @@ test.each([
 ] as const)('a %s does not change to %j', (name, change) => {
   const kind = kindNamed(name);
   const old = createdObject(kind, bodyOf(name));
-  expect(updated(kind, old, bodyOf(name, change)).faults).not.toEqual([]);
+  expect(updated(kind, old, bodyOf(name, change)).errors).not.toEqual([]);
 });
 
 test("a claim's class and volume can be set once, and a bound claim can be expanded", () => {
@@ -91,18 +91,18 @@ test("a claim's class and volume can be set once, and a bound claim can be expan
   });
   const chosen = { storageClassName: 'fast', volumeName: 'disk-1' };
   const pending = createdObject(kind, bodyOf('pvc', spec('1Gi')));
-  expect(updated(kind, pending, bodyOf('pvc', spec('1Gi', chosen))).faults).toEqual([]);
-  expect(updated(kind, pending, bodyOf('pvc', spec('2Gi'))).faults).toHaveLength(1);
+  expect(updated(kind, pending, bodyOf('pvc', spec('1Gi', chosen))).errors).toEqual([]);
+  expect(updated(kind, pending, bodyOf('pvc', spec('2Gi'))).errors).toHaveLength(1);
   const bound = { ...createdObject(kind, bodyOf('pvc', spec('1Gi', chosen))), status: { phase: 'Bound' } };
-  expect(updated(kind, bound, bodyOf('pvc', spec('2Gi', chosen))).faults).toEqual([]);
-  expect(updated(kind, bound, bodyOf('pvc', spec('1Gi', { ...chosen, volumeName: 'disk-2' }))).faults).toHaveLength(1);
+  expect(updated(kind, bound, bodyOf('pvc', spec('2Gi', chosen))).errors).toEqual([]);
+  expect(updated(kind, bound, bodyOf('pvc', spec('1Gi', { ...chosen, volumeName: 'disk-2' }))).errors).toHaveLength(1);
 });
 
 test('the source of a PersistentVolume is immutable', () => {
   const kind = kindNamed('pv');
   const spec = { accessModes: ['ReadWriteOnce'], capacity: { storage: '1Gi' } };
   const old = createdObject(kind, bodyOf('pv', { spec: { ...spec, hostPath: { path: '/a' } } }));
-  expect(updated(kind, old, bodyOf('pv', { spec: { ...spec, hostPath: { path: '/b' } } })).faults).toEqual([
+  expect(updated(kind, old, bodyOf('pv', { spec: { ...spec, hostPath: { path: '/b' } } })).errors).toEqual([
     'spec.persistentvolumesource: Forbidden: spec.persistentvolumesource is immutable after creation',
   ]);
 });

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { type ClusterTrustBundle, mayConcern, type Pod, takesBundle, trustAnchors } from '../src/index.ts';
+import { type ClusterTrustBundle, mayAffectPod, type Pod, selectsBundle, trustAnchors } from '../src/index.ts';
 
 function bundle(name: string, trustBundle: string, more: object = {}, labels = {}): ClusterTrustBundle {
   return { metadata: { name, labels }, spec: { trustBundle, ...more } } as ClusterTrustBundle;
@@ -25,7 +25,7 @@ describe('a volume takes', () => {
     ['none without a selector', { signerName }, false],
     ['none of other signers', { signerName: 'example.com/web', labelSelector: {} }, false],
   ])('%s', (_what, wanted, isTaken) => {
-    expect(takesBundle({ ...wanted, path }, live)).toBe(isTaken);
+    expect(selectsBundle({ ...wanted, path }, live)).toBe(isTaken);
   });
 });
 
@@ -36,10 +36,10 @@ test('a pod may have selected a bundle that it does not name, and a request for 
       spec: { containers: [], volumes: [{ projected: { sources: [source] } }] },
     }) as unknown as Pod;
   const bundleNamed = (name: string) => ({ kind: 'ClusterTrustBundle', namespace: '', name }) as const;
-  expect(mayConcern(pod({ clusterTrustBundle: { name: 'a' } }), bundleNamed('a'))).toBe(true);
-  expect(mayConcern(pod({ clusterTrustBundle: { name: 'a' } }), bundleNamed('b'))).toBe(false);
-  expect(mayConcern(pod({ clusterTrustBundle: { signerName: 'a.b/c' } }), bundleNamed('b'))).toBe(true);
+  expect(mayAffectPod(pod({ clusterTrustBundle: { name: 'a' } }), bundleNamed('a'))).toBe(true);
+  expect(mayAffectPod(pod({ clusterTrustBundle: { name: 'a' } }), bundleNamed('b'))).toBe(false);
+  expect(mayAffectPod(pod({ clusterTrustBundle: { signerName: 'a.b/c' } }), bundleNamed('b'))).toBe(true);
   const request = { kind: 'PodCertificateRequest', name: 'req-1' } as const;
-  expect(mayConcern(pod({ podCertificate: {} }), { ...request, namespace: 'shop' })).toBe(true);
-  expect(mayConcern(pod({ podCertificate: {} }), { ...request, namespace: 'bank' })).toBe(false);
+  expect(mayAffectPod(pod({ podCertificate: {} }), { ...request, namespace: 'shop' })).toBe(true);
+  expect(mayAffectPod(pod({ podCertificate: {} }), { ...request, namespace: 'bank' })).toBe(false);
 });

@@ -14,14 +14,14 @@ test.each(['Deployment', 'StatefulSet', 'DaemonSet'])(
       template,
       ...(name === 'StatefulSet' && { serviceName: '' }),
     };
-    const faults = (value: string, annotation = 'berth.dev/upgrade-domains') =>
+    const errors = (value: string, annotation = 'berth.dev/upgrade-domains') =>
       createErrors(kind, {
         metadata: { name: 'web', namespace: 'default', annotations: { [annotation]: value } },
         spec,
       });
-    expect(faults('topology.kubernetes.io/zone')).toEqual([]);
-    expect(faults('yes', 'berth.dev/auto-rollback').join()).toContain('must be "true", "false", or a time');
-    expect(faults('my zone').join('\n')).toMatch(
+    expect(errors('topology.kubernetes.io/zone')).toEqual([]);
+    expect(errors('yes', 'berth.dev/auto-rollback').join()).toContain('must be "true", "false", or a time');
+    expect(errors('my zone').join('\n')).toMatch(
       /^metadata\.annotations\[berth\.dev\/upgrade-domains\]: .*"my zone": must be a node label key, e\.g\./,
     );
   },

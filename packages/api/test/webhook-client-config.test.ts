@@ -4,7 +4,7 @@ import { sampleBody } from './sample-objects.ts';
 
 const { customResourceDefinitions, validatingWebhookConfigurations } = resources;
 
-function faults(kind: Kind, name: string, fields: object): readonly string[] {
+function errors(kind: Kind, name: string, fields: object): readonly string[] {
   const { object } = decodeObject(kind, { metadata: { name }, ...fields });
   return validateCreate(kind, object as ApiObject).map(({ body, path }) => `${path}: ${body}`);
 }
@@ -13,13 +13,13 @@ function faults(kind: Kind, name: string, fields: object): readonly string[] {
 const kinds = {
   'a webhook of admission': (clientConfig: object) => {
     const { webhooks } = sampleBody(validatingWebhookConfigurations) as { readonly webhooks: readonly object[] };
-    const found = faults(validatingWebhookConfigurations, 'gate', { webhooks: [{ ...webhooks[0], clientConfig }] });
+    const found = errors(validatingWebhookConfigurations, 'gate', { webhooks: [{ ...webhooks[0], clientConfig }] });
     return found.map((fault) => fault.replace('webhooks[0].clientConfig', '$'));
   },
   'a webhook of conversion': (clientConfig: object) => {
     const { spec } = sampleBody(customResourceDefinitions) as { readonly spec: object };
     const conversion = { strategy: 'Webhook', webhook: { clientConfig, conversionReviewVersions: ['v1'] } };
-    const found = faults(customResourceDefinitions, 'widgets.example.com', { spec: { ...spec, conversion } });
+    const found = errors(customResourceDefinitions, 'widgets.example.com', { spec: { ...spec, conversion } });
     return found
       .filter((fault) => fault.includes('onfig'))
       .map((fault) => fault.replace('spec.conversion.webhookClientConfig', '$'));

@@ -20,7 +20,7 @@ import { serviceCommands } from './commands/service-commands.ts';
 import { snapshotCommand } from './commands/snapshot-command.ts';
 import { stackCommand } from './commands/stack-command.ts';
 import { tokenCommand } from './commands/token-command.ts';
-import { devFolder } from './dev/cluster-state.ts';
+import { devDirectory } from './dev/cluster-state.ts';
 import { ownContainerId } from './dev/container/container-caller.ts';
 import { defaultDevDirectory } from './installation.ts';
 import { processTerminal, type Terminal } from './terminal/terminal.ts';
@@ -54,7 +54,7 @@ export async function runCommandLine(args: readonly string[]): Promise<void> {
 
 /** Fetches the kubeconfig when the CLI runs in a container and the local cluster was started from another container. */
 async function fetchLocalKubeconfig(flag: string | undefined): Promise<void> {
-  const directory = devFolder(devDirectoryPath);
+  const directory = devDirectory(devDirectoryPath);
   if (ownContainerId() === undefined || hasKubeconfig(flag, directory.kubeconfig)) return;
   await (await import('./dev/container/delegated-command.ts')).fetchKubeconfig(directory);
 }

@@ -7,7 +7,7 @@ import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { clusterLock, type LockContext } from '../src/dev/cluster-lock.ts';
 import { defaultTopology, planCluster } from '../src/dev/cluster-plan.ts';
-import { devFolder, emptyState, readState, writeState } from '../src/dev/cluster-state.ts';
+import { devDirectory, emptyState, readState, writeState } from '../src/dev/cluster-state.ts';
 import { processOf } from '../src/dev/launched-process.ts';
 import type { Steps } from '../src/terminal/steps.ts';
 
@@ -19,7 +19,11 @@ const steps: Steps = {
     return work(() => undefined);
   },
 };
-const contextOf = (name: string): LockContext => ({ directory: devFolder(join(path, name)), steps, world: realWorld });
+const contextOf = (name: string): LockContext => ({
+  directory: devDirectory(join(path, name)),
+  steps,
+  world: realWorld,
+});
 
 beforeAll(async () => {
   path = await mkdtemp(join(tmpdir(), 'berth-lock-'));

@@ -8,7 +8,7 @@ import { defaultTopology, planCluster } from '../src/dev/cluster-plan.ts';
 import {
   type ClusterState,
   type DevDirectory,
-  devFolder,
+  devDirectory,
   emptyState,
   expectEmptyDirectories,
   isComplete,
@@ -29,7 +29,7 @@ if (living === undefined || dead === undefined) throw new Error('this process ha
 
 let directory: DevDirectory;
 beforeEach(async () => {
-  directory = devFolder(join(await mkdtemp(join(tmpdir(), 'berth-state-')), 'dev'));
+  directory = devDirectory(join(await mkdtemp(join(tmpdir(), 'berth-state-')), 'dev'));
 });
 afterEach(() => rm(join(directory.path, '..'), { recursive: true, force: true }));
 

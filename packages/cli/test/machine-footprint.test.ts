@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { defaultTopology, planCluster } from '../src/dev/cluster-plan.ts';
-import { devFolder, emptyState, writeState } from '../src/dev/cluster-state.ts';
+import { devDirectory, emptyState, writeState } from '../src/dev/cluster-state.ts';
 import { freeNetworks } from '../src/dev/free-networks.ts';
 import { localKubeconfig } from '../src/dev/local-kubeconfig.ts';
 import {
@@ -53,7 +53,7 @@ test('a new cluster does not reuse the number of an isolated cluster of which on
 });
 
 test('a new cluster gets networks that no other cluster uses, including Service CIDRs', () => {
-  writeState(devFolder(directory), emptyState(planCluster(defaultTopology, usual)));
+  writeState(devDirectory(directory), emptyState(planCluster(defaultTopology, usual)));
   const taken = networksOf([
     { number: 0, directory },
     { number: 1, directory: join(directory, 'gone') },
@@ -66,7 +66,7 @@ test('a stopped cluster does not restart if another cluster has taken its networ
   const kept = planCluster(defaultTopology, usual);
   const free = { hosts: '10.90', podCidr: '10.245.0.0/16', serviceCidr: '10.97.0.0/16' };
   const beside = (networks: typeof usual) => () => {
-    writeState(devFolder(directory), emptyState(planCluster({ ...defaultTopology, isolated: true }, networks)));
+    writeState(devDirectory(directory), emptyState(planCluster({ ...defaultTopology, isolated: true }, networks)));
     expectNetworksFree(kept, [{ number: 0, directory }]);
   };
   expect(beside(usual)).toThrow(`needs the network 10.89.0.0/16, which the local cluster in ${directory} now uses`);

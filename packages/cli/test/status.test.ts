@@ -1,5 +1,5 @@
 import { writeFile } from 'node:fs/promises';
-import { type HealthAnswer, type ProblemCode, problemCodes } from '@berth/api';
+import { type HealthResponse, type ProblemCode, problemCodes } from '@berth/api';
 import { StoreError } from '@berth/store';
 import { realWorld, type World } from '@berth/world';
 import { expect, test } from 'vitest';
@@ -323,7 +323,7 @@ async function expectProblem(client: ApiClient, code: string, line: RegExp): Pro
   await expect
     .poll(() => printed(client))
     .toEqual({ exitCode: 1, lines: expect.arrayContaining([expect.stringMatching(line)]) });
-  const { problems } = await client.json<HealthAnswer>({ path: '/berth/v1/health' });
+  const { problems } = await client.json<HealthResponse>({ path: '/berth/v1/health' });
   expect(problems).toContainEqual(expect.objectContaining({ code, action: expect.stringMatching(/\.$/) }));
 }
 
@@ -354,7 +354,7 @@ test('berth status reports the problems of other servers', async () => {
   await servers.start('s2', [...join, '--snapshot-dir', `${file}/snapshots`], { world: shiftedWorld(() => 60_000) });
   await servers.start('s3', join);
   const roles = async () =>
-    (await client.json<HealthAnswer>({ path: '/berth/v1/health' })).controlPlane.servers.map(({ role }) => role);
+    (await client.json<HealthResponse>({ path: '/berth/v1/health' })).controlPlane.servers.map(({ role }) => role);
   await expect.poll(roles).toEqual(['leader', 'voter', 'voter']);
   await servers.stop('s3');
   for (const [code, line] of Object.entries(onSeveralServers)) await expectProblem(client, code, line);

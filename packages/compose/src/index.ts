@@ -9,7 +9,7 @@ export type { DirectoryCopy, Handover } from './convert/stack-storage.ts';
 export type { Condition, Dependency } from './convert/start-order.ts';
 export { type Workload, withPodAnnotations, withTemplate } from './convert/workloads.ts';
 export { type Problem, Problems, problemText } from './document/problems.ts';
-export { type KeyFact, keyRows } from './keys/key-support.ts';
+export { type KeySupport, keyRows } from './keys/key-support.ts';
 export { configKeys, networkKeys, projectKeys, secretKeys, volumeKeys } from './keys/project-keys.ts';
 export { serviceKeys } from './keys/service-keys.ts';
 export { loadProject, type Project, type ProjectRequest } from './project/load-project.ts';

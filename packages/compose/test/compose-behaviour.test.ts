@@ -4,7 +4,7 @@ import { type ConversionOptions, convert, deployed } from './converted.ts';
 
 function webOf(lines: string, others = '', options?: ConversionOptions) {
   const converted = convert(`services: {web: {image: a, ${lines}}, ${others}}`, options);
-  expect(converted.refusals).toEqual([]);
+  expect(converted.errors).toEqual([]);
   const { metadata, spec } = converted.find<Deployment>('Deployment', 'web');
   const { template } = spec;
   const settings = engineSettingsOf({ metadata: template.metadata ?? {} }, 'web');
@@ -133,13 +133,13 @@ test.each([
     'Service web-published: two parts of the file need this name',
   ],
 ])('%s is rejected, because one part would replace the other', (services, rejection) => {
-  expect(convert(`services: {${services}}`).refusals).toEqual([expect.stringContaining(rejection)]);
+  expect(convert(`services: {${services}}`).errors).toEqual([expect.stringContaining(rejection)]);
 });
 
 test('a secret that only another profile uses may lack its file', () => {
   const file =
     'services: {web: {image: a}, tool: {image: a, profiles: [p], secrets: [key]}}\nsecrets: {key: {file: missing}}';
-  expect([convert(file).refusals.length, convert(file, { profiles: ['p'] }).refusals.length]).toEqual([0, 1]);
+  expect([convert(file).errors.length, convert(file, { profiles: ['p'] }).errors.length]).toEqual([0, 1]);
 });
 
 test('a service of another profile stays in the pod in which it runs', () => {

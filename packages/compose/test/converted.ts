@@ -11,7 +11,7 @@ import {
 
 export interface Converted {
   readonly stack: Stack;
-  readonly refusals: readonly string[];
+  readonly errors: readonly string[];
   readonly warnings: readonly string[];
   /** The object of this kind and name; fails the test when there is none. */
   find<T extends ApiObject>(kind: string, name: string): T;
@@ -79,12 +79,12 @@ export function convertFiles(files: ProjectFiles, options: ConversionOptions = {
   const objects = [...stack.shared, ...stack.services.map(({ workload }) => workload)];
   return {
     stack,
-    refusals: problems.refusals.map(problemText),
+    errors: problems.errors.map(problemText),
     warnings: problems.warnings.map(problemText),
     find<T extends ApiObject>(kind: string, name: string): T {
       const found = objects.find((object) => object.kind === kind && object.metadata.name === name);
       if (found === undefined)
-        throw new Error(`there is no ${kind} ${name}: ${problems.refusals.map(problemText).join('\n')}`);
+        throw new Error(`there is no ${kind} ${name}: ${problems.errors.map(problemText).join('\n')}`);
       return found as T;
     },
   };

@@ -104,16 +104,16 @@ test.each([
     'services.web.image: the variable TAG is not set: name a tag',
   ],
 ])('%s is rejected with its location', (_what, text, message) => {
-  expect(convert(text).refusals.join('\n')).toContain(message);
+  expect(convert(text).errors.join('\n')).toContain(message);
 });
 
 test('all errors are reported at once', () => {
-  const { refusals } = convert('services: {a: {image: a, cpus: x, gpus: all}, b: {restart: maybe, image: b}}');
-  expect(refusals).toHaveLength(3);
+  const { errors } = convert('services: {a: {image: a, cpus: x, gpus: all}, b: {restart: maybe, image: b}}');
+  expect(errors).toHaveLength(3);
 });
 
 test('a missing file is reported by name', () => {
-  expect(convert({}, { files: ['stack.yaml'] }).refusals[0]).toBe('stack.yaml: the file does not exist');
+  expect(convert({}, { files: ['stack.yaml'] }).errors[0]).toBe('stack.yaml: the file does not exist');
 });
 
 test('a name that others cannot use is reported', () => {
@@ -122,8 +122,8 @@ test('a name that others cannot use is reported', () => {
 });
 
 test('an ignored key causes a warning', () => {
-  const { refusals, warnings } = convert('services: {web: {image: a, logging: {driver: syslog}, mac_address: ""}}');
-  expect(refusals).toEqual([]);
+  const { errors, warnings } = convert('services: {web: {image: a, logging: {driver: syslog}, mac_address: ""}}');
+  expect(errors).toEqual([]);
   expect(warnings).toEqual([
     'compose.yaml:1:28: services.web.logging: ignored: nodes keep 50 MiB of logs for each container',
   ]);

@@ -32,7 +32,7 @@ test('there are 40 files that represent typical projects', () => {
 });
 
 test.each(names)('%s', (name) => {
-  const { refusals, stack } = convertFiles(files, { files: [name], variables });
-  expect(refusals).toEqual([]);
+  const { errors, stack } = convertFiles(files, { files: [name], variables });
+  expect(errors).toEqual([]);
   expect(outline(stack)).toBe(outlines.get(name));
 });

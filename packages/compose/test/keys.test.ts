@@ -4,8 +4,8 @@ import { convert } from './converted.ts';
 
 /** The workload of a service named web. `rest` is added at the top level of the file. */
 function workloadOf(lines: string, rest = '') {
-  const { refusals, stack } = convert(`services: {web: {image: a, ${lines}}}\n${rest}`);
-  expect(refusals).toEqual([]);
+  const { errors, stack } = convert(`services: {web: {image: a, ${lines}}}\n${rest}`);
+  expect(errors).toEqual([]);
   return stack.services[0]?.workload;
 }
 
@@ -163,7 +163,7 @@ test.each(['configs', 'secrets'])('a file in %s is limited to 1 MiB', (section) 
     convert({
       'compose.yaml': `services: {web: {image: a}}\n${section}: {large: {file: large}}`,
       large: 'x'.repeat(bytes),
-    }).refusals;
+    }).errors;
   expect(refusalsAt(2 ** 20)).toEqual([]);
   expect(refusalsAt(2 ** 20 + 1)).toEqual([expect.stringContaining('the limit is 1048576')]);
 });
@@ -194,11 +194,11 @@ test.each<[string, readonly string[]]>([
   ['no_cache: false, pull: true', ['--pull']],
 ])('%s is passed to the builder', (lines, wanted) => {
   const secrets = 'secrets: {one: {file: one.txt}, two: {environment: SET}}';
-  const { refusals, stack } = convert(
+  const { errors, stack } = convert(
     { 'compose.yaml': `services: {web: {build: {context: ./app, ${lines}}}}\n${secrets}`, 'one.txt': '1' },
     { variables: { SET: 'outside' } },
   );
-  expect(refusals).toEqual([]);
+  expect(errors).toEqual([]);
   expect(stack.builds[0]?.args.toSorted()).toEqual(['--tag=shop-web', ...wanted].toSorted());
 });
 

@@ -61,7 +61,7 @@ services:
     ports: !override ["9090:80"]
   old: !reset null
 `);
-  expect(both.refusals).toEqual([]);
+  expect(both.errors).toEqual([]);
   expect(containerOf(both)).not.toHaveProperty('args');
   expect(containerOf(both)?.env).toEqual([{ name: 'LEVEL', value: 'info' }]);
   expect(both.find<Service>('Service', 'web-published').spec.ports?.map(({ port }) => port)).toEqual([9090]);
@@ -76,7 +76,7 @@ test('a service may have the name of a Compose key', () => {
     },
     { files: ['a.yaml', 'b.yaml'] },
   );
-  expect(both.refusals).toEqual([]);
+  expect(both.errors).toEqual([]);
   expect(both.find<Deployment>('Deployment', 'command').spec.template.spec?.containers[0]?.env).toHaveLength(2);
 });
 
@@ -123,8 +123,8 @@ test('relative paths are resolved against the file that contains them', () => {
     'base/web.env': 'FROM=base',
     'own.txt': 'own',
   };
-  const { find, refusals } = convert(files);
-  expect(refusals).toEqual([]);
+  const { find, errors } = convert(files);
+  expect(errors).toEqual([]);
   const { spec } = find<Deployment>('Deployment', 'web').spec.template;
   expect(spec?.volumes?.[0]?.hostPath?.path).toBe('/srv/shop/base/data');
   expect(spec?.containers[0]?.env).toEqual([{ name: 'FROM', value: 'base' }]);

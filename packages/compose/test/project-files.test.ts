@@ -60,11 +60,11 @@ test('--profile replaces COMPOSE_PROFILES, in which spaces are ignored', () => {
   const names = (profiles: readonly string[]) =>
     convert(file, { profiles, variables: { COMPOSE_PROFILES: 'p, q' } }).stack.services.map(({ name }) => name);
   expect([names([]), names(['r'])]).toEqual([['p', 'q'], ['r']]);
-  expect(convert(file).refusals[0]).toContain('select a profile with --profile: p, q, r');
+  expect(convert(file).errors[0]).toContain('select a profile with --profile: p, q, r');
 });
 
 test('a file and its override may change and extend what is included', () => {
-  const { find, refusals } = convert(
+  const { find, errors } = convert(
     {
       'compose.yaml': 'include: [db/compose.yaml]\nservices: {db: {environment: {B: 2}}, copy: {extends: db}}',
       'db/compose.yaml': 'services: {db: {image: a, environment: {A: 1}}}',
@@ -72,7 +72,7 @@ test('a file and its override may change and extend what is included', () => {
     },
     { files: ['compose.yaml', 'over.yaml'] },
   );
-  expect(refusals).toEqual([]);
+  expect(errors).toEqual([]);
   expect(find<Deployment>('Deployment', 'db').spec.template.spec?.containers).toMatchObject([
     { image: 'b', env: [{ name: 'A' }, { name: 'B' }] },
   ]);
@@ -80,7 +80,7 @@ test('a file and its override may change and extend what is included', () => {
 });
 
 test('~ is the home directory in every path of this machine', () => {
-  const { refusals, stack } = convert(
+  const { errors, stack } = convert(
     {
       'compose.yaml': `
 include: [~/more.yaml]
@@ -91,7 +91,7 @@ secrets: {key: {file: ~/env}}`,
     },
     { variables: { HOME: '/people/ann' } },
   );
-  expect([refusals, stack.builds[0]?.context]).toEqual([[], '/people/ann/src']);
+  expect([errors, stack.builds[0]?.context]).toEqual([[], '/people/ann/src']);
 });
 
 test.each([
@@ -100,12 +100,12 @@ test.each([
   ['services:\n  web:\n    image: a\n    ports:\n\t- 80', '5:1'],
   ['services:\n  web:\n    image: a\n    \tports: []', '4:5'],
 ])('a tab as indentation is the only thing reported: %j', (text, place) => {
-  expect(convert(text).refusals).toEqual([`compose.yaml:${place}: tabs cannot be used for indentation; use spaces`]);
+  expect(convert(text).errors).toEqual([`compose.yaml:${place}: tabs cannot be used for indentation; use spaces`]);
 });
 
 test('a syntax error in one file causes no follow-up errors in the other files', () => {
   const files = { 'a.yaml': 'services: {web: {image: "a}}', 'b.yaml': 'services: {web: {tty: true}}' };
-  expect(convert(files, { files: ['a.yaml', 'b.yaml'] }).refusals).toEqual([expect.stringMatching(/^a\.yaml:/)]);
+  expect(convert(files, { files: ['a.yaml', 'b.yaml'] }).errors).toEqual([expect.stringMatching(/^a\.yaml:/)]);
 });
 
 test('an override adds addresses to a host, and replaces a device or a mount by its target', () => {

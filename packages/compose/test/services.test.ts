@@ -58,7 +58,7 @@ test.each([
   [65_535, false],
   [65_536, true],
 ])('ports go from 1 to 65535 (%i, rejected: %s)', (port, isRefused) => {
-  expect(convert(`services: {web: {image: a, ports: ["8080:${port}"]}}`).refusals.length > 0).toBe(isRefused);
+  expect(convert(`services: {web: {image: a, ports: ["8080:${port}"]}}`).errors.length > 0).toBe(isRefused);
 });
 
 test('max_replicas_per_node 0 means no limit', () => {
@@ -99,7 +99,7 @@ test.each([
   ['cpu_shares: 256, cpus: 0.5', '250m'],
   ['cpu_shares: 1024, cpus: 0.5', '500m'],
 ])('cpu_shares requests no more than the limit: %s requests %s', (lines, cpu) => {
-  expect(convert(`services: {web: {image: a, ${lines}}}`).refusals).toEqual([]);
+  expect(convert(`services: {web: {image: a, ${lines}}}`).errors).toEqual([]);
   expect(containerOf(lines)?.resources?.requests).toEqual({ cpu });
 });
 
@@ -226,8 +226,8 @@ test('local files are copied for remote nodes', () => {
     'site/js/run.sh': '#!/bin/sh',
     'nginx.conf': 'events {}',
   };
-  const { find, refusals } = convert(files, { hasLocalNodes: false });
-  expect(refusals).toEqual([]);
+  const { find, errors } = convert(files, { hasLocalNodes: false });
+  expect(errors).toEqual([]);
   const { spec } = find<Deployment>('Deployment', 'web').spec.template;
   const [site, conf] = spec?.volumes ?? [];
   expect(site?.configMap?.items?.map(({ mode, path }) => [path, mode])).toEqual([

@@ -234,7 +234,7 @@ describe('a relative directory, with nodes on other machines,', () => {
   test.each(['"./missing:/m"', '"./missing:/m:ro"', '"local:/m"'])('may be missing, as in Compose: %s', (mount) => {
     const volumes = 'volumes: {local: {driver_opts: {type: none, o: bind, device: ./missing}}}';
     const converted = convert(`services: {web: {image: a, volumes: [${mount}]}}\n${volumes}`, remote);
-    expect([converted.refusals, converted.stack.copies, mountAt(converted, 'web', '/m').hostPath]).toEqual([
+    expect([converted.errors, converted.stack.copies, mountAt(converted, 'web', '/m').hostPath]).toEqual([
       [],
       [],
       undefined,
@@ -279,16 +279,16 @@ describe('a named volume', () => {
   });
 
   test('with an unknown NFS option is rejected', () => {
-    const { refusals } = convert(file('driver_opts: {type: nfs, o: "addr=192.0.2.9,remount", device: ":/photos"}'));
-    expect(refusals).toEqual([expect.stringContaining('the NFS mount option "remount"')]);
+    const { errors } = convert(file('driver_opts: {type: nfs, o: "addr=192.0.2.9,remount", device: ":/photos"}'));
+    expect(errors).toEqual([expect.stringContaining('the NFS mount option "remount"')]);
   });
 });
 
 test.each(['volumes', 'configs', 'secrets'])('two %s that map to one object name are rejected', (section) => {
-  const { refusals } = convert(
+  const { errors } = convert(
     `services: {web: {image: a}}\n${section}: {my_data: {external: true}, My-Data: {external: true}}`,
   );
-  expect(refusals).toEqual([expect.stringMatching(/my_data and My-Data would both be the \w+ my-data/)]);
+  expect(errors).toEqual([expect.stringMatching(/my_data and My-Data would both be the \w+ my-data/)]);
 });
 
 test.each<[string, object | undefined, readonly string[] | undefined]>([

@@ -1,9 +1,9 @@
+export { type ListenAddress, UsageError } from '@berth/flags';
 export { storedSettings } from './cluster/stored-settings.ts';
-export type { ServerEnvironment } from './composition/server-ground.ts';
-export { setAsideDifferingHome } from './composition/server-home.ts';
+export type { ServerEnvironment } from './composition/server-context.ts';
+export { setAsideDifferingHome } from './composition/server-data-directory.ts';
 export { markerFileOf } from './composition/server-marker.ts';
 export { type OpenServerStore, type ServerStore, storeFolder } from './composition/server-store.ts';
-export { type ListenAddress, UsageError } from '@berth/flags';
 export { giveUpSecretKeys, missingSecretKeys } from './secrets/restored-secrets.ts';
 export { adminKubeconfigPath } from './security/admin-kubeconfig.ts';
 export { releaseServerNames } from './security/identity-records.ts';

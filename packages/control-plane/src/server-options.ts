@@ -5,7 +5,7 @@ import { messageOf } from '@berth/world';
 import { type AuditSettings, auditFileBytes, auditFilesKept, parseAuditPolicy } from './audit/audit-settings.ts';
 import { type LogLevel, logLevels } from './logging/log.ts';
 import { isLoopback } from './metrics/metrics-listener.ts';
-import { type SchedulerChoice, standardSchedulers } from './scheduling/placement-engine.ts';
+import { type SchedulerConfig, standardSchedulers } from './scheduling/placement-engine.ts';
 import { parseSchedulers } from './scheduling/scheduler-configuration.ts';
 import type { ClusterSettings } from './security/join-messages.ts';
 import type { OidcSettings } from './security/oidc.ts';
@@ -74,7 +74,7 @@ export interface ServerOptions {
   /** Infinity means no limit. If absent, the default applies. */
   readonly namespaceWriteBytesPerHour?: number;
   /** The scheduler profiles, which pods select with `spec.schedulerName`. */
-  readonly schedulers: readonly SchedulerChoice[];
+  readonly schedulers: readonly SchedulerConfig[];
 }
 
 /** Every flag of `berth server`. The help and the manual are generated from this table. */
@@ -82,11 +82,25 @@ export const serverFlags: FlagTable = {
   name: { value: 'NAME', help: 'name of this server, unique in the cluster (default: host name)' },
   'data-dir': { value: 'DIR', help: 'directory for keys, the Raft log and the state (default: /var/lib/berth/server)' },
   listen: { value: 'HOST:PORT', help: 'address of the HTTPS API (default: 0.0.0.0:6443)' },
-  'gateway-listen': { value: 'HOST:PORT', help: 'address of the gRPC listener for agents and other servers (default: 0.0.0.0:6444)' },
+  'gateway-listen': {
+    value: 'HOST:PORT',
+    help: 'address of the gRPC listener for agents and other servers (default: 0.0.0.0:6444)',
+  },
   'peer-listen': { value: 'HOST:PORT', help: 'address of the gRPC listener for Raft (default: 0.0.0.0:6445)' },
-  'advertise-address': { value: 'HOST', help: 'address at which other machines reach this server (default: its first address)' },
-  'tls-san': { value: 'NAME', multiple: true, help: 'additional name or address in the serving certificate; can be repeated' },
-  join: { value: 'URL', multiple: true, help: 'URL of a server whose cluster to join, instead of creating a cluster; can be repeated' },
+  'advertise-address': {
+    value: 'HOST',
+    help: 'address at which other machines reach this server (default: its first address)',
+  },
+  'tls-san': {
+    value: 'NAME',
+    multiple: true,
+    help: 'additional name or address in the serving certificate; can be repeated',
+  },
+  join: {
+    value: 'URL',
+    multiple: true,
+    help: 'URL of a server whose cluster to join, instead of creating a cluster; can be repeated',
+  },
   token: { value: 'TOKEN', help: 'join token with the role server' },
   'token-file': { value: 'FILE', help: 'file that contains the join token' },
   region: { value: 'NAME', help: 'topology.kubernetes.io/region of this server' },
@@ -104,13 +118,19 @@ export const serverFlags: FlagTable = {
     value: 'DURATION',
     help: 'interval between automatic snapshots; off for none (default: 12h)',
   },
-  'snapshot-dir': { value: 'DIR', help: 'directory for automatic snapshots, preferably on another disk (default: snapshots in --data-dir)' },
+  'snapshot-dir': {
+    value: 'DIR',
+    help: 'directory for automatic snapshots, preferably on another disk (default: snapshots in --data-dir)',
+  },
   'snapshot-keep': { value: 'COUNT', help: 'number of automatic snapshots to keep (default: 5)' },
   'audit-policy': { value: 'FILE', help: 'audit.k8s.io/v1 Policy that selects the requests to log (default: none)' },
   'audit-log': { value: 'FILE', help: 'path of the audit log (default: audit.log in --data-dir)' },
   'audit-log-size': { value: 'MIB', help: 'size at which the audit log is rotated (default: 100)' },
   'audit-log-keep': { value: 'COUNT', help: 'number of rotated audit logs to keep (default: 10)' },
-  'oidc-issuer-url': { value: 'URL', help: 'URL of the OpenID Connect provider whose ID tokens are accepted (default: none)' },
+  'oidc-issuer-url': {
+    value: 'URL',
+    help: 'URL of the OpenID Connect provider whose ID tokens are accepted (default: none)',
+  },
   'oidc-client-id': { value: 'ID', help: 'audience that ID tokens must have' },
   'oidc-username-claim': { value: 'CLAIM', help: 'claim that holds the user name (default: sub)' },
   'oidc-username-prefix': {
@@ -119,7 +139,11 @@ export const serverFlags: FlagTable = {
   },
   'oidc-groups-claim': { value: 'CLAIM', help: 'claim that holds the groups (default: none)' },
   'oidc-groups-prefix': { value: 'TEXT', help: 'prefix of group names (default: none)' },
-  'oidc-required-claim': { value: 'CLAIM=VALUE', multiple: true, help: 'claim that every ID token must have; can be repeated' },
+  'oidc-required-claim': {
+    value: 'CLAIM=VALUE',
+    multiple: true,
+    help: 'claim that every ID token must have; can be repeated',
+  },
   'oidc-ca-file': { value: 'FILE', help: "the provider's CA certificate (default: the system's CAs)" },
   'namespace-write-limit': {
     value: 'MIB',
@@ -130,15 +154,24 @@ export const serverFlags: FlagTable = {
     help: 'scheduler profiles, the same on all servers (default: default-scheduler with bin packing)',
   },
   tick: { value: 'DURATION', help: 'interval of the Raft clock (default: 50ms)' },
-  heartbeat: { value: 'DURATION', help: 'interval of the leader\'s heartbeats (default: 100ms)' },
+  heartbeat: { value: 'DURATION', help: "interval of the leader's heartbeats (default: 100ms)" },
   'election-timeout': {
     value: 'DURATION',
     help: 'time without a leader before an election, randomized up to twice this value (default: 1s)',
   },
-  'node-loss-after': { value: 'DURATION', help: 'time after an agent disconnects until its node is Ready=Unknown (default: 2s)' },
+  'node-loss-after': {
+    value: 'DURATION',
+    help: 'time after an agent disconnects until its node is Ready=Unknown (default: 2s)',
+  },
   'new-leader-grace': { value: 'DURATION', help: 'time that nodes get to report to a new leader (default: 4s)' },
-  'replace-lost-after': { value: 'DURATION', help: 'time after a node is Ready=Unknown until its pods are replaced (default: 1s)' },
-  'lost-pod-lifetime': { value: 'DURATION', help: 'how long the pods of a lost node are kept in case it returns (default: 10m)' },
+  'replace-lost-after': {
+    value: 'DURATION',
+    help: 'time after a node is Ready=Unknown until its pods are replaced (default: 1s)',
+  },
+  'lost-pod-lifetime': {
+    value: 'DURATION',
+    help: 'how long the pods of a lost node are kept in case it returns (default: 10m)',
+  },
   http2: { value: 'true|false', help: 'offer HTTP/2 on the API port (default: false)' },
 };
 
@@ -236,7 +269,7 @@ function parsedFile<T>(flag: string, file: string, readFile: OptionSources['read
   }
 }
 
-function schedulers(flags: Flags, { readFile }: OptionSources): readonly SchedulerChoice[] {
+function schedulers(flags: Flags, { readFile }: OptionSources): readonly SchedulerConfig[] {
   const file = flags.text('scheduler-config');
   if (file === undefined) return standardSchedulers;
   return parsedFile('scheduler-config', file, readFile, parseSchedulers);

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { UsageError } from '@berth/flags';
-import { keepCompiledCode } from '@berth/world';
-import { hasServerHome } from './composition/server-home.ts';
+import { scheduleCompileCacheFlush } from '@berth/world';
+import { isInitializedDataDirectory } from './composition/server-data-directory.ts';
 import { markerFileOf, markerVariable } from './composition/server-marker.ts';
 import { JoinError } from './security/join-client.ts';
 import { type Server, startServer } from './server.ts';
@@ -21,7 +21,7 @@ export async function runServer(argv: readonly string[]): Promise<void> {
   }
   try {
     const readFile = (path: string): string => readFileSync(path, 'utf8');
-    const options = parseServerOptions(argv, { readFile, hasJoined: hasServerHome });
+    const options = parseServerOptions(argv, { readFile, hasJoined: isInitializedDataDirectory });
     await serveUntilStopped({ ...options, markerFile: process.env[markerVariable] || markerFileOf(options.dataDir) });
   } catch (error) {
     process.stderr.write(`berth server: ${describeError(error)}\n`);
@@ -35,7 +35,7 @@ async function serveUntilStopped(options: ServerOptions): Promise<void> {
   // A server that is still waiting to join has nothing to shut down.
   if (server === undefined) process.exit(0);
   // Write the compile cache now: doing it later would delay requests.
-  keepCompiledCode(0);
+  scheduleCompileCacheFlush(0);
   void announce(server);
   await stopping;
   setTimeout(() => process.exit(1), stopLimitMs);

@@ -103,7 +103,7 @@ export interface MetricReadings {
   /** One value for each series. Empty if the metric is not reported. */
   external(namespace: string, metric: MetricIdentifier): readonly number[];
   /** Why the metrics adapter returned no value. Undefined if no adapter serves the metric. */
-  whyUntold?(namespace: string, subject: MetricSubject, metric: MetricIdentifier): string | undefined;
+  adapterError?(namespace: string, subject: MetricSubject, metric: MetricIdentifier): string | undefined;
 }
 
 /** What a metric is about. */
@@ -175,7 +175,7 @@ export interface Now {
    * Since when this leader has been receiving agent sessions: the start of its leadership term, or the end of its last
    * process stall. On the monotonic clock.
    */
-  readonly hearingSinceMonotonicMs: number;
+  readonly observingSinceMonotonicMs: number;
 }
 
 /** An object as a controller proposes it. The registry assigns its name, uid and defaults. */
@@ -238,10 +238,10 @@ export type Write =
   | ({ readonly kind: 'event' } & EventDraft);
 
 /** An assumption of a plan about objects that the preconditions of its writes do not cover. */
-export type Assumption = OwnerIsOver | NobodyHolds;
+export type Assumption = OwnerIsGone | NoBlockingDependents;
 
 /** An owner no longer exists, or is waiting for its dependents to be deleted. */
-export interface OwnerIsOver {
+export interface OwnerIsGone {
   readonly kind: 'ownerIsOver';
   readonly dependent: Resource;
   readonly resource: Resource;
@@ -250,7 +250,7 @@ export interface OwnerIsOver {
 }
 
 /** No remaining dependent blocks the deletion of an owner. */
-export interface NobodyHolds {
+export interface NoBlockingDependents {
   readonly kind: 'nobodyHolds';
   readonly owner: Dependent;
   readonly propagation: 'Orphan' | 'Foreground';
@@ -262,7 +262,7 @@ export interface Plan {
    * Assumptions that span API servers are confirmed by live reads before any write, because the watch of each server
    * can lag independently.
    */
-  readonly premises?: readonly Assumption[];
+  readonly assumptions?: readonly Assumption[];
   /** The owner whose dependents these writes orphan. It gets an event if they have to wait for another API server. */
   readonly orphaning?: AnyObject;
   /** Reconcile this key again after this delay, even if nothing changes. */

@@ -45,7 +45,7 @@ export const localApiServiceController: Controller = {
     const wanted = new Map(view.kinds().map((kind) => [`${kind.version}.${kind.group}`, kind]));
     const present = view.of(apiServices);
     const creations = [...wanted]
-      .filter(([name]) => present.get(name) === undefined && apiServices.nameFault(name) === undefined)
+      .filter(([name]) => present.get(name) === undefined && apiServices.nameError(name) === undefined)
       .map(
         ([name, kind]): Write => ({
           kind: 'create',

@@ -1,11 +1,11 @@
 export { allControllers } from './all-controllers.ts';
 export type * from './controller.ts';
 export { everyKind } from './controller.ts';
-export { holdsOwner, isOwnerOver } from './garbage-collector/assumptions.ts';
+export { blocksOwnerDeletion, isOwnerGone } from './garbage-collector/assumptions.ts';
 export { wasReadyWhenDisconnected } from './pod-disconnection.ts';
 export { type ControllerSettings, defaultTimings, type NodeLossSettings } from './settings.ts';
 export { claimSharing } from './volume/claim-sharing.ts';
 export { localProvisioningError, newLocalVolume } from './volume/local-provisioning.ts';
+export { isProvisionedExternally } from './volume/pending-claim.ts';
 export { boundStatus, volumeStatus, withClaim, withVolume } from './volume/volume-binding.ts';
 export { classOf, findVolume, freeVolumes } from './volume/volume-matching.ts';
-export { isProvisionedExternally } from './volume/waiting-claim.ts';

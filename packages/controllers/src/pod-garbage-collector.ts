@@ -1,7 +1,7 @@
 import { formatTime, type Pod, parseTime, resources, type Stored } from '@berth/api';
 import { withCondition } from './conditions.ts';
 import type { AnyObject, Controller, Now, ObjectKey, Plan, View, Write } from './controller.ts';
-import { evictionDelayMs } from './node-lifecycle/eviction-pace.ts';
+import { evictionDelayMs } from './node-lifecycle/eviction-rate.ts';
 import { compareAge, objectKey } from './object-key.ts';
 import { isDeleting } from './ownership.ts';
 import { disconnection, outageDelayMs } from './pod-disconnection.ts';

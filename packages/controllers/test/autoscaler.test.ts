@@ -300,7 +300,7 @@ describe('an autoscaler that cannot work says why', () => {
   test('with the error of the metrics adapter, if one is queried', () => {
     const external = { metric: { name: 'queue' }, target: { type: 'AverageValue', averageValue: '10' } };
     scaled(1, { metrics: [{ type: 'External', external }] });
-    cluster.metrics.whyUntold = (_namespace, { kind }) => `the adapter has no ${kind} metrics`;
+    cluster.metrics.adapterError = (_namespace, { kind }) => `the adapter has no ${kind} metrics`;
     evaluate();
     expect(condition(autoscaler(), 'ScalingActive')?.message).toMatch(/queue: the adapter has no external metrics$/);
   });

@@ -50,7 +50,7 @@ export class ChaosCluster {
   constructor(random: Random, mode: ChaosMode, controllers: readonly Controller[], onDeletion: OnDeletion) {
     this.mode = mode;
     this.#random = random;
-    this.cluster.now = { ...this.cluster.now, hearingSinceMonotonicMs: -60_000 };
+    this.cluster.now = { ...this.cluster.now, observingSinceMonotonicMs: -60_000 };
     this.#controllers = [
       nodeLifecycleController(settings),
       podGarbageCollector(settings),

@@ -69,7 +69,7 @@ export class FakeCluster implements View {
   readonly #listeners = new Set<(resource: Resource, before?: AnyObject, after?: AnyObject) => void>();
   readonly events: EventDraft[] = [];
   /** By default, behaves as if another node were always connected. */
-  heardSinceMs: number | undefined = Number.NEGATIVE_INFINITY;
+  connectedSinceMs: number | undefined = Number.NEGATIVE_INFINITY;
   servers: readonly ApiServerAddress[] = [];
   /** By the name of the pod. */
   readonly usage: Map<string, PodUsage> = new Map();
@@ -77,7 +77,7 @@ export class FakeCluster implements View {
   readonly metricValues: Map<string, number> = new Map();
   /** The content that extension API servers have in any namespace. */
   elsewhere: ExtensionContent | undefined = { remaining: [], unavailable: [], failures: [] };
-  now: Now = { wallMs: 1_700_000_000_000, monotonicMs: 1_000_000, hearingSinceMonotonicMs: 0 };
+  now: Now = { wallMs: 1_700_000_000_000, monotonicMs: 1_000_000, observingSinceMonotonicMs: 0 };
   #revision = 100;
   #counter = 0;
 
@@ -136,7 +136,7 @@ export class FakeCluster implements View {
   }
 
   agentsConnectedSinceMs(): number | undefined {
-    return this.heardSinceMs;
+    return this.connectedSinceMs;
   }
 
   apiServers(): readonly ApiServerAddress[] {
@@ -177,8 +177,8 @@ export class FakeCluster implements View {
   }
 
   advance(ms: number): void {
-    const { wallMs, monotonicMs, hearingSinceMonotonicMs } = this.now;
-    this.now = { wallMs: wallMs + ms, monotonicMs: monotonicMs + ms, hearingSinceMonotonicMs };
+    const { wallMs, monotonicMs, observingSinceMonotonicMs } = this.now;
+    this.now = { wallMs: wallMs + ms, monotonicMs: monotonicMs + ms, observingSinceMonotonicMs };
   }
 
   connect(nodeName: string): void {

@@ -13,7 +13,7 @@ function clusterWithPod(): FakeCluster {
   cluster.create('pods', pod('web-1'));
   makeReady(cluster, 'web-1');
   cluster.connect('n1');
-  cluster.now = { ...cluster.now, hearingSinceMonotonicMs: cluster.now.monotonicMs - 60_000 };
+  cluster.now = { ...cluster.now, observingSinceMonotonicMs: cluster.now.monotonicMs - 60_000 };
   return cluster;
 }
 
@@ -128,7 +128,7 @@ test('a connected node that is still recorded as lost is corrected a second late
 test('a new leader gives every node 4 s to report', () => {
   const cluster = clusterWithPod();
   cluster.forgetSession('n1');
-  cluster.now = { ...cluster.now, hearingSinceMonotonicMs: cluster.now.monotonicMs };
+  cluster.now = { ...cluster.now, observingSinceMonotonicMs: cluster.now.monotonicMs };
   expect(controller.reconcile(cluster, 'n1', cluster.now)).toEqual({ writes: [], requeueAfterMs: 4_000 });
   cluster.disconnect('n1');
   cluster.advance(2_500);
@@ -244,10 +244,10 @@ test('a pod that limits how long it tolerates an unreachable node is deleted the
   expect(cluster.at('pods', 'default/web-1').metadata.deletionTimestamp).toBeUndefined();
   cluster.advance(300_000);
   // Nothing is evicted while no agent is connected.
-  cluster.heardSinceMs = undefined;
+  cluster.connectedSinceMs = undefined;
   runTwice(cluster, controller, 'n1');
   expect(cluster.at('pods', 'default/web-1').metadata.deletionTimestamp).toBeUndefined();
-  cluster.heardSinceMs = Number.NEGATIVE_INFINITY;
+  cluster.connectedSinceMs = Number.NEGATIVE_INFINITY;
   runTwice(cluster, controller, 'n1');
   expect(cluster.at('pods', 'default/web-1').metadata.deletionTimestamp).toBeDefined();
 });

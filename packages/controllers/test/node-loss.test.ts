@@ -16,7 +16,7 @@ let originals: readonly string[];
 /** Six pods, three on each of two nodes. Then n1 disconnects until its pods are marked. */
 beforeEach(() => {
   cluster = new FakeCluster();
-  cluster.now = { ...cluster.now, hearingSinceMonotonicMs: -60_000 };
+  cluster.now = { ...cluster.now, observingSinceMonotonicMs: -60_000 };
   loops = new Loops(cluster, [nodes, replicaSets]);
   for (const name of ['n1', 'n2']) {
     cluster.create('nodes', node(name));
@@ -137,7 +137,7 @@ test('a new leader does not count lost pods again', () => {
   startReplacements();
   cluster.forgetSession('n1');
   cluster.forgetSession('n2');
-  cluster.now = { ...cluster.now, hearingSinceMonotonicMs: cluster.now.monotonicMs };
+  cluster.now = { ...cluster.now, observingSinceMonotonicMs: cluster.now.monotonicMs };
   pass(10);
   expect(present()).toHaveLength(9);
   expect(cluster.all('pods').every(({ metadata }) => metadata.deletionTimestamp === undefined)).toBe(true);
@@ -145,12 +145,12 @@ test('a new leader does not count lost pods again', () => {
 
 test('nothing is replaced while no node is connected, and the first to return gives the others a grace period', () => {
   cluster.disconnect('n2');
-  cluster.heardSinceMs = undefined;
+  cluster.connectedSinceMs = undefined;
   pass(3_600_000);
   expect(cluster.at('nodes', 'n2').status?.conditions).toMatchObject([{ type: 'Ready', status: 'Unknown' }]);
   expect(namesOf(cluster.all('pods'))).toHaveLength(6);
   cluster.connect('n2');
-  cluster.heardSinceMs = cluster.now.monotonicMs;
+  cluster.connectedSinceMs = cluster.now.monotonicMs;
   cluster.editStatus('nodes', 'n2', { conditions: [{ type: 'Ready', status: 'True' }] });
   for (const { metadata, spec } of cluster.all('pods'))
     if (spec.nodeName === 'n2') cluster.editStatus('pods', `default/${metadata.name}`, readyStatus(bornAt));

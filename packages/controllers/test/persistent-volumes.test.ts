@@ -1,4 +1,4 @@
-import { folderDriver, folderFinalizer, formatTime, volumeFinalizer } from '@berth/api';
+import { formatTime, localVolumeDriver, localVolumeFinalizer, volumeFinalizer } from '@berth/api';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { defaultClassController } from '../src/volume/default-class.ts';
 import { claim, storageClass, VolumeCluster, volume } from './claims.ts';
@@ -22,12 +22,12 @@ const localVolume = (name: string, spec: object = {}) =>
   volume(
     name,
     {
-      csi: { driver: folderDriver, volumeHandle: name, volumeAttributes: { node: 'n1' } },
+      csi: { driver: localVolumeDriver, volumeHandle: name, volumeAttributes: { node: 'n1' } },
       hostPath: undefined,
       persistentVolumeReclaimPolicy: 'Delete',
       ...spec,
     },
-    { finalizers: [volumeFinalizer, folderFinalizer] },
+    { finalizers: [volumeFinalizer, localVolumeFinalizer] },
   );
 
 test('a claim is bound to the smallest matching volume, and both report it', () => {
@@ -70,7 +70,7 @@ test('a reserved volume waits for its claim, and is preferred to a smaller one',
 test('a reserved volume is bound to its claim regardless of the class, if it is large enough', () => {
   const keptFor = (name: string) => ({ claimRef: { namespace: 'default', name } });
   const ofDefault = { storageClassName: 'standard' };
-  cluster.have(storageClass('standard', { provisioner: folderDriver, volumeBindingMode: 'WaitForFirstConsumer' }));
+  cluster.have(storageClass('standard', { provisioner: localVolumeDriver, volumeBindingMode: 'WaitForFirstConsumer' }));
   cluster.have(volume('saved', keptFor('data')), volume('tiny', { ...keptFor('logs'), capacity: { storage: '1Mi' } }));
   cluster.have(claim('data', ofDefault), claim('logs', ofDefault));
   expect([cluster.claim('data'), cluster.claim('logs')]).toEqual(['Bound saved', 'Pending']);
@@ -107,7 +107,7 @@ test('claims are annotated for their external provisioner', () => {
 });
 
 test('a local volume cannot be provisioned before its node is known', () => {
-  cluster.have(storageClass('early', { provisioner: folderDriver }), claim('data', { storageClassName: 'early' }));
+  cluster.have(storageClass('early', { provisioner: localVolumeDriver }), claim('data', { storageClassName: 'early' }));
   expect(cluster.why('data')).toMatch(/volumeBindingMode of the class must be WaitForFirstConsumer, found Immediate$/);
 });
 
@@ -167,7 +167,7 @@ test('a local volume is deleted with its claim, after the agent has removed the 
   cluster.delete('persistentvolumeclaims', 'default/data');
   cluster.settle();
   expect(cluster.volume('f')).toBe('Terminating data');
-  expect(cluster.at('persistentvolumes', 'f').metadata.finalizers).toEqual([folderFinalizer]);
+  expect(cluster.at('persistentvolumes', 'f').metadata.finalizers).toEqual([localVolumeFinalizer]);
 });
 
 test('a volume that is created again from a backup keeps its data although its claim is missing', () => {
@@ -311,7 +311,7 @@ test('a default class exists from the start, until a user deletes it', () => {
   runTwice(cluster, defaultClassController, 'kube-system');
   expect(cluster.at('storageclasses.storage.k8s.io', 'standard')).toMatchObject({
     metadata: { annotations: { 'storageclass.kubernetes.io/is-default-class': 'true' } },
-    provisioner: folderDriver,
+    provisioner: localVolumeDriver,
     volumeBindingMode: 'WaitForFirstConsumer',
   });
   cluster.delete('storageclasses.storage.k8s.io', 'standard');

@@ -66,10 +66,10 @@ test('a lost pod is kept while no node is connected, and for ten minutes after t
     },
   ];
   cluster.create('pods', pod('lost', { spec: { nodeName: 'n1' }, status: { phase: 'Running', conditions } }));
-  cluster.heardSinceMs = undefined;
+  cluster.connectedSinceMs = undefined;
   cluster.advance(86_400_000);
   expect(runTwice(cluster, controller, 'default/lost').writes).toEqual([]);
-  cluster.heardSinceMs = cluster.now.monotonicMs;
+  cluster.connectedSinceMs = cluster.now.monotonicMs;
   expect(runTwice(cluster, controller, 'default/lost').requeueAfterMs).toBe(600_000);
   cluster.advance(600_000);
   runTwice(cluster, controller, 'default/lost');

@@ -22,7 +22,7 @@ export class SimulatedNodes {
   constructor(nodeNames: readonly string[]) {
     for (const name of nodeNames)
       this.cluster.create('nodes', node(name, { metadata: { labels: { [zoneLabel]: name[0] } } }));
-    this.cluster.heardSinceMs = undefined;
+    this.cluster.connectedSinceMs = undefined;
     this.connect(...nodeNames);
     this.pass(60);
   }
@@ -35,7 +35,7 @@ export class SimulatedNodes {
   }
 
   connect(...nodeNames: readonly string[]): void {
-    this.cluster.heardSinceMs ??= this.cluster.now.monotonicMs;
+    this.cluster.connectedSinceMs ??= this.cluster.now.monotonicMs;
     for (const name of nodeNames) {
       this.#connected.add(name);
       this.cluster.connect(name);
@@ -50,7 +50,7 @@ export class SimulatedNodes {
       for (const controller of controllers)
         this.loops.wakeAll(controller, ...(controller.nodeSessionKeys?.(name) ?? []));
     }
-    if (this.#connected.size === 0) this.cluster.heardSinceMs = undefined;
+    if (this.#connected.size === 0) this.cluster.connectedSinceMs = undefined;
   }
 
   /** The pods that are not terminating. */

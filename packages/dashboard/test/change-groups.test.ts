@@ -1,8 +1,8 @@
-import type { ToldChange } from '@berth/api';
+import type { ChangeRecord } from '@berth/api';
 import { expect, test } from 'vitest';
 import { groupByCause } from '../src/page/model/change.ts';
 
-function change(revision: number, name: string, follows?: number): ToldChange {
+function change(revision: number, name: string, follows?: number): ChangeRecord {
   return {
     revision,
     time: '2026-05-02T10:00:00Z',
@@ -15,7 +15,7 @@ function change(revision: number, name: string, follows?: number): ToldChange {
   };
 }
 
-const namesOf = (changes: readonly ToldChange[]) => changes.map(({ object }) => object.name);
+const namesOf = (changes: readonly ChangeRecord[]) => changes.map(({ object }) => object.name);
 
 test("a group starts with a user's change and lists its effects in order", () => {
   const userChange = { ...change(2, 'deployment'), by: { kind: 'user', name: 'jane' } };

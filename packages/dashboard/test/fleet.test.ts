@@ -1,4 +1,4 @@
-import { glanceFor, type Node, type Pod, type Stored } from '@berth/api';
+import { type Node, type Pod, type Stored, summarizerFor } from '@berth/api';
 import { expect, test } from 'vitest';
 import { fleetOf, shareInUse } from '../src/page/model/fleet.ts';
 
@@ -78,7 +78,7 @@ test('summaries produce the same fleet as whole objects', () => {
   const waiting = pod('e', 'n2', '1', 'Pending');
   const pods = [pod('a', 'n1', '1'), pod('b', 'n1', '500m', 'Succeeded'), pod('c', undefined, '2', 'Pending'), waiting];
   const summaries = <T extends object>(kind: string, objects: readonly T[]): readonly T[] =>
-    objects.map((object) => (glanceFor(kind)?.(object) ?? object) as T);
+    objects.map((object) => (summarizerFor(kind)?.(object) ?? object) as T);
   expect(fleetOf(summaries('Node', nodes), summaries('Pod', pods))).toEqual(fleetOf(nodes, pods));
 });
 

@@ -39,7 +39,10 @@ export class Flags<Table extends FlagTable = FlagTable> {
 
   /** `argv` does not include the program and the command. */
   constructor(argv: readonly string[], table: Table) {
-    const command = new Command().helpOption(false).exitOverride().configureOutput({ writeErr: () => undefined });
+    const command = new Command()
+      .helpOption(false)
+      .exitOverride()
+      .configureOutput({ writeErr: () => undefined });
     for (const [name, { value }] of Object.entries(table)) {
       command.addOption(new Option(value === '' ? `--${name}` : `--${name} <value>`));
       command.on(`option:${name}`, (given: string = '') => {

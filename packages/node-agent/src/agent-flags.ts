@@ -5,41 +5,82 @@ import { checkQualifiedName, parseQuantity, regionLabel, type Taint, zoneLabel }
 import { Flags, type FlagTable, UsageError, usageText } from '@berth/flags';
 import { messageOf } from '@berth/world';
 import { type AgentOptions, logLevels } from './agent-options.ts';
-import { defaultLogDir } from './container-logs/log-directory.ts';
 import type { NamedDevice } from './device/device-inventory.ts';
 import { isMember } from './identity/node-identity.ts';
 import type { ImageCleaningOptions } from './image/image-cleaner.ts';
 import { parseIpv4 } from './network/ipv4.ts';
 import type { ResourceList } from './node/node-resources.ts';
+import { defaultLogDir } from './volume/pod-directories.ts';
 
 /** Every flag of `berth agent`. The help and the manual are generated from this table. */
 export const agentFlags: FlagTable = {
-  'name': { value: 'NAME', help: "name of the node (required)" },
+  name: { value: 'NAME', help: 'name of the node (required)' },
   'data-dir': { value: 'DIR', help: "directory for the node's identity and volumes (default: /var/lib/berth/agent)" },
-  'runtime-dir': { value: 'DIR', help: "directory on tmpfs for Secrets and checkpoints (default: /run/berth/NAME-...)" },
-  'server': { value: 'URL', multiple: true, help: "https://HOST:6443 of a server, needed to join; can be repeated" },
-  'token': { value: 'TOKEN', help: "join token with the role agent, needed only to join" },
-  'token-file': { value: 'FILE', help: "file that contains the join token; unlike --token, it is hidden from the process list" },
-  'node-ip': { value: 'ADDRESS', help: "IPv4 address of the node (default: the source address of the route to the server)" },
+  'runtime-dir': {
+    value: 'DIR',
+    help: 'directory on tmpfs for Secrets and checkpoints (default: /run/berth/NAME-...)',
+  },
+  server: { value: 'URL', multiple: true, help: 'https://HOST:6443 of a server, needed to join; can be repeated' },
+  token: { value: 'TOKEN', help: 'join token with the role agent, needed only to join' },
+  'token-file': {
+    value: 'FILE',
+    help: 'file that contains the join token; unlike --token, it is hidden from the process list',
+  },
+  'node-ip': {
+    value: 'ADDRESS',
+    help: 'IPv4 address of the node (default: the source address of the route to the server)',
+  },
   'create-node-ip': { value: '', help: "add --node-ip to the node's bridge, to run several nodes on one machine" },
-  'region': { value: 'NAME', help: "value of the label topology.kubernetes.io/region" },
-  'zone': { value: 'NAME', help: "value of the label topology.kubernetes.io/zone" },
-  'label': { value: 'KEY=VALUE', multiple: true, help: "label of the node; can be repeated" },
-  'taint': { value: 'KEY[=VALUE]:EFFECT', multiple: true, help: "taint that the node registers with; can be repeated" },
-  'engine-socket': { value: 'PATH', help: "socket of the Docker Engine (default: /var/run/docker.sock)" },
-  'kubelet-dir': { value: 'DIR', help: "directory for the sockets and mounts of CSI drivers (default: /var/lib/kubelet)" },
-  'machine-pid': { value: 'PID', help: "for an agent in a container: a process in Docker's mount namespace, usually 1 with --pid=host" },
-  'reserve': { value: 'RESOURCE=AMOUNT', multiple: true, help: "resource that is not allocatable to pods, such as cpu=500m; can be repeated" },
-  'device': { value: 'RESOURCE=PATH[,PATH]', multiple: true, help: "device for pods, such as example.com/modem=/dev/ttyUSB0; can be repeated" },
-  'max-pods': { value: 'N', help: "maximum number of pods (default: 110)" },
-  'pod-max-pids': { value: 'N', help: "maximum processes and threads of a pod; 0 for no limit (default: a quarter of the kernel's limit, at least 4096)" },
-  'verify-image-credentials': { value: '', help: "let only pods with credentials for a private image use it, even if the node has it" },
-  'image-gc-high-threshold': { value: 'PERCENT', help: "disk usage above which unused images are removed; 100 for never (default: 85)" },
-  'image-gc-low-threshold': { value: 'PERCENT', help: "disk usage at which the removal of images stops (default: 80)" },
-  'minimum-image-ttl-duration': { value: 'DURATION', help: "how long an image is kept after its last use (default: 2m)" },
-  'metrics-listen': { value: 'HOST:PORT', help: "loopback address for metrics and health checks without TLS (default: none)" },
+  region: { value: 'NAME', help: 'value of the label topology.kubernetes.io/region' },
+  zone: { value: 'NAME', help: 'value of the label topology.kubernetes.io/zone' },
+  label: { value: 'KEY=VALUE', multiple: true, help: 'label of the node; can be repeated' },
+  taint: { value: 'KEY[=VALUE]:EFFECT', multiple: true, help: 'taint that the node registers with; can be repeated' },
+  'engine-socket': { value: 'PATH', help: 'socket of the Docker Engine (default: /var/run/docker.sock)' },
+  'kubelet-dir': {
+    value: 'DIR',
+    help: 'directory for the sockets and mounts of CSI drivers (default: /var/lib/kubelet)',
+  },
+  'machine-pid': {
+    value: 'PID',
+    help: "for an agent in a container: a process in Docker's mount namespace, usually 1 with --pid=host",
+  },
+  reserve: {
+    value: 'RESOURCE=AMOUNT',
+    multiple: true,
+    help: 'resource that is not allocatable to pods, such as cpu=500m; can be repeated',
+  },
+  device: {
+    value: 'RESOURCE=PATH[,PATH]',
+    multiple: true,
+    help: 'device for pods, such as example.com/modem=/dev/ttyUSB0; can be repeated',
+  },
+  'max-pods': { value: 'N', help: 'maximum number of pods (default: 110)' },
+  'pod-max-pids': {
+    value: 'N',
+    help: "maximum processes and threads of a pod; 0 for no limit (default: a quarter of the kernel's limit, at least 4096)",
+  },
+  'verify-image-credentials': {
+    value: '',
+    help: 'let only pods with credentials for a private image use it, even if the node has it',
+  },
+  'image-gc-high-threshold': {
+    value: 'PERCENT',
+    help: 'disk usage above which unused images are removed; 100 for never (default: 85)',
+  },
+  'image-gc-low-threshold': { value: 'PERCENT', help: 'disk usage at which the removal of images stops (default: 80)' },
+  'minimum-image-ttl-duration': {
+    value: 'DURATION',
+    help: 'how long an image is kept after its last use (default: 2m)',
+  },
+  'metrics-listen': {
+    value: 'HOST:PORT',
+    help: 'loopback address for metrics and health checks without TLS (default: none)',
+  },
   'kubelet-port': { value: 'PORT', help: "HTTPS port for metrics at the node's address; 0 for none (default: 10250)" },
-  'container-log-dir': { value: 'DIR', help: "parent of pods/ and containers/ for log shippers; off for none (default: /var/log; with --create-node-ip, log in --data-dir)" },
+  'container-log-dir': {
+    value: 'DIR',
+    help: 'parent of pods/ and containers/ for log shippers; off for none (default: /var/log; with --create-node-ip, log in --data-dir)',
+  },
   'log-level': { value: 'LEVEL', help: `one of ${logLevels.join(', ')} (default: info)` },
 };
 
@@ -86,7 +127,9 @@ export function parseAgentOptions(args: readonly string[]): AgentOptions {
     imageCleaning: parseImageCleaning(flags),
     metricsListen,
     kubeletPort: kubeletPort === 0 ? undefined : kubeletPort,
-    containerLogDir: parseLogDir(flags.raw('container-log-dir') ?? (createNodeIp ? join(dataDir, 'log') : defaultLogDir)),
+    containerLogDir: parseLogDir(
+      flags.raw('container-log-dir') ?? (createNodeIp ? join(dataDir, 'log') : defaultLogDir),
+    ),
     logLevel: flags.oneOf('log-level', logLevels) ?? 'info',
   };
 }

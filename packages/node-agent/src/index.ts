@@ -1,5 +1,5 @@
-export { type Agent, startAgent } from './agent.ts';
 export { UsageError as FlagError } from '@berth/flags';
+export { type Agent, startAgent } from './agent.ts';
 export { agentFlags, agentUsage, parseAgentOptions } from './agent-flags.ts';
 export type { AgentOptions, LogLevel } from './agent-options.ts';
 export { type CleanupOptions, cleanup } from './cleanup.ts';

@@ -61,7 +61,7 @@ export interface NodeWork extends AsyncDisposable {
   readonly podManager: PodManager;
   readonly watch: NodeWatch;
   readonly usage: { readonly groups: CgroupUsage; readonly meter: UsageMeter };
-  readonly gauges: Pick<AgentGauges, 'pods' | 'containers' | 'engineAnswers'>;
+  readonly gauges: Pick<AgentGauges, 'pods' | 'containers' | 'engineResponds'>;
   /** The reasons why the node is not ready, one sentence each. */
   notReady(): readonly string[];
 }
@@ -179,13 +179,13 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
       network.pods.containersChanged();
     },
     onHealth(isHealthy) {
-      watch.engineAnswers(isHealthy);
+      watch.engineResponds(isHealthy);
       if (isHealthy) podManager.retryAll();
     },
   });
   // The subscription reports only later changes, so pass on the current state.
   logs?.update(containers.existing());
-  if (!containers.isHealthy) watch.engineAnswers(false);
+  if (!containers.isHealthy) watch.engineResponds(false);
   await storage.start();
   await watch.refresh();
 
@@ -207,10 +207,10 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
     gauges: {
       pods: () => podManager.size,
       containers: () => containers.existing().length,
-      engineAnswers: () => watch.health.engineAnswers,
+      engineResponds: () => watch.health.engineResponds,
     },
     notReady: () => [
-      ...(watch.health.engineAnswers ? [] : ['the container engine is not responding']),
+      ...(watch.health.engineResponds ? [] : ['the container engine is not responding']),
       ...(network.isOpen ? [] : ["the node's network is not set up yet"]),
     ],
     [Symbol.asyncDispose]: () => running.disposeAsync(),

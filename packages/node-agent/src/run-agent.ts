@@ -1,6 +1,6 @@
-import { keepCompiledCode } from '@berth/world';
-import { startAgent } from './agent.ts';
 import { UsageError } from '@berth/flags';
+import { scheduleCompileCacheFlush } from '@berth/world';
+import { startAgent } from './agent.ts';
 import { agentUsage, parseAgentOptions } from './agent-flags.ts';
 import type { AgentOptions } from './agent-options.ts';
 
@@ -24,7 +24,7 @@ export async function runAgent(args: readonly string[]): Promise<void> {
 async function runUntilStopped(options: AgentOptions): Promise<void> {
   const agent = await startAgent(options);
   process.stdout.write(`berth agent ${agent.nodeName} is running in cluster ${agent.clusterId}\n`);
-  keepCompiledCode();
+  scheduleCompileCacheFlush();
   await new Promise<void>((resolve) => {
     for (const signal of ['SIGTERM', 'SIGINT'] as const) process.once(signal, () => resolve());
   });

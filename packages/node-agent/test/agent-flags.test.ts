@@ -100,7 +100,10 @@ test.each([
     message: 'must be one of trace, debug, info, warn, error, silent, got "loud"',
   },
   { args: [...least, '--max-pods', '0'], message: '--max-pods must be a whole number from 1 to 9999999, got "0"' },
-  { args: [...least, '--pod-max-pids', '9999999'], message: 'must be a whole number from 0 to 4194304 (0 for no limit)' },
+  {
+    args: [...least, '--pod-max-pids', '9999999'],
+    message: 'must be a whole number from 0 to 4194304 (0 for no limit)',
+  },
   { args: [...least, '--kubelet-port', '65536'], message: '--kubelet-port must be a whole number from 0 to 65535' },
   { args: [...least, '--colour'], message: "unknown option '--colour'" },
 ])('$args is rejected: $message', ({ args, message }) => {
@@ -135,7 +138,10 @@ test.each([
     message:
       '--image-gc-low-threshold must be a whole number from 0 to 49 (less than --image-gc-high-threshold), got "50"',
   },
-  { flags: ['--minimum-image-ttl-duration', '5'], message: 'must be a duration such as 500ms, 90s, 1h30m or 7d, got "5"' },
+  {
+    flags: ['--minimum-image-ttl-duration', '5'],
+    message: 'must be a duration such as 500ms, 90s, 1h30m or 7d, got "5"',
+  },
 ])('$flags is rejected', ({ flags, message }) => {
   expect(() => parseAgentOptions([...least, ...flags])).toThrow(message);
 });

@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { folderDriver, type PersistentVolume } from '@berth/api';
+import { localVolumeDriver, type PersistentVolume } from '@berth/api';
 import { csiV1 } from '@berth/wire';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { silentLog } from '../src/logging/log.ts';
@@ -123,7 +123,7 @@ test('an emptyDir volume with a misspelled medium is not put on the disk instead
 });
 
 test('the directory of a persistent volume is world-writable even if an agent was killed while creating it', async () => {
-  const csi = { driver: folderDriver, volumeHandle: 'v', volumeAttributes: { node: 'n1' } };
+  const csi = { driver: localVolumeDriver, volumeHandle: 'v', volumeAttributes: { node: 'n1' } };
   const volume: PersistentVolume = {
     apiVersion: 'v1',
     kind: 'PersistentVolume',

@@ -11,7 +11,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { folderDriver, folderMadeAnnotation, type PersistentVolume } from '@berth/api';
+import { directoryCreatedAnnotation, localVolumeDriver, type PersistentVolume } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import { realWorld } from '@berth/world';
 import { pino } from 'pino';
@@ -47,7 +47,7 @@ afterEach(() => {
 });
 
 function volume(volumeHandle: string, annotations: Readonly<Record<string, string>> = {}): PersistentVolume {
-  const csi = { driver: folderDriver, volumeHandle, volumeAttributes: { node: 'n1' } };
+  const csi = { driver: localVolumeDriver, volumeHandle, volumeAttributes: { node: 'n1' } };
   return { apiVersion: 'v1', kind: 'PersistentVolume', metadata: { name: 'v', uid: 'u', annotations }, spec: { csi } };
 }
 
@@ -59,7 +59,7 @@ test('a directory is created world-writable on first use, and reported to the se
 });
 
 test('a missing directory that held data is not recreated', async () => {
-  const made = { [folderMadeAnnotation]: '2026-01-01T00:00:00Z' };
+  const made = { [directoryCreatedAnnotation]: '2026-01-01T00:00:00Z' };
   await expect(volumes.open(volume('pvc-1', made))).rejects.toThrow(/is missing: its data was in .*pvc-1\. Check/);
   expect(existsSync(join(dataDir, 'volumes'))).toBe(false);
 });

@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { folderDriver, type PersistentVolume, type PersistentVolumeClaim } from '@berth/api';
+import { localVolumeDriver, type PersistentVolume, type PersistentVolumeClaim } from '@berth/api';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { interfaceStats } from '../src/cgroup/cgroup-stats.ts';
 import { CgroupUsage } from '../src/cgroup/usage-source.ts';
@@ -209,7 +209,7 @@ describe('storage', () => {
       metadata: { name: 'db', namespace: 'shop' },
       spec: { volumeName: 'pv' },
     } as PersistentVolumeClaim);
-    const spec = { capacity: { storage: '10Mi' }, csi: { driver: folderDriver, volumeHandle: 'pv' } };
+    const spec = { capacity: { storage: '10Mi' }, csi: { driver: localVolumeDriver, volumeHandle: 'pv' } };
     config.put('PersistentVolume', { metadata: { name: 'pv' }, spec } as unknown as PersistentVolume);
     files({
       'run/pods/u1/volumes/data/file': 'x'.repeat(4 * mebibyte),

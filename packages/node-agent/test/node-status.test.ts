@@ -4,7 +4,7 @@ import { type NodeHealth, nodeStatus } from '../src/node/node-status.ts';
 
 function statusOf(health: Partial<NodeHealth>) {
   const facts = { name: 'n1', labels: {}, taints: [], addresses: [], capacity: {}, allocatable: {}, runtimes: [] };
-  const well = { engineAnswers: true, problems: {}, images: [] };
+  const well = { engineResponds: true, problems: {}, images: [] };
   return nodeStatus({ ...facts, system: {} as NodeSystemInfo }, { ...well, ...health });
 }
 
@@ -28,7 +28,7 @@ test.each(types)('the problem %s is a condition with the status True', (type) =>
 });
 
 test('a node whose engine is unresponsive is not ready', () => {
-  expect(statusOf({ engineAnswers: false }).conditions?.at(-1)).toMatchObject({ type: 'Ready', status: 'False' });
+  expect(statusOf({ engineResponds: false }).conditions?.at(-1)).toMatchObject({ type: 'Ready', status: 'False' });
 });
 
 test('a node reports its 50 largest named images, regardless of the order of the engine', () => {

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { folderDriver, folderMadeAnnotation, type PersistentVolume } from '@berth/api';
+import { directoryCreatedAnnotation, localVolumeDriver, type PersistentVolume } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { silentLog } from '../src/logging/log.ts';
@@ -49,7 +49,7 @@ afterEach(() => {
 });
 
 function volume(name: string, annotations = {}): PersistentVolume {
-  const csi = { driver: folderDriver, volumeHandle: name, volumeAttributes: { node: 'n1' } };
+  const csi = { driver: localVolumeDriver, volumeHandle: name, volumeAttributes: { node: 'n1' } };
   const spec = { csi, claimRef: { namespace: 'shop', name: `data-${name}` } };
   return { apiVersion: 'v1', kind: 'PersistentVolume', metadata: { name, uid: name, annotations }, spec };
 }
@@ -110,7 +110,7 @@ test('creating the marker by hand accepts a new disk, on which lost volumes are 
 
 test('the volumes of an earlier version open as before, and their disk is marked', async () => {
   mkdirSync(join(directory, 'old'));
-  await volumes.open(volume('old', { [folderMadeAnnotation]: 'x' }));
+  await volumes.open(volume('old', { [directoryCreatedAnnotation]: 'x' }));
   rebootWithoutDisk();
   await expect(volumes.open(volume('new'))).rejects.toThrow('not mounted');
 });

@@ -1,9 +1,9 @@
 export type { AdmissionRequest, AdmissionStep, WriteOperation } from './admission/admission-step.ts';
-export type { AdmissionSubject, DynamicAdmission, Inquiry } from './admission/dynamic-admission.ts';
+export type { AdmissionSession, AdmissionSubject, DynamicAdmission } from './admission/dynamic-admission.ts';
 export { containsAddress, formatIpv4, type Ipv4Range, parseIpv4, parseIpv4Range } from './allocation/ipv4-range.ts';
 export { type ObjectCache, type ObjectCacheOptions, type ObjectChange, openObjectCache } from './cache/object-cache.ts';
 export { type IndexName, type KindCache, ObjectIndex } from './cache/object-index.ts';
-export type { CauseChain, HistoryChanges, Moment, Origin, Past, PastChange } from './contract/history.ts';
+export type { CauseChain, HistoryChange, HistoryChanges, Moment, ObjectHistory, Origin } from './contract/history.ts';
 export { KindDirectory } from './contract/kind-directory.ts';
 export type { ListOptions, ObjectPage, Selection, WatchOptions } from './contract/list.ts';
 export type {
@@ -44,8 +44,8 @@ export { framed, type ListHead, listBytes, withResourceVersion } from './stored/
 export type { AdditionalOperations } from './transaction/additional-operations.ts';
 export type { ObjectDraft } from './transaction/object-draft.ts';
 export { type BodyKind, readValue, type Strictness } from './versions/body-kind.ts';
-export { showAll } from './versions/convert-objects.ts';
-export { ShownEvents } from './versions/converting-watch-sink.ts';
+export { convertAll } from './versions/convert-objects.ts';
+export { ConvertingWatchSink } from './versions/converting-watch-sink.ts';
 export { bindingKind, podBindingOf } from './write/bind-pod.ts';
 export { deleteRequestOf } from './write/delete-request.ts';
 export { evictionKind } from './write/evict-pod.ts';

@@ -28,7 +28,7 @@ import { listObjects } from './read/list-objects.ts';
 import { storageKey } from './stored/resource-key.ts';
 import { type StoreOperation, toApiError } from './stored/store-errors.ts';
 import { KeyedMutex } from './transaction/keyed-mutex.ts';
-import { convertOne, showAll } from './versions/convert-objects.ts';
+import { convertAll, convertOne } from './versions/convert-objects.ts';
 import { storage } from './versions/request-object.ts';
 import { applyToObject } from './write/apply-object.ts';
 import { bindPod } from './write/bind-pod.ts';
@@ -68,7 +68,7 @@ export function createRegistry(options: RegistryOptions): Registry {
   return {
     kinds,
     steps,
-    past: openHistory(store, world, kinds),
+    history: openHistory(store, world, kinds),
     read: <T extends ApiObject>(kind: Kind<T>, name: ObjectName, freshness: Consistency) =>
       withApiErrors(
         'read',
@@ -114,7 +114,7 @@ export function createRegistry(options: RegistryOptions): Registry {
       withApiErrors('write', () => applyScale(dependencies, kind, name, patch, context)),
     bind: (binding, context) => withApiErrors('write', () => bindPod(dependencies, binding, context)),
     evict: (name, eviction, context) => withApiErrors('write', () => evictPod(dependencies, name, eviction, context)),
-    confirmConnection: (request, context) =>
+    admitConnection: (request, context) =>
       withApiErrors('write', () => admitRequest(dependencies, { ...request, operation: 'CONNECT', context })),
     finalizeNamespace: (name, value, context) =>
       withApiErrors('write', () => finalizeNamespace(dependencies, name, value, context)),
@@ -132,7 +132,7 @@ async function convertOutcome<T extends ApiObject>(kind: Kind<T>, outcome: Promi
 }
 
 async function convertPage(kind: Kind, page: ObjectPage): Promise<ObjectPage> {
-  return kind.conversion === undefined ? page : { ...page, items: await showAll(kind, page.items) };
+  return kind.conversion === undefined ? page : { ...page, items: await convertAll(kind, page.items) };
 }
 
 /** Turns every error, including those of the store, into an `ApiError`. */

@@ -1,7 +1,7 @@
 import { resources } from '@berth/api';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { StoredObject, WriteContext } from '../src/index.ts';
-import { admin, at, deployment, type Fixture, newest, openEngine, pod, refusalOf } from './engine-fixture.ts';
+import { admin, at, deployment, type Fixture, newest, openTestRegistry, pod, rejectionOf } from './registry-fixture.ts';
 
 type Texts = Readonly<Record<string, string>>;
 
@@ -20,7 +20,7 @@ const controller: WriteContext = { requester: { user: 'system:controller:x', gro
 
 beforeEach(async () => {
   warnings = [];
-  engine = await openEngine();
+  engine = await openTestRegistry();
   await engine.registry.create('namespaces', undefined, { metadata: { name: 'kube-system' } }, admin);
 });
 afterEach(() => engine[Symbol.asyncDispose]());
@@ -76,8 +76,8 @@ describe('values', () => {
     ['controller.kubernetes.io/pod-deletion-cost', 'high'],
   ])('%s: %s is rejected in pods and in templates', async (key, value) => {
     const [ofPod, ofTemplate] = [
-      await refusalOf(createPod({ [key]: value })),
-      await refusalOf(createDeployment({ [key]: value })),
+      await rejectionOf(createPod({ [key]: value })),
+      await rejectionOf(createDeployment({ [key]: value })),
     ];
     expect(ofPod).toMatchObject({
       code: 422,
@@ -119,11 +119,11 @@ describe('values', () => {
 describe('permissions for annotations', () => {
   test('a user cannot choose GPUs: not in a new pod, a template, an update or a status', async () => {
     const refusals = [
-      await refusalOf(createPod(gpu, user, { nodeName: 'n1' })),
-      await refusalOf(createDeployment(gpu)),
+      await rejectionOf(createPod(gpu, user, { nodeName: 'n1' })),
+      await rejectionOf(createDeployment(gpu)),
     ];
     await createPod({});
-    refusals.push(await refusalOf(annotatePod(gpu)), await refusalOf(annotatePod(gpu, user, 'status-and-labels')));
+    refusals.push(await rejectionOf(annotatePod(gpu)), await rejectionOf(annotatePod(gpu, user, 'status-and-labels')));
     for (const rejection of refusals)
       expect(rejection).toMatchObject({ code: 403, message: expect.stringContaining('is set by the scheduler') });
   });
@@ -131,7 +131,7 @@ describe('permissions for annotations', () => {
   test('an administrator can, and a user can still annotate that pod', async () => {
     await createPod(gpu, admin, { nodeName: 'n1' });
     await expect(annotatePod({ ...gpu, note: 'x' })).resolves.toBeDefined();
-    expect((await refusalOf(annotatePod({}))).code).toBe(403);
+    expect((await rejectionOf(annotatePod({}))).code).toBe(403);
   });
 
   test('a binding can set the GPU annotation', async () => {
@@ -142,7 +142,7 @@ describe('permissions for annotations', () => {
 
   test('only an administrator changes the engine settings of an existing container', async () => {
     await createPod({});
-    expect((await refusalOf(annotatePod({ [engineKey]: '{"init":true}' }))).message).toContain('cannot be changed');
+    expect((await rejectionOf(annotatePod({ [engineKey]: '{"init":true}' }))).message).toContain('cannot be changed');
     await expect(annotatePod({ 'engine.berth.dev/debugger': '{"init":true}' })).resolves.toBeDefined();
     await expect(annotatePod({ [engineKey]: '{"init":true}' }, admin)).resolves.toBeDefined();
   });
@@ -165,10 +165,10 @@ describe.each(['baseline', 'restricted'])('Pod Security %s', (level) => {
     [limit('nice', 40), 'must not set nice above 0'],
     [limit('memlock', -1), 'must not set memlock above 67108864'],
   ])('denies %s, also from a controller and in an update', async (settings, text) => {
-    expect((await refusalOf(createPod({ [engineKey]: settings }, controller, spec))).message).toContain(text);
+    expect((await rejectionOf(createPod({ [engineKey]: settings }, controller, spec))).message).toContain(text);
     await createPod({}, user, spec);
     for (const part of ['object', 'status-and-labels'] as const)
-      expect((await refusalOf(annotatePod({ 'engine.berth.dev/later': settings }, user, part))).message).toContain(
+      expect((await rejectionOf(annotatePod({ 'engine.berth.dev/later': settings }, user, part))).message).toContain(
         text,
       );
   });
@@ -186,9 +186,11 @@ test('a pod that violates a level set after its creation cannot be made to run a
   const [container] = at(await createPod({}, user, privileged), 'spec', 'containers') as readonly object[];
   await enforce('baseline');
   const refusals = [
-    await refusalOf(changeSpec({ containers: [{ ...container, image: 'other:1' }] })),
-    await refusalOf(changeSpec({ ephemeralContainers: [{ name: 'debug', image: 'other:1' }] }, 'ephemeralcontainers')),
-    await refusalOf(annotatePod({ 'engine.berth.dev/debug': '{"init":true}' })),
+    await rejectionOf(changeSpec({ containers: [{ ...container, image: 'other:1' }] })),
+    await rejectionOf(
+      changeSpec({ ephemeralContainers: [{ name: 'debug', image: 'other:1' }] }, 'ephemeralcontainers'),
+    ),
+    await rejectionOf(annotatePod({ 'engine.berth.dev/debug': '{"init":true}' })),
   ];
   for (const { message } of refusals) expect(message).toContain('violates PodSecurity "baseline:latest": privileged');
   await expect(changeSpec({ activeDeadlineSeconds: 5 })).resolves.toBeDefined();
@@ -203,7 +205,7 @@ describe('the default level of the cluster', () => {
 
   test('applies to namespaces without a label, except kube-system', async () => {
     await configure({ 'default-enforce': 'baseline:v1.30', 'default-warn': 'restricted' });
-    expect((await refusalOf(createPod({}, user, privileged))).message).toContain(
+    expect((await rejectionOf(createPod({}, user, privileged))).message).toContain(
       'violates PodSecurity "baseline:v1.30"',
     );
     await expect(createPod({}, user, privileged, 'kube-system')).resolves.toBeDefined();
@@ -225,14 +227,14 @@ describe('the default level of the cluster', () => {
     );
     const create = () => createPod({}, user, { ...privileged, runtimeClassName: 'vm' });
     await configure({ 'default-enforce': 'baseline', [name]: 'other' });
-    expect((await refusalOf(create())).code).toBe(403);
+    expect((await rejectionOf(create())).code).toBe(403);
     await configure({ 'default-enforce': 'baseline', [name]: value });
     await expect(create()).resolves.toBeDefined();
   });
 
   test('must be a level, and is set or removed only by an administrator', async () => {
-    expect((await refusalOf(configure({ 'default-enforce': 'strict' }))).code).toBe(422);
+    expect((await rejectionOf(configure({ 'default-enforce': 'strict' }))).code).toBe(422);
     await configure({ 'default-enforce': 'baseline' });
-    expect((await refusalOf(configure({}, user))).message).toContain('lacks the permission "override"');
+    expect((await rejectionOf(configure({}, user))).message).toContain('lacks the permission "override"');
   });
 });

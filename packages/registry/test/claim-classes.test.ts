@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { admin, type Fixture, openEngine } from './engine-fixture.ts';
+import { admin, type Fixture, openTestRegistry } from './registry-fixture.ts';
 
 let engine: Fixture;
 beforeEach(async () => {
-  engine = await openEngine();
+  engine = await openTestRegistry();
 });
 afterEach(() => engine[Symbol.asyncDispose]());
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { admin, openEngine } from './engine-fixture.ts';
+import { admin, openTestRegistry } from './registry-fixture.ts';
 
 const source = { apiGroup: 'snapshot.storage.k8s.io', kind: 'VolumeSnapshot', name: 'nightly' };
 const sized = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
@@ -8,7 +8,7 @@ const resource = 'persistentvolumeclaims';
 test.each(['dataSource', 'dataSourceRef'])(
   'a claim with %s gets both fields, and accepts an update with its original spec',
   async (field) => {
-    await using engine = await openEngine();
+    await using engine = await openTestRegistry();
     const spec = { ...sized, [field]: source };
     const both = { spec: { dataSource: source, dataSourceRef: source } };
     const made = await engine.registry.create(resource, 'default', { metadata: { name: 'data' }, spec }, admin);
@@ -29,13 +29,13 @@ test.each([
   [{ dataSource: source, dataSourceRef: { ...source, namespace: 'ops' } }, 'when dataSourceRef.namespace is specified'],
   [{ dataSourceRef: { kind: 'VolumeSnapshot', name: 'nightly' } }, "must be 'PersistentVolumeClaim'"],
 ])('a claim with %j is rejected', async (sources, error) => {
-  await using engine = await openEngine();
+  await using engine = await openTestRegistry();
   const claim = { metadata: { name: 'data' }, spec: { ...sized, ...sources } };
   await expect(engine.registry.create(resource, 'default', claim, admin)).rejects.toThrow(error);
 });
 
 test('a dataSource that is neither a claim nor a snapshot is dropped, with a warning', async () => {
-  await using engine = await openEngine();
+  await using engine = await openTestRegistry();
   const warnings: string[] = [];
   const claim = {
     metadata: { name: 'data' },

@@ -1,7 +1,7 @@
 import { forbidden, notFound, resources } from '@berth/api';
 import { expect, test } from 'vitest';
 import { selectionOf } from '../src/read/object-selection.ts';
-import { admin, configMap, newest, openEngine } from './engine-fixture.ts';
+import { admin, configMap, newest, openTestRegistry } from './registry-fixture.ts';
 
 const resource = { group: '', resource: 'configmaps' };
 
@@ -10,11 +10,11 @@ test.each([
   ['may not be deleted', forbidden(resource, 'b', 'it is guarded'), 'configmaps "b" is forbidden: it is guarded'],
   ['cannot be deleted', new Error('the disk is full'), expect.stringContaining('Internal error')],
 ])('deletecollection reports whether it succeeded when one object %s', async (_what, failure, outcome) => {
-  await using engine = await openEngine({
+  await using engine = await openTestRegistry({
     admission: () => [
       {
         name: 'failing',
-        concerns: (_kind, operation) => operation === 'delete',
+        appliesTo: (_kind, operation) => operation === 'delete',
         permit({ name }) {
           if (name.name === 'b') throw failure;
         },

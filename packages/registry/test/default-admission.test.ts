@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { admin, at, openEngine, pod, refusalOf } from './engine-fixture.ts';
+import { admin, at, openTestRegistry, pod, rejectionOf } from './registry-fixture.ts';
 
 const isDefault = { 'ingressclass.kubernetes.io/is-default-class': 'true' };
 const defaultBackend = { service: { name: 'web', port: { number: 80 } } };
@@ -9,7 +9,7 @@ test.each([
   ['names a class keeps it', {}, { ingressClassName: 'own' }, 'own'],
   ['has the old annotation gets no class', { 'kubernetes.io/ingress.class': 'own' }, {}, undefined],
 ])('an Ingress that %s', async (_title, annotations, spec, expected) => {
-  await using engine = await openEngine();
+  await using engine = await openTestRegistry();
   for (const metadata of [
     { name: 'early', annotations: isDefault },
     { name: 'new', annotations: isDefault },
@@ -21,7 +21,7 @@ test.each([
       { metadata, spec: { controller: 'example.com/c' } },
       admin,
     );
-    engine.laterBy(1000);
+    engine.advanceClock(1000);
   }
   const ingress = { metadata: { name: 'web', annotations }, spec: { defaultBackend, ...spec } };
   const made = await engine.registry.create('ingresses.networking.k8s.io', 'default', ingress, admin);
@@ -36,7 +36,7 @@ test.each<[string, (name: string) => object]>([
   ['envFrom', (name) => withContainer({ envFrom: [{ secretRef: { name } }] })],
   ['imagePullSecrets', (name) => ({ imagePullSecrets: [{ name }] })],
 ])('an account that enforces its list of Secrets allows no other one in %s', async (_place, using) => {
-  await using engine = await openEngine();
+  await using engine = await openTestRegistry();
   const metadata = { name: 'default', annotations: { 'kubernetes.io/enforce-mountable-secrets': 'true' } };
   const listed = [{ name: 'listed' }];
   await engine.registry.create(
@@ -46,16 +46,16 @@ test.each<[string, (name: string) => object]>([
     admin,
   );
   await engine.registry.create('pods', 'default', pod('a', using('listed')), admin);
-  expect(await refusalOf(engine.registry.create('pods', 'default', pod('b', using('other')), admin))).toMatchObject({
+  expect(await rejectionOf(engine.registry.create('pods', 'default', pod('b', using('other')), admin))).toMatchObject({
     code: 403,
     message: expect.stringContaining('the Secret other is not allowed'),
   });
 });
 
 test('a pod cannot gain preemption that its class denies', async () => {
-  await using engine = await openEngine();
+  await using engine = await openTestRegistry();
   const patient = { metadata: { name: 'patient' }, value: 5, preemptionPolicy: 'Never' };
   await engine.registry.create('priorityclasses.scheduling.k8s.io', undefined, patient, admin);
   const sent = pod('a', { priorityClassName: 'patient', preemptionPolicy: 'PreemptLowerPriority' });
-  expect(await refusalOf(engine.registry.create('pods', 'default', sent, admin))).toMatchObject({ code: 403 });
+  expect(await rejectionOf(engine.registry.create('pods', 'default', sent, admin))).toMatchObject({ code: 403 });
 });

@@ -1,9 +1,9 @@
 import { resources } from '@berth/api';
 import { expect, test, vi } from 'vitest';
-import { admin, configMap, openEngine } from './engine-fixture.ts';
+import { admin, configMap, openTestRegistry } from './registry-fixture.ts';
 
 test('the steps of a deletion are marked, so that a full disk accepts them; other changes are not', async () => {
-  await using engine = await openEngine();
+  await using engine = await openTestRegistry();
   const { typed } = engine.registry;
   const name = { namespace: 'default', name: 'a' };
   const change = (metadata: object) =>

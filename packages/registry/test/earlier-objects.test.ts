@@ -2,7 +2,7 @@ import { type ApiObject, type Kind, podTemplateHash, resources } from '@berth/ap
 import { expect, test } from 'vitest';
 import type { WriteContext } from '../src/index.ts';
 import { storageKey } from '../src/stored/resource-key.ts';
-import { admin, at, type Fixture, openEngine } from './engine-fixture.ts';
+import { admin, at, type Fixture, openTestRegistry } from './registry-fixture.ts';
 
 /** Objects as version 0647f38 stored them: with its defaults, and with values that its validation accepted. */
 
@@ -67,7 +67,7 @@ const statefulSet = {
 };
 
 async function storedAsIs(kind: Kind, fields: object): Promise<Fixture> {
-  const engine = await openEngine();
+  const engine = await openTestRegistry();
   const metadata = {
     ...name,
     uid,

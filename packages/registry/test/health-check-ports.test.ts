@@ -1,6 +1,6 @@
 import { resources } from '@berth/api';
 import { expect, test } from 'vitest';
-import { admin, at, type Fixture, openEngine, service } from './engine-fixture.ts';
+import { admin, at, type Fixture, openTestRegistry, service } from './registry-fixture.ts';
 
 const local = { type: 'LoadBalancer', externalTrafficPolicy: 'Local' };
 const ref = { resource: 'services', namespace: 'default', name: 'web' };
@@ -19,7 +19,7 @@ test.each<[string, (engine: Fixture) => Promise<unknown>]>([
   ['the type becomes NodePort', (engine) => patch(engine, { type: 'NodePort' })],
   ['the Service is deleted', ({ registry }) => registry.delete(ref, {}, admin)],
 ])('a healthCheckNodePort is held until %s', async (_when, release) => {
-  await using engine = await openEngine();
+  await using engine = await openTestRegistry();
   const port = at(
     await engine.registry.create('services', 'default', service('web', local), admin),
     'spec',
@@ -32,7 +32,7 @@ test.each<[string, (engine: Fixture) => Promise<unknown>]>([
 });
 
 test('a load balancer that stops allocating node ports still holds those that it has', async () => {
-  await using engine = await openEngine();
+  await using engine = await openTestRegistry();
   const ports = [{ port: 80, nodePort: 30_080 }];
   await engine.registry.create('services', 'default', service('web', { ...local, ports }), admin);
   const { written } = await patch(engine, { allocateLoadBalancerNodePorts: false });

@@ -1,6 +1,6 @@
 import { ApiError, type Kind, kinds, type Message } from '@berth/api';
 import { expect, test } from 'vitest';
-import { admin, openEngine } from './engine-fixture.ts';
+import { admin, openTestRegistry } from './registry-fixture.ts';
 
 type FieldType = Message<object>['fieldList'][number]['type'];
 
@@ -24,7 +24,7 @@ function branchesOf(type: FieldType, levels: number): readonly unknown[] {
 test.each(kinds)(
   'an incomplete $kind causes a client error, never an internal error',
   async ({ kind, resource, message, namespaced }: Kind) => {
-    await using engine = await openEngine();
+    await using engine = await openTestRegistry();
     const namespace = namespaced ? 'default' : undefined;
     const failures: unknown[] = [];
     const note = (body: object) => (error: unknown) => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { admin, openEngine } from './engine-fixture.ts';
+import { admin, openTestRegistry } from './registry-fixture.ts';
 
 const ref = { resource: 'jobs.batch', namespace: 'default', name: 'sums' };
 const started = { startTime: '2026-05-02T10:00:00Z', active: 1 };
@@ -22,7 +22,7 @@ test.each<[string, object, object, typeof moved | (() => object), string | undef
     undefined,
   ],
 ])('a Job update is rejected if it would not reach its pods: %s', async (_what, given, status, change, fixed) => {
-  await using engine = await openEngine();
+  await using engine = await openTestRegistry();
   const { registry } = engine;
   const template = { spec: { containers: [{ name: 'c', image: 'web:1' }], restartPolicy: 'Never' } };
   const job = { metadata: { name: ref.name }, spec: { completions: 2, parallelism: 2, template, ...given } };

@@ -3,12 +3,12 @@ import { prefixRange } from '@berth/store';
 import { realWorld } from '@berth/world';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { createRegistry } from '../src/index.ts';
-import { admin, at, configMap, type Fixture, newest, openEngine, pod, refusalOf } from './engine-fixture.ts';
 import { PlainObjects } from './plain-objects.ts';
+import { admin, at, configMap, type Fixture, newest, openTestRegistry, pod, rejectionOf } from './registry-fixture.ts';
 
 let engine: Fixture;
 beforeEach(async () => {
-  engine = await openEngine();
+  engine = await openTestRegistry();
 });
 afterEach(() => engine[Symbol.asyncDispose]());
 
@@ -89,7 +89,7 @@ describe('LimitRanges', () => {
     ],
   ])('deny a pod that requests %s', async (_title, item, resources, why) => {
     await limits(item);
-    expect(await refusalOf(create('pods', pod('web', asking(resources))))).toEqual({
+    expect(await rejectionOf(create('pods', pod('web', asking(resources))))).toEqual({
       code: 403,
       reason: 'Forbidden',
       message: `pods "web" is forbidden: ${why}`,
@@ -184,13 +184,13 @@ describe('a quota', () => {
   test('reports the requested, used and allowed amounts', async () => {
     await quota({ pods: '5', 'requests.cpu': '1' });
     await create('pods', pod('a', asking({ requests: { cpu: '700m' } })));
-    expect(await refusalOf(create('pods', pod('b', asking({ requests: { cpu: '400m' } }))))).toEqual({
+    expect(await rejectionOf(create('pods', pod('b', asking({ requests: { cpu: '400m' } }))))).toEqual({
       code: 403,
       reason: 'Forbidden',
       message:
         'pods "b" is forbidden: exceeded quota: team, requested: requests.cpu=400m, used: requests.cpu=700m, limited: requests.cpu=1',
     });
-    expect(await refusalOf(create('pods', pod('c')))).toMatchObject({
+    expect(await rejectionOf(create('pods', pod('c')))).toMatchObject({
       message: 'pods "c" is forbidden: failed quota: team: must specify requests.cpu for: c',
     });
     expect(await used()).toEqual({ pods: '1', 'requests.cpu': '700m' });
@@ -199,7 +199,7 @@ describe('a quota', () => {
   test('with scopes applies only to matching pods', async () => {
     await quota({ pods: '0' }, { scopes: ['BestEffort'] });
     await create('pods', pod('asks', asking({ requests: { cpu: '1m' } })));
-    expect(await refusalOf(create('pods', pod('asks-nothing')))).toMatchObject({ code: 403 });
+    expect(await rejectionOf(create('pods', pod('asks-nothing')))).toMatchObject({ code: 403 });
   });
 
   test('counts a pod that enters its scope when it gets a deadline', async () => {
@@ -210,7 +210,7 @@ describe('a quota', () => {
       return await engine.registry.update({ resource: 'pods', namespace: 'default', name }, ending, admin);
     };
     await end('first');
-    expect(await refusalOf(end('second'))).toMatchObject({ message: expect.stringContaining('used: pods=1') });
+    expect(await rejectionOf(end('second'))).toMatchObject({ message: expect.stringContaining('used: pods=1') });
   });
 
   test('with the scope VolumeAttributesClass applies to the claims of these classes', async () => {
@@ -225,7 +225,7 @@ describe('a quota', () => {
         },
       });
     await claim('slow');
-    expect(await refusalOf(claim('fast'))).toMatchObject({ code: 403 });
+    expect(await rejectionOf(claim('fast'))).toMatchObject({ code: 403 });
   });
 
   test.each<[hard: object, spec: object, why: string]>([
@@ -242,7 +242,7 @@ describe('a quota', () => {
     [{ pods: '1' }, selecting('PriorityClass', 'In'), 'matchExpressions[0].values: Required value'],
     [{ pods: '1' }, selecting('PriorityClass', 'Exists', 'high'), 'matchExpressions[0].values: Forbidden'],
   ])('of %j with %j is rejected because it would have no effect', async (hard, spec, why) => {
-    expect(await refusalOf(quota(hard, spec))).toMatchObject({ code: 422, message: expect.stringContaining(why) });
+    expect(await rejectionOf(quota(hard, spec))).toMatchObject({ code: 422, message: expect.stringContaining(why) });
   });
 
   test('with two scopes applies to pods that match both', async () => {
@@ -273,7 +273,7 @@ describe('a quota', () => {
     const made = await create('services', { metadata: { name: 'web' }, spec });
     const opened = { ...made, spec: { ...(made['spec'] as object), type: 'NodePort' } };
     const ref = { resource: 'services', namespace: 'default', name: 'web' };
-    expect(await refusalOf(engine.registry.update(ref, opened, admin))).toMatchObject({
+    expect(await rejectionOf(engine.registry.update(ref, opened, admin))).toMatchObject({
       message: expect.stringContaining('requested: services.nodeports=2, used: services.nodeports=0, limited'),
     });
   });

@@ -1,9 +1,19 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { addNode, admin, at, configMap, type Fixture, newest, openEngine, pod, refusalOf } from './engine-fixture.ts';
+import {
+  addNode,
+  admin,
+  at,
+  configMap,
+  type Fixture,
+  newest,
+  openTestRegistry,
+  pod,
+  rejectionOf,
+} from './registry-fixture.ts';
 
 let engine: Fixture;
 beforeEach(async () => {
-  engine = await openEngine();
+  engine = await openTestRegistry();
 });
 afterEach(() => engine[Symbol.asyncDispose]());
 
@@ -25,7 +35,7 @@ describe('a namespace', () => {
 
   test.each(['default', 'kube-system', 'kube-public'])('named %s cannot be deleted', async (name) => {
     if (name !== 'default') await engine.registry.create('namespaces', undefined, { metadata: { name } }, admin);
-    expect(await refusalOf(engine.registry.delete({ resource: 'namespaces', name }, {}, admin))).toEqual({
+    expect(await rejectionOf(engine.registry.delete({ resource: 'namespaces', name }, {}, admin))).toEqual({
       code: 403,
       reason: 'Forbidden',
       message: `namespaces "${name}" is forbidden: this namespace may not be deleted`,
@@ -36,7 +46,7 @@ describe('a namespace', () => {
     await create();
     await engine.registry.create('configmaps', 'shop', configMap('old'), admin);
     await engine.registry.delete(ref, {}, admin);
-    expect(await refusalOf(engine.registry.create('configmaps', 'shop', configMap('new'), admin))).toEqual({
+    expect(await rejectionOf(engine.registry.create('configmaps', 'shop', configMap('new'), admin))).toEqual({
       code: 403,
       reason: 'Forbidden',
       message:
@@ -56,7 +66,7 @@ describe('a namespace', () => {
     const current = await registry.get(ref, newest);
     expect(at(current, 'spec', 'finalizers')).toEqual(['example.com/mine']);
     expect((await finalize(current, [])).kind).toBe('deleted');
-    expect(await refusalOf(registry.get(ref, newest))).toMatchObject({ code: 404 });
+    expect(await rejectionOf(registry.get(ref, newest))).toMatchObject({ code: 404 });
   });
 
   test('keeps its finalizers through ordinary updates', async () => {
@@ -68,7 +78,7 @@ describe('a namespace', () => {
   test('finalizing an old version is a conflict', async () => {
     const made = await create();
     await engine.registry.delete(ref, {}, admin);
-    expect(await refusalOf(finalize(made, []))).toMatchObject({ code: 409 });
+    expect(await rejectionOf(finalize(made, []))).toMatchObject({ code: 409 });
   });
 
   test('accepts no object that is created concurrently with its deletion', async () => {
@@ -103,7 +113,7 @@ describe('a node', () => {
 
   test('can request a pod CIDR that is free', async () => {
     expect(at(await create('n1', { podCIDR: '10.244.7.0/24' }), 'spec', 'podCIDR')).toBe('10.244.7.0/24');
-    expect(await refusalOf(create('n2', { podCIDR: '10.244.7.0/24' }))).toMatchObject({
+    expect(await rejectionOf(create('n2', { podCIDR: '10.244.7.0/24' }))).toMatchObject({
       code: 422,
       message: 'Node "n2" is invalid: spec.podCIDR: Invalid value: "10.244.7.0/24": is already allocated',
     });
@@ -142,7 +152,7 @@ describe('a pod', () => {
     ],
     [{ priorityClassName: 'high' }, 'pods "web" is forbidden: no PriorityClass with name high was found'],
   ])('with %o is rejected', async (spec, message) => {
-    expect(await refusalOf(create('web', spec))).toEqual({ code: 403, reason: 'Forbidden', message });
+    expect(await rejectionOf(create('web', spec))).toEqual({ code: 403, reason: 'Forbidden', message });
   });
 
   test('takes the pull secrets of its account unless it names its own', async () => {
@@ -186,7 +196,7 @@ describe('a pod', () => {
     expect(at(bound, 'status', 'conditions')).toEqual([
       { type: 'PodScheduled', status: 'True', lastTransitionTime: '2026-05-02T10:00:00Z', observedGeneration: 1 },
     ]);
-    expect(await refusalOf(engine.registry.bind('default', 'web', metadata.uid, 'n2', admin))).toEqual({
+    expect(await rejectionOf(engine.registry.bind('default', 'web', metadata.uid, 'n2', admin))).toEqual({
       code: 409,
       reason: 'Conflict',
       message: 'Operation cannot be fulfilled on pods/binding "web": pod web is already assigned to node "n1"',
@@ -195,7 +205,9 @@ describe('a pod', () => {
 
   test('with a different UID is not bound', async () => {
     await create('web');
-    expect(await refusalOf(engine.registry.bind('default', 'web', 'other', 'n1', admin))).toMatchObject({ code: 409 });
+    expect(await rejectionOf(engine.registry.bind('default', 'web', 'other', 'n1', admin))).toMatchObject({
+      code: 409,
+    });
     expect(at(await engine.registry.get(ref('web'), newest), 'spec', 'nodeName')).toBeUndefined();
   });
 
@@ -224,7 +236,7 @@ describe('a pod', () => {
     await engine.registry.typed.evict(ref('a'), {}, admin);
     expect((await engine.registry.get(ref('a'), newest)).metadata.deletionTimestamp).toBeDefined();
     expect(at(await engine.registry.get(budget, newest), 'status')).toMatchObject({ disruptionsAllowed: 0 });
-    expect(await refusalOf(engine.registry.typed.evict(ref('b'), {}, admin))).toEqual({
+    expect(await rejectionOf(engine.registry.typed.evict(ref('b'), {}, admin))).toEqual({
       code: 429,
       reason: 'TooManyRequests',
       message: "Cannot evict pod as it would violate the pod's disruption budget.",
@@ -264,7 +276,7 @@ describe('the priority of a pod', () => {
       priority: 900,
       preemptionPolicy: 'Never',
     });
-    expect(await refusalOf(create({ priorityClassName: 'other' }, 'api'))).toMatchObject({ code: 403 });
+    expect(await rejectionOf(create({ priorityClassName: 'other' }, 'api'))).toMatchObject({ code: 403 });
   });
 
   test('has only one default class', async () => {

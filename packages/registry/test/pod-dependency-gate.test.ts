@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { admin, at, type Fixture, openEngine, pod, refusalOf } from './engine-fixture.ts';
+import { admin, at, type Fixture, openTestRegistry, pod, rejectionOf } from './registry-fixture.ts';
 
 let engine: Fixture;
 beforeEach(async () => {
-  engine = await openEngine();
+  engine = await openTestRegistry();
 });
 afterEach(() => engine[Symbol.asyncDispose]());
 
@@ -23,7 +23,7 @@ test('a pod with dependencies gets a scheduling gate', async () => {
 test.each(['db', 'service/db', 'deployment/DB!', 'deployment/a/b', 'deployment/db,'])(
   'a dependency that names no workload is rejected: %s',
   async (text) => {
-    const rejection = await refusalOf(engine.registry.create('pods', 'default', dependingOn(text), admin));
+    const rejection = await rejectionOf(engine.registry.create('pods', 'default', dependingOn(text), admin));
     expect(rejection.message).toContain('metadata.annotations[berth.dev/depends-on]: must be KIND/NAME');
   },
 );

@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { admin, at, type Fixture, openEngine, pod, refusalOf } from './engine-fixture.ts';
+import { admin, at, type Fixture, openTestRegistry, pod, rejectionOf } from './registry-fixture.ts';
 
 let engine: Fixture;
 beforeEach(async () => {
-  engine = await openEngine();
+  engine = await openTestRegistry();
   await engine.registry.create(
     'runtimeclasses.node.k8s.io',
     undefined,
@@ -44,7 +44,7 @@ test.each([
     why: 'conflict: runtimeClass.scheduling.nodeSelector[sealed] = yes; pod.spec.nodeSelector[sealed] = no',
   },
 ])('$what is rejected', async ({ spec, why }) => {
-  const rejection = await refusalOf(engine.registry.create('pods', 'default', pod('web', spec), admin));
+  const rejection = await rejectionOf(engine.registry.create('pods', 'default', pod('web', spec), admin));
   expect(rejection.reason).toBe('Forbidden');
   expect(rejection.message).toContain(why);
 });

@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { admin, at, type Fixture, newest, openEngine, refusalOf, service } from './engine-fixture.ts';
+import { admin, at, type Fixture, newest, openTestRegistry, rejectionOf, service } from './registry-fixture.ts';
 
 let engine: Fixture;
 beforeEach(async () => {
-  engine = await openEngine({ serviceCidr: '10.96.0.0/24', nodePorts: { first: 30_000, last: 30_063 } });
+  engine = await openTestRegistry({ serviceCidr: '10.96.0.0/24', nodePorts: { first: 30_000, last: 30_063 } });
 });
 afterEach(() => engine[Symbol.asyncDispose]());
 
@@ -31,7 +31,7 @@ describe('the cluster IP of a Service', () => {
 
   test('can be requested by only one Service', async () => {
     expect(at(await create('web', { clusterIP: '10.96.0.10' }), 'spec', 'clusterIPs')).toEqual(['10.96.0.10']);
-    expect(await refusalOf(create('other', { clusterIP: '10.96.0.10' }))).toEqual({
+    expect(await rejectionOf(create('other', { clusterIP: '10.96.0.10' }))).toEqual({
       code: 422,
       reason: 'Invalid',
       message:
@@ -40,7 +40,7 @@ describe('the cluster IP of a Service', () => {
   });
 
   test.each(['192.168.1.1', '10.96.0.0', '10.96.0.255'])('%s cannot be allocated', async (clusterIP) => {
-    expect(await refusalOf(create('web', { clusterIP }))).toMatchObject({
+    expect(await rejectionOf(create('web', { clusterIP }))).toMatchObject({
       code: 422,
       message: expect.stringContaining(
         `the provided IP (${clusterIP}) is not in the valid range. The range of valid IPs is 10.96.0.0/24`,
@@ -79,11 +79,11 @@ describe('the cluster IP of a Service', () => {
   });
 
   test('cannot be allocated when the range is full, and nothing is stored', async () => {
-    await using small = await openEngine({ serviceCidr: '10.96.0.0/30' });
+    await using small = await openTestRegistry({ serviceCidr: '10.96.0.0/30' });
     const one = (name: string) => small.registry.create('services', 'default', service(name), admin);
     await one('a');
     await one('b');
-    expect(await refusalOf(one('c'))).toMatchObject({
+    expect(await rejectionOf(one('c'))).toMatchObject({
       code: 500,
       message: 'Internal error occurred: failed to allocate a cluster IP: range 10.96.0.0/30 is full',
     });
@@ -120,7 +120,7 @@ describe('the node port of a service', () => {
     ];
     await create('dns', { type: 'NodePort', ports: both });
     const again = create('web', { type: 'NodePort', ports: [{ port: 80, nodePort: 30_010 }] });
-    expect(await refusalOf(again)).toEqual({
+    expect(await rejectionOf(again)).toEqual({
       code: 422,
       reason: 'Invalid',
       message:
@@ -130,7 +130,7 @@ describe('the node port of a service', () => {
   });
 
   test('outside the range is rejected', async () => {
-    const rejection = await refusalOf(create('web', { type: 'NodePort', ports: [{ port: 80, nodePort: 80 }] }));
+    const rejection = await rejectionOf(create('web', { type: 'NodePort', ports: [{ port: 80, nodePort: 80 }] }));
     expect(rejection.message).toBe(
       'Service "web" is invalid: spec.ports[0].nodePort: Invalid value: 80: provided port is not in the valid range. The range of valid ports is 30000-30063',
     );

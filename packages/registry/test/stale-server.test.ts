@@ -2,8 +2,8 @@ import { type MemoryStore, memoryStore, type RangeRequest, type Store } from '@b
 import { realWorld } from '@berth/world';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { createRegistry, type ObjectCache, openObjectCache } from '../src/index.ts';
-import { admin, at, configMap, newest, refusalOf } from './engine-fixture.ts';
 import { PlainObjects } from './plain-objects.ts';
+import { admin, at, configMap, newest, rejectionOf } from './registry-fixture.ts';
 
 /** The store of a lagging server: local reads return a frozen state, linearizable reads the current one. */
 function laggingServer(store: MemoryStore): Store {
@@ -52,7 +52,7 @@ describe('a server that has fallen behind', () => {
     const add = (now: object) => ({ ...now, data: { ...(now as { data: object }).data, mine: 'x' } });
     await behind.modify(ref, 'object', add, admin);
     expect(at(await ahead.get(ref, newest), 'data')).toEqual({ k: '2', mine: 'x' });
-    expect(await refusalOf(behind.update(ref, { ...made, data: {} }, admin))).toMatchObject({ code: 409 });
+    expect(await rejectionOf(behind.update(ref, { ...made, data: {} }, admin))).toMatchObject({ code: 409 });
   });
 
   test('performs a write that is a no-op only in its stale state', async () => {
@@ -67,7 +67,7 @@ describe('a server that has fallen behind', () => {
     await ahead.create('namespaces', undefined, { metadata: { name: 'shop' } }, admin);
     const behind = new PlainObjects(createRegistry({ store: laggingServer(store), world: realWorld }));
     await ahead.delete({ resource: 'namespaces', name: 'shop' }, {}, admin);
-    expect(await refusalOf(behind.create('configmaps', 'shop', configMap('a'), admin))).toMatchObject({ code: 403 });
+    expect(await rejectionOf(behind.create('configmaps', 'shop', configMap('a'), admin))).toMatchObject({ code: 403 });
     const node = (name: string) => ({ metadata: { name } });
     const first = await ahead.create('nodes', undefined, node('n1'), admin);
     const second = await behind.create('nodes', undefined, node('n2'), admin);
@@ -79,6 +79,6 @@ describe('a server that has fallen behind', () => {
     await ahead.create('configmaps', 'default', configMap('a'), admin);
     expect((await behind.get(ref, newest)).metadata.name).toBe('a');
     expect(await behind.delete(ref, {}, admin)).toBeUndefined();
-    expect(await refusalOf(behind.delete(ref, {}, admin))).toMatchObject({ code: 404 });
+    expect(await rejectionOf(behind.delete(ref, {}, admin))).toMatchObject({ code: 404 });
   });
 });

@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { PlainObjects } from './plain-objects.ts';
 import {
   addNode,
   admin,
@@ -7,15 +8,14 @@ import {
   deployment,
   type Fixture,
   newest,
-  openEngine,
+  openTestRegistry,
   pod,
-  refusalOf,
-} from './engine-fixture.ts';
-import { PlainObjects } from './plain-objects.ts';
+  rejectionOf,
+} from './registry-fixture.ts';
 
 let engine: Fixture;
 beforeEach(async () => {
-  engine = await openEngine();
+  engine = await openTestRegistry();
 });
 afterEach(() => engine[Symbol.asyncDispose]());
 
@@ -64,7 +64,7 @@ describe('create', () => {
     expect(first.metadata.name).toMatch(/^run-[bcdfghjklmnpqrstvwxz2456789]{5}$/);
     let draws = 0;
     const repeating = { integer: () => (draws++ < 10 ? 0 : 1) };
-    await using fixture = await openEngine();
+    await using fixture = await openTestRegistry();
     const { createRegistry } = await import('../src/index.ts');
     const { realWorld } = await import('@berth/world');
     const registry = new PlainObjects(
@@ -130,7 +130,7 @@ describe('create', () => {
   ])('rejects %s', async (_case, resource, namespace, object, code, reason, message) => {
     await engine.registry.create('configmaps', 'default', configMap('taken'), admin);
     const before = engine.store.status().revision;
-    expect(await refusalOf(engine.registry.create(resource, namespace, object, admin))).toEqual({
+    expect(await rejectionOf(engine.registry.create(resource, namespace, object, admin))).toEqual({
       code,
       reason,
       message,
@@ -146,7 +146,7 @@ describe('create', () => {
     expect(engine.store.status().revision).toBe(before);
     await engine.registry.create('configmaps', 'default', configMap('a'), admin);
     const again = engine.registry.create('configmaps', 'default', configMap('a'), { ...admin, dryRun: true });
-    expect(await refusalOf(again)).toMatchObject({ reason: 'AlreadyExists' });
+    expect(await rejectionOf(again)).toMatchObject({ reason: 'AlreadyExists' });
   });
 
   test('exactly one of a hundred concurrent creations of one name succeeds', async () => {
@@ -231,7 +231,7 @@ describe('update', () => {
     ],
   ])('rejects %s', async (_case, metadata, code, reason, message) => {
     await engine.registry.create('configmaps', 'default', configMap('a'), admin);
-    const rejection = await refusalOf(
+    const rejection = await rejectionOf(
       engine.registry.update(settings('a'), { metadata: { name: 'a', ...metadata }, data: { x: 'y' } }, admin),
     );
     expect(rejection).toEqual({
@@ -242,7 +242,7 @@ describe('update', () => {
   });
 
   test('of a missing object fails with NotFound', async () => {
-    expect(await refusalOf(engine.registry.update(settings('x'), configMap('x'), admin))).toEqual({
+    expect(await rejectionOf(engine.registry.update(settings('x'), configMap('x'), admin))).toEqual({
       code: 404,
       reason: 'NotFound',
       message: 'configmaps "x" not found',
@@ -280,7 +280,7 @@ describe('update', () => {
 
   test('without a quorum nothing is written, and the error says so', async () => {
     engine.store.elect({ leaderless: 'server-2 and server-3 do not answer' });
-    expect(await refusalOf(engine.registry.create('configmaps', 'default', configMap('a'), admin))).toEqual({
+    expect(await rejectionOf(engine.registry.create('configmaps', 'default', configMap('a'), admin))).toEqual({
       code: 503,
       reason: 'ServiceUnavailable',
       message: 'no quorum: server-2 and server-3 do not answer; nothing was applied',
@@ -303,10 +303,10 @@ describe('finalizers', () => {
       finalizers: ['example.com/x'],
     });
     const more = { ...marked, metadata: { ...marked?.metadata, finalizers: ['example.com/x', 'example.com/y'] } };
-    expect(await refusalOf(engine.registry.update(settings('a'), more, admin))).toMatchObject({ code: 422 });
+    expect(await rejectionOf(engine.registry.update(settings('a'), more, admin))).toMatchObject({ code: 422 });
     const freed = { ...marked, metadata: { ...marked?.metadata, finalizers: [] } };
     await engine.registry.update(settings('a'), freed, admin);
-    expect(await refusalOf(engine.registry.get(settings('a'), newest))).toMatchObject({ code: 404 });
+    expect(await rejectionOf(engine.registry.get(settings('a'), newest))).toMatchObject({ code: 404 });
   });
 
   test.each([
@@ -336,7 +336,7 @@ describe('delete', () => {
   test('of an ordinary object is immediate', async () => {
     await engine.registry.create('configmaps', 'default', configMap('a'), admin);
     expect(await engine.registry.delete(settings('a'), {}, admin)).toBeUndefined();
-    expect(await refusalOf(engine.registry.delete(settings('a'), {}, admin))).toMatchObject({ code: 404 });
+    expect(await rejectionOf(engine.registry.delete(settings('a'), {}, admin))).toMatchObject({ code: 404 });
   });
 
   test.each([
@@ -344,7 +344,7 @@ describe('delete', () => {
     [{ resourceVersion: '1' }, 'ResourceVersion'],
   ])('is rejected when the precondition %o does not hold', async (preconditions, field) => {
     await engine.registry.create('configmaps', 'default', configMap('a'), admin);
-    const rejection = await refusalOf(engine.registry.delete(settings('a'), { preconditions }, admin));
+    const rejection = await rejectionOf(engine.registry.delete(settings('a'), { preconditions }, admin));
     expect(rejection).toMatchObject({ code: 409, message: expect.stringContaining(`Precondition failed: ${field}`) });
   });
 
@@ -365,7 +365,7 @@ describe('delete', () => {
       deletionTimestamp: '2026-05-02T10:00:30Z',
       deletionGracePeriodSeconds: 30,
     });
-    engine.laterBy(5_000);
+    engine.advanceClock(5_000);
     expect(
       (await engine.registry.delete(ref, { gracePeriodSeconds: 60 }, admin))?.metadata.deletionGracePeriodSeconds,
     ).toBe(30);

@@ -1,5 +1,5 @@
 import { parentPort, workerData } from 'node:worker_threads';
-import { keepCompiledCode, messageOf, realWorld } from '@berth/world';
+import { messageOf, realWorld, scheduleCompileCacheFlush } from '@berth/world';
 import { ConsensusShell } from './consensus/consensus-shell.ts';
 import type { StateFound } from './consensus/start-log.ts';
 import type { CoreOptions, FromCore, ToCore } from './link/core-messages.ts';
@@ -12,7 +12,7 @@ const port = parentPort;
 const tell = (message: FromCore, transfer: readonly ArrayBuffer[] = []): void =>
   port.postMessage(message, [...transfer]);
 
-keepCompiledCode();
+scheduleCompileCacheFlush();
 const sockets = new OpenSockets();
 widenFlowWindows();
 let shell: ConsensusShell | undefined;

@@ -1,11 +1,11 @@
 export { CertificateTrust, type TrustSettings } from './certificate-trust.ts';
 export type { Clock } from './clock.ts';
-export { keepCompiledCode } from './compiled-code.ts';
+export { scheduleCompileCacheFlush } from './compile-cache.ts';
 export { type CountedTimers, countedTimers } from './counted-timers.ts';
+export { jitteredDelayMs } from './jitter.ts';
 export { messageOf } from './message-of.ts';
 export { raisePriority } from './raise-priority.ts';
 export type { Random } from './random.ts';
 export { realWorld, timerMsMax } from './real-world.ts';
-export { spreadPauseMs } from './spread-pause.ts';
 export type { Timers } from './timers.ts';
 export type { World } from './world.ts';

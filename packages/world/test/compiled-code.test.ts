@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 
-const source = fileURLToPath(new URL('../src/compiled-code.ts', import.meta.url));
+const source = fileURLToPath(new URL('../src/compile-cache.ts', import.meta.url));
 
 /**
  * The program is killed externally after its first timers have fired, because Node shuts down cleanly on a SIGKILL to

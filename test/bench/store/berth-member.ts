@@ -1,5 +1,5 @@
 import { type EmbeddedStoreOptions, type NewMember, openEmbeddedStore } from '@berth/store';
-import { keepCompiledCode, realWorld } from '@berth/world';
+import { realWorld, scheduleCompileCacheFlush } from '@berth/world';
 import { type Drive, drive } from './in-process-drive.ts';
 import { openKvServer } from './kv-server.ts';
 
@@ -28,7 +28,7 @@ export type MemberRequest =
 const { options, client } = JSON.parse(process.argv[2] ?? '') as MemberSetup;
 const store = await openEmbeddedStore({ ...options, world: realWorld });
 await openKvServer(store, client);
-keepCompiledCode();
+scheduleCompileCacheFlush();
 
 async function answer(question: MemberRequest): Promise<unknown> {
   switch (question.kind) {

@@ -10,7 +10,7 @@ export const apiTables: readonly TableSource[] = [
     page,
     heading: 'Stored, but not acted on yet',
     rows: () =>
-      [...Map.groupBy(kinds, ({ unheeded }) => unheeded)].flatMap(([what, alike]) =>
+      [...Map.groupBy(kinds, ({ noEffect }) => noEffect)].flatMap(([what, alike]) =>
         what === undefined ? [] : [[alike.map(({ kind }) => code(kind)).join(', '), what]],
       ),
   },

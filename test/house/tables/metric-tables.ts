@@ -1,7 +1,7 @@
 import {
   freePorts,
   startTestServer,
-  temporaryFolder,
+  temporaryDirectory,
 } from '../../../packages/control-plane/test/server/running-server.ts';
 import { agentMetrics } from '../../../packages/node-agent/src/metrics/agent-metrics.ts';
 import type { PageTable } from '../markdown.ts';
@@ -68,7 +68,7 @@ function labelsIn(exposition: string, name: string): readonly string[] {
 }
 
 async function leadersExposition(): Promise<string> {
-  await using folder = await temporaryFolder();
+  await using folder = await temporaryDirectory();
   const ports = await freePorts(3);
   const flags = ['--metrics-listen', '127.0.0.1:0'];
   await using server = await startTestServer({ name: 's1', dataDir: folder.path, ports, flags });
@@ -88,7 +88,7 @@ function agentExposition(): Promise<string> {
     containers: zero,
     connected: no,
     reportsWaiting: zero,
-    engineAnswers: no,
+    engineResponds: no,
   });
   probes.inc({ kind: 'startup', outcome: 'success' });
   return registry.metrics();

@@ -1,6 +1,6 @@
 import {
   configKeys,
-  type KeyFact,
+  type KeySupport,
   keyRows,
   networkKeys,
   projectKeys,
@@ -30,21 +30,24 @@ export const stackTables: readonly TableSource[] = [
   },
 ];
 
-const nameOf = ([key]: readonly [string, KeyFact]): string => key;
+const nameOf = ([key]: readonly [string, KeySupport]): string => key;
 const fates = ['served', 'without effect', 'refused'] as const;
 
 type Fate = (typeof fates)[number];
 
 /** What is served comes first, then what is not, with its fate. */
-function rowsOf(keys: readonly (readonly [string, KeyFact])[]): readonly PageRow[] {
-  return fates.flatMap((fate) =>
-    rowsOfFate(fate, keys).map(([names = '', text = '']) => [names, fate === 'served' ? text : `${fate}: ${text}`]),
+function rowsOf(keys: readonly (readonly [string, KeySupport])[]): readonly PageRow[] {
+  return fates.flatMap((support) =>
+    rowsOfFate(support, keys).map(([names = '', text = '']) => [
+      names,
+      support === 'served' ? text : `${support}: ${text}`,
+    ]),
   );
 }
 
 /** One row for all keys of which the same is true. */
-function rowsOfFate(fate: Fate, keys: readonly (readonly [string, KeyFact])[]): readonly PageRow[] {
-  const ofFate = keys.filter(([, fact]) => fact.fate === fate && fact.text !== '');
+function rowsOfFate(support: Fate, keys: readonly (readonly [string, KeySupport])[]): readonly PageRow[] {
+  const ofFate = keys.filter(([, fact]) => fact.support === support && fact.text !== '');
   return [...Map.groupBy(ofFate, ([, { text }]) => text)].map(([text, alike]) => [
     codes(gathered(alike.map(nameOf), keys.map(nameOf))),
     text,

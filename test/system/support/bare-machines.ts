@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { realWorld } from '@berth/world';
 import type { ClusterPlan, HostPlan } from '../../../packages/cli/src/dev/cluster-plan.ts';
-import { devFolder } from '../../../packages/cli/src/dev/cluster-state.ts';
+import { devDirectory } from '../../../packages/cli/src/dev/cluster-state.ts';
 import type { Fleet } from '../../../packages/cli/src/dev/fleet.ts';
 import { freeNetworks } from '../../../packages/cli/src/dev/free-networks.ts';
 import { isolatedFleet } from '../../../packages/cli/src/dev/isolated/isolated-fleet.ts';
@@ -29,7 +29,7 @@ export class BareMachines implements AsyncDisposable {
       return { name: `machine-${index + 1}`, role: 'node', dataCenter: 1, address: `${network}.1.${index + 1}0` };
     });
     this.#plan = { isolated: true, dataCenters: 1, hosts, network, podCidr, serviceCidr };
-    this.#fleet = isolatedFleet(this.#plan, devFolder(join(this.#directory, 'dev')), realWorld);
+    this.#fleet = isolatedFleet(this.#plan, devDirectory(join(this.#directory, 'dev')), realWorld);
   }
 
   get addresses(): readonly string[] {

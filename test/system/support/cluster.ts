@@ -2,7 +2,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ClusterPlan } from '../../../packages/cli/src/dev/cluster-plan.ts';
-import { devFolder, readState } from '../../../packages/cli/src/dev/cluster-state.ts';
+import { devDirectory, readState } from '../../../packages/cli/src/dev/cluster-state.ts';
 import { processOf } from '../../../packages/cli/src/dev/launched-process.ts';
 import { footprintOf } from '../../../packages/cli/src/dev/machine-footprint.ts';
 import { attempt, type CommandResult, root, run } from './command.ts';
@@ -130,14 +130,14 @@ export class Cluster {
   }
 
   get plan(): ClusterPlan {
-    const state = readState(devFolder(this.directory));
+    const state = readState(devDirectory(this.directory));
     if (state === undefined) throw new Error('the cluster under test is down');
     return state.plan;
   }
 
   /** The Docker socket of an isolated host. */
   engineSocket(host: string): string {
-    return join(footprintOf(this.plan).runFolder, host, 'docker.sock');
+    return join(footprintOf(this.plan).runDirectory, host, 'docker.sock');
   }
 
   /** The engine of a node: every isolated host has its own. */

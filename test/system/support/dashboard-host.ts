@@ -1,17 +1,17 @@
 import { PageFiles } from '@berth/dashboard';
 import { memoryStore } from '@berth/store';
 import { realWorld } from '@berth/world';
-import { openBrowserDoor } from '../../../packages/control-plane/src/browser/browser-door.ts';
+import { createBrowserAuthenticator } from '../../../packages/control-plane/src/browser/browser-authenticator.ts';
 import { pageRoutes } from '../../../packages/control-plane/src/browser/page-routes.ts';
-import { sessionLedger } from '../../../packages/control-plane/src/browser/session-ledger.ts';
 import { sessionRoutes } from '../../../packages/control-plane/src/browser/session-routes.ts';
+import { browserSessionStore } from '../../../packages/control-plane/src/browser/session-store.ts';
 import { serverRoutes } from '../../../packages/control-plane/src/cluster/server-routes.ts';
 import type { StreamRequest } from '../../../packages/control-plane/src/http/stream-port.ts';
-import type { ApiDoor } from '../../../packages/control-plane/src/security/authentication.ts';
+import type { ApiAuthenticator } from '../../../packages/control-plane/src/security/authentication.ts';
 import { FailureLimiter } from '../../../packages/control-plane/src/security/failure-limiter.ts';
 import { openTlsServer } from '../../../packages/control-plane/test/http/tls-server.ts';
 import { LocalNode } from '../../../packages/control-plane/test/streams/local-node.ts';
-import { addNode, admin, pod } from '../../../packages/registry/test/engine-fixture.ts';
+import { addNode, admin, pod } from '../../../packages/registry/test/registry-fixture.ts';
 
 /** The bearer token that this server accepts. */
 export const token = 'the-token-of-jane';
@@ -19,7 +19,7 @@ export const token = 'the-token-of-jane';
 /** Starts a server with the pod `box`. Its exec commands run on this machine, and its log is `log`. */
 export async function openDashboardHost(log: string): Promise<AsyncDisposable & { readonly url: string }> {
   const opening = new AsyncDisposableStack();
-  const known: ApiDoor = {
+  const known: ApiAuthenticator = {
     authenticate: async ({ authorization }) =>
       authorization === `Bearer ${token}` ? { user: 'jane', groups: ['system:masters'] } : undefined,
     admit: async () => undefined,
@@ -27,19 +27,21 @@ export async function openDashboardHost(log: string): Promise<AsyncDisposable & 
   };
   const limiter = new FailureLimiter(realWorld.clock);
   const store = opening.use(memoryStore(realWorld));
-  const ledger = sessionLedger(store, realWorld);
-  const door = opening.use(openBrowserDoor({ door: known, ledger, limiter, world: realWorld }));
+  const sessionStore = browserSessionStore(store, realWorld);
+  const authenticator = opening.use(
+    createBrowserAuthenticator({ authenticator: known, sessionStore, limiter, world: realWorld }),
+  );
   const node = new LocalNode();
   const { address, server } = opening.use(
     await openTlsServer({
-      authenticate: door.authenticate,
+      authenticate: authenticator.authenticate,
       openStream: (name, request, signal) => node.openStream(name, atTerminal(request), signal),
       openTunnel: async (_node, _request, signal) => written(log, signal),
       extend: {
         open(app) {
           sessionRoutes(app, {
-            door,
-            ledger,
+            authenticator,
+            sessionStore,
             limiter,
             clock: realWorld.clock,
             namespacesOf: () => [],

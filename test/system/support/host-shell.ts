@@ -18,10 +18,10 @@ export interface HostCommands {
  * start belong to the host and stop with it.
  */
 export async function runOnHost(plan: ClusterPlan, name: string, { commands, env }: HostCommands): Promise<string> {
-  const { controlGroup, runFolder } = footprintOf(plan);
-  const init = initPid({ run: join(runFolder, name), disk: '' });
+  const { controlGroup, runDirectory } = footprintOf(plan);
+  const init = initPid({ run: join(runDirectory, name), disk: '' });
   const enter = cgroupTree(controlGroup)
-    .entrances(name)
+    .procsFiles(name)
     .map((file) => `echo $$ > ${file}`);
   const machine = `nsenter --target ${init} --net --mount --pid --uts --ipc`;
   const script = [...enter, `exec ${machine} -- bash -euc 'eval "$TYPED"'`].join('\n');

@@ -4,7 +4,7 @@ import { OpaqueValue } from '../cel/value/cel-value.ts';
 import type { Access } from '../rbac/access.ts';
 
 /** Decides whether the requesting user, or the service account `account`, is authorized for an action. */
-export type Authority = (access: Access, account?: string) => { readonly allowed: boolean; readonly reason?: string };
+export type AuthorizeFn = (access: Access, account?: string) => { readonly allowed: boolean; readonly reason?: string };
 
 const typePrefix = 'kubernetes.authorization.';
 
@@ -12,9 +12,9 @@ const typePrefix = 'kubernetes.authorization.';
 export class Authorizer extends OpaqueValue {
   readonly type: string = `${typePrefix}Authorizer`;
   readonly identity: string;
-  readonly authority: Authority;
+  readonly authority: AuthorizeFn;
 
-  constructor(authority: Authority, account = '') {
+  constructor(authority: AuthorizeFn, account = '') {
     super();
     this.identity = account;
     this.authority = account === '' ? authority : (access) => authority(access, account);
@@ -24,9 +24,9 @@ export class Authorizer extends OpaqueValue {
 /** An authorization check whose target is identified by a single string. */
 abstract class NamedCheck extends OpaqueValue {
   readonly identity: string;
-  readonly authority: Authority;
+  readonly authority: AuthorizeFn;
 
-  constructor(authority: Authority, name: string) {
+  constructor(authority: AuthorizeFn, name: string) {
     super();
     this.identity = name;
     this.authority = authority;
@@ -53,9 +53,9 @@ class GroupCheck extends NamedCheck {
 export class ResourceCheck extends OpaqueValue {
   readonly type: string = `${typePrefix}ResourceCheck`;
   readonly attributes: CheckedResource;
-  readonly authority: Authority;
+  readonly authority: AuthorizeFn;
 
-  constructor(authority: Authority, attributes: CheckedResource) {
+  constructor(authority: AuthorizeFn, attributes: CheckedResource) {
     super();
     this.attributes = attributes;
     this.authority = authority;
@@ -75,7 +75,7 @@ class Decision extends OpaqueValue {
   readonly allowed: boolean;
   readonly reason: string;
 
-  constructor({ allowed, reason = '' }: ReturnType<Authority>) {
+  constructor({ allowed, reason = '' }: ReturnType<AuthorizeFn>) {
     super();
     this.allowed = allowed;
     this.reason = reason;

@@ -1,7 +1,7 @@
 import type { MatchCondition } from '../admissionregistration/v1/rule.ts';
 import { type CelType, dynType, typeText } from '../cel/check/cel-type.ts';
-import { ExpressionFault } from '../cel/syntax/syntax-fault.ts';
-import type { FaultList } from '../errors/fault-list.ts';
+import { ExpressionError } from '../cel/syntax/expression-error.ts';
+import type { FieldErrorList } from '../errors/field-error-list.ts';
 import { checkQualifiedName } from '../text/name-format.ts';
 import { compileAdmissionExpression, conditionVariables, policyVariables } from './expression-types.ts';
 
@@ -11,7 +11,7 @@ const matchConditionsMax = 64;
 /** Validates match conditions. Those of policies can also use `params` and `namespaceObject`. */
 export function checkMatchConditions(
   conditions: readonly MatchCondition[],
-  errors: FaultList,
+  errors: FieldErrorList,
   { hasParams, isPolicy = false }: { readonly hasParams: boolean; readonly isPolicy?: boolean },
 ): void {
   if (conditions.length > matchConditionsMax) errors.tooMany('matchConditions', conditions.length, matchConditionsMax);
@@ -34,7 +34,7 @@ export function checkExpressionField(
   field: string,
   expression: string,
   { types, variables }: { readonly variables: Readonly<Record<string, CelType>>; readonly types?: readonly string[] },
-  errors: FaultList,
+  errors: FieldErrorList,
 ): CelType {
   if (expression.trim() === '') {
     errors.required(field);
@@ -46,7 +46,7 @@ export function checkExpressionField(
       errors.invalid(field, expression, `must evaluate to ${types.join(' or ')}, but is ${typeText(type)}`);
     return type;
   } catch (error) {
-    if (!(error instanceof ExpressionFault)) throw error;
+    if (!(error instanceof ExpressionError)) throw error;
     errors.invalid(field, expression, `compilation failed: ${error.message}`);
     return dynType;
   }

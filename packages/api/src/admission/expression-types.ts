@@ -7,10 +7,10 @@ import {
   type ObjectType,
   stringType,
 } from '../cel/check/cel-type.ts';
-import type { Vocabulary } from '../cel/check/expression-check.ts';
+import type { Declarations } from '../cel/check/expression-check.ts';
 import { compileExpression, type Program } from '../cel/expression-program.ts';
 import { fn, text } from '../cel/functions/declaration.ts';
-import { functionDirectory, standardFunctions } from '../cel/functions/function-directory.ts';
+import { functionTable, standardFunctions } from '../cel/functions/function-table.ts';
 import { authorizerFunctions, authorizerType, resourceCheckType } from './authorizer.ts';
 
 function objectType(name: string, fields: Readonly<Record<string, CelType>>): ObjectType {
@@ -83,13 +83,13 @@ export const policyVariables: Readonly<Record<string, CelType>> = {
 const escapeKey = fn('jsonpatch.escapeKey', [text], stringType, (key) =>
   key.replaceAll('~', '~0').replaceAll('/', '~1'),
 );
-const functions = functionDirectory(standardFunctions, authorizerFunctions, [escapeKey]);
+const functions = functionTable(standardFunctions, authorizerFunctions, [escapeKey]);
 
-/** Compiles a CEL expression for admission. Throws an `ExpressionFault`. */
+/** Compiles a CEL expression for admission. Throws an `ExpressionError`. */
 export function compileAdmissionExpression(
   expression: string,
   variables: Readonly<Record<string, CelType>>,
-  vocabulary: Pick<Vocabulary, 'objects'> = {},
+  declarations: Pick<Declarations, 'objects'> = {},
 ): Program {
-  return compileExpression(expression, variables, { functions, ...vocabulary });
+  return compileExpression(expression, variables, { functions, ...declarations });
 }

@@ -1,20 +1,20 @@
 import type { Mutation } from '../admissionregistration/v1/mutating-admission-policy.ts';
 import { type CelType, typeText } from '../cel/check/cel-type.ts';
-import { ExpressionFault } from '../cel/syntax/syntax-fault.ts';
-import type { FaultList } from '../errors/fault-list.ts';
+import { ExpressionError } from '../cel/syntax/expression-error.ts';
+import type { FieldErrorList } from '../errors/field-error-list.ts';
 import { compileMutation } from './mutation-expression.ts';
 
 /** Validates that each mutation has an expression and that it compiles. */
 export function checkMutations(
   mutations: readonly Mutation[],
   variables: Readonly<Record<string, CelType>>,
-  errors: FaultList,
+  errors: FieldErrorList,
 ): void {
   for (const [index, mutation] of mutations.entries())
     errors.within('mutations', () => errors.within(index, () => checkMutation(mutation, variables, errors)));
 }
 
-function checkMutation(mutation: Mutation, variables: Readonly<Record<string, CelType>>, errors: FaultList): void {
+function checkMutation(mutation: Mutation, variables: Readonly<Record<string, CelType>>, errors: FieldErrorList): void {
   const { applyConfiguration, jsonPatch, patchType } = mutation;
   const [field, patch, other] =
     patchType === 'JSONPatch'
@@ -33,7 +33,7 @@ function checkMutation(mutation: Mutation, variables: Readonly<Record<string, Ce
     if (type.kind !== 'dyn' && typeText(type) !== wanted && typeText(type) !== 'list(dyn)')
       errors.invalid(`${field}.expression`, expression, `must evaluate to ${wanted}, but is ${typeText(type)}`);
   } catch (error) {
-    if (!(error instanceof ExpressionFault)) throw error;
+    if (!(error instanceof ExpressionError)) throw error;
     errors.invalid(`${field}.expression`, expression, `compilation failed: ${error.message}`);
   }
 }

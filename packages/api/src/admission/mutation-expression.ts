@@ -1,7 +1,7 @@
 import type { MergeType } from '../apply/merge-type.ts';
 import { mergedValue } from '../apply/merged-value.ts';
 import { type CelType, typeText } from '../cel/check/cel-type.ts';
-import type { MadeObject } from '../cel/check/expression-check.ts';
+import type { ConstructibleType } from '../cel/check/expression-check.ts';
 import type { Program } from '../cel/expression-program.ts';
 import { type CelValue, Failure, MapValue } from '../cel/value/cel-value.ts';
 import { plainJson } from '../cel/value/json-value.ts';
@@ -14,9 +14,9 @@ const emptyFields: ReadonlyMap<string, CelType> = new Map();
 const steps: Readonly<Record<string, boolean>> = { op: true, path: true, from: true, value: false };
 
 /** `JSONPatch{op: "add", path: "/spec/a", value: 1}` */
-const jsonPatchStep: MadeObject = {
+const jsonPatchStep: ConstructibleType = {
   type: { kind: 'object', name: 'JSONPatch', fields: emptyFields },
-  fieldFault(field, given) {
+  fieldError(field, given) {
     if (!Object.hasOwn(steps, field)) return `undefined field '${field}'`;
     return steps[field] === true && given.kind !== 'string' && given.kind !== 'dyn'
       ? `expected type 'string' but found '${typeText(given)}'`
@@ -25,11 +25,11 @@ const jsonPatchStep: MadeObject = {
 };
 
 /** The types `Object`, `Object.spec` and so on: the type of a nested object is named after its field path. */
-function nestedObjectType(name: string): MadeObject | undefined {
+function nestedObjectType(name: string): ConstructibleType | undefined {
   if (name !== 'Object' && !name.startsWith('Object.')) return undefined;
   return {
     type: { kind: 'object', name, fields: emptyFields },
-    fieldFault(field, given) {
+    fieldError(field, given) {
       const part = given.kind === 'list' ? given.element : given;
       if (part.kind !== 'object' || part.name === `${name}.${field}`) return undefined;
       return `expected type '${name}.${field}' but found '${part.name}'`;
@@ -37,14 +37,14 @@ function nestedObjectType(name: string): MadeObject | undefined {
   };
 }
 
-/** `patchType`: ApplyConfiguration or JSONPatch. Throws an `ExpressionFault`. */
+/** `patchType`: ApplyConfiguration or JSONPatch. Throws an `ExpressionError`. */
 export function compileMutation(
   patchType: string,
   expression: string,
   variables: Readonly<Record<string, CelType>>,
 ): Program {
   const isPatch = patchType === 'JSONPatch';
-  const objects = (name: string): MadeObject | undefined => {
+  const objects = (name: string): ConstructibleType | undefined => {
     if (isPatch && name === 'JSONPatch') return jsonPatchStep;
     return nestedObjectType(name);
   };

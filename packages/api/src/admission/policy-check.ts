@@ -2,7 +2,7 @@ import type { ParamKind } from '../admissionregistration/v1/parameters.ts';
 import type { MatchCondition } from '../admissionregistration/v1/rule.ts';
 import type { AuditAnnotation, Validation, Variable } from '../admissionregistration/v1/validating-admission-policy.ts';
 import { type CelType, dynType } from '../cel/check/cel-type.ts';
-import type { FaultList } from '../errors/fault-list.ts';
+import type { FieldErrorList } from '../errors/field-error-list.ts';
 import { checkQualifiedName } from '../text/name-format.ts';
 import { checkExpressionField, checkMatchConditions } from './condition-check.ts';
 import { policyVariables } from './expression-types.ts';
@@ -21,7 +21,7 @@ interface PolicyExpressions {
 /** Validates that the expressions compile. Returns the CEL variables available to all but the match conditions. */
 export function checkPolicyExpressions(
   policy: PolicyExpressions,
-  errors: FaultList,
+  errors: FieldErrorList,
 ): Readonly<Record<string, CelType>> {
   const { auditAnnotations = [], matchConditions = [], paramKind, validations = [], variables = [] } = policy;
   checkMatchConditions(matchConditions, errors, { hasParams: paramKind !== undefined, isPolicy: true });
@@ -53,7 +53,7 @@ export function checkPolicyExpressions(
 function checkVariables(
   variables: readonly Variable[],
   hasParams: boolean,
-  errors: FaultList,
+  errors: FieldErrorList,
 ): Readonly<Record<string, CelType>> {
   const fields = new Map<string, CelType>();
   const known = (): Readonly<Record<string, CelType>> => ({
@@ -79,7 +79,7 @@ export function variablesType(fields: ReadonlyMap<string, CelType>): CelType {
 function checkValidation(
   { expression, message, messageExpression = '' }: Validation,
   variables: Readonly<Record<string, CelType>>,
-  errors: FaultList,
+  errors: FieldErrorList,
 ): void {
   checkExpressionField('expression', expression, { variables, types: ['bool'] }, errors);
   if (message?.trim() === '') errors.invalid('message', message, 'message must be non-empty if specified');

@@ -1,9 +1,9 @@
 import type { ValidatingAdmissionPolicy } from '../admissionregistration/v1/validating-admission-policy.ts';
 import type { ValidatingAdmissionPolicyBinding } from '../admissionregistration/v1/validating-admission-policy-binding.ts';
-import { type PolicyScene, type PolicyUse, policyUses } from './policy-use.ts';
+import { type PolicyContext, type PolicyUse, policyUses } from './policy-use.ts';
 import { type Finding, type PolicyVerdict, policyVerdict } from './policy-verdict.ts';
 
-export interface PolicyRefusal {
+export interface PolicyDenial {
   readonly message: string;
   readonly reason: string;
 }
@@ -11,7 +11,7 @@ export interface PolicyRefusal {
 /** The combined result of all validating policies for a request. */
 export interface PolicyOutcome {
   /** The first denial is returned to the client. */
-  readonly refusals: readonly PolicyRefusal[];
+  readonly refusals: readonly PolicyDenial[];
   readonly warnings: readonly string[];
   /** Annotations for the audit log. */
   readonly annotations: ReadonlyMap<string, string>;
@@ -23,9 +23,9 @@ type Use = PolicyUse<ValidatingAdmissionPolicyBinding>;
 export async function policyOutcome(
   policies: readonly ValidatingAdmissionPolicy[],
   bindings: readonly ValidatingAdmissionPolicyBinding[],
-  context: PolicyScene,
+  context: PolicyContext,
 ): Promise<PolicyOutcome> {
-  const refusals: PolicyRefusal[] = [];
+  const refusals: PolicyDenial[] = [];
   const warnings: string[] = [];
   const failures: object[] = [];
   const annotationValues = new Map<string, string[]>();
@@ -60,7 +60,11 @@ export async function policyOutcome(
   return { refusals, warnings, annotations };
 }
 
-async function verdictOf({ spec }: ValidatingAdmissionPolicy, use: Use, context: PolicyScene): Promise<PolicyVerdict> {
+async function verdictOf(
+  { spec }: ValidatingAdmissionPolicy,
+  use: Use,
+  context: PolicyContext,
+): Promise<PolicyVerdict> {
   if (spec === undefined) return { findings: [], annotations: [] };
   if (use.error === undefined) return policyVerdict(spec, await context.values(use.version), use.params);
   const finding: Finding = { message: use.error, reason: 'Invalid', expressionIndex: 0 };

@@ -4,7 +4,7 @@ import type { MatchCondition } from '../admissionregistration/v1/rule.ts';
 import type { AuditAnnotation, Validation, Variable } from '../admissionregistration/v1/validating-admission-policy.ts';
 import { type CelType, dynType } from '../cel/check/cel-type.ts';
 import type { Program } from '../cel/expression-program.ts';
-import { ExpressionFault } from '../cel/syntax/syntax-fault.ts';
+import { ExpressionError } from '../cel/syntax/expression-error.ts';
 import { Failure } from '../cel/value/cel-value.ts';
 import { compileAdmissionExpression, conditionVariables, policyVariables } from './expression-types.ts';
 import { compileMutation } from './mutation-expression.ts';
@@ -86,7 +86,7 @@ function attempt(compileIt: () => Program): Compiled {
   try {
     return compileIt();
   } catch (error) {
-    if (error instanceof ExpressionFault) return new Failure(`compilation error: ${error.message}`);
+    if (error instanceof ExpressionError) return new Failure(`compilation error: ${error.message}`);
     throw error;
   }
 }

@@ -1,7 +1,7 @@
 import { type CelValue, Failure, MapValue } from '../cel/value/cel-value.ts';
 import { jsonValue } from '../cel/value/json-value.ts';
 import { type AdmissionAttributes, admissionRequest } from './admission-attributes.ts';
-import { type Authority, Authorizer, ResourceCheck } from './authorizer.ts';
+import { type AuthorizeFn, Authorizer, ResourceCheck } from './authorizer.ts';
 import type { Compiled, PolicyProgram } from './policy-program.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -13,19 +13,19 @@ const policyCostMax = 10_000_000;
 const conditionsCostMax = 2_500_000;
 
 /** The inputs from which the CEL variables are built. */
-export interface Circumstances {
+export interface ExpressionInputs {
   readonly attributes: AdmissionAttributes;
   /** The object's Namespace; null for cluster-scoped objects. */
   readonly namespace: Fields | null;
-  readonly authority: Authority;
+  readonly authority: AuthorizeFn;
 }
 
 /** Builds the CEL variables for one request. */
-export function circumstanceValues({
+export function expressionValues({
   attributes,
   authority,
   namespace,
-}: Circumstances): Readonly<Record<string, CelValue>> {
+}: ExpressionInputs): Readonly<Record<string, CelValue>> {
   const { name, object, oldObject, resource, subresource } = attributes;
   const about = {
     group: resource.group,

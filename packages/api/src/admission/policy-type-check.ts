@@ -6,7 +6,7 @@ import type {
 } from '../admissionregistration/v1/validating-admission-policy.ts';
 import type { CustomResourceDefinition } from '../apiextensions/v1/custom-resource-definition.ts';
 import { type CelType, dynType } from '../cel/check/cel-type.ts';
-import { ExpressionFault } from '../cel/syntax/syntax-fault.ts';
+import { ExpressionError } from '../cel/syntax/expression-error.ts';
 import { compileAdmissionExpression, policyVariables } from './expression-types.ts';
 import { type ExpressionObject, expressionObject } from './object-types.ts';
 import { variablesType } from './policy-check.ts';
@@ -79,7 +79,7 @@ function errorOf(expression: string, variables: Readonly<Record<string, CelType>
     compileAdmissionExpression(expression, variables);
     return undefined;
   } catch (error) {
-    if (error instanceof ExpressionFault) return error.message;
+    if (error instanceof ExpressionError) return error.message;
     throw error;
   }
 }

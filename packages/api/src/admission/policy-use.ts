@@ -25,7 +25,7 @@ export interface AnyPolicyBinding extends ApiObject {
 }
 
 /** The request and the cluster state that policies are evaluated against. */
-export interface PolicyScene {
+export interface PolicyContext {
   readonly attributes: AdmissionAttributes;
   /** All versions of the resource, starting with the requested one. */
   readonly versions: readonly GroupVersionResource[];
@@ -34,10 +34,10 @@ export interface PolicyScene {
   /** Returns the CEL variables, with the objects converted to the given version. */
   values(version: GroupVersionResource): Promise<Readonly<Record<string, CelValue>>>;
   /** Returns all objects of a parameter kind, or undefined if the kind does not exist. */
-  settings(kind: ParamKind): Settings | undefined;
+  settings(kind: ParamKind): ParamSource | undefined;
 }
 
-export interface Settings {
+export interface ParamSource {
   readonly namespaced: boolean;
   readonly objects: readonly ApiObject[];
 }
@@ -57,7 +57,7 @@ const everything = { apiGroups: ['*'], apiVersions: ['*'], operations: ['*'], re
 export function policyUses<B extends AnyPolicyBinding>(
   { metadata, spec }: AnyPolicy,
   bindings: readonly B[],
-  context: PolicyScene,
+  context: PolicyContext,
 ): readonly PolicyUse<B>[] {
   const own = bindings.filter((binding) => binding.spec?.policyName === metadata.name);
   if (spec === undefined || own.length === 0) return [];
@@ -80,12 +80,12 @@ function filterOf({ excludeResourceRules = [], resourceRules = [], ...rest }: Ma
   return { ...rest, rules: resourceRules, excluded: excludeResourceRules };
 }
 
-function matched(filter: RequestFilter, context: PolicyScene): GroupVersionResource | undefined {
+function matched(filter: RequestFilter, context: PolicyContext): GroupVersionResource | undefined {
   return matchedVersion(filter, context.attributes, context.versions, context.namespaceLabels);
 }
 
 /** Returns the parameter objects that a binding selects, or an error message. */
-function paramObjects(kind: ParamKind, ref: ParamRef, context: PolicyScene): readonly ApiObject[] | string {
+function paramObjects(kind: ParamKind, ref: ParamRef, context: PolicyContext): readonly ApiObject[] | string {
   const source = context.settings(kind);
   if (source === undefined)
     return `failed to find resource referenced by paramKind: '${kind.apiVersion}, Kind=${kind.kind}'`;

@@ -11,7 +11,7 @@ type Labels = Readonly<Record<string, string>>;
 const exemptGroup = 'admissionregistration.k8s.io';
 
 /** Whether admission webhooks and policies apply to the resource. */
-export function isGated({ group }: Pick<GroupVersionResource, 'group'>): boolean {
+export function hasDynamicAdmission({ group }: Pick<GroupVersionResource, 'group'>): boolean {
   return group !== exemptGroup;
 }
 

@@ -1,4 +1,4 @@
-import type { FaultList } from '../errors/fault-list.ts';
+import type { FieldErrorList } from '../errors/field-error-list.ts';
 import type { ObjectMeta } from '../meta/v1/object-meta.ts';
 import type { AnnotationRule } from './annotation-rule.ts';
 import { annotationRule } from './annotation-table.ts';
@@ -25,7 +25,11 @@ export function annotationChanges(kind: string, next: Annotations = {}, before: 
 }
 
 /** Reports each invalid value that the annotation table rejects. `path` is the field path of the metadata. */
-export function checkAnnotationValues(changes: readonly AnnotationChange[], path: string, errors: FaultList): void {
+export function checkAnnotationValues(
+  changes: readonly AnnotationChange[],
+  path: string,
+  errors: FieldErrorList,
+): void {
   for (const { key, rule, value } of changes) {
     const error = value === undefined || rule?.onInvalid !== 'refuse' ? undefined : rule.schema.validate(value);
     if (error !== undefined) errors.invalid(`${path}.annotations[${key}]`, value, error);

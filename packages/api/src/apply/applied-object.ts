@@ -25,7 +25,7 @@ export type Applied =
   | { readonly kind: 'applied'; readonly object: JsonObject }
   | { readonly kind: 'conflicts'; readonly conflicts: readonly Conflict[] };
 
-export interface Application extends WriteInfo {
+export interface ApplyRequest extends WriteInfo {
   /** Takes ownership of conflicting fields. */
   readonly force: boolean;
 }
@@ -41,7 +41,7 @@ const lastApplied = 'kubectl.kubernetes.io/last-applied-configuration';
  * manager applied before and now omits are removed, unless another manager owns them. `present` is absent if the object
  * does not exist yet. Throws an `UnmergeableError`.
  */
-export function applyObject(application: Application, present: JsonObject | undefined, applied: JsonObject): Applied {
+export function applyObject(application: ApplyRequest, present: JsonObject | undefined, applied: JsonObject): Applied {
   const before = present ?? {};
   const owners = ownersOf(application, present);
   let outcome = merge(application, owners, before, applied);
@@ -58,13 +58,13 @@ export function applyObject(application: Application, present: JsonObject | unde
     : outcome;
 }
 
-function ownersOf(application: Application, present: JsonObject | undefined): Owners {
+function ownersOf(application: ApplyRequest, present: JsonObject | undefined): Owners {
   const owners = decodeOwners(entriesOf(present) ?? []) ?? new Map<string, Ownership>();
   if (owners.size > 0 || present === undefined) return owners;
   return ownersAfterUpdate({ ...application, manager: unknownOwner }, owners, {}, present);
 }
 
-function merge(application: Application, owners: Owners, before: JsonObject, applied: JsonObject): Applied {
+function merge(application: ApplyRequest, owners: Owners, before: JsonObject, applied: JsonObject): Applied {
   const { type, ignored, apiVersion, subresource, time } = application;
   const manager: Manager = { name: application.manager, operation: 'Apply', apiVersion, subresource };
   const key = managerKey(manager);
@@ -107,7 +107,7 @@ function withOwners(object: JsonObject, owners: Owners): JsonObject {
 }
 
 /** The fields that client-side `kubectl apply` set and that have not changed since. */
-function lastAppliedFields({ type, apiVersion }: Application, present: JsonObject): FieldSet {
+function lastAppliedFields({ type, apiVersion }: ApplyRequest, present: JsonObject): FieldSet {
   const text = annotationsOf(present)[lastApplied];
   const sent = typeof text === 'string' ? parsed(text) : undefined;
   if (!isJsonObject(sent) || sent['apiVersion'] !== apiVersion) return noFields;

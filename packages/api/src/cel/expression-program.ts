@@ -1,11 +1,11 @@
 import { type CelType, dynType } from './check/cel-type.ts';
 import type { DataType } from './check/data-type.ts';
-import { checkExpression, type Vocabulary } from './check/expression-check.ts';
-import { standardFunctionTable } from './functions/function-directory.ts';
+import { checkExpression, type Declarations } from './check/expression-check.ts';
+import { standardFunctionTable } from './functions/function-table.ts';
 import { costEstimate } from './run/cost-estimate.ts';
 import { CostExceeded, CostMeter } from './run/cost-meter.ts';
 import { planExpression } from './run/expression-plan.ts';
-import { readExpression } from './syntax/expression-reader.ts';
+import { parseExpression } from './syntax/expression-parser.ts';
 import { type CelValue, Failure } from './value/cel-value.ts';
 
 /** The cost limit for one evaluation, as in Kubernetes. */
@@ -27,15 +27,15 @@ export interface Outcome {
   readonly cost: number;
 }
 
-/** Throws an `ExpressionFault` with the error and its position. */
+/** Throws an `ExpressionError` with the error and its position. */
 export function compileExpression(
   text: string,
   variables: Readonly<Record<string, CelType>>,
-  vocabulary: Partial<Vocabulary> = {},
+  declarations: Partial<Declarations> = {},
 ): Program {
-  const checked = checkExpression(text, readExpression(text), {
+  const checked = checkExpression(text, parseExpression(text), {
     functions: standardFunctionTable,
-    ...vocabulary,
+    ...declarations,
     variables,
   });
   const names = [...checked.uses];

@@ -1,4 +1,4 @@
-import { FaultList } from '../errors/fault-list.ts';
+import { FieldErrorList } from '../errors/field-error-list.ts';
 import type { ApplyTypeErrors } from '../kind/object-schema.ts';
 import { isJsonObject, type JsonObject } from '../patch/patch-error.ts';
 import { type CustomSchema, fieldOf } from './custom-schema.ts';
@@ -12,17 +12,17 @@ export function applyTypeErrors(
   schema: CustomSchema,
   { apiVersion: _, kind: _kind, metadata: _metadata, ...fields }: JsonObject,
 ): ApplyTypeErrors {
-  const walk: Walk = { types: new FaultList(), nulls: new FaultList() };
+  const walk: Walk = { types: new FieldErrorList(), nulls: new FieldErrorList() };
   visitFields(walk, schema, fields);
   return {
-    unmergeable: walk.types.faults.map(({ body, path }) => `.${path}: ${body}`),
-    nulls: walk.nulls.faults,
+    unmergeable: walk.types.errors.map(({ body, path }) => `.${path}: ${body}`),
+    nulls: walk.nulls.errors,
   };
 }
 
 interface Walk {
-  readonly types: FaultList;
-  readonly nulls: FaultList;
+  readonly types: FieldErrorList;
+  readonly nulls: FieldErrorList;
 }
 
 function visit(walk: Walk, step: string | number, schema: CustomSchema, value: unknown): void {

@@ -11,7 +11,7 @@ import {
   type Kind,
   type KindRules,
   kind,
-  type ScalePlaces,
+  type ScalePaths,
   type Subresource,
   scaleSubresource,
   specDiffers,
@@ -26,20 +26,20 @@ import { isNumeric } from '../schema/int64.ts';
 import { type Message, message } from '../schema/message.ts';
 import { formatAge } from '../text/age.ts';
 import { checkDnsSubdomain } from '../text/name-format.ts';
-import { convertToVersion, customForm } from './custom-form.ts';
+import { convertToVersion, customObjectSchema } from './custom-object-schema.ts';
 import type { CustomSchema } from './custom-schema.ts';
 
 /** As Kubernetes lists them. */
 const customVerbs: Kind['verbs'] = ['delete', 'deletecollection', 'get', 'list', 'patch', 'create', 'update', 'watch'];
 
 /** Calls the conversion webhook. */
-export type AskForVersion = NonNullable<KindConversion['callWebhook']>;
+export type WebhookConverter = NonNullable<KindConversion['callWebhook']>;
 
 /**
  * The kinds of a definition, one for each served version. They share the keys of the storage version, which need not be
  * served itself. `ask` is set if a webhook converts.
  */
-export function customKinds(definition: CustomResourceDefinition, callWebhook?: AskForVersion): readonly Kind[] {
+export function customKinds(definition: CustomResourceDefinition, callWebhook?: WebhookConverter): readonly Kind[] {
   const { versions } = definition.spec;
   const stored = versions.find(({ storage }) => storage);
   if (stored === undefined) return [];
@@ -51,7 +51,7 @@ function customKind(
   definition: CustomResourceDefinition,
   version: CustomResourceDefinitionVersion,
   stored: CustomResourceDefinitionVersion,
-  callWebhook: AskForVersion | undefined,
+  callWebhook: WebhookConverter | undefined,
   adapt: (kind: Kind) => Kind = (same) => same,
 ): Kind {
   const { group } = definition.spec;
@@ -111,12 +111,12 @@ function rulesOf({ spec }: CustomResourceDefinition, version: CustomResourceDefi
     categories: names.categories ?? [],
     namespaced: scope === 'Namespaced',
     message: customMessage(definitionName),
-    form: customForm(schemaOf(version), definitionName),
+    form: customObjectSchema(schemaOf(version), definitionName),
     jsonOnly: true,
     isCustom: true,
     verbs: customVerbs,
     subresources: subresourcesOf(version),
-    nameFault: checkDnsSubdomain,
+    nameError: checkDnsSubdomain,
     specChanged: hasStatus ? specDiffers : contentDiffers,
     // A client cannot set the status on creation.
     ...(hasStatus ? { prepareForCreate: withoutStatus } : {}),
@@ -159,7 +159,7 @@ function contentDiffers(object: ApiObject, old: ApiObject): boolean {
   return !deepEqual({ ...object, metadata: undefined }, { ...old, metadata: undefined });
 }
 
-function scalePaths({ subresources }: CustomResourceDefinitionVersion): { readonly scale?: ScalePlaces } {
+function scalePaths({ subresources }: CustomResourceDefinitionVersion): { readonly scale?: ScalePaths } {
   const { scale } = subresources ?? {};
   if (scale === undefined) return {};
   const names = (path: string | undefined): readonly string[] => fieldNames(parseJsonPath(path ?? '.')) ?? [];

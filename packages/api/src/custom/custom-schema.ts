@@ -137,18 +137,18 @@ const ruleFields: ReadonlySet<string> = new Set([
 const depthMax = 100;
 
 /** Copies a submitted schema, keeping only known keywords with the right types. */
-export function readSchema(sent: JsonObject, faults: JsonErrors, place: readonly string[] = []): JsonObject {
+export function readSchema(sent: JsonObject, errors: JsonErrors, place: readonly string[] = []): JsonObject {
   const schema: Record<string, unknown> = {};
   if (place.length > depthMax) {
-    faults.mistyped(place, `a schema less than ${depthMax} levels deep`, sent);
+    errors.mistyped(place, `a schema less than ${depthMax} levels deep`, sent);
     return schema;
   }
   for (const [name, value] of Object.entries(sent)) {
     const content = contents[name];
     const path = [...place, name];
-    if (content === undefined) faults.unknown(path);
+    if (content === undefined) errors.unknown(path);
     else if (value !== null || name === 'default') {
-      const read = readContent(content, value, faults, path);
+      const read = readContent(content, value, errors, path);
       const isZero = read === '' || (read === false && name !== 'additionalProperties');
       if (read !== undefined && (!isZero || pointers.has(name) || content === 'any')) schema[name] = read;
     }
@@ -156,9 +156,9 @@ export function readSchema(sent: JsonObject, faults: JsonErrors, place: readonly
   return schema;
 }
 
-function readContent(content: Content, value: unknown, faults: JsonErrors, path: readonly string[]): unknown {
+function readContent(content: Content, value: unknown, errors: JsonErrors, path: readonly string[]): unknown {
   const fail = (wanted: string): undefined => {
-    faults.mistyped(path, wanted, value);
+    errors.mistyped(path, wanted, value);
     return undefined;
   };
   switch (content) {
@@ -179,20 +179,20 @@ function readContent(content: Content, value: unknown, faults: JsonErrors, path:
     case 'schema':
       // Lists and booleans are kept, so that validation can report them.
       if (typeof value === 'boolean' || Array.isArray(value)) return value;
-      return isJsonObject(value) ? readSchema(value, faults, path) : fail('JSONSchemaProps');
+      return isJsonObject(value) ? readSchema(value, errors, path) : fail('JSONSchemaProps');
     case 'schemas':
       if (!Array.isArray(value)) return fail('[]JSONSchemaProps');
-      return value.map((item, index) => readContent('schema', item, faults, [...path, `[${index}]`]));
+      return value.map((item, index) => readContent('schema', item, errors, [...path, `[${index}]`]));
     case 'named':
       if (!isJsonObject(value)) return fail('map[string]JSONSchemaProps');
       return Object.fromEntries(
-        Object.entries(value).map(([name, item]) => [name, readContent('schema', item, faults, [...path, name]) ?? {}]),
+        Object.entries(value).map(([name, item]) => [name, readContent('schema', item, errors, [...path, name]) ?? {}]),
       );
     case 'rules':
       if (!Array.isArray(value) || !value.every(isJsonObject)) return fail('[]ValidationRule');
       return value.map((rule, index) => {
         const known = Object.entries(rule).filter(([name]) => ruleFields.has(name));
-        for (const name of Object.keys(rule)) if (!ruleFields.has(name)) faults.unknown([...path, `[${index}]`, name]);
+        for (const name of Object.keys(rule)) if (!ruleFields.has(name)) errors.unknown([...path, `[${index}]`, name]);
         return Object.fromEntries(known);
       });
     default:

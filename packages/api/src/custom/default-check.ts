@@ -1,5 +1,5 @@
 import { schemaRules } from '../cel/schema/schema-rules.ts';
-import type { FaultList } from '../errors/fault-list.ts';
+import type { FieldErrorList } from '../errors/field-error-list.ts';
 import { type CustomSchema, valuesOf } from './custom-schema.ts';
 import { checkEmbeddedObjects } from './embedded-object.ts';
 import { isKnownFormat } from './named-format.ts';
@@ -7,14 +7,14 @@ import { prunedDefault } from './pruned-value.ts';
 import { checkValue } from './value-validation.ts';
 
 /** A default must be valid as written, without the defaults of its children. `faults` must be at the default's path. */
-export function checkDefault(schema: CustomSchema, faults: FaultList): void {
-  const { typeFaults, unknownFields, value } = prunedDefault(schema);
-  for (const { message } of typeFaults) faults.invalid('', schema.default, message);
+export function checkDefault(schema: CustomSchema, errors: FieldErrorList): void {
+  const { decodeErrors, unknownFields, value } = prunedDefault(schema);
+  for (const { message } of decodeErrors) errors.invalid('', schema.default, message);
   if (unknownFields.length > 0)
-    faults.invalid('', schema.default, `must not have unknown fields: ${unknownFields.join(', ')}`);
+    errors.invalid('', schema.default, `must not have unknown fields: ${unknownFields.join(', ')}`);
   else {
-    checkEmbeddedObjects(schema, value, faults);
-    checkValue(forDefaults(schema), value, undefined, faults);
+    checkEmbeddedObjects(schema, value, errors);
+    checkValue(forDefaults(schema), value, undefined, errors);
   }
 }
 
@@ -22,21 +22,21 @@ export function checkDefault(schema: CustomSchema, faults: FaultList): void {
  * Evaluates the CEL rules of a valid schema on its defaults, both as new and as unchanged values. Returns the remaining
  * budget.
  */
-export function checkDefaultRules(schema: CustomSchema, faults: FaultList, budget: number): number {
+export function checkDefaultRules(schema: CustomSchema, errors: FieldErrorList, budget: number): number {
   let left = budget;
   const { default: given = null, items, properties = {} } = schema;
   if (left < 0) return left;
   const rules = given === null ? undefined : schemaRules(schema, schema['x-kubernetes-embedded-resource'] === true);
   if (rules !== undefined)
-    faults.within('default', () => {
-      const count = faults.faults.length;
-      const { cost } = rules.check(given, undefined, faults);
-      left -= Math.max(cost, faults.faults.length === count ? rules.check(given, given, faults).cost : 0);
-      if (left < 0) faults.forbidden('', 'the rules over all defaults together exceed the cost budget');
+    errors.within('default', () => {
+      const count = errors.errors.length;
+      const { cost } = rules.check(given, undefined, errors);
+      left -= Math.max(cost, errors.errors.length === count ? rules.check(given, given, errors).cost : 0);
+      if (left < 0) errors.forbidden('', 'the rules over all defaults together exceed the cost budget');
     });
   const below = (step: string, part: CustomSchema): void =>
-    faults.within(step, () => {
-      left = checkDefaultRules(part, faults, left);
+    errors.within(step, () => {
+      left = checkDefaultRules(part, errors, left);
     });
   if (items !== undefined) below('items', items);
   for (const [name, part] of Object.entries(properties)) below(`properties[${name}]`, part);

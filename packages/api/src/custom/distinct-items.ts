@@ -1,5 +1,5 @@
 import { listKeys } from '../cel/schema/ratcheting.ts';
-import type { FaultList } from '../errors/fault-list.ts';
+import type { FieldErrorList } from '../errors/field-error-list.ts';
 import { isJsonObject } from '../patch/patch-error.ts';
 import { parseExactJson } from '../schema/int64.ts';
 import { sortedJson } from '../schema/sorted-json.ts';
@@ -10,12 +10,17 @@ import { checkNested } from './nested-values.ts';
  * Sets and keyed lists must have no duplicates. As in Kubernetes, the check is skipped if `before` had a duplicate
  * anywhere.
  */
-export function checkDistinctItems(schema: CustomSchema, object: unknown, before: unknown, faults: FaultList): void {
-  const [now, earlier] = [faults.sibling(), faults.sibling()];
+export function checkDistinctItems(
+  schema: CustomSchema,
+  object: unknown,
+  before: unknown,
+  errors: FieldErrorList,
+): void {
+  const [now, earlier] = [errors.sibling(), errors.sibling()];
   checkNested(schema, object, now, checkList);
-  if (now.faults.length === 0) return;
+  if (now.errors.length === 0) return;
   checkNested(schema, before, earlier, checkList);
-  if (earlier.faults.length === 0) faults.take(now);
+  if (earlier.errors.length === 0) errors.take(now);
 }
 
 /** The order of fields does not count. A key that is null differs from one that is missing. */
@@ -25,15 +30,15 @@ function itemIdentity(keys: readonly string[], item: unknown): string {
   return sortedJson(identifying);
 }
 
-function checkList(schema: CustomSchema, items: object, faults: FaultList): void {
+function checkList(schema: CustomSchema, items: object, errors: FieldErrorList): void {
   if (!Array.isArray(items) || (schema['x-kubernetes-list-type'] ?? 'atomic') === 'atomic') return;
   const keys = listKeys(schema);
   const seen = new Set<string>();
   for (const [index, item] of items.entries()) {
     if (keys.length > 0 && item !== null && !isJsonObject(item))
-      faults.invalid(`[${index}]`, item, 'must be an object in a list with keys');
+      errors.invalid(`[${index}]`, item, 'must be an object in a list with keys');
     const identity = itemIdentity(keys, item);
-    if (seen.has(identity)) faults.duplicate(`[${index}]`, parseExactJson(identity));
+    if (seen.has(identity)) errors.duplicate(`[${index}]`, parseExactJson(identity));
     seen.add(identity);
   }
 }

@@ -1,4 +1,4 @@
-import type { FaultList } from '../errors/fault-list.ts';
+import type { FieldErrorList } from '../errors/field-error-list.ts';
 import { isJsonObject } from '../patch/patch-error.ts';
 import { type CustomSchema, fieldOf } from './custom-schema.ts';
 
@@ -6,15 +6,15 @@ import { type CustomSchema, fieldOf } from './custom-schema.ts';
 export function checkNested(
   schema: CustomSchema | undefined,
   value: unknown,
-  faults: FaultList,
-  check: (schema: CustomSchema, value: object, faults: FaultList) => void,
+  errors: FieldErrorList,
+  check: (schema: CustomSchema, value: object, errors: FieldErrorList) => void,
 ): void {
   if (schema === undefined || typeof value !== 'object' || value === null) return;
-  check(schema, value, faults);
+  check(schema, value, errors);
   if (Array.isArray(value))
     for (const [index, item] of value.entries())
-      faults.within(index, () => checkNested(schema.items, item, faults, check));
+      errors.within(index, () => checkNested(schema.items, item, errors, check));
   else if (isJsonObject(value))
     for (const [name, part] of Object.entries(value))
-      if (typeof part === 'object') faults.within(name, () => checkNested(fieldOf(schema, name), part, faults, check));
+      if (typeof part === 'object') errors.within(name, () => checkNested(fieldOf(schema, name), part, errors, check));
 }

@@ -1,9 +1,9 @@
-import type { FaultList } from '../errors/fault-list.ts';
+import type { FieldErrorList } from '../errors/field-error-list.ts';
 import { isInteger } from '../schema/int64.ts';
 import type { CustomSchema } from './custom-schema.ts';
 
 /** As in Kubernetes, an integer is compared with limits that are truncated to integers. */
-export function checkNumber(schema: CustomSchema, value: number | bigint, faults: FaultList): void {
+export function checkNumber(schema: CustomSchema, value: number | bigint, errors: FieldErrorList): void {
   const { exclusiveMaximum, exclusiveMinimum, format } = schema;
   const type = schema['x-kubernetes-int-or-string'] === true ? undefined : schema.type;
   const range = format === 'int32' ? 'int32' : 'int64';
@@ -20,8 +20,8 @@ export function checkNumber(schema: CustomSchema, value: number | bigint, faults
     const written = Number(schema[name]);
     const limit = isInteger(value) ? Math.trunc(written) : written;
     const why = limit === written ? '' : ` (for an integer, ${name} ${written} is truncated)`;
-    if (!fits(written)) faults.invalid('', value, `the schema's ${name} must be a valid ${range}: ${written}`);
-    else if (!holds(limit)) faults.invalid('', value, `should be ${constraint} ${limit}${why}`);
+    if (!fits(written)) errors.invalid('', value, `the schema's ${name} must be a valid ${range}: ${written}`);
+    else if (!holds(limit)) errors.invalid('', value, `should be ${constraint} ${limit}${why}`);
   };
   if (exclusiveMaximum === true) check('maximum', 'less than', (limit) => value < limit);
   else check('maximum', 'less than or equal to', (limit) => value <= limit);
@@ -29,7 +29,7 @@ export function checkNumber(schema: CustomSchema, value: number | bigint, faults
   else check('minimum', 'greater than or equal to', (limit) => value >= limit);
   check('multipleOf', 'a multiple of', (factor) => factor > 0 && isMultiple(value, factor));
   if (range === 'int32' && isInteger(value) && !fits(value))
-    faults.general(`${JSON.stringify(faults.place)} must be a valid int32: ${value}`);
+    errors.general(`${JSON.stringify(errors.place)} must be a valid int32: ${value}`);
 }
 
 function isMultiple(value: number | bigint, factor: number): boolean {

@@ -1,7 +1,7 @@
-import { joinPath } from '../errors/fault-list.ts';
+import { joinPath } from '../errors/field-error-list.ts';
 import { type ObjectMeta, objectMeta } from '../meta/v1/object-meta.ts';
 import { isJsonObject, type JsonObject } from '../patch/patch-error.ts';
-import { type Decoded, structuralDecode, type TypeFault } from '../schema/structural-decode.ts';
+import { type Decoded, type DecodeError, structuralDecode } from '../schema/structural-decode.ts';
 import { type CustomSchema, isClosed, valuesOf } from './custom-schema.ts';
 
 type Place = readonly (string | number | { readonly key: string })[];
@@ -28,7 +28,7 @@ export function prunedObject(schema: CustomSchema, sent: JsonObject): Decoded<ob
     value,
     // Kubernetes reads the object's own metadata first, and that of objects within it last.
     unknownFields: [...own, ...walk.unknownFields.sort(), ...embedded],
-    typeFaults: walk.typeFaults,
+    decodeErrors: walk.decodeErrors,
   };
 }
 
@@ -36,13 +36,13 @@ export function prunedObject(schema: CustomSchema, sent: JsonObject): Decoded<ob
 export function prunedDefault(schema: CustomSchema): Omit<Decoded<object>, 'value'> & { readonly value: unknown } {
   const walk = new PruneWalk('default');
   const pruned = walk.object({ properties: { default: schema } }, { default: structuredClone(schema.default) }, []);
-  return { value: pruned['default'], unknownFields: walk.unknownFields, typeFaults: walk.typeFaults };
+  return { value: pruned['default'], unknownFields: walk.unknownFields, decodeErrors: walk.decodeErrors };
 }
 
 class PruneWalk {
   readonly unknownFields: string[] = [];
   readonly unknownMetadata: string[] = [];
-  readonly typeFaults: TypeFault[] = [];
+  readonly decodeErrors: DecodeError[] = [];
   readonly #subject: 'object' | 'default';
 
   constructor(subject: 'object' | 'default') {
@@ -93,10 +93,10 @@ class PruneWalk {
     // Null is dropped if the schema forbids it. Otherwise, and in a default, it is read as empty.
     if (given === null)
       return schema === undefined || schema.nullable === true || this.#subject === 'default' ? {} : undefined;
-    const { value, unknownFields, typeFaults } = structuralDecode(objectMeta, given);
+    const { value, unknownFields, decodeErrors } = structuralDecode(objectMeta, given);
     const prefix = pathOf(place, (key) => `[${key}]`);
     this.unknownMetadata.push(...unknownFields.map((path) => `${prefix}.${path}`));
-    this.typeFaults.push(...typeFaults.map(({ path, message }) => ({ path: `${prefix}.${path}`, message })));
+    this.decodeErrors.push(...decodeErrors.map(({ path, message }) => ({ path: `${prefix}.${path}`, message })));
     return value;
   }
 }

@@ -1,6 +1,6 @@
 import { checkRuleDefinitions } from '../cel/schema/rule-definition.ts';
 import { rulesCostMax } from '../cel/schema/schema-rules.ts';
-import type { FaultList } from '../errors/fault-list.ts';
+import type { FieldErrorList } from '../errors/field-error-list.ts';
 import { deepEqual } from '../schema/deep-equal.ts';
 import { linearPattern } from '../text/linear-pattern.ts';
 import { type CustomSchema, conditionsOf, valuesOf } from './custom-schema.ts';
@@ -24,17 +24,17 @@ const objectFieldTypes: ReadonlyMap<string, string> = new Map([
  * Validates the schema of a new custom resource, relative to the current path of `faults`. The schema must be
  * structural: each value has one type, declared in one place, so that pruning is well defined.
  */
-export function checkSchema(schema: CustomSchema, use: RootUse, faults: FaultList): void {
-  const before = faults.faults.length;
-  if ((schema.type ?? '') === '') faults.required('type', 'must not be empty at the root');
+export function checkSchema(schema: CustomSchema, use: RootUse, errors: FieldErrorList): void {
+  const before = errors.errors.length;
+  if ((schema.type ?? '') === '') errors.required('type', 'must not be empty at the root');
   else if (schema.type !== 'object') {
-    faults.invalid('type', schema.type, 'must be object at the root');
+    errors.invalid('type', schema.type, 'must be object at the root');
     return;
   }
-  checkRoot(schema, use, faults);
-  new SchemaCheck(faults).root(schema);
-  if (faults.faults.length === before) checkRuleDefinitions(schema, faults);
-  if (faults.faults.length === before) checkDefaultRules(schema, faults, rulesCostMax);
+  checkRoot(schema, use, errors);
+  new SchemaCheck(errors).root(schema);
+  if (errors.errors.length === before) checkRuleDefinitions(schema, errors);
+  if (errors.errors.length === before) checkDefaultRules(schema, errors, rulesCostMax);
 }
 
 interface Place {
@@ -48,10 +48,10 @@ interface Place {
 }
 
 class SchemaCheck {
-  readonly #faults: FaultList;
+  readonly #errors: FieldErrorList;
 
-  constructor(faults: FaultList) {
-    this.#faults = faults;
+  constructor(errors: FieldErrorList) {
+    this.#errors = errors;
   }
 
   root(schema: CustomSchema): void {
@@ -60,52 +60,52 @@ class SchemaCheck {
   }
 
   #value(schema: CustomSchema, place: Place): void {
-    const faults = this.#faults;
+    const errors = this.#errors;
     if ((schema.$ref ?? '') !== '') {
-      faults.forbidden('$ref', '$ref is not supported');
+      errors.forbidden('$ref', '$ref is not supported');
       return;
     }
     const isEmbedded = schema['x-kubernetes-embedded-resource'] === true;
     const isOpen =
       schema['x-kubernetes-int-or-string'] === true || schema['x-kubernetes-preserve-unknown-fields'] === true;
     if ((schema.type ?? '') === '') {
-      if (!isOpen) faults.required('type', 'must not be empty for specified object fields');
-    } else if (!types.includes(schema.type ?? '')) faults.unsupported('type', schema.type, types);
+      if (!isOpen) errors.required('type', 'must not be empty for specified object fields');
+    } else if (!types.includes(schema.type ?? '')) errors.unsupported('type', schema.type, types);
     if (isEmbedded) this.#embedded(schema, place);
     if (schema['x-kubernetes-int-or-string'] === true)
       for (const fact of ['x-kubernetes-preserve-unknown-fields', 'x-kubernetes-embedded-resource'] as const)
-        if (schema[fact] === true) faults.invalid(fact, true, 'must be false if x-kubernetes-int-or-string is true');
+        if (schema[fact] === true) errors.invalid(fact, true, 'must be false if x-kubernetes-int-or-string is true');
     this.#parts(schema, place);
     this.#facts(schema, place);
   }
 
   #embedded(schema: CustomSchema, { objectField }: Place): void {
-    const faults = this.#faults;
+    const errors = this.#errors;
     if (schema.type !== 'object')
-      faults.invalid('type', schema.type, 'must be object if x-kubernetes-embedded-resource is true');
+      errors.invalid('type', schema.type, 'must be object if x-kubernetes-embedded-resource is true');
     if (schema['x-kubernetes-preserve-unknown-fields'] !== true && Object.keys(schema.properties ?? {}).length === 0)
-      faults.required(
+      errors.required(
         'properties',
         'must not be empty if x-kubernetes-embedded-resource is true without x-kubernetes-preserve-unknown-fields',
       );
     if (schema.additionalProperties !== undefined)
-      faults.forbidden('additionalProperties', 'must not be used if x-kubernetes-embedded-resource is set');
+      errors.forbidden('additionalProperties', 'must not be used if x-kubernetes-embedded-resource is set');
     if (objectField !== undefined)
-      faults.forbidden('x-kubernetes-embedded-resource', 'must not be used inside of resource meta');
+      errors.forbidden('x-kubernetes-embedded-resource', 'must not be used inside of resource meta');
   }
 
   #parts(schema: CustomSchema, { isRoot, ...below }: Place): void {
-    const faults = this.#faults;
+    const errors = this.#errors;
     const { additionalProperties, items, properties } = schema;
     const isObject = isRoot === true || schema['x-kubernetes-embedded-resource'] === true;
-    if (Array.isArray(items)) faults.forbidden('items', 'items must be a schema object and not an array');
-    else if (items !== undefined) faults.within('items', () => this.#value(items, below));
-    else if (schema.type === 'array') faults.required('items', 'must be specified');
+    if (Array.isArray(items)) errors.forbidden('items', 'items must be a schema object and not an array');
+    else if (items !== undefined) errors.within('items', () => this.#value(items, below));
+    else if (schema.type === 'array') errors.required('items', 'must be specified');
     for (const [name, property] of Object.entries(properties ?? {}))
-      faults.within('properties', () =>
-        faults.within(`[${name}]`, () => {
+      errors.within('properties', () =>
+        errors.within(`[${name}]`, () => {
           const type = isObject ? objectFieldTypes.get(name) : undefined;
-          if (type !== undefined && property.type !== type) faults.invalid('type', property.type, `must be ${type}`);
+          if (type !== undefined && property.type !== type) errors.invalid('type', property.type, `must be ${type}`);
           const own = isRoot === true ? ({ forbidsDefaults: true } as const) : {};
           this.#value(property, type === undefined ? below : { ...below, ...own, objectField: name });
         }),
@@ -113,74 +113,74 @@ class SchemaCheck {
     const values = valuesOf(schema);
     const isMap = values !== undefined || additionalProperties === false;
     if (isMap && Object.keys(properties ?? {}).length > 0)
-      faults.forbidden('additionalProperties', 'additionalProperties and properties are mutual exclusive');
+      errors.forbidden('additionalProperties', 'additionalProperties and properties are mutual exclusive');
     else if (values !== undefined) {
       const own = below.objectField === undefined ? {} : ({ forbidsDefaults: true } as const);
-      faults.within('additionalProperties', () => this.#value(values, { ...below, ...own, isInMap: true }));
+      errors.within('additionalProperties', () => this.#value(values, { ...below, ...own, isInMap: true }));
     }
   }
 
   /** The checks that also apply inside conditions. */
   #limits(schema: CustomSchema): void {
-    const faults = this.#faults;
+    const errors = this.#errors;
     for (const [fact, value] of Object.entries(schema))
-      if (unsupported.includes(fact) && !deepEqual(value, {})) faults.forbidden(fact, `${fact} is not supported`);
+      if (unsupported.includes(fact) && !deepEqual(value, {})) errors.forbidden(fact, `${fact} is not supported`);
     if (schema.uniqueItems === true)
-      faults.forbidden(
+      errors.forbidden(
         'uniqueItems',
         'uniqueItems cannot be set to true since the runtime complexity becomes quadratic',
       );
     if (schema.pattern !== undefined) {
       const pattern = linearPattern(schema.pattern);
       if ('error' in pattern)
-        faults.invalid('pattern', schema.pattern, `must be a valid regular expression, but isn't: ${pattern.error}`);
+        errors.invalid('pattern', schema.pattern, `must be a valid regular expression, but isn't: ${pattern.error}`);
     }
   }
 
   #facts(schema: CustomSchema, place: Place): void {
-    const faults = this.#faults;
+    const errors = this.#errors;
     this.#limits(schema);
     if (schema['x-kubernetes-preserve-unknown-fields'] === false)
-      faults.invalid('x-kubernetes-preserve-unknown-fields', false, 'must be true or undefined');
-    checkListType(schema, faults);
-    checkMapType(schema, faults);
+      errors.invalid('x-kubernetes-preserve-unknown-fields', false, 'must be true or undefined');
+    checkListType(schema, errors);
+    checkMapType(schema, errors);
     this.#default(schema, place);
     this.#conditions(schema, typedConditions(schema));
   }
 
   #default(schema: CustomSchema, { isInMap, forbidsDefaults, objectField }: Place): void {
     if (schema.default === undefined || schema.default === null) return;
-    const faults = this.#faults;
+    const errors = this.#errors;
     if (objectField !== undefined && forbidsDefaults === true)
-      faults.forbidden('default', `must not be set in ${objectField}`);
+      errors.forbidden('default', `must not be set in ${objectField}`);
     // Kubernetes does not validate defaults inside maps, so definitions with invalid ones exist.
-    else if (isInMap !== true) faults.within('default', () => checkDefault(schema, faults));
+    else if (isInMap !== true) errors.within('default', () => checkDefault(schema, errors));
   }
 
   /** Inside `allOf`, `anyOf`, `oneOf` and `not`, a schema may only constrain a value that is declared outside. */
   #condition(schema: CustomSchema, typed: readonly CustomSchema[]): void {
     if (typed.includes(schema)) return;
-    const faults = this.#faults;
+    const errors = this.#errors;
     const structural = Object.keys(schema).filter(
       (fact) =>
         ['additionalProperties', 'default', 'description', 'nullable', 'title', 'type'].includes(fact) ||
         fact.startsWith('x-kubernetes-'),
     );
-    for (const fact of structural) faults.forbidden(fact, `must be empty to be structural`);
+    for (const fact of structural) errors.forbidden(fact, `must be empty to be structural`);
     this.#limits(schema);
     const { items, properties = {} } = schema;
-    if (items !== undefined && !Array.isArray(items)) faults.within('items', () => this.#condition(items, []));
-    faults.within('properties', () => {
+    if (items !== undefined && !Array.isArray(items)) errors.within('items', () => this.#condition(items, []));
+    errors.within('properties', () => {
       if (Object.hasOwn(properties, 'metadata'))
-        faults.forbidden('[metadata]', 'must not be specified in a nested context');
+        errors.forbidden('[metadata]', 'must not be specified in a nested context');
       for (const [name, property] of Object.entries(properties))
-        faults.within(`[${name}]`, () => this.#condition(property, []));
+        errors.within(`[${name}]`, () => this.#condition(property, []));
     });
     this.#conditions(schema, typed);
   }
 
   #conditions(schema: CustomSchema, typed: readonly CustomSchema[]): void {
-    for (const [step, part] of conditionsOf(schema)) this.#faults.within(step, () => this.#condition(part, typed));
+    for (const [step, part] of conditionsOf(schema)) this.#errors.within(step, () => this.#condition(part, typed));
   }
 }
 

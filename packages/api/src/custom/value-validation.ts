@@ -1,5 +1,5 @@
 import { earlierItems, isUnchanged } from '../cel/schema/ratcheting.ts';
-import type { FaultList } from '../errors/fault-list.ts';
+import type { FieldErrorList } from '../errors/field-error-list.ts';
 import { isJsonObject, type JsonObject } from '../patch/patch-error.ts';
 import { deepEqual } from '../schema/deep-equal.ts';
 import { isInteger, isNumeric } from '../schema/int64.ts';
@@ -12,25 +12,25 @@ import { checkNumber } from './number-validation.ts';
  * Validates a value against its schema, except for CEL rules, embedded resources and duplicate items. Values that are
  * unchanged from `before` are not validated, because a schema may become stricter than existing objects.
  */
-export function checkValue(schema: CustomSchema, value: unknown, before: unknown, faults: FaultList): void {
+export function checkValue(schema: CustomSchema, value: unknown, before: unknown, errors: FieldErrorList): void {
   if (isUnchanged(schema, value, before)) return;
   // Kubernetes accepts a list in place of a string with a format.
   if (!(Array.isArray(value) && schema.type === 'string' && isKnownFormat(schema.format ?? '')))
-    checkType(schema, value, faults);
+    checkType(schema, value, errors);
   // For null, only the type and `enum` are checked.
-  if (value !== null) checkCombinations(schema, value, faults);
-  if (typeof value === 'string') checkText(schema, value, faults);
-  if (isNumeric(value)) checkNumber(schema, value, faults);
+  if (value !== null) checkCombinations(schema, value, errors);
+  if (typeof value === 'string') checkText(schema, value, errors);
+  if (isNumeric(value)) checkNumber(schema, value, errors);
   if (schema.enum !== undefined && schema.enum.length > 0 && !schema.enum.some((allowed) => countsAs(allowed, value)))
-    faults.unsupported(
+    errors.unsupported(
       '',
       value,
       schema.enum
         .filter((allowed) => allowed !== null)
         .map((allowed) => (typeof allowed === 'string' ? allowed : JSON.stringify(allowed))),
     );
-  if (Array.isArray(value)) checkItems(schema, value, Array.isArray(before) ? before : [], faults);
-  else if (isJsonObject(value)) checkFields(schema, value, isJsonObject(before) ? before : {}, faults);
+  if (Array.isArray(value)) checkItems(schema, value, Array.isArray(before) ? before : [], errors);
+  else if (isJsonObject(value)) checkFields(schema, value, isJsonObject(before) ? before : {}, errors);
 }
 
 /** As in Kubernetes, null never matches `enum`, and a number is truncated when it is compared with an integer. */
@@ -52,24 +52,24 @@ function typeOf(value: unknown): string {
 }
 
 /** Whether a value has a type that its schema allows. */
-export function checkType(schema: CustomSchema, value: unknown, faults: FaultList): void {
+export function checkType(schema: CustomSchema, value: unknown, errors: FieldErrorList): void {
   const wanted = typeNames(schema);
   const found = typeOf(value);
   if (wanted.length === 0 || (found === 'null' && schema.nullable === true)) return;
   const fits = wanted.includes(found) || (found === 'integer' && wanted.includes('number'));
-  if (!fits) faults.mistyped('', found, `must be of type ${wanted.join(',')}`);
+  if (!fits) errors.mistyped('', found, `must be of type ${wanted.join(',')}`);
 }
 
 /** The result of validating against one alternative. If none matches, the errors of the closest one are reported. */
 interface Attempt {
-  readonly faults: FaultList;
+  readonly errors: FieldErrorList;
   readonly matches: number;
 }
 
-function attempt(schema: CustomSchema, value: unknown, faults: FaultList): Attempt {
-  const own = faults.sibling();
+function attempt(schema: CustomSchema, value: unknown, errors: FieldErrorList): Attempt {
+  const own = errors.sibling();
   checkValue(schema, value, undefined, own);
-  return { faults: own, matches: constraintCount(schema) - own.faults.length };
+  return { errors: own, matches: constraintCount(schema) - own.errors.length };
 }
 
 /** The number of constraints in a schema, including its direct properties. */
@@ -77,8 +77,8 @@ function constraintCount({ properties = {}, required = [], ...facts }: CustomSch
   return Object.keys(facts).length + Object.keys(properties).length + required.length;
 }
 
-function isValid({ faults }: Attempt): boolean {
-  return faults.faults.length === 0;
+function isValid({ errors }: Attempt): boolean {
+  return errors.errors.length === 0;
 }
 
 function best(attempts: readonly Attempt[]): Attempt | undefined {
@@ -93,42 +93,46 @@ function best(attempts: readonly Attempt[]): Attempt | undefined {
 function checkCombinations(
   { allOf = [], anyOf = [], not, oneOf = [] }: CustomSchema,
   value: unknown,
-  faults: FaultList,
+  errors: FieldErrorList,
 ): void {
-  const place = JSON.stringify(faults.place);
+  const place = JSON.stringify(errors.place);
   if (anyOf.length > 0) {
-    const attempts = anyOf.map((part) => attempt(part, value, faults));
+    const attempts = anyOf.map((part) => attempt(part, value, errors));
     if (!attempts.some(isValid)) {
-      faults.general(`${place} must validate at least one schema (anyOf)`);
-      faults.take(best(attempts)?.faults);
+      errors.general(`${place} must validate at least one schema (anyOf)`);
+      errors.take(best(attempts)?.errors);
     }
   }
   if (oneOf.length > 0) {
-    const attempts = oneOf.map((part) => attempt(part, value, faults));
+    const attempts = oneOf.map((part) => attempt(part, value, errors));
     const count = attempts.filter(isValid).length;
     if (count !== 1) {
       const found = count === 0 ? 'Found none valid' : `Found ${count} valid alternatives`;
-      faults.general(`${place} must validate one and only one schema (oneOf). ${found}`);
-      if (count === 0) faults.take(best(attempts)?.faults);
+      errors.general(`${place} must validate one and only one schema (oneOf). ${found}`);
+      if (count === 0) errors.take(best(attempts)?.errors);
     }
   }
   if (allOf.length > 0) {
-    const attempts = allOf.map((part) => attempt(part, value, faults));
-    for (const each of attempts) faults.take(each.faults);
-    if (!attempts.every(isValid)) faults.general(`${place} must validate all the schemas (allOf)`);
+    const attempts = allOf.map((part) => attempt(part, value, errors));
+    for (const each of attempts) errors.take(each.errors);
+    if (!attempts.every(isValid)) errors.general(`${place} must validate all the schemas (allOf)`);
   }
-  if (not !== undefined && isValid(attempt(not, value, faults)))
-    faults.general(`${place} must not validate the schema (not)`);
+  if (not !== undefined && isValid(attempt(not, value, errors)))
+    errors.general(`${place} must not validate the schema (not)`);
 }
 
 /** As in Kubernetes, only the first error of length and pattern is reported. */
-function checkText({ format, maxLength, minLength, pattern }: CustomSchema, value: string, faults: FaultList): void {
+function checkText(
+  { format, maxLength, minLength, pattern }: CustomSchema,
+  value: string,
+  errors: FieldErrorList,
+): void {
   const length = maxLength === undefined && minLength === undefined ? 0 : [...value].length;
-  if (maxLength !== undefined && length > maxLength) faults.tooLong('', Number(maxLength));
+  if (maxLength !== undefined && length > maxLength) errors.tooLong('', Number(maxLength));
   else if (minLength !== undefined && length < minLength)
-    faults.invalid('', value, `should be at least ${minLength} chars long`);
-  else if (pattern !== undefined && !matches(pattern, value)) faults.invalid('', value, `should match '${pattern}'`);
-  if (format !== undefined && !hasFormat(format, value)) faults.mistyped('', value, `must be of type ${format}`);
+    errors.invalid('', value, `should be at least ${minLength} chars long`);
+  else if (pattern !== undefined && !matches(pattern, value)) errors.invalid('', value, `should match '${pattern}'`);
+  if (format !== undefined && !hasFormat(format, value)) errors.mistyped('', value, `must be of type ${format}`);
 }
 
 type Pattern = ReturnType<typeof linearPattern>;
@@ -151,33 +155,33 @@ function checkItems(
   schema: CustomSchema,
   items: readonly unknown[],
   before: readonly unknown[],
-  faults: FaultList,
+  errors: FieldErrorList,
 ): void {
   const { maxItems, minItems, uniqueItems } = schema;
-  if (maxItems !== undefined && items.length > maxItems) faults.tooMany('', items.length, Number(maxItems));
+  if (maxItems !== undefined && items.length > maxItems) errors.tooMany('', items.length, Number(maxItems));
   if (minItems !== undefined && items.length < minItems)
-    faults.invalid('', items.length, `should have at least ${minItems} items`);
+    errors.invalid('', items.length, `should have at least ${minItems} items`);
   if (uniqueItems === true && new Set(items.map((item) => JSON.stringify(item))).size < items.length)
-    faults.invalid('', items.length, "shouldn't contain duplicates");
+    errors.invalid('', items.length, "shouldn't contain duplicates");
   const earlier = earlierItems(schema, before);
   const part = schema.items;
   if (part !== undefined)
     for (const [index, item] of items.entries())
-      faults.within(index, () => checkValue(part, item, earlier(item), faults));
+      errors.within(index, () => checkValue(part, item, earlier(item), errors));
 }
 
-function checkFields(schema: CustomSchema, object: JsonObject, before: JsonObject, faults: FaultList): void {
+function checkFields(schema: CustomSchema, object: JsonObject, before: JsonObject, errors: FieldErrorList): void {
   const { maxProperties, minProperties, required = [] } = schema;
   const names = Object.keys(object);
   if (maxProperties !== undefined && names.length > maxProperties)
-    faults.tooMany('', names.length, Number(maxProperties));
+    errors.tooMany('', names.length, Number(maxProperties));
   if (minProperties !== undefined && names.length < minProperties)
-    faults.invalid('', names.length, `should have at least ${minProperties} properties`);
-  for (const name of required) if (!Object.hasOwn(object, name)) faults.required(name);
+    errors.invalid('', names.length, `should have at least ${minProperties} properties`);
+  for (const name of required) if (!Object.hasOwn(object, name)) errors.required(name);
   if (isClosed(schema))
-    for (const name of names) faults.invalid('', name, 'is a forbidden property: additionalProperties is false');
+    for (const name of names) errors.invalid('', name, 'is a forbidden property: additionalProperties is false');
   for (const name of names) {
     const part = fieldOf(schema, name);
-    if (part !== undefined) faults.within(name, () => checkValue(part, object[name], before[name], faults));
+    if (part !== undefined) errors.within(name, () => checkValue(part, object[name], before[name], errors));
   }
 }

@@ -23,14 +23,14 @@ export type StatusReason =
   | 'ServiceUnavailable'
   | 'Timeout';
 
-export interface StatusReasonFacts {
+export interface StatusReasonInfo {
   readonly httpCode: number;
   readonly meaning: string;
   /** Whether the same request, sent again without a change, may succeed. */
   readonly retry: boolean;
 }
 
-export const statusReasons: Readonly<Record<StatusReason, StatusReasonFacts>> = {
+export const statusReasons: Readonly<Record<StatusReason, StatusReasonInfo>> = {
   BadRequest: { httpCode: 400, meaning: 'the request or its body cannot be understood', retry: false },
   Unauthorized: { httpCode: 401, meaning: 'the credentials are missing or invalid', retry: false },
   Forbidden: { httpCode: 403, meaning: 'the requester is authenticated but the request is not allowed', retry: false },

@@ -1,4 +1,4 @@
-import type { FaultList } from '../errors/fault-list.ts';
+import type { FieldErrorList } from '../errors/field-error-list.ts';
 import { deepEqual } from '../schema/deep-equal.ts';
 import type { FlowRule } from './v1/flow-rule.ts';
 import type { FlowSchema } from './v1/flow-schema.ts';
@@ -175,7 +175,7 @@ export function hasDefaultSpec({ metadata, spec }: FlowObject, wanted: FlowObjec
   return deepEqual(spec, wanted.spec);
 }
 
-export function checkMandatorySpec(object: FlowObject, defaults: readonly FlowObject[], errors: FaultList): void {
+export function checkMandatorySpec(object: FlowObject, defaults: readonly FlowObject[], errors: FieldErrorList): void {
   const { name } = object.metadata;
   const wanted = isMandatoryFlowObject(name) ? defaults.find(({ metadata }) => metadata.name === name) : undefined;
   if (wanted !== undefined && !hasDefaultSpec(object, wanted))

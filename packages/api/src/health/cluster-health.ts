@@ -50,7 +50,7 @@ export interface ClusterHealth {
 }
 
 /** The response to `GET /berth/v1/health`. */
-export interface HealthAnswer extends ClusterHealth {
+export interface HealthResponse extends ClusterHealth {
   readonly clusterId: string;
   readonly servedBy: string;
   readonly revision: number;

@@ -32,7 +32,7 @@ const ignoredFields = new Set([
 ]);
 
 /** Set when deletion is requested. The object remains until its finalizers and grace period are done. */
-export const removalField = 'metadata.deletionTimestamp';
+export const deletionTimestampField = 'metadata.deletionTimestamp';
 
 /** The fields that identify list items, in order of preference. */
 const identities = ['name', 'type', 'key', 'uid', 'ip', 'containerPort', 'port', 'mountPath'] as const;
@@ -55,7 +55,9 @@ export function objectDifference(
     if (!ignoredFields.has(field) && !field.endsWith('.observedGeneration'))
       found.push(difference(field, old, now, show));
   });
-  const significant = found.filter(({ field }) => field === removalField || !/(?:Time|Timestamp)$/.test(field));
+  const significant = found.filter(
+    ({ field }) => field === deletionTimestampField || !/(?:Time|Timestamp)$/.test(field),
+  );
   const fields = (significant.length > 0 ? significant : found).toSorted((a, b) => rank(a.field) - rank(b.field));
   return { fields: fields.slice(0, fieldsMax), more: Math.max(0, fields.length - fieldsMax) };
 }
@@ -142,7 +144,7 @@ function isFields(value: unknown): value is Fields {
 
 /** Sort order: deletion, desired state, metadata, status. */
 function rank(field: string): number {
-  if (field === removalField) return -1;
+  if (field === deletionTimestampField) return -1;
   if (field.startsWith('status')) return 2;
   return field.startsWith('metadata') ? 1 : 0;
 }

@@ -1,4 +1,4 @@
-import type { FaultList } from '../errors/fault-list.ts';
+import type { FieldErrorList } from '../errors/field-error-list.ts';
 import { deepEqual } from '../schema/deep-equal.ts';
 import type { WarningList } from '../schema/field-warnings.ts';
 import type { Int64 } from '../schema/int64.ts';
@@ -35,7 +35,7 @@ export interface Disruption {
 }
 
 /** Graceful deletion, for kinds whose objects are not simply removed. */
-export interface KindEnding<T extends ApiObject> {
+export interface GracefulDeletion<T extends ApiObject> {
   /** The grace period in seconds; 0 to delete immediately. `asked` is the value in the request. */
   graceSeconds?(object: T, asked: Int64 | undefined): Int64;
   /** Updates an object that is being marked for deletion, e.g. its phase. `now` is a timestamp. */
@@ -50,11 +50,11 @@ export interface KindEnding<T extends ApiObject> {
 export interface SpecPart<T> {
   /** Returns `old` with this part taken from `sent`. */
   merged(old: T, sent: T): T;
-  checkUpdate(object: T, old: T, faults: FaultList): void;
+  checkUpdate(object: T, old: T, errors: FieldErrorList): void;
 }
 
 /** The paths of the fields that the `scale` subresource exposes. */
-export interface ScalePlaces {
+export interface ScalePaths {
   readonly specReplicas: readonly string[];
   readonly statusReplicas: readonly string[];
   /** The path of a label selector in string form. */
@@ -75,7 +75,7 @@ export interface KindRules<T extends ApiObject> extends GroupVersionKind {
   readonly verbs: readonly Verb[];
   readonly subresources: readonly Subresource[];
   /** Validates `metadata.name`; returns the error, or undefined. */
-  nameFault(name: string): string | undefined;
+  nameError(name: string): string | undefined;
   /** Defaults that apply only to a top-level object, not to templates that use the same message. */
   fill?(object: Draft<T>): void;
   /** Sets server-owned fields on creation, e.g. the initial status. The object is defaulted and has its name. */
@@ -95,21 +95,21 @@ export interface KindRules<T extends ApiObject> extends GroupVersionKind {
   /** Set if objects must be converted between the stored form and this version. */
   readonly conversion?: KindConversion;
   /** The paths for the `scale` subresource. Default: `spec.replicas`, `status.replicas` and `spec.selector`. */
-  readonly scale?: ScalePlaces;
+  readonly scale?: ScalePaths;
   /** Whether an update raises `metadata.generation`; absent: the kind has no generation. */
   specChanged?(object: T, old: T): boolean;
   /** Validation that applies only on creation. */
-  checkCreate?(object: T, faults: FaultList): void;
+  checkCreate?(object: T, errors: FieldErrorList): void;
   /** Warnings that apply only on creation. */
-  warnOfCreate?(object: T, warnings: WarningList): void;
+  warnOnCreate?(object: T, warnings: WarningList): void;
   /** Validates what an update changes. The new object has already been validated by itself. */
-  checkUpdate?(object: T, old: T, faults: FaultList): void;
-  checkStatusUpdate?(object: T, old: T, faults: FaultList): void;
+  checkUpdate?(object: T, old: T, errors: FieldErrorList): void;
+  checkStatusUpdate?(object: T, old: T, errors: FieldErrorList): void;
   /**
    * Rules about the consistency of a status that a client writes. Berth's own controllers are exempt: a rejected write
    * would stop them for this object, and no user could correct the request.
    */
-  checkClientStatus?(object: T, old: T, faults: FaultList): void;
+  checkClientStatus?(object: T, old: T, errors: FieldErrorList): void;
   /** Parts of the spec that `checkUpdate` protects and that a subresource can change, by subresource name. */
   readonly specParts?: Readonly<Record<string, SpecPart<T>>>;
   /** Writes to `/status` leave the labels alone; those of other kinds may change them. */
@@ -119,10 +119,10 @@ export interface KindRules<T extends ApiObject> extends GroupVersionKind {
   /** PUT creates the object if it does not exist. */
   readonly createdByUpdate?: true;
   /** DELETE returns the object instead of a `Success` status, even if it was removed immediately. */
-  readonly deletionShowsObject?: true;
-  readonly ending?: KindEnding<T>;
+  readonly deleteReturnsObject?: true;
+  readonly deletion?: GracefulDeletion<T>;
   /** Set if objects are stored but nothing acts on them yet. It completes the warning "… objects are stored, but". */
-  readonly unheeded?: string;
+  readonly noEffect?: string;
   /** The table of `kubectl get`, without the namespace. */
   readonly columns: readonly Column<T>[];
   /**

@@ -1,9 +1,9 @@
 import { ApiError } from '../errors/api-error.ts';
-import { invalid } from '../errors/fault.ts';
-import { FaultList } from '../errors/fault-list.ts';
+import { invalid } from '../errors/field-error.ts';
+import { FieldErrorList } from '../errors/field-error-list.ts';
 import { badRequest } from '../errors/request-error.ts';
 import type { Draft } from '../schema/message.ts';
-import type { TypeFault } from '../schema/structural-decode.ts';
+import type { DecodeError } from '../schema/structural-decode.ts';
 import type { ApiObject } from './api-object.ts';
 import type { Kind } from './kind.ts';
 
@@ -22,8 +22,8 @@ export interface DecodedObject<T> {
  */
 export function decodeObject<T extends ApiObject>(kind: Kind<T>, body: unknown): DecodedObject<T> {
   checkKind(kind, body);
-  const { value, unknownFields, typeFaults } = kind.form.decode(body);
-  if (typeFaults.length > 0) throw mistyped(kind, typeFaults);
+  const { value, unknownFields, decodeErrors } = kind.form.decode(body);
+  if (decodeErrors.length > 0) throw mistyped(kind, decodeErrors);
   const object = { ...value, kind: kind.kind, apiVersion: kind.apiVersion };
   return { object: object as Draft<T>, problems: unknownFields.map((path) => `unknown field ${JSON.stringify(path)}`) };
 }
@@ -54,15 +54,15 @@ function checkKind(wanted: Kind, body: unknown): void {
 /** Kubernetes counts the kind of a custom resource among its fields. */
 function otherKind(wanted: Kind, kind: string, body: object): ApiError {
   const { metadata } = body as { readonly metadata?: { readonly name?: unknown } | null };
-  const faults = new FaultList();
-  faults.invalid('kind', kind, `must be ${wanted.kind}`);
-  return invalid(wanted, String(metadata?.name ?? ''), faults.faults);
+  const errors = new FieldErrorList();
+  errors.invalid('kind', kind, `must be ${wanted.kind}`);
+  return invalid(wanted, String(metadata?.name ?? ''), errors.errors);
 }
 
-function mistyped(kind: Kind, faults: readonly TypeFault[]): ApiError {
-  const list = faults.map((error) => error.message).join(', ');
+function mistyped(kind: Kind, errors: readonly DecodeError[]): ApiError {
+  const list = errors.map((error) => error.message).join(', ');
   // An error with an empty path means that the body is not an object, so it has no field to name.
-  const causes = faults
+  const causes = errors
     .filter(({ path }) => path !== '')
     .map(({ path, message }) => ({ reason: 'FieldValueTypeInvalid', message, field: path }));
   const details = causes.length === 0 ? undefined : { causes };

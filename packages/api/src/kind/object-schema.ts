@@ -1,6 +1,6 @@
 import { type MergeType, mergeTypeOf } from '../apply/merge-type.ts';
-import type { Fault } from '../errors/fault.ts';
-import type { FaultList } from '../errors/fault-list.ts';
+import type { FieldError } from '../errors/field-error.ts';
+import type { FieldErrorList } from '../errors/field-error-list.ts';
 import { canonicalOrder } from '../schema/canonical-order.ts';
 import { applyDefaults } from '../schema/defaulting.ts';
 import { validateFields } from '../schema/field-validation.ts';
@@ -20,9 +20,9 @@ export interface ObjectSchema {
   /** Applies defaults in place. Idempotent. */
   applyDefaults(object: object): void;
   /** Validates fields and messages; `old` is the object being replaced. */
-  check(object: object, old: object | undefined, faults: FaultList): void;
+  check(object: object, old: object | undefined, errors: FieldErrorList): void;
   /** The same for metadata and status alone. */
-  checkStatus(object: object, old: object, faults: FaultList): void;
+  checkStatus(object: object, old: object, errors: FieldErrorList): void;
   /** Finds the type errors in an applied object that `decode` does not detect. */
   checkApplied?(object: object): ApplyTypeErrors;
   warn(object: object, warnings: WarningList): void;
@@ -38,7 +38,7 @@ export interface ApplyTypeErrors {
   /** Messages with the paths of fields that cannot be merged. */
   readonly unmergeable: readonly string[];
   /** Nulls in fields that do not allow them. */
-  readonly nulls: readonly Fault[];
+  readonly nulls: readonly FieldError[];
 }
 
 /** The implementation for built-in kinds. */
@@ -47,16 +47,16 @@ export function builtInSchema(message: Message<object>): ObjectSchema {
     decode: (body) => structuralDecode(message, body),
     applyDefaults: (object) => applyDefaults(message, object),
 
-    check(object, old, faults) {
-      validateFields(message, object, faults);
-      if (old !== undefined) checkImmutableFields(message, object, old, faults);
+    check(object, old, errors) {
+      validateFields(message, object, errors);
+      if (old !== undefined) checkImmutableFields(message, object, old, errors);
     },
-    checkStatus(object, _old, faults) {
+    checkStatus(object, _old, errors) {
       for (const name of ['metadata', 'status']) {
         const type = message.fieldsByName.get(name)?.type;
         const value = (object as Readonly<Record<string, unknown>>)[name];
         if (type?.kind === 'message' && value !== undefined)
-          faults.within(name, () => validateFields(type.message, value as object, faults));
+          errors.within(name, () => validateFields(type.message, value as object, errors));
       }
     },
     warn: (object, warnings) => collectFieldWarnings(message, object, warnings),

@@ -5,7 +5,7 @@ import type { Kind } from './kind.ts';
 /** The warnings about a valid object, each with the path of its field, for `Warning` headers. */
 export function objectWarnings<T extends ApiObject>(kind: Kind<T>, object: T): readonly string[] {
   const warnings = new WarningList();
-  if (kind.unheeded !== undefined) warnings.say(`${kind.kind} objects are stored, but ${kind.unheeded}`);
+  if (kind.noEffect !== undefined) warnings.say(`${kind.kind} objects are stored, but ${kind.noEffect}`);
   kind.form.warn(object, warnings);
   return warnings.texts;
 }
@@ -16,6 +16,6 @@ export function creationWarnings<T extends ApiObject>(kind: Kind<T>, object: T):
   const uids = (object.metadata.ownerReferences ?? []).map(({ uid }) => uid);
   if (new Set(uids).size < uids.length)
     warnings.add('metadata.ownerReferences', 'contains duplicate entries; equal ones are dropped');
-  kind.warnOfCreate?.(object, warnings);
+  kind.warnOnCreate?.(object, warnings);
   return warnings.texts;
 }

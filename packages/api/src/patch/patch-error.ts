@@ -3,12 +3,12 @@
  * - `inapplicable`: it cannot be applied to the object, e.g. a failed `test` (422).
  * - `too-large`: more operations or copied bytes than allowed (413).
  */
-export type PatchFault = 'malformed' | 'inapplicable' | 'too-large';
+export type PatchErrorKind = 'malformed' | 'inapplicable' | 'too-large';
 
 export class PatchError extends Error {
-  readonly kind: PatchFault;
+  readonly kind: PatchErrorKind;
 
-  constructor(kind: PatchFault, message: string) {
+  constructor(kind: PatchErrorKind, message: string) {
     super(message);
     this.name = 'PatchError';
     this.kind = kind;

@@ -1,4 +1,4 @@
-import { joinPath } from '../errors/fault-list.ts';
+import { joinPath } from '../errors/field-error-list.ts';
 
 /** The maximum number of duplicates that are reported. */
 const reportsMax = 100;

@@ -2,7 +2,7 @@ import type { IntOrString } from '../quantity/int-or-string.ts';
 import type { Field, FieldOptions } from './field.ts';
 import type { Int64 } from './int64.ts';
 import type { FieldsOf, Message } from './message.ts';
-import type { IntegerType, JsonType, ListFacts, MapType, TextType, ValueType } from './value-type.ts';
+import type { IntegerType, JsonType, ListFieldOptions, MapType, TextType, ValueType } from './value-type.ts';
 
 /**
  * The builders for schema constants: one function per field type, each taking the protobuf number and description
@@ -92,7 +92,7 @@ export function list<Element extends object>(
   number: number,
   description: string,
   message: Message<Element>,
-  facts: FieldOptions<readonly Element[]> & ListFacts = {},
+  facts: FieldOptions<readonly Element[]> & ListFieldOptions = {},
 ): Optional<readonly Element[]> {
   return listOf(number, description, { kind: 'message', message }, facts);
 }
@@ -100,7 +100,7 @@ export function list<Element extends object>(
 export function texts(
   number: number,
   description: string,
-  facts: FieldOptions<readonly string[]> & ListFacts & { readonly each?: Omit<TextType, 'kind'> } = {},
+  facts: FieldOptions<readonly string[]> & ListFieldOptions & { readonly each?: Omit<TextType, 'kind'> } = {},
 ): Optional<readonly string[]> {
   const { each, ...rest } = facts;
   return listOf(number, description, { kind: 'text', ...each }, rest);
@@ -109,7 +109,8 @@ export function texts(
 export function integers(
   number: number,
   description: string,
-  facts: FieldOptions<readonly number[]> & ListFacts & { readonly each?: Omit<IntegerType, 'kind' | 'bits'> } = {},
+  facts: FieldOptions<readonly number[]> &
+    ListFieldOptions & { readonly each?: Omit<IntegerType, 'kind' | 'bits'> } = {},
 ): Optional<readonly number[]> {
   const { each, ...rest } = facts;
   return listOf(number, description, { kind: 'integer', bits: 64, ...each }, rest);
@@ -118,7 +119,7 @@ export function integers(
 export function quantities(
   number: number,
   description: string,
-  facts: FieldOptions<readonly string[]> & ListFacts = {},
+  facts: FieldOptions<readonly string[]> & ListFieldOptions = {},
 ): Optional<readonly string[]> {
   return listOf(number, description, { kind: 'quantity' }, facts);
 }
@@ -180,7 +181,7 @@ function listOf<Element>(
   number: number,
   description: string,
   of: ValueType,
-  facts: FieldOptions<readonly Element[]> & ListFacts,
+  facts: FieldOptions<readonly Element[]> & ListFieldOptions,
 ): Optional<readonly Element[]> {
   const { listType, mapKeys, mergeKey, unique, mayRepeat, itemsMax, ...rest } = facts;
   const listFacts = given({ listType, mapKeys, mergeKey, unique, mayRepeat, itemsMax });

@@ -1,6 +1,6 @@
-import type { FaultList } from '../errors/fault-list.ts';
+import type { FieldErrorList } from '../errors/field-error-list.ts';
 import type { Message, NamedField } from './message.ts';
-import { asksForSomething } from './request-of-field.ts';
+import { isNonEmpty } from './non-empty.ts';
 import type { IntegerType, ListType, TextType, ValueType } from './value-type.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -9,23 +9,23 @@ type Fields = Readonly<Record<string, unknown>>;
  * Validates a defaulted object against the constraints of its fields and the rules of its messages. A message's rule
  * runs only if no required field is absent in it or its descendants.
  */
-export function validateFields<T extends object>(message: Message<T>, value: T, faults: FaultList): void {
+export function validateFields<T extends object>(message: Message<T>, value: T, errors: FieldErrorList): void {
   const fields = value as Fields;
-  const absentBefore = faults.absentCount;
+  const absentBefore = errors.absentCount;
   for (const field of message.absenceHandled) {
     if (field.presence !== 'required' || !isMissing(fields[field.name], field)) continue;
-    if (fields[field.name] === undefined && field.staysAbsent !== true) faults.absent(field.name);
-    else faults.required(field.name);
+    if (fields[field.name] === undefined && field.staysAbsent !== true) errors.absent(field.name);
+    else errors.required(field.name);
   }
   for (const name of Object.keys(fields)) {
     const field = message.fieldsByName.get(name);
     const given = fields[name];
     if (field === undefined || given === undefined) continue;
-    if (field.refused !== undefined && (message.union === true || asksForSomething(given)))
-      faults.forbidden(name, field.refused);
-    else if (given !== '' || isEmptyTextChecked(field)) checkValue(field.type, name, given, faults);
+    if (field.unsupported !== undefined && (message.union === true || isNonEmpty(given)))
+      errors.forbidden(name, field.unsupported);
+    else if (given !== '' || isEmptyTextChecked(field)) checkValue(field.type, name, given, errors);
   }
-  if (faults.absentCount === absentBefore) message.check?.(value, faults);
+  if (errors.absentCount === absentBefore) message.check?.(value, errors);
 }
 
 /** An optional field holds an empty text only where that differs from absence, so it must fit the format like any other. */
@@ -39,42 +39,47 @@ function isMissing(value: unknown, field: NamedField): boolean {
   return value === '' || (Array.isArray(value) && value.length === 0);
 }
 
-function checkValue(type: ValueType, step: string | number, value: unknown, faults: FaultList): void {
+function checkValue(type: ValueType, step: string | number, value: unknown, errors: FieldErrorList): void {
   switch (type.kind) {
     case 'text':
-      checkText(type, step, value as string, faults);
+      checkText(type, step, value as string, errors);
       break;
     case 'integer':
-      checkInteger(type, step, value as number, faults);
+      checkInteger(type, step, value as number, errors);
       break;
     case 'list':
-      faults.enter(step);
-      checkList(type, value as readonly unknown[], faults);
-      faults.leave();
+      errors.enter(step);
+      checkList(type, value as readonly unknown[], errors);
+      errors.leave();
       break;
     case 'message':
-      faults.enter(step);
-      validateFields(type.message, value as object, faults);
-      faults.leave();
+      errors.enter(step);
+      validateFields(type.message, value as object, errors);
+      errors.leave();
       break;
     default:
       break;
   }
 }
 
-function checkText(type: TextType, step: string | number, value: string, faults: FaultList): void {
+function checkText(type: TextType, step: string | number, value: string, errors: FieldErrorList): void {
   const place = placeOf(step);
-  if (type.values !== undefined && !type.values.includes(value)) faults.unsupported(place, value, type.values);
-  if (type.bytesMax !== undefined && utf8Length(value) > type.bytesMax) faults.tooLong(place, type.bytesMax);
+  if (type.values !== undefined && !type.values.includes(value)) errors.unsupported(place, value, type.values);
+  if (type.bytesMax !== undefined && utf8Length(value) > type.bytesMax) errors.tooLong(place, type.bytesMax);
   const error = type.format?.check(value);
-  if (error !== undefined) faults.invalid(place, value, error);
+  if (error !== undefined) errors.invalid(place, value, error);
 }
 
-function checkInteger({ min, max, rule }: IntegerType, step: string | number, value: number, faults: FaultList): void {
+function checkInteger(
+  { min, max, rule }: IntegerType,
+  step: string | number,
+  value: number,
+  errors: FieldErrorList,
+): void {
   const tooLow = min !== undefined && value < min;
   const tooHigh = max !== undefined && value > max;
   if (!tooLow && !tooHigh) return;
-  faults.invalid(placeOf(step), value, rule ?? rangeRule(min, max));
+  errors.invalid(placeOf(step), value, rule ?? rangeRule(min, max));
 }
 
 function rangeRule(min: number | undefined, max: number | undefined): string {
@@ -82,15 +87,15 @@ function rangeRule(min: number | undefined, max: number | undefined): string {
   return min !== undefined ? `must be greater than or equal to ${min}` : `must be less than or equal to ${max}`;
 }
 
-function checkList(type: ListType, elements: readonly unknown[], faults: FaultList): void {
+function checkList(type: ListType, elements: readonly unknown[], errors: FieldErrorList): void {
   if (type.itemsMax !== undefined && elements.length > type.itemsMax)
-    faults.tooMany('', elements.length, type.itemsMax);
+    errors.tooMany('', elements.length, type.itemsMax);
   const seen = new Set<unknown>();
   elements.forEach((element, index) => {
-    checkValue(type.of, index, element, faults);
+    checkValue(type.of, index, element, errors);
     const key = uniqueKey(type, element);
     if (key === undefined || key === '') return;
-    if (seen.has(key)) faults.duplicate(type.unique === undefined ? placeOf(index) : `[${index}].${type.unique}`, key);
+    if (seen.has(key)) errors.duplicate(type.unique === undefined ? placeOf(index) : `[${index}].${type.unique}`, key);
     seen.add(key);
   });
 }

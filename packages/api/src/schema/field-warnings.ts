@@ -1,6 +1,6 @@
-import { joinPath } from '../errors/fault-list.ts';
+import { joinPath } from '../errors/field-error-list.ts';
 import type { Message } from './message.ts';
-import { asksForSomething } from './request-of-field.ts';
+import { isNonEmpty } from './non-empty.ts';
 import type { ValueType } from './value-type.ts';
 
 /** Collects the warnings about an accepted object. */
@@ -45,7 +45,7 @@ export function collectFieldWarnings<T extends object>(message: Message<T>, valu
   for (const [name, given] of Object.entries(value)) {
     const field = message.fieldsByName.get(name);
     if (field === undefined || given === undefined) continue;
-    if (field.unheeded !== undefined && asksForSomething(given)) warnings.add(name, field.unheeded);
+    if (field.noEffect !== undefined && isNonEmpty(given)) warnings.add(name, field.noEffect);
     if (mayWarn(field.type)) warnings.within(name, () => look(field.type, given, warnings));
   }
   message.warn?.(value, warnings);

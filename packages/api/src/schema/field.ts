@@ -41,9 +41,9 @@ export interface FieldOptions<Value> {
   /** May not change once the object exists. */
   readonly immutable?: boolean;
   /** The field is not supported: a non-empty value is rejected with this message. */
-  readonly refused?: string;
+  readonly unsupported?: string;
   /** The field is accepted but has no effect: this is the warning, e.g. `is not enforced yet`. */
-  readonly unheeded?: string;
+  readonly noEffect?: string;
   /** What a strategic merge patch does; absent: lists are replaced, messages and maps merged. */
   readonly patchStrategy?: PatchStrategy;
 }

@@ -1,4 +1,4 @@
-import type { FaultList } from '../errors/fault-list.ts';
+import type { FieldErrorList } from '../errors/field-error-list.ts';
 import type { Field } from './field.ts';
 import { mayWarn, type WarningList } from './field-warnings.ts';
 
@@ -30,7 +30,7 @@ export interface MessageRules<T> {
   /** Defaults that depend on other fields. Runs before the defaults of the fields. */
   fill?(value: Draft<T>): void;
   /** Validation across several fields. Runs after the individual fields were validated. */
-  check?(value: T, faults: FaultList): void;
+  check?(value: T, errors: FieldErrorList): void;
   /** Adds warnings about an accepted value. */
   warn?(value: T, warnings: WarningList): void;
 }
@@ -56,7 +56,7 @@ export function message<T extends object>(rules: MessageRules<NoInfer<T>>): Mess
   );
   const absenceHandled = fieldList.filter((field) => field.presence !== 'optional' || field.default !== undefined);
   const warns =
-    rules.warn !== undefined || fieldList.some(({ unheeded, type }) => unheeded !== undefined || mayWarn(type));
+    rules.warn !== undefined || fieldList.some(({ noEffect, type }) => noEffect !== undefined || mayWarn(type));
   return {
     ...rules,
     fieldList,

@@ -1,4 +1,4 @@
-import type { FaultList } from '../errors/fault-list.ts';
+import type { FieldErrorList } from '../errors/field-error-list.ts';
 
 /**
  * Of alternatives that exclude each other, the first that is present counts, and each further one is reported as a whole.
@@ -8,12 +8,12 @@ export function firstAlternative<Name extends string>(
   value: { readonly [Key in NoInfer<Name>]?: unknown },
   names: readonly Name[],
   rule: string,
-  faults: FaultList,
+  errors: FieldErrorList,
 ): Name | undefined {
   const [first, ...others] = names.filter((name) => value[name] !== undefined);
   for (const name of others) {
-    faults.discard(name);
-    faults.forbidden(name, rule);
+    errors.discard(name);
+    errors.forbidden(name, rule);
   }
   return first;
 }

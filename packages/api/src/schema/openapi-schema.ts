@@ -81,7 +81,7 @@ export class SchemaCollection {
   #fieldSchema(field: NamedField): OpenApiSchema {
     const { description, type, patchStrategy } = field;
     const own = {
-      description: field.refused === undefined ? description : `${description} (Rejected: ${field.refused}.)`,
+      description: field.unsupported === undefined ? description : `${description} (Rejected: ${field.unsupported}.)`,
       ...(field.default === undefined ? {} : { default: field.default }),
       ...(patchStrategy === undefined ? {} : { 'x-kubernetes-patch-strategy': patchStrategy }),
     };

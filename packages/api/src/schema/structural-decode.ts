@@ -1,4 +1,4 @@
-import { joinPath } from '../errors/fault-list.ts';
+import { joinPath } from '../errors/field-error-list.ts';
 import { canonicalQuantity, QuantityError } from '../quantity/quantity.ts';
 import { formatMicroTime, formatTime, parseTime } from '../text/time.ts';
 import { unreachable } from '../unreachable.ts';
@@ -8,7 +8,7 @@ import type { Message, NamedField } from './message.ts';
 import type { IntegerType, JsonType, ValueType } from './value-type.ts';
 
 /** A value of the wrong JSON type, reported in the wording of Kubernetes' decoder. */
-export interface TypeFault {
+export interface DecodeError {
   readonly path: string;
   readonly message: string;
 }
@@ -18,7 +18,7 @@ export interface Decoded<T> {
   readonly value: T;
   /** Paths of dropped fields, e.g. `spec.containers[0].imag`, in the order of the input. */
   readonly unknownFields: readonly string[];
-  readonly typeFaults: readonly TypeFault[];
+  readonly decodeErrors: readonly DecodeError[];
 }
 
 type Json = Readonly<Record<string, unknown>>;
@@ -30,12 +30,12 @@ const reportsMax = 100;
 export function structuralDecode<T extends object>(message: Message<T>, input: unknown): Decoded<T> {
   const walk = new DecodeWalk();
   const value = walk.message(message, input);
-  return { value: value as T, unknownFields: walk.unknownFields, typeFaults: walk.typeFaults };
+  return { value: value as T, unknownFields: walk.unknownFields, decodeErrors: walk.decodeErrors };
 }
 
 class DecodeWalk {
   readonly unknownFields: string[] = [];
-  readonly typeFaults: TypeFault[] = [];
+  readonly decodeErrors: DecodeError[] = [];
   readonly #place: (string | number)[] = [];
   /** The message that holds the field being decoded; its name is part of Kubernetes' wording. */
   #owner = '';
@@ -176,9 +176,9 @@ class DecodeWalk {
   }
 
   #error(text: string, { named } = { named: false }): undefined {
-    if (this.typeFaults.length >= reportsMax) return;
+    if (this.decodeErrors.length >= reportsMax) return;
     const path = joinPath(this.#place);
-    this.typeFaults.push({ path, message: named ? text : `${path}: ${text}` });
+    this.decodeErrors.push({ path, message: named ? text : `${path}: ${text}` });
   }
 }
 

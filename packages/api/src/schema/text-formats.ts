@@ -10,7 +10,7 @@ import {
   checkPortName,
   checkQualifiedName,
 } from '../text/name-format.ts';
-import { checkNoStepUp } from '../text/relative-path.ts';
+import { checkNoBacksteps } from '../text/relative-path.ts';
 import { checkSignalName } from '../text/signal-name.ts';
 import type { TextFormat } from './value-type.ts';
 
@@ -36,7 +36,7 @@ export const hostName: TextFormat = {
   check: (name) => (isIpAddress(name) ? 'must be a DNS name, not an IP address' : checkDnsSubdomain(name)),
 };
 
-export const pathWithoutStepUp: TextFormat = { name: 'path', check: checkNoStepUp };
+export const pathWithoutBacksteps: TextFormat = { name: 'path', check: checkNoBacksteps };
 export const absolutePath: TextFormat = {
   name: 'absolute path',
   check: (path) => (path.startsWith('/') ? undefined : 'must be an absolute path'),

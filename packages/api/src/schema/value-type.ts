@@ -31,7 +31,7 @@ export type ValueType =
 export interface JsonType {
   readonly kind: 'json';
   /** Returns a copy with only the known fields. Paths are relative to the field. */
-  readonly read?: (sent: Readonly<Record<string, unknown>>, faults: JsonErrors) => Readonly<Record<string, unknown>>;
+  readonly read?: (sent: Readonly<Record<string, unknown>>, errors: JsonErrors) => Readonly<Record<string, unknown>>;
 }
 
 export interface JsonErrors {
@@ -56,13 +56,13 @@ export interface IntegerType {
   readonly rule?: string;
 }
 
-export interface ListType extends ListFacts {
+export interface ListType extends ListFieldOptions {
   readonly kind: 'list';
   readonly of: ValueType;
 }
 
 /** How lists behave under the kinds of patches. */
-export interface ListFacts {
+export interface ListFieldOptions {
   /** For server-side apply: atomic, a set of values, or a map keyed by `mapKeys`. */
   readonly listType?: 'atomic' | 'set' | 'map';
   readonly mapKeys?: readonly string[];

@@ -60,7 +60,7 @@ const everyPrefix = '@every ';
 const intervalMinMs = 60_000;
 
 /** Returns the error, or undefined if the schedule is valid. */
-export function cronScheduleFault(text: string): string | undefined {
+export function cronScheduleError(text: string): string | undefined {
   const schedule = parseCronSchedule(text);
   return typeof schedule === 'string' ? schedule : undefined;
 }

@@ -1,11 +1,11 @@
 /** A path inside a volume must be relative and must not escape it. Returns the error, or undefined. */
 export function checkRelativePath(path: string): string | undefined {
   if (path.startsWith('/')) return 'must be a relative path';
-  return checkNoStepUp(path);
+  return checkNoBacksteps(path);
 }
 
 /** No part of the path may be `..`. */
-export function checkNoStepUp(path: string): string | undefined {
+export function checkNoBacksteps(path: string): string | undefined {
   return path.split('/').includes('..') ? "must not contain '..'" : undefined;
 }
 

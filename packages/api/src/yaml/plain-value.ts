@@ -1,4 +1,4 @@
-import { joinPath } from '../errors/fault-list.ts';
+import { joinPath } from '../errors/field-error-list.ts';
 import { base64Decode, base64Error } from '../schema/base64.ts';
 import { isInteger, isNumeric } from '../schema/int64.ts';
 import { resolveScalar, type ScalarValue } from './scalar-resolution.ts';

@@ -1,14 +1,14 @@
 /** A position in a text. Line and column start at 1. */
-export interface TextPlace {
+export interface TextPosition {
   readonly line: number;
   readonly column: number;
 }
 
 /** The text is not valid YAML or exceeds a limit. The message is meant for its author. */
 export class YamlError extends Error {
-  readonly place: TextPlace;
+  readonly place: TextPosition;
 
-  constructor(message: string, place: TextPlace) {
+  constructor(message: string, place: TextPosition) {
     super(message);
     this.name = 'YamlError';
     this.place = place;
@@ -127,7 +127,7 @@ function hintAbout(text: string, position: number): string {
   return '';
 }
 
-export function positionIn(text: string, position: number): TextPlace {
+export function positionIn(text: string, position: number): TextPosition {
   let line = 1;
   let lineStart = 0;
   for (let at = 0; at < position; at++) {

@@ -1,6 +1,6 @@
 import { NodeReader, unexpectedContent } from './node-reader.ts';
 import { type PlainForm, PlainValues } from './plain-value.ts';
-import { positionIn, TextCursor, type TextPlace, YamlError } from './text-cursor.ts';
+import { positionIn, TextCursor, type TextPosition, YamlError } from './text-cursor.ts';
 import { type YamlBounds, YamlBudget, type YamlNode } from './yaml-node.ts';
 
 /** One document of a YAML text. */
@@ -10,14 +10,14 @@ export interface YamlDocument {
   /** The syntax tree, with tags, anchors and merge keys, for callers that interpret them differently. */
   readonly root: YamlNode;
   /** The paths and positions of duplicate keys. The last value wins. */
-  readonly duplicates: readonly { readonly path: string; readonly key: string; readonly place: TextPlace }[];
+  readonly duplicates: readonly { readonly path: string; readonly key: string; readonly place: TextPosition }[];
   /**
    * The position of a field, given its validation path (`spec.containers[0].image`). For a field that is not in the
    * text, that of its nearest ancestor.
    */
-  placeOf(fieldPath: string): TextPlace;
+  placeOf(fieldPath: string): TextPosition;
   /** Where a node of `root` begins. */
-  placeOfNode(node: Pick<YamlNode, 'start'>): TextPlace;
+  placeOfNode(node: Pick<YamlNode, 'start'>): TextPosition;
 }
 
 /**

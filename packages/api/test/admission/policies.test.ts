@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs';
 import {
   type AdmissionAttributes,
   type ApiObject,
-  circumstanceValues,
-  type PolicyScene,
+  expressionValues,
+  type PolicyContext,
   policyOutcome,
   statusReasons,
   type ValidatingAdmissionPolicy,
@@ -34,7 +34,7 @@ const recorded = JSON.parse(
   readFileSync(new URL('../fixtures/admission-policies.json', import.meta.url), 'utf8'),
 ) as readonly Recorded[];
 
-function sceneOf({ namespaces, params = [], request }: Recorded['in']): PolicyScene {
+function sceneOf({ namespaces, params = [], request }: Recorded['in']): PolicyContext {
   const { object, oldObject = null, operation, subresource = '', user } = request;
   const { name = '', namespace = '' } = (object ?? oldObject)?.metadata ?? {};
   const resource = { group: 'apps', version: 'v1', resource: 'deployments' };
@@ -51,7 +51,7 @@ function sceneOf({ namespaces, params = [], request }: Recorded['in']): PolicySc
     user: { user: user?.Name ?? '', groups: [] },
   };
   const around = namespaces.find(({ metadata }) => metadata.name === namespace);
-  const values = circumstanceValues({
+  const values = expressionValues({
     attributes,
     namespace: (around as object as AdmissionAttributes['object']) ?? null,
     authority: () => ({ allowed: false }),

@@ -3,7 +3,7 @@ import {
   type Applied,
   applyObject,
   decodeObject,
-  fieldsBeside,
+  ignoredFields,
   type Kind,
   kinds,
   managedFieldsAfterUpdate,
@@ -55,7 +55,7 @@ export class History {
       apiVersion,
       manager: apply ?? update ?? '',
       subresource: status ? 'status' : '',
-      ignored: fieldsBeside(kind, status ? 'status' : 'object'),
+      ignored: ignoredFields(kind, status ? 'status' : 'object'),
       time: `2026-01-01T00:00:${String(this.#second).padStart(2, '0')}Z`,
     };
     if (apply === undefined) {

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { checkRuleDefinitions, type RuleSchema, schemaRules } from '@berth/api';
 import { expect, test } from 'vitest';
-import type { FaultKind } from '../../src/errors/fault.ts';
-import { FaultList } from '../../src/errors/fault-list.ts';
+import type { FieldErrorKind } from '../../src/errors/field-error.ts';
+import { FieldErrorList } from '../../src/errors/field-error-list.ts';
 
 interface Recorded {
   readonly name: string;
@@ -13,7 +13,7 @@ interface Recorded {
 const recorded = JSON.parse(
   readFileSync(new URL('../fixtures/cel.json', import.meta.url), 'utf8'),
 ) as readonly Recorded[];
-const reasons: Partial<Record<FaultKind, string>> = {
+const reasons: Partial<Record<FieldErrorKind, string>> = {
   invalid: 'FieldValueInvalid',
   forbidden: 'FieldValueForbidden',
   required: 'FieldValueRequired',
@@ -21,9 +21,9 @@ const reasons: Partial<Record<FaultKind, string>> = {
 };
 
 function check(schema: RuleSchema, value: unknown, before?: unknown) {
-  const faults = new FaultList();
-  const outcome = schemaRules(schema, true)?.check(value, before, faults);
-  return { faults: faults.faults, cost: outcome?.cost ?? 0, warnings: outcome?.warnings ?? [] };
+  const errors = new FieldErrorList();
+  const outcome = schemaRules(schema, true)?.check(value, before, errors);
+  return { errors: errors.errors, cost: outcome?.cost ?? 0, warnings: outcome?.warnings ?? [] };
 }
 
 const ruled = recorded.flatMap(({ in: { oldSelf, schema, self }, name, out }) =>
@@ -31,8 +31,8 @@ const ruled = recorded.flatMap(({ in: { oldSelf, schema, self }, name, out }) =>
 );
 
 test.each(ruled)('$name: causes and cost are those of Kubernetes', ({ oldSelf, out, schema, self }) => {
-  const { cost, faults } = check(schema, self, oldSelf);
-  const causes = faults.map(({ kind, path }) => ({ type: reasons[kind], field: path === '<root>' ? '<nil>' : path }));
+  const { cost, errors } = check(schema, self, oldSelf);
+  const causes = errors.map(({ kind, path }) => ({ type: reasons[kind], field: path === '<root>' ? '<nil>' : path }));
   expect({ causes, cost }).toEqual({ causes: out.causes, cost: out.cost });
 });
 
@@ -50,15 +50,15 @@ const spec = (rule: object, more: object = {}): RuleSchema => ({
 test('a failed rule reports its message or the result of its messageExpression', () => {
   const rule = { rule: 'self.size < 5', message: 'too large' };
   const object = { spec: { size: 7 } };
-  expect(check(spec(rule), object).faults[0]?.body).toBe('Invalid value: too large');
+  expect(check(spec(rule), object).errors[0]?.body).toBe('Invalid value: too large');
   const made = { ...rule, messageExpression: '"%d is more than 4".format([self.size])' };
-  expect(check(spec(made), object).faults[0]?.body).toBe('Invalid value: 7 is more than 4');
+  expect(check(spec(made), object).errors[0]?.body).toBe('Invalid value: 7 is more than 4');
 });
 
 test('a value with a null that its schema forbids is not equal to itself, as in Kubernetes', () => {
   const list = { type: 'array', items: { 'x-kubernetes-preserve-unknown-fields': true } };
   const errorsOf = (rule: string, items: readonly unknown[]) =>
-    check(spec({ rule }, { list }), { spec: { list: items } }).faults;
+    check(spec({ rule }, { list }), { spec: { list: items } }).errors;
   expect(errorsOf('self == self', [1, [null]])).toEqual([]);
   expect(errorsOf('self == self', [null])).toHaveLength(1);
   expect(errorsOf('self != self', [null])).toEqual([]);
@@ -68,16 +68,16 @@ test('an existing error in an unchanged value is only a warning', () => {
   const schema = spec({ rule: 'self.size < 5' });
   const object = { spec: { size: 7 } };
   expect(check(schema, { ...object, other: 1 }, object)).toMatchObject({
-    faults: [],
+    errors: [],
     warnings: ['failed rule: self.size < 5'],
   });
-  expect(check(schema, { spec: { size: 8 } }, object).faults).toHaveLength(1);
+  expect(check(schema, { spec: { size: 8 } }, object).errors).toHaveLength(1);
 });
 
 function definitionErrors(schema: RuleSchema): readonly string[] {
-  const faults = new FaultList();
-  checkRuleDefinitions(schema, faults);
-  return faults.faults.map(({ body, path }) => `${path}: ${body}`);
+  const errors = new FieldErrorList();
+  checkRuleDefinitions(schema, errors);
+  return errors.errors.map(({ body, path }) => `${path}: ${body}`);
 }
 
 const texts = { type: 'array', items: { type: 'string' } };

@@ -2,7 +2,7 @@ import {
   applyObjectDefaults,
   type CustomResourceDefinition,
   decodeObject,
-  type Fault,
+  type FieldError,
   type Kind,
   prepareForCreate,
   resources,
@@ -21,6 +21,6 @@ export function draftOf(sent: object): CustomResourceDefinition {
 export function createErrorList(
   kind: Kind<CustomResourceDefinition>,
   definition: CustomResourceDefinition,
-): readonly Fault[] {
+): readonly FieldError[] {
   return validateCreate(kind, definition);
 }

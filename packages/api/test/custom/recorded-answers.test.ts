@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import {
   type CustomResourceDefinition,
-  customForm,
-  type Fault,
-  FaultList,
+  customObjectSchema,
+  type FieldError,
+  FieldErrorList,
   JsonPathError,
   parseTemplate,
   resources,
@@ -23,7 +23,7 @@ interface Cause {
   readonly field: string;
 }
 
-const causeTypes: Readonly<Record<Fault['kind'], string>> = {
+const causeTypes: Readonly<Record<FieldError['kind'], string>> = {
   required: 'FieldValueRequired',
   invalid: 'FieldValueInvalid',
   mistyped: 'FieldValueTypeInvalid',
@@ -35,8 +35,8 @@ const causeTypes: Readonly<Record<Fault['kind'], string>> = {
   'not-found': 'FieldValueNotFound',
 };
 
-function causesOf(faults: readonly Fault[]): readonly Cause[] {
-  return faults
+function causesOf(errors: readonly FieldError[]): readonly Cause[] {
+  return errors
     .map(({ kind, path }) => ({ type: causeTypes[kind], field: path }))
     .sort((left, right) => (JSON.stringify(left) < JSON.stringify(right) ? -1 : 1));
 }
@@ -61,18 +61,18 @@ type SchemaAnswer =
 
 describe('custom resources are pruned, defaulted and rejected as in Kubernetes', () => {
   test.each(recorded<SchemaQuestion, SchemaAnswer>('schema'))('$name', ({ in: { object, old, schema }, out }) => {
-    const form = customForm(schema, 'com.example.v1.Thing');
+    const form = customObjectSchema(schema, 'com.example.v1.Thing');
     const decoded = form.decode(structuredClone(object));
     if ('error' in out) {
-      expect(decoded.typeFaults).not.toEqual([]);
+      expect(decoded.decodeErrors).not.toEqual([]);
       return;
     }
     expect(decoded.unknownFields).toEqual(out.unknown);
     form.applyDefaults(decoded.value);
     expect(decoded.value).toEqual(out.object);
-    const faults = new FaultList();
-    form.check(decoded.value, old, faults);
-    expect(causesOf(faults.faults)).toEqual(sorted(out.causes));
+    const errors = new FieldErrorList();
+    form.check(decoded.value, old, errors);
+    expect(causesOf(errors.errors)).toEqual(sorted(out.causes));
   });
 });
 

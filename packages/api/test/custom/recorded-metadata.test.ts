@@ -29,9 +29,9 @@ const cases = recorded<Question, Answer>('metadata').filter(({ name }) => !setEl
 test.each(cases)('$name', ({ in: { metadata, namespaced, old }, out }) => {
   const kind = kinds[`${namespaced}`];
   const object = (meta: ObjectMeta): ApiObject => ({ apiVersion: 'example.com/v1', kind: 'Thing', metadata: meta });
-  const faults =
+  const errors =
     old === undefined ? validateCreate(kind, object(metadata)) : validateUpdate(kind, object(metadata), object(old));
   // Berth says which finalizer it is.
-  const fields = faults.map(({ path }) => path.replace(/^(metadata\.finalizers)\[\d+\]$/, '$1'));
+  const fields = errors.map(({ path }) => path.replace(/^(metadata\.finalizers)\[\d+\]$/, '$1'));
   expect(fields.sort()).toEqual(out.causes.map(({ field }) => field).sort());
 });

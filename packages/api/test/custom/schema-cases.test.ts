@@ -1,8 +1,8 @@
 import {
   type CustomResourceDefinition,
-  customForm,
-  type Fault,
-  FaultList,
+  customObjectSchema,
+  type FieldError,
+  FieldErrorList,
   resources,
   validateStatusUpdate,
   validateUpdate,
@@ -13,7 +13,7 @@ import { acceptedSchemas, objectCases, rejectedRoots, rejectedSchemas } from './
 
 const definitions = resources.customResourceDefinitions;
 const rootOf = (spec: object): object => ({ type: 'object', properties: { spec, status: { type: 'integer' } } });
-const reported = (faults: readonly Fault[]): string => faults.flatMap((fault) => Object.values(fault)).join(' ');
+const reported = (errors: readonly FieldError[]): string => errors.flatMap((fault) => Object.values(fault)).join(' ');
 
 function definitionOf(spec: object, shortNames: readonly string[] = []): CustomResourceDefinition {
   return definitionWith({ schema: { openAPIV3Schema: rootOf(spec) } }, shortNames);
@@ -28,19 +28,19 @@ function definitionWith(version: object, shortNames: readonly string[] = []): Cu
   });
 }
 
-function refusalOf(schema: object, sent: object, old?: object, how: 'check' | 'checkStatus' = 'check'): string {
-  const form = customForm(rootOf(schema), 'Thing');
-  const faults = new FaultList();
+function rejectionOf(schema: object, sent: object, old?: object, how: 'check' | 'checkStatus' = 'check'): string {
+  const form = customObjectSchema(rootOf(schema), 'Thing');
+  const errors = new FieldErrorList();
   const { value } = form.decode(sent);
   form.applyDefaults(value);
-  if (old === undefined) form.check(value, undefined, faults);
-  else form[how](value, { metadata: {}, ...old }, faults);
-  return reported(faults.faults);
+  if (old === undefined) form.check(value, undefined, errors);
+  else form[how](value, { metadata: {}, ...old }, errors);
+  return reported(errors.errors);
 }
 
 describe('as in Kubernetes', () => {
   test.for(objectCases)('%j validates %j with the result %j', ([schema, spec, rejection, old]) => {
-    const answer = refusalOf(schema, { spec }, old === undefined ? undefined : { spec: old });
+    const answer = rejectionOf(schema, { spec }, old === undefined ? undefined : { spec: old });
     expect(answer).toEqual(rejection === '' ? '' : expect.stringContaining(rejection));
   });
 
@@ -48,11 +48,11 @@ describe('as in Kubernetes', () => {
     'a field that has not changed may break %j, but not the kind of the object',
     (limit) => {
       const short = { type: 'string', ...limit };
-      const form = customForm({ type: 'object', properties: { kind: short, name: short, size: {} } }, 'Thing');
+      const form = customObjectSchema({ type: 'object', properties: { kind: short, name: short, size: {} } }, 'Thing');
       const old = { apiVersion: 'example.com/v1', kind: 'Thing', metadata: {}, name: 'Thing', size: 1 };
-      const faults = new FaultList();
-      form.check({ ...old, size: 2 } as typeof old, old, faults);
-      expect(faults.faults.map(({ path }) => path)).toEqual(['kind']);
+      const errors = new FieldErrorList();
+      form.check({ ...old, size: 2 } as typeof old, old, errors);
+      expect(errors.errors.map(({ path }) => path)).toEqual(['kind']);
     },
   );
 
@@ -63,13 +63,15 @@ describe('as in Kubernetes', () => {
     [{ type: 'integer', maximum: 0 }, 0, 1],
     [{ type: 'integer', minimum: 0 }, 0, -1],
   ])('0 is a limit: %j accepts %j and rejects %j', (schema, within, beyond) => {
-    expect(refusalOf(schema, { spec: within })).toBe('');
-    expect(refusalOf(schema, { spec: beyond })).toContain('spec');
+    expect(rejectionOf(schema, { spec: within })).toBe('');
+    expect(rejectionOf(schema, { spec: beyond })).toContain('spec');
   });
 
   test('unknown metadata within a map is named with the key in brackets', () => {
     const schema = { type: 'object', additionalProperties: { type: 'object', 'x-kubernetes-embedded-resource': true } };
-    const { unknownFields } = customForm(rootOf(schema), 'Thing').decode({ spec: { a: { b: 1, metadata: { c: 1 } } } });
+    const { unknownFields } = customObjectSchema(rootOf(schema), 'Thing').decode({
+      spec: { a: { b: 1, metadata: { c: 1 } } },
+    });
     expect(unknownFields).toEqual(['spec.a.b', 'spec[a].metadata.c']);
   });
 
@@ -108,27 +110,27 @@ describe('stored data that would now be rejected', () => {
   test('`additionalProperties: false` beside `properties` drops unknown fields', () => {
     const schema = { type: 'object', properties: { a: { type: 'integer' } }, additionalProperties: false };
     const sent = { spec: { a: 1, b: 2 } };
-    expect(customForm(rootOf(schema), 'Thing').decode(sent).value).toEqual({ spec: { a: 1 } });
-    expect(refusalOf(schema, sent)).toBe('');
+    expect(customObjectSchema(rootOf(schema), 'Thing').decode(sent).value).toEqual({ spec: { a: 1 } });
+    expect(rejectionOf(schema, sent)).toBe('');
   });
 
   test.for(objectCases.filter(([, , rejection]) => rejection !== ''))(
     'under %j, %j changes its metadata',
     ([schema, spec]) => {
-      expect(refusalOf(schema, { spec }, { metadata: { finalizers: ['example.com/a'] }, spec })).toBe('');
-      expect(refusalOf(schema, { metadata: { labels: { a: 'b' } }, spec }, { spec })).toBe('');
-      expect(refusalOf(schema, { metadata: { labels: { 'a b': '' } }, spec }, { spec })).toContain('metadata.labels');
+      expect(rejectionOf(schema, { spec }, { metadata: { finalizers: ['example.com/a'] }, spec })).toBe('');
+      expect(rejectionOf(schema, { metadata: { labels: { a: 'b' } }, spec }, { spec })).toBe('');
+      expect(rejectionOf(schema, { metadata: { labels: { 'a b': '' } }, spec }, { spec })).toContain('metadata.labels');
     },
   );
 
   test('a change of metadata excuses no other change', () => {
     const sent = { metadata: { labels: { a: 'b' } }, spec: 'x' };
-    expect(refusalOf({ type: 'integer' }, sent, { spec: 1 })).toContain('must be of type integer');
+    expect(rejectionOf({ type: 'integer' }, sent, { spec: 1 })).toContain('must be of type integer');
   });
 
   test('a status is validated only against its own schema', () => {
     const [schema, old] = [{ type: 'object', additionalProperties: false }, { spec: { a: 1 } }];
-    expect(refusalOf(schema, { ...old, status: 1 }, old, 'checkStatus')).toBe('');
-    expect(refusalOf(schema, { ...old, status: 'x' }, old, 'checkStatus')).toContain('must be of type integer');
+    expect(rejectionOf(schema, { ...old, status: 1 }, old, 'checkStatus')).toBe('');
+    expect(rejectionOf(schema, { ...old, status: 'x' }, old, 'checkStatus')).toContain('must be of type integer');
   });
 });

@@ -3,7 +3,7 @@ import { Agent, type RequestOptions, request } from 'node:https';
 import type { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import type { ConnectionOptions } from 'node:tls';
-import { parseExactJson, type StatusReasonFacts, statusReasons } from '@berth/api';
+import { parseExactJson, type StatusReasonInfo, statusReasons } from '@berth/api';
 import { CertificateTrust, type World } from '@berth/world';
 import { WebSocket } from 'ws';
 import type { ClusterAccess } from './kubeconfig.ts';
@@ -36,7 +36,7 @@ export class ServerUnreachable extends Error {}
 /** Whether a retry may succeed, for example after a server restart or a leader election. */
 export function isTransient(error: unknown): error is Error {
   if (error instanceof ServerUnreachable) return true;
-  const facts: Readonly<Record<string, StatusReasonFacts>> = statusReasons;
+  const facts: Readonly<Record<string, StatusReasonInfo>> = statusReasons;
   // An internal error may be permanent, so report it immediately.
   return error instanceof ApiFailure && error.reason !== 'InternalError' && facts[error.reason]?.retry === true;
 }

@@ -1,8 +1,7 @@
-import { parseTime } from '@berth/api';
+import { parseDurationMs, parseTime } from '@berth/api';
 import { InvalidArgumentError } from 'commander';
 
-const unitMs = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const;
-const dayMs = unitMs.d;
+const dayMs = 86_400_000;
 
 /**
  * Converts a user's point in time to what the server accepts: a revision or an RFC 3339 time. Accepts `-10m`, `02:13`,
@@ -27,8 +26,8 @@ export function pointInTimeFlag(text: string): string {
 }
 
 function agoMs(text: string, nowMs: number): number | undefined {
-  const [, count, unit] = /^-(\d{1,6})([smhd])$/.exec(text) ?? [];
-  return count === undefined ? undefined : nowMs - Number(count) * unitMs[unit as keyof typeof unitMs];
+  const elapsedMs = text.startsWith('-') ? parseDurationMs(text.slice(1)) : undefined;
+  return elapsedMs === undefined ? undefined : nowMs - elapsedMs;
 }
 
 function timeOfDayMs(text: string, nowMs: number): number | undefined {

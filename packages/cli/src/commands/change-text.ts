@@ -1,10 +1,10 @@
-import { beginsRemoval, type FieldDifference, type ToldChange } from '@berth/api';
+import { type ChangeRecord, type FieldDifference, requestsDeletion } from '@berth/api';
 
 /** No further fields are added to a table row once it exceeds this length. */
 const lineLength = 110;
 
 /** `alice (kubectl-edit)`, `replicaset controller`, `node node-1`. */
-export function writerText({ client, kind, name = '' }: ToldChange['by']): string {
+export function writerText({ client, kind, name = '' }: ChangeRecord['by']): string {
   if (kind === 'user') return client === undefined ? name : `${name} (${client})`;
   if (kind === 'controller') return `${name} controller`;
   return kind === '' ? '<unknown>' : [kind, name].join(' ').trim();
@@ -12,12 +12,12 @@ export function writerText({ client, kind, name = '' }: ToldChange['by']): strin
 
 /** `spec.replicas 3 → 5, +metadata.labels.tier=web`. With `whole`, lists every field that the server returned. */
 export function changeText(
-  { fields, moreFields, type, valuesDropped }: Pick<ToldChange, 'fields' | 'moreFields' | 'type' | 'valuesDropped'>,
+  { fields, moreFields, type, valuesDropped }: Pick<ChangeRecord, 'fields' | 'moreFields' | 'type' | 'valuesDropped'>,
   { whole }: { readonly whole: boolean },
 ): string {
   if (type !== 'changed') return type;
   if (valuesDropped === true) return 'changed (the values are no longer kept)';
-  if (beginsRemoval({ fields, type })) return 'marked for deletion';
+  if (requestsDeletion({ fields, type })) return 'marked for deletion';
   const listed: string[] = [];
   let length = 0;
   for (const field of fields) {
@@ -37,7 +37,7 @@ function fieldText({ after, before, field }: FieldDifference): string {
 }
 
 /** `deployment/web`, followed by its namespace if that is not the current one. */
-export function objectText({ kind, name, namespace }: ToldChange['object'], usual?: string): string {
+export function objectText({ kind, name, namespace }: ChangeRecord['object'], usual?: string): string {
   if (name === undefined) return `a ${kind.toLowerCase()} that you do not have permission to view`;
   const place = namespace === undefined || namespace === usual ? '' : ` in ${namespace}`;
   return `${kind.toLowerCase()}/${name}${place}`;

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { realWorld } from '@berth/world';
 import type { Command } from 'commander';
-import { devFolder } from '../dev/cluster-state.ts';
+import { devDirectory } from '../dev/cluster-state.ts';
 import { callerDirectory } from '../dev/container/container-caller.ts';
 import type { DevContext, UpOptions, UpResult } from '../dev/dev-cluster.ts';
 import { terminalSteps } from '../terminal/steps.ts';
@@ -18,8 +18,8 @@ import { wholeNumber } from './flag-values.ts';
 export function addDevCommands(dev: Command, terminal: Terminal, directoryPath: string): void {
   const caller = callerDirectory();
   const context: DevContext = {
-    directory: devFolder(directoryPath),
-    ...(caller === undefined ? {} : { caller: devFolder(caller) }),
+    directory: devDirectory(directoryPath),
+    ...(caller === undefined ? {} : { caller: devDirectory(caller) }),
     steps: terminalSteps(terminal, realWorld.clock),
     world: realWorld,
   };

@@ -1,4 +1,4 @@
-import type { ToldChange } from '@berth/api';
+import type { ChangeRecord } from '@berth/api';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import { localTime } from '../client/point-in-time.ts';
 import { discover, pathOf, type ResourceInfo, selectionsOf } from '../client/resources.ts';
@@ -20,7 +20,7 @@ export interface HistoryOptions {
 interface ChangeList {
   readonly oldest?: { readonly time: string };
   readonly before?: number;
-  readonly items: readonly ToldChange[];
+  readonly items: readonly ChangeRecord[];
 }
 
 /** The page size. The server scans a limited range per request and returns where to continue. */
@@ -104,8 +104,8 @@ async function changesOf(
   client: ApiClient,
   { path, query }: Subject,
   { limit, since, until }: HistoryOptions,
-): Promise<{ readonly items: readonly ToldChange[]; readonly more: boolean; readonly oldest: string | undefined }> {
-  const items: ToldChange[] = [];
+): Promise<{ readonly items: readonly ChangeRecord[]; readonly more: boolean; readonly oldest: string | undefined }> {
+  const items: ChangeRecord[] = [];
   let oldest: string | undefined;
   let from: { readonly until?: string | undefined; readonly before?: number } = { until };
   while (items.length < limit) {

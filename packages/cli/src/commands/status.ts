@@ -3,8 +3,8 @@ import {
   clusterHealth,
   clusterSubject,
   formatAge,
-  type HealthAnswer,
   type HealthProblem,
+  type HealthResponse,
   type HealthState,
   healthKinds,
   healthProblem,
@@ -37,8 +37,8 @@ export async function status(client: ApiClient, terminal: Terminal, options: Sta
   return health.state === 'Healthy' ? 0 : 1;
 }
 
-async function readHealth(client: ApiClient, namespace: string | undefined): Promise<HealthAnswer> {
-  const read = (scope: string | undefined): Promise<HealthAnswer> =>
+async function readHealth(client: ApiClient, namespace: string | undefined): Promise<HealthResponse> {
+  const read = (scope: string | undefined): Promise<HealthResponse> =>
     client.json({ path: '/berth/v1/health', query: scope === undefined ? {} : { namespace: scope } });
   try {
     const health = await read(namespace);
@@ -54,9 +54,9 @@ async function readHealth(client: ApiClient, namespace: string | undefined): Pro
  * Evaluates the health model locally from listed objects, for older servers that do not serve it (as during an
  * upgrade).
  */
-async function evaluateLocally(client: ApiClient): Promise<HealthAnswer> {
+async function evaluateLocally(client: ApiClient): Promise<HealthResponse> {
   const { clusterId, items, leader, reason, revision, servedBy } = await client.json<
-    Pick<HealthAnswer, 'clusterId' | 'revision' | 'servedBy'> & {
+    Pick<HealthResponse, 'clusterId' | 'revision' | 'servedBy'> & {
       readonly leader: string;
       readonly reason?: string;
       readonly items: readonly { readonly name: string }[];
@@ -80,7 +80,7 @@ async function evaluateLocally(client: ApiClient): Promise<HealthAnswer> {
   return { clusterId, servedBy, revision, hidden, ...clusterHealth(list, { servers: [], problems }, Date.now()) };
 }
 
-function printSummary(terminal: Terminal, health: HealthAnswer, limit: number): void {
+function printSummary(terminal: Terminal, health: HealthResponse, limit: number): void {
   const { clusterId, controlPlane, hidden, nodes, pods, revision, servedBy, workloads, zones } = health;
   const table = (rows: readonly (readonly string[])[]): void => {
     if (rows.length === 1) return;
@@ -115,7 +115,11 @@ function printSummary(terminal: Terminal, health: HealthAnswer, limit: number): 
   terminal.line();
 }
 
-function printProblems(terminal: Terminal, { checkedAt, hidden, problems, state }: HealthAnswer, limit: number): void {
+function printProblems(
+  terminal: Terminal,
+  { checkedAt, hidden, problems, state }: HealthResponse,
+  limit: number,
+): void {
   const print = ({ action, message, severity, since, subject }: HealthProblem): void => {
     const age = since === undefined ? '' : ` (for ${formatAge(since, parseTime(checkedAt) ?? 0)})`;
     terminal.line(

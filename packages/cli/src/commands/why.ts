@@ -1,4 +1,4 @@
-import type { ToldChange } from '@berth/api';
+import type { ChangeRecord } from '@berth/api';
 import type { ApiClient } from '../client/api-client.ts';
 import { localTime } from '../client/point-in-time.ts';
 import { discover, pathOf, selectionsOf } from '../client/resources.ts';
@@ -16,7 +16,7 @@ export interface WhyOptions {
 interface CauseList {
   readonly origin: { readonly kind: 'person' | 'timer' | 'server' | 'fault' | 'forgotten'; readonly message?: string };
   /** The change being explained, followed by its causes in order. */
-  readonly items: readonly ToldChange[];
+  readonly items: readonly ChangeRecord[];
 }
 
 /** Only the start and the end of a long chain are shown. */
@@ -66,9 +66,9 @@ export async function why(
 }
 
 /** The last change by a user. A timer or a failure explains the latest change, but not the desired state behind it. */
-async function lastUserChange(client: ApiClient, path: string, { at }: WhyOptions): Promise<ToldChange | undefined> {
+async function lastUserChange(client: ApiClient, path: string, { at }: WhyOptions): Promise<ChangeRecord | undefined> {
   const query = { history: true, by: 'user', limit: 1, until: at };
-  const { items } = await client.json<{ readonly items: readonly ToldChange[] }>({ path, query });
+  const { items } = await client.json<{ readonly items: readonly ChangeRecord[] }>({ path, query });
   return items[0];
 }
 

@@ -25,7 +25,7 @@ export interface DevDirectory {
   tokenOf(role: 'server' | 'agent'): string;
 }
 
-export function devFolder(path: string): DevDirectory {
+export function devDirectory(path: string): DevDirectory {
   return {
     path,
     kubeconfig: join(path, 'kubeconfig'),

@@ -2,7 +2,7 @@ import { rmSync } from 'node:fs';
 import { berthProgram } from '../installation.ts';
 import type { Steps } from '../terminal/steps.ts';
 import { type ClusterPlan, type HostPlan, nodesOf } from './cluster-plan.ts';
-import { type DevDirectory, devFolder, removeState } from './cluster-state.ts';
+import { type DevDirectory, devDirectory, removeState } from './cluster-state.ts';
 import { machinePid } from './container/own-container.ts';
 import { clusterIdOf } from './data-directory.ts';
 import { removeEmptyDirectory } from './empty-directory.ts';
@@ -67,7 +67,7 @@ export function localFleet(plan: ClusterPlan, directory: DevDirectory): Fleet {
       if (plainClusters().length === 0) await removeImages(socket, ['demo', 'elevation', 'sandbox']);
       for (const host of plan.hosts) rmSync(directory.dataOf(host.name), { recursive: true, force: true });
       // A containerized agent has created its directories on the host.
-      if (pid !== undefined) removeState(devFolder(`/proc/${pid}/root${directory.path}`), { keepData: false });
+      if (pid !== undefined) removeState(devDirectory(`/proc/${pid}/root${directory.path}`), { keepData: false });
     },
   };
 }

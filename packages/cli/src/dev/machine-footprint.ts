@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ClusterPlan } from './cluster-plan.ts';
-import { devFolder, readState } from './cluster-state.ts';
+import { devDirectory, readState } from './cluster-state.ts';
 import { type Block, overlap, parseBlock } from './free-networks.ts';
 
 /** The names of a local cluster's resources on this machine. They are unique to each cluster. */
@@ -13,8 +13,8 @@ export interface Footprint {
   /** The name prefix of the network namespaces of isolated hosts. */
   readonly namespacePrefix: string;
   /** The runtime directory of isolated hosts. It is short because Unix socket paths are limited to 107 bytes. */
-  readonly runFolder: string;
-  readonly diskFolder: string;
+  readonly runDirectory: string;
+  readonly diskDirectory: string;
   readonly controlGroup: string;
   /** The cluster's name in its kubeconfig. */
   readonly kubeconfigName: string;
@@ -31,8 +31,8 @@ export function footprintOf({ number = 0 }: Pick<ClusterPlan, 'number'>): Footpr
     bridge: `berth${number}`,
     managementLink: `berth-mgmt${number}`,
     namespacePrefix: `berth${suffix}-`,
-    runFolder: join(runParent, `${runName}${suffix}`),
-    diskFolder: join(diskParent, `${runName}${suffix}`),
+    runDirectory: join(runParent, `${runName}${suffix}`),
+    diskDirectory: join(diskParent, `${runName}${suffix}`),
     controlGroup: `berth-dev${suffix}`,
     kubeconfigName: `berth${suffix}`,
   };
@@ -52,8 +52,8 @@ export function bridgeOwner(bridge: string): string | undefined {
 }
 
 /** The dev directory of the isolated cluster that created a runtime directory under `/run`. */
-export function runDirectoryOwner(runFolder: string): string | undefined {
-  const file = join(runFolder, 'owner');
+export function runDirectoryOwner(runDirectory: string): string | undefined {
+  const file = join(runDirectory, 'owner');
   return existsSync(file) ? readFileSync(file, 'utf8') : undefined;
 }
 
@@ -125,7 +125,7 @@ function cidrsOf({ network, podCidr, serviceCidr }: ClusterPlan): readonly strin
 
 function planIn(directory: string): ClusterPlan | undefined {
   try {
-    return readState(devFolder(directory))?.plan;
+    return readState(devDirectory(directory))?.plan;
   } catch {
     // The state is corrupt or from another version. Its addresses are still detected as in use.
     return undefined;

@@ -1,4 +1,4 @@
-import type { Job, ToldChange } from '@berth/api';
+import type { ChangeRecord, Job } from '@berth/api';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import type { ComparedObject } from '../commands/object-difference.ts';
 import { isSameIncarnation, specOf, withSpec } from './restorable-object.ts';
@@ -40,7 +40,7 @@ function resultOf(job: ComparedObject): string | undefined {
 /** The Job just before its deletion. It may have finished after the chosen time. */
 async function lastState(client: ApiClient, path: string, past: ComparedObject): Promise<ComparedObject> {
   const query = { history: true, since: String(past.metadata['resourceVersion']), limit: 500 };
-  const { items } = await client.json<{ readonly items: readonly ToldChange[] }>({ path, query });
+  const { items } = await client.json<{ readonly items: readonly ChangeRecord[] }>({ path, query });
   const deletion = items.findLast(({ type }) => type === 'deleted');
   const last = deletion && (await findObject(client.asOf(String(deletion.revision - 1)), path));
   return last !== undefined && isSameIncarnation(last, past) ? last : past;

@@ -15,7 +15,7 @@ export interface MachineDirectories {
   readonly settings: string;
 }
 
-export const machineFolders: MachineDirectories = {
+export const machineDirectories: MachineDirectories = {
   units: '/etc/systemd/system',
   packagedUnits: '/lib/systemd/system',
   settings: '/etc/berth',
@@ -46,7 +46,7 @@ const sections: Readonly<
  * The systemd unit of a service. Its flags are in a separate file, so that the unit is the same on all machines;
  * without that file it does not start. `program` is the absolute path of the `berth` command.
  */
-export function unitText(role: ServiceRole, program: string, settings: string = machineFolders.settings): string {
+export function unitText(role: ServiceRole, program: string, settings: string = machineDirectories.settings): string {
   const flags = join(settings, `${role}.env`);
   const { service, unit } = sections[role];
   return [
@@ -92,7 +92,7 @@ const head = (role: ServiceRole): string =>
 export class ServiceFiles {
   readonly #directories: MachineDirectories;
 
-  constructor(directories: MachineDirectories = machineFolders) {
+  constructor(directories: MachineDirectories = machineDirectories) {
     this.#directories = directories;
   }
 

@@ -74,12 +74,12 @@ export async function readStack(
       hasLocalNodes,
       ...(cluster && { cluster }),
     });
-    const { refusals, warnings } = problems;
-    if (isFinal || cluster !== undefined || refusals.length > 0)
+    const { errors, warnings } = problems;
+    if (isFinal || cluster !== undefined || errors.length > 0)
       for (const problem of warnings) terminal.error(`Warning: ${problemText(problem)}`);
-    if (refusals.length === 0) return stack;
-    for (const problem of refusals) terminal.error(problemText(problem));
-    terminal.error(`berth: nothing was changed: ${refusals.length} of the problems above must be fixed first`);
+    if (errors.length === 0) return stack;
+    for (const problem of errors) terminal.error(problemText(problem));
+    terminal.error(`berth: nothing was changed: ${errors.length} of the problems above must be fixed first`);
     return undefined;
   };
   const stack = convert();

@@ -3,7 +3,7 @@ import {
   type ApiObject,
   applyObjectDefaults,
   decodeObject,
-  faultText,
+  fieldErrorText,
   kindOfObject,
   prepareForCreate,
   validateCreate,
@@ -19,7 +19,7 @@ export function objectErrors(object: ApiObject): readonly string[] {
     const { object: decoded, problems } = decodeObject(kind, structuredClone(object));
     applyObjectDefaults(kind, decoded);
     prepareForCreate(kind, decoded);
-    return [...problems, ...validateCreate(kind, decoded).map(faultText)];
+    return [...problems, ...validateCreate(kind, decoded).map(fieldErrorText)];
   } catch (error) {
     if (error instanceof ApiError) return [error.message];
     throw error;

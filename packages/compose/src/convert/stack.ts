@@ -80,7 +80,7 @@ export function stackOf(given: Conversion): Stack {
     ...nameServices(services, selectorOf, conversion),
     ...services.flatMap((service) => publishingServices(service, selectorOf(service), conversion)),
   ];
-  if (problems.refusals.length === 0)
+  if (problems.errors.length === 0)
     checkObjects(conversion, services, [...shared, ...converted.map(({ workload }) => workload)]);
   const volumes = new Set(storage.allMounts.flatMap((mount) => (mount.type === 'volume' ? [mount.source] : [])));
   return {

@@ -3,10 +3,10 @@ import {
   type DaemonSet,
   type Deployment,
   type DeploymentStrategy,
-  endsWhenDone,
-  endsWhenDoneKey,
   type Job,
   type PodTemplateSpec,
+  restartAnnotationKey,
+  restartOnFailure,
 } from '@berth/api';
 import type { Fields } from '../document/fields.ts';
 import {
@@ -215,7 +215,7 @@ function replicasOf(fields: Fields): number {
 function withCompletionAnnotations(template: PodTemplateSpec, services: readonly ComposeService[]): PodTemplateSpec {
   const scripts = services.filter(({ fields }) => restartOf(fields) === undefined && !serves(fields));
   if (scripts.length === 0) return template;
-  const own = scripts.map(({ name }) => [endsWhenDoneKey(objectName(name)), endsWhenDone]);
+  const own = scripts.map(({ name }) => [restartAnnotationKey(objectName(name)), restartOnFailure]);
   const annotations = { ...template.metadata?.annotations, ...Object.fromEntries(own) };
   return { ...template, metadata: { ...template.metadata, annotations } };
 }

@@ -1,4 +1,4 @@
-import type { TextPlace } from '@berth/api';
+import type { TextPosition } from '@berth/api';
 
 /** A file of a project. */
 export interface SourceFile {
@@ -7,7 +7,7 @@ export interface SourceFile {
   /** The directory that its relative paths are resolved against. */
   readonly dir: string;
   /** `start` counts characters from the beginning. Undefined for a file that cannot be read. */
-  placeOf(start: number): TextPlace | undefined;
+  placeOf(start: number): TextPosition | undefined;
 }
 
 /** The source location of a value, for error messages. It is preserved through merges and `extends`. */

@@ -14,11 +14,11 @@ const problemsMax = 100;
 
 /** Collects the errors and warnings of a project, without duplicates. Nothing is deployed if there is an error. */
 export class Problems {
-  readonly #refusals = new Map<string, Problem>();
+  readonly #errors = new Map<string, Problem>();
   readonly #warnings = new Map<string, Problem>();
 
-  get refusals(): readonly Problem[] {
-    return [...this.#refusals.values()];
+  get errors(): readonly Problem[] {
+    return [...this.#errors.values()];
   }
 
   get warnings(): readonly Problem[] {
@@ -26,7 +26,7 @@ export class Problems {
   }
 
   error(at: Origin, message: string): void {
-    add(this.#refusals, at, message);
+    add(this.#errors, at, message);
   }
 
   warn(at: Origin, message: string): void {

@@ -5,26 +5,26 @@ import type { Problems } from '../document/problems.ts';
  * How a Compose key is supported. An unsupported key is an error if ignoring it could break the application, and
  * otherwise a warning.
  */
-export type KeyFact =
-  | { readonly fate: 'served'; readonly text: string; readonly below?: KeyTable }
-  | { readonly fate: 'without effect'; readonly text: string }
-  | { readonly fate: 'refused'; readonly text: string };
+export type KeySupport =
+  | { readonly support: 'served'; readonly text: string; readonly below?: KeyTable }
+  | { readonly support: 'without effect'; readonly text: string }
+  | { readonly support: 'refused'; readonly text: string };
 
-export type KeyTable = Readonly<Record<string, KeyFact>>;
+export type KeyTable = Readonly<Record<string, KeySupport>>;
 
-export function supported(text: string, members?: KeyTable): KeyFact {
-  return { fate: 'served', text, ...(members === undefined ? {} : { below: members }) };
+export function supported(text: string, members?: KeyTable): KeySupport {
+  return { support: 'served', text, ...(members === undefined ? {} : { below: members }) };
 }
 
 /** The key behaves as the Compose specification says, so the manual needs no note. */
-export const asSpecified: KeyFact = supported('');
+export const asSpecified: KeySupport = supported('');
 
-export function ignored(text: string): KeyFact {
-  return { fate: 'without effect', text };
+export function ignored(text: string): KeySupport {
+  return { support: 'without effect', text };
 }
 
-export function unsupported(text: string): KeyFact {
-  return { fate: 'refused', text };
+export function unsupported(text: string): KeySupport {
+  return { support: 'refused', text };
 }
 
 /**
@@ -36,9 +36,9 @@ export function checkKeys(value: MapValue, table: KeyTable, problems: Problems):
     if (name.startsWith('x-')) continue;
     const fact = Object.hasOwn(table, name) ? table[name] : table['*'];
     if (fact === undefined) problems.error(member.at, `unknown key${suggestion(name, table)}`);
-    else if (fact.fate === 'served') checkBelow(member, fact.below, problems);
+    else if (fact.support === 'served') checkBelow(member, fact.below, problems);
     else if (!isEmptyOrFalse(member)) {
-      if (fact.fate === 'refused') problems.error(member.at, `not supported: ${fact.text}`);
+      if (fact.support === 'refused') problems.error(member.at, `not supported: ${fact.text}`);
       else problems.warn(member.at, `ignored: ${fact.text}`);
     }
   }
@@ -87,9 +87,9 @@ function isNear(key: string, name: string): boolean {
 }
 
 /** Every key with its path, for the manual. */
-export function keyRows(table: KeyTable, path = ''): readonly (readonly [string, KeyFact])[] {
-  return Object.entries(table).flatMap(([name, fact]): readonly (readonly [string, KeyFact])[] => {
+export function keyRows(table: KeyTable, path = ''): readonly (readonly [string, KeySupport])[] {
+  return Object.entries(table).flatMap(([name, fact]): readonly (readonly [string, KeySupport])[] => {
     const key = path === '' ? name : `${path}.${name}`;
-    return [[key, fact], ...(fact.fate === 'served' && fact.below !== undefined ? keyRows(fact.below, key) : [])];
+    return [[key, fact], ...(fact.support === 'served' && fact.below !== undefined ? keyRows(fact.below, key) : [])];
   });
 }

@@ -3,11 +3,11 @@ import type { AnyObject, OwnerKind, Plan, Resource, View } from '@berth/controll
 import type { DeleteRequest, ObjectName } from '@berth/registry';
 import type { World } from '@berth/world';
 import type { Logger } from 'pino';
-import type { Doubt, ExtensionChange, LoopExtensions } from '../loops/loop-ports.ts';
+import type { ExtensionChange, LoopExtensions, UnconfirmedPlan } from '../loops/loop-ports.ts';
 import { type ExtensionApi, type ExtensionApis, storesObjects } from './extension-apis.ts';
 import { type ExtensionKind, type KindClient, outageOf } from './kind-client.ts';
-import { MetadataInformer } from './kind-mirror.ts';
-import { type LiveSources, verifyPlan } from './live-premises.ts';
+import { type LiveSources, verifyPlan } from './live-verification.ts';
+import { MetadataInformer } from './metadata-informer.ts';
 
 export interface ExtensionObjectsOptions extends Pick<LiveSources, 'cache' | 'registry'> {
   readonly apis: Pick<ExtensionApis, 'all' | 'at' | 'ask' | 'onChange'>;
@@ -79,7 +79,7 @@ export class ExtensionObjects implements LoopExtensions, Disposable {
     return { [Symbol.dispose]: () => void this.#listedListeners.delete(listener) };
   }
 
-  async doubt(plan: Plan, catchUp: () => Promise<void>): Promise<Doubt | undefined> {
+  async doubt(plan: Plan, catchUp: () => Promise<void>): Promise<UnconfirmedPlan | undefined> {
     const { cache, registry } = this.#options;
     const apis = this.#options.apis.all.filter(storesObjects);
     if (apis.length === 0) return undefined;

@@ -4,7 +4,7 @@ import type { OpenStreams } from '../http/open-streams.ts';
 import { stateOf } from '../http/request-state.ts';
 import { upgradeOf } from '../http/upgrade.ts';
 import { clientPresence } from '../streams/client-presence.ts';
-import { relayResponse } from '../streams/proxy/relayed-answer.ts';
+import { relayResponse } from '../streams/proxy/relayed-response.ts';
 import type { ExtensionApi, ExtensionApis } from './extension-apis.ts';
 
 /**

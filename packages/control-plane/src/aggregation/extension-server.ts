@@ -1,7 +1,7 @@
 import type { APIService, Stored } from '@berth/api';
 import type { ObjectCache } from '@berth/registry';
 import type { World } from '@berth/world';
-import { responseText } from '../http/answer-text.ts';
+import { responseText } from '../http/response-text.ts';
 import type { OpenStream } from '../http/stream-port.ts';
 import { exchange, type ProxiedRequest, type ProxiedResponse, secured } from '../streams/proxy/proxy-exchange.ts';
 import { type ProxyTarget, proxyTarget } from '../streams/proxy/proxy-target.ts';

@@ -4,7 +4,7 @@ import { ApiError, type Status } from '@berth/api';
 import type { AnyObject, OwnerKind } from '@berth/controllers';
 import type { DeleteRequest, ObjectName, StoredObject } from '@berth/registry';
 import { messageOf, type World } from '@berth/world';
-import { responseText } from '../http/answer-text.ts';
+import { responseText } from '../http/response-text.ts';
 import { aggregator, type ExtensionApi, type ExtensionApis } from './extension-apis.ts';
 import { documentBytesMax, statusMessageOf } from './extension-server.ts';
 import { metadataOf, watchEvents } from './sent-metadata.ts';

@@ -2,8 +2,8 @@ import {
   type AuditPolicy,
   applyDefaults,
   auditPolicyMessage,
-  FaultList,
-  faultText,
+  FieldErrorList,
+  fieldErrorText,
   readYaml,
   structuralDecode,
   validateFields,
@@ -24,15 +24,15 @@ export const auditFilesKept = 10;
 
 /** Throws an `Error` that names the invalid field, its value and the expected value. */
 export function parseAuditPolicy(text: string): AuditPolicy {
-  const { typeFaults, unknownFields, value } = structuralDecode(auditPolicyMessage, valueIn(text));
+  const { decodeErrors, unknownFields, value } = structuralDecode(auditPolicyMessage, valueIn(text));
   const [unknown] = unknownFields;
   if (unknown !== undefined) throw new Error(`unknown field ${JSON.stringify(unknown)}`);
-  const [mistyped] = typeFaults;
+  const [mistyped] = decodeErrors;
   if (mistyped !== undefined) throw new Error(mistyped.message);
   applyDefaults(auditPolicyMessage, value);
-  const errors = new FaultList();
+  const errors = new FieldErrorList();
   validateFields(auditPolicyMessage, value, errors);
-  if (errors.faults.length > 0) throw new Error(errors.faults.map(faultText).join(', '));
+  if (errors.errors.length > 0) throw new Error(errors.errors.map(fieldErrorText).join(', '));
   return value;
 }
 

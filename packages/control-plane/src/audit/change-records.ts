@@ -1,4 +1,4 @@
-import type { ToldChange } from '@berth/api';
+import type { ChangeRecord } from '@berth/api';
 import { storageKey } from '@berth/registry';
 import { type KeyValue, prefixRange, type Store } from '@berth/store';
 import { holderOf } from '../fairness/shared-capacity.ts';
@@ -21,7 +21,7 @@ export const allRecordsBytesMax: number = 16 * 1024 * 1024;
 export type RecordedChange = readonly [
   revision: number,
   wallMs: number,
-  type: ToldChange['type'],
+  type: ChangeRecord['type'],
   resource: string,
   name: string,
   user: string,

@@ -9,14 +9,14 @@ import { tlsSocket } from '../http/request-hooks.ts';
 import { isSuperuser } from '../security/authorization.ts';
 import type { FailureLimiter } from '../security/failure-limiter.ts';
 import { groups } from '../security/identity.ts';
-import { type BrowserAuthenticator, sessionOfToken } from './browser-door.ts';
-import type { Credential } from './sealed-credential.ts';
+import { type BrowserAuthenticator, sessionOfToken } from './browser-authenticator.ts';
+import type { Credential } from './encrypted-credential.ts';
 import { isFromOwnPage, ownPageSession, sessionCookie, sessionLengthMax } from './session-cookie.ts';
-import { type BrowserSessionStore, sessionLifetimeMs } from './session-ledger.ts';
+import { type BrowserSessionStore, sessionLifetimeMs } from './session-store.ts';
 
 export interface SessionRoutesOptions {
-  readonly door: BrowserAuthenticator;
-  readonly ledger: BrowserSessionStore;
+  readonly authenticator: BrowserAuthenticator;
+  readonly sessionStore: BrowserSessionStore;
   readonly limiter: FailureLimiter;
   readonly serverName: string;
   readonly clock: Clock;
@@ -36,14 +36,14 @@ const tokenPattern = /^[\w.~+/-]+=*$/;
  * credential.
  */
 export function sessionRoutes(app: FastifyInstance, options: SessionRoutesOptions): void {
-  const { clock, door, ledger, limiter } = options;
+  const { clock, authenticator, sessionStore, limiter } = options;
   const linkBudget = new HourlyBudget(linksPerHourMax, clock);
   const creating = new Map<string, Promise<unknown>>();
 
   app.post(`${path}/links`, { bodyLimit }, async (request, reply) => {
     const { authorization } = request.headers;
     const socket = tlsSocket(request);
-    const requester = await door.authenticate({ socket, authorization, path: `${path}/links` });
+    const requester = await authenticator.authenticate({ socket, authorization, path: `${path}/links` });
     if (requester === undefined) throw unauthorized();
     if (requester.groups.includes(groups.nodes)) throw new ApiError('Forbidden', 'a node cannot open the dashboard');
     const holder = holderOf(requester);
@@ -55,7 +55,7 @@ export function sessionRoutes(app: FastifyInstance, options: SessionRoutesOption
       );
     linkBudget.spend(holder, 1);
     const credential = presentedCredential(socket, authorization);
-    const link = await serialized(creating, holder, () => ledger.createLink(credential, holder));
+    const link = await serialized(creating, holder, () => sessionStore.createLink(credential, holder));
     void reply.code(201);
     return { code: link.code, expiresAt: formatTime(link.endsMs) };
   });
@@ -69,7 +69,7 @@ export function sessionRoutes(app: FastifyInstance, options: SessionRoutesOption
       throw new ApiError('TooManyRequests', 'too many failed attempts from this address: try again in a minute');
     }
     const session = await sessionFromLogin(request, options);
-    const requester = await door.authenticateSession(session, { socket: tlsSocket(request), path });
+    const requester = await authenticator.authenticateSession(session, { socket: tlsSocket(request), path });
     if (requester === undefined) {
       limiter.fail(request.ip);
       throw new ApiError('Unauthorized', 'the token is not valid: it has expired or belongs to another cluster');
@@ -81,7 +81,7 @@ export function sessionRoutes(app: FastifyInstance, options: SessionRoutesOption
   app.get(path, async (request, reply) => {
     const { authorization } = request.headers;
     const session = ownPageSession(request.headers);
-    const requester = await door.authenticate({ socket: tlsSocket(request), authorization, path, session });
+    const requester = await authenticator.authenticate({ socket: tlsSocket(request), authorization, path, session });
     if (requester === undefined) throw unauthorized();
     void reply.header('cache-control', 'no-store');
     return described(requester, options);
@@ -89,11 +89,11 @@ export function sessionRoutes(app: FastifyInstance, options: SessionRoutesOption
 
   app.delete(path, async (request, reply): Promise<FastifyReply> => {
     const session = ownPageSession(request.headers);
-    const found = session === undefined ? undefined : await ledger.find(session, 'linearizable');
+    const found = session === undefined ? undefined : await sessionStore.find(session, 'linearizable');
     void reply.code(204).header('set-cookie', sessionCookie(undefined));
     await reply.send();
     // Respond first: ending the session closes its connections.
-    if (found !== undefined) await ledger.end(found.id);
+    if (found !== undefined) await sessionStore.end(found.id);
     return reply;
   });
 }
@@ -121,10 +121,13 @@ function described(requester: Requester, { namespacesOf, serverName }: SessionRo
 }
 
 /** Returns the session for a login code or a token. A token is not verified here. */
-async function sessionFromLogin(request: FastifyRequest, { ledger, limiter }: SessionRoutesOptions): Promise<string> {
+async function sessionFromLogin(
+  request: FastifyRequest,
+  { sessionStore, limiter }: SessionRoutesOptions,
+): Promise<string> {
   const { code, token } = (request.body ?? {}) as Readonly<Record<string, unknown>>;
   if (typeof code === 'string') {
-    const login = await ledger.redeemLink(code);
+    const login = await sessionStore.redeemLink(code);
     if (login?.kind === 'session') return login.text;
     if (login?.kind === 'token') return sessionOfToken(login.text);
     limiter.fail(request.ip);

@@ -3,7 +3,7 @@ import { toApiError } from '@berth/registry';
 import { type EmbeddedStore, type MemberAddress, type MemberStatus, type Store, StoreError } from '@berth/store';
 import type { FastifyInstance } from 'fastify';
 import { stateOf } from '../http/request-state.ts';
-import type { IdentityCache } from '../security/identity-ledger.ts';
+import type { IdentityCache } from '../security/identity-cache.ts';
 import { serversOwnAdmin } from '../security/identity-records.ts';
 import type { IdentityRegistrar } from '../security/identity-registrar.ts';
 import { readServerRecords, type ServerRecord } from './server-records.ts';
@@ -16,7 +16,7 @@ export interface MemberRoutesOptions {
   readonly group: ConsensusGroup | undefined;
   readonly store: Pick<Store, 'range'>;
   readonly self: MemberAddress;
-  readonly ledger: IdentityCache;
+  readonly identityCache: IdentityCache;
   readonly registrar: IdentityRegistrar;
 }
 
@@ -29,7 +29,7 @@ type MemberAction = (typeof actions)[number];
  */
 export function memberRoutes(
   app: FastifyInstance,
-  { group, ledger, registrar, self, store }: MemberRoutesOptions,
+  { group, identityCache, registrar, self, store }: MemberRoutesOptions,
 ): void {
   app.get('/berth/v1/members', async () => {
     const known = groupOf(group);
@@ -56,7 +56,10 @@ export function memberRoutes(
     const records = await readServerRecords(store);
     // With etcd there is no membership, so only a certificate makes a machine a server.
     const members = group === undefined && action === 'remove' ? undefined : groupOf(group).members;
-    if (action === 'remove' && isKnownNonMember(params.name, { ledger, members: members?.list() ?? [], records })) {
+    if (
+      action === 'remove' &&
+      isKnownNonMember(params.name, { identityCache, members: members?.list() ?? [], records })
+    ) {
       if (params.name === self.name) throw new ApiError('Conflict', selfRemovalMessage(params.name));
       await revokeServer(params.name, registrar);
       return done(params.name);
@@ -90,12 +93,12 @@ function done(name: string): object {
 function isKnownNonMember(
   name: string,
   {
-    ledger,
+    identityCache,
     members,
     records,
-  }: { ledger: IdentityCache; members: readonly MemberStatus[]; records: readonly ServerRecord[] },
+  }: { identityCache: IdentityCache; members: readonly MemberStatus[]; records: readonly ServerRecord[] },
 ): boolean {
-  const { record, revocation } = ledger.entry({ kind: 'server', name });
+  const { record, revocation } = identityCache.entry({ kind: 'server', name });
   const isKnown = record !== undefined || revocation !== undefined || records.some((each) => each.name === name);
   return isKnown && !members.some((member) => member.name === name);
 }

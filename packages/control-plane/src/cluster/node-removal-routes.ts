@@ -3,12 +3,12 @@ import type { Registry } from '@berth/registry';
 import type { FastifyInstance } from 'fastify';
 import { stateOf } from '../http/request-state.ts';
 import { groups, type Identity } from '../security/identity.ts';
-import type { IdentityCache } from '../security/identity-ledger.ts';
+import type { IdentityCache } from '../security/identity-cache.ts';
 import type { IdentityRegistrar } from '../security/identity-registrar.ts';
 
 export interface NodeRemovalRoutesOptions {
   readonly registry: Pick<Registry, 'delete'>;
-  readonly ledger: IdentityCache;
+  readonly identityCache: IdentityCache;
   readonly registrar: IdentityRegistrar;
 }
 
@@ -18,7 +18,7 @@ export interface NodeRemovalRoutesOptions {
  */
 export function nodeRemovalRoutes(
   app: FastifyInstance,
-  { ledger, registrar, registry }: NodeRemovalRoutesOptions,
+  { identityCache, registrar, registry }: NodeRemovalRoutesOptions,
 ): void {
   app.post<{ Params: { name: string } }>('/berth/v1/nodes/:name/remove', async (request) => {
     const { name } = request.params;
@@ -28,7 +28,7 @@ export function nodeRemovalRoutes(
     const hadObject = await registry
       .delete(resources.nodes, { name }, {}, { requester, cause: `user:${user}` })
       .then(() => true, ifNotFound);
-    const { record, revocation } = ledger.entry(identity);
+    const { record, revocation } = identityCache.entry(identity);
     if (!hadObject && record === undefined && revocation === undefined)
       throw new ApiError('NotFound', `there is no node ${JSON.stringify(name)}: "berth get nodes" lists them`);
     // Revoke even if the Node was deleted earlier, and drop its cordon: the next node with this name is a new machine.

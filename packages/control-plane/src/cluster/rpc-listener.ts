@@ -5,7 +5,7 @@ import type { World } from '@berth/world';
 import { type handleUnaryCall, Server, type ServerCredentials } from '@grpc/grpc-js';
 import type { AgentGateway } from '../gateway/agent-gateway.ts';
 import { OpenConnections } from '../http/open-connections.ts';
-import type { RpcDoor } from './rpc-door.ts';
+import type { RpcAuthenticator } from './rpc-authenticator.ts';
 import type { ServerService } from './server-service.ts';
 
 export interface RpcListenerOptions {
@@ -13,7 +13,7 @@ export interface RpcListenerOptions {
   readonly address: string;
   readonly credentials: ServerCredentials;
   /** Authenticates every call. */
-  readonly door: RpcDoor;
+  readonly authenticator: RpcAuthenticator;
   readonly gateway: Pick<AgentGateway, 'session' | 'tunnel'>;
   readonly issuePodToken: handleUnaryCall<agentV1.PodTokenRequest, agentV1.PodToken>;
   readonly requestPodCertificate: handleUnaryCall<agentV1.PodKeyProof, agentV1.RequestedPodCertificate>;
@@ -45,25 +45,26 @@ const acceptedChannel = 'net.server.socket';
 
 /** Opens the gRPC listener for agents and other servers. */
 export async function openRpcListener(options: RpcListenerOptions): Promise<RpcListener> {
-  const { address, credentials, door, gateway, issuePodToken, requestPodCertificate, servers, world } = options;
+  const { address, credentials, authenticator, gateway, issuePodToken, requestPodCertificate, servers, world } =
+    options;
   const server = new Server(serverOptions);
   server.addService(sharedAgentGateway(), {
-    session: door.stream(gateway.session),
-    tunnel: door.stream(gateway.tunnel),
-    issuePodToken: door.unary(issuePodToken),
-    requestPodCertificate: door.unary(requestPodCertificate),
-    issueServingCertificate: door.unary(options.issueServingCertificate),
-    reviewKubeletRequest: door.unary(options.reviewKubeletRequest),
+    session: authenticator.stream(gateway.session),
+    tunnel: authenticator.stream(gateway.tunnel),
+    issuePodToken: authenticator.unary(issuePodToken),
+    requestPodCertificate: authenticator.unary(requestPodCertificate),
+    issueServingCertificate: authenticator.unary(options.issueServingCertificate),
+    reviewKubeletRequest: authenticator.unary(options.reviewKubeletRequest),
   });
   server.addService(serverV1.ServerServiceService, {
-    reportSessions: door.stream(servers.reportSessions),
-    findRivals: door.unary(servers.findRivals),
-    readClock: door.unary(servers.readClock),
-    locateNode: door.unary(servers.locateNode),
-    askNode: door.unary(servers.askNode),
-    shareUsage: door.unary(servers.shareUsage),
-    checkHealth: door.unary(options.checkHealth),
-    relayTunnel: door.stream(servers.relayTunnel),
+    reportSessions: authenticator.stream(servers.reportSessions),
+    findRivals: authenticator.unary(servers.findRivals),
+    readClock: authenticator.unary(servers.readClock),
+    locateNode: authenticator.unary(servers.locateNode),
+    askNode: authenticator.unary(servers.askNode),
+    shareUsage: authenticator.unary(servers.shareUsage),
+    checkHealth: authenticator.unary(options.checkHealth),
+    relayTunnel: authenticator.stream(servers.relayTunnel),
   });
   const { promise, resolve, reject } = Promise.withResolvers<number>();
   server.bindAsync(address, credentials, (error, port) => (error === null ? resolve(port) : reject(error)));

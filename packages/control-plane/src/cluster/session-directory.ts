@@ -30,7 +30,7 @@ export class SessionDirectory {
   readonly #nodes = new Map<string, KnownNode>();
   readonly #listeners = new Set<(nodeName: string) => void>();
   #connected = 0;
-  #heardSinceMs: number | undefined;
+  #connectedSinceMs: number | undefined;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -63,8 +63,8 @@ export class SessionDirectory {
   }
 
   /** The monotonic time since which at least one agent has always been connected, or undefined if none is. */
-  get heardSinceMs(): number | undefined {
-    return this.#heardSinceMs;
+  get connectedSinceMs(): number | undefined {
+    return this.#connectedSinceMs;
   }
 
   /** Called with the name of a node whose `connected` has changed. */
@@ -94,7 +94,7 @@ export class SessionDirectory {
   clear(): void {
     this.#nodes.clear();
     this.#connected = 0;
-    this.#heardSinceMs = undefined;
+    this.#connectedSinceMs = undefined;
   }
 
   #add(nodeName: string): KnownNode {
@@ -136,7 +136,7 @@ export class SessionDirectory {
 
   #count(isConnected: boolean, wasConnected: boolean, nowMs: number): void {
     this.#connected += Number(isConnected) - Number(wasConnected);
-    if (this.#connected === 0) this.#heardSinceMs = undefined;
-    else this.#heardSinceMs ??= nowMs;
+    if (this.#connected === 0) this.#connectedSinceMs = undefined;
+    else this.#connectedSinceMs ??= nowMs;
   }
 }

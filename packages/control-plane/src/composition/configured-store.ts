@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { openEtcdStore } from '@berth/store';
 import type { StoreChoice } from '../server-options.ts';
 import { openEmbeddedEngine } from './embedded-engine.ts';
-import type { ServerContext } from './server-ground.ts';
+import type { ServerContext } from './server-context.ts';
 import type { OpenServerStore, ServerStore } from './server-store.ts';
 
 /** Opens the store that the options select. */

@@ -3,8 +3,8 @@ import type { World } from '@berth/world';
 import { hostAndPort } from '../cluster/server-list.ts';
 import { embeddedStoreMetrics } from '../metrics/embedded-store-metrics.ts';
 import type { TlsMaterial } from '../security/server-certificate.ts';
-import type { ServerContext } from './server-ground.ts';
-import type { ServerDataDirectory } from './server-home.ts';
+import type { ServerContext } from './server-context.ts';
+import type { ServerDataDirectory } from './server-data-directory.ts';
 import { type ServerStore, storeFolder } from './server-store.ts';
 
 /** The longest wait for a leadership transfer at shutdown. */

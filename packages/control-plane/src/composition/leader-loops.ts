@@ -7,14 +7,14 @@ import { NamespaceSweeps } from '../aggregation/namespace-sweeps.ts';
 import { ChangeRecorder } from '../audit/change-recorder.ts';
 import { apiServerAddresses } from '../cluster/server-list.ts';
 import type { EventReport } from '../loops/event-recorder.ts';
-import { duringReigns } from '../loops/leader-reigns.ts';
 import { startControllers } from '../loops/start-controllers.ts';
+import { whileLeader } from '../loops/while-leader.ts';
 import { type SchedulingEvent, startScheduling } from '../scheduling/scheduling-loop.ts';
 import { AdapterMetrics } from '../usage/adapter-metrics.ts';
-import { ToldMetrics } from '../usage/told-metrics.ts';
+import { CustomMetrics } from '../usage/custom-metrics.ts';
 import { usageOfPod } from '../usage/usage-objects.ts';
-import { kubernetesServiceIp } from './cluster-admission.ts';
-import type { ServerContext } from './server-ground.ts';
+import { kubernetesServiceIp } from './cluster-directory.ts';
+import type { ServerContext } from './server-context.ts';
 import type { ServerNodes } from './server-nodes.ts';
 import type { ServerState } from './server-state.ts';
 
@@ -65,11 +65,11 @@ function startLoops(
   const { cache, events, registry, self, store } = state;
   const apiServers = apiServerAddresses(store, self);
   const settings = controllerSettings(context);
-  return duringReigns(store, (fence: Fence) => {
+  return whileLeader(store, (fence: Fence) => {
     const loops = new AsyncDisposableStack();
     const common = { registry, cache, fence, world, log };
     const recordEvent = events.record;
-    const own = new ToldMetrics(cache, nodes.usage);
+    const own = new CustomMetrics(cache, nodes.usage);
     const readings = loops.use(new AdapterMetrics({ extensions, kinds: registry.kinds, world, own }));
     const sweeps = loops.use(new NamespaceSweeps({ extensions, cache, registry, world }));
     const objects = loops.use(new ExtensionObjects({ apis: extensions, cache, registry, world, log }));
@@ -85,7 +85,7 @@ function startLoops(
         extensionContent: (namespace) => sweeps.contentOf(namespace),
         extensions: objects,
         settings,
-        agentsComeFromMs: startedMs + (outageGraceFactor - 1) * settings.newLeaderGraceMs,
+        agentsExpectedFromMs: startedMs + (outageGraceFactor - 1) * settings.newLeaderGraceMs,
       }),
     );
     loops.use(

@@ -13,10 +13,10 @@ import { ExtensionApis } from '../aggregation/extension-apis.ts';
 import { FrontProxy } from '../aggregation/front-proxy.ts';
 import { AuditFile } from '../audit/audit-file.ts';
 import { AuditTrail } from '../audit/audit-trail.ts';
-import { type BrowserAuthenticator, openBrowserDoor } from '../browser/browser-door.ts';
+import { type BrowserAuthenticator, createBrowserAuthenticator } from '../browser/browser-authenticator.ts';
 import { pageRoutes } from '../browser/page-routes.ts';
-import { type BrowserSessionStore, sessionLedger } from '../browser/session-ledger.ts';
 import { sessionRoutes } from '../browser/session-routes.ts';
+import { type BrowserSessionStore, browserSessionStore } from '../browser/session-store.ts';
 import { memberRoutes } from '../cluster/member-routes.ts';
 import { nodeRemovalRoutes } from '../cluster/node-removal-routes.ts';
 import { serverRoutes } from '../cluster/server-routes.ts';
@@ -34,23 +34,23 @@ import { PlacementQuestions } from '../scheduling/placement-questions.ts';
 import { secretKeyRoutes } from '../secrets/secret-key-routes.ts';
 
 import { createApiAuthenticator } from '../security/authentication.ts';
-import type { CaRotation } from '../security/authority-rotation.ts';
-import { caRoutes } from '../security/authority-routes.ts';
 import { boundNamespaces } from '../security/authorization.ts';
+import type { CaRotation } from '../security/ca-rotation.ts';
+import { caRoutes } from '../security/ca-routes.ts';
 import { FailureLimiter } from '../security/failure-limiter.ts';
 import { issuerRoutes } from '../security/issuer-routes.ts';
 import { joinRoutes } from '../security/join-routes.ts';
 import { JoinService } from '../security/join-service.ts';
-import { userRoutes } from '../security/person-routes.ts';
-import { joinTokenStore } from '../security/token-ledger.ts';
+import { joinTokenStore } from '../security/join-token-store.ts';
 import { tokenRoutes } from '../security/token-routes.ts';
-import { ToldMetrics } from '../usage/told-metrics.ts';
-import { toldMetricsRoutes } from '../usage/told-metrics-routes.ts';
+import { userRoutes } from '../security/user-routes.ts';
+import { CustomMetrics } from '../usage/custom-metrics.ts';
+import { customMetricsRoutes } from '../usage/custom-metrics-routes.ts';
 import type { UsageDirectory } from '../usage/usage-directory.ts';
 import { usageRoutes } from '../usage/usage-routes.ts';
-import { clusterDirectory } from './cluster-admission.ts';
-import { openCaRotation } from './server-authority.ts';
-import type { ServerContext } from './server-ground.ts';
+import { clusterDirectory } from './cluster-directory.ts';
+import { openCaRotation } from './server-ca-rotation.ts';
+import type { ServerContext } from './server-context.ts';
 import type { ServerNodes } from './server-nodes.ts';
 import type { ServerState } from './server-state.ts';
 
@@ -85,11 +85,11 @@ export async function openApi(
       onProbe: (api) => reportAvailability({ registry, store, world, log }, api),
     }),
   );
-  const sessions = sessionLedger(store, world);
-  const door = starting.use(
-    openBrowserDoor({
-      door: starting.use(createApiAuthenticator({ ...identities, trust, reviewToken, clock: world.clock })),
-      ledger: sessions,
+  const sessions = browserSessionStore(store, world);
+  const authenticator = starting.use(
+    createBrowserAuthenticator({
+      authenticator: starting.use(createApiAuthenticator({ ...identities, trust, reviewToken, clock: world.clock })),
+      sessionStore: sessions,
       limiter: new FailureLimiter(world.clock),
       world,
     }),
@@ -106,7 +106,7 @@ export async function openApi(
       registry,
       store,
       cache,
-      authenticate: door.authenticate,
+      authenticate: authenticator.authenticate,
       authorize,
       rulesOf,
       reviewToken,
@@ -122,7 +122,7 @@ export async function openApi(
       clusterInfo: { serverName: self.name, advertisedAddress: self.apiAddress },
       limits: namespaceWriteBytesPerHour === undefined ? {} : { namespaceWriteBytesPerHour },
       ...openAudit(context, state, starting),
-      extend: ownRoutes(context, state, rotation, { door, exchange, monitor, sessions, usage }),
+      extend: ownRoutes(context, state, rotation, { authenticator, exchange, monitor, sessions, usage }),
     }),
   );
   starting.use(certificate.onChange(() => api.replaceCertificate(tls())));
@@ -130,7 +130,7 @@ export async function openApi(
 }
 
 interface OwnRouteDependencies extends Pick<StreamRouteOptions, 'exchange'> {
-  readonly door: BrowserAuthenticator;
+  readonly authenticator: BrowserAuthenticator;
   readonly sessions: BrowserSessionStore;
   readonly usage: UsageDirectory;
   readonly monitor: ControlPlaneMonitor;
@@ -151,7 +151,7 @@ function ownRoutes(
   { dataDirectory, metrics, options, trust, world }: ServerContext,
   state: ServerState,
   rotation: CaRotation,
-  { door, exchange, monitor, sessions, usage }: OwnRouteDependencies,
+  { authenticator, exchange, monitor, sessions, usage }: OwnRouteDependencies,
 ): RouteExtension {
   const { cache, group, identities, registry, secrets, self, store } = state;
   const tokens = joinTokenStore(store, world, () => trust.servingCa.hash);
@@ -169,11 +169,11 @@ function ownRoutes(
   return {
     open(app) {
       joinRoutes(app, { service, servingCa: () => trust.servingCa });
-      streamRoute(app, { authenticate: door.authenticate, exchange });
+      streamRoute(app, { authenticate: authenticator.authenticate, exchange });
       const limiter = new FailureLimiter(world.clock);
       sessionRoutes(app, {
-        door,
-        ledger: sessions,
+        authenticator,
+        sessionStore: sessions,
         limiter,
         serverName: self.name,
         clock: world.clock,
@@ -209,8 +209,8 @@ function ownRoutes(
       memberRoutes(app, { group, self, store, ...identities });
       snapshotRoutes(app, { group });
       usageRoutes(app, { cache, directory: usage, clock: world.clock });
-      toldMetricsRoutes(app, {
-        metrics: new ToldMetrics(cache, usage),
+      customMetricsRoutes(app, {
+        metrics: new CustomMetrics(cache, usage),
         authorize: state.authorize,
         kinds: registry.kinds,
         pods: cache.of(resources.pods),

@@ -11,7 +11,7 @@ import {
   readinessCheck,
   storeCheck,
 } from '../health/server-checks.ts';
-import type { ServerContext } from './server-ground.ts';
+import type { ServerContext } from './server-context.ts';
 import type { ServerState } from './server-state.ts';
 
 /** Creates the control plane monitor with this server's checks, and registers the health metric. */

@@ -1,13 +1,13 @@
 import type { RestrictedServers } from '@berth/store';
-import { type IdentityCache, StoredIdentities } from '../security/identity-ledger.ts';
+import { type IdentityCache, StoredIdentities } from '../security/identity-cache.ts';
 import { type IdentityRegistrar, identityRegistrar, untilWritten } from '../security/identity-registrar.ts';
 import { certifiedKeyHash } from '../security/x509.ts';
-import type { ServerContext } from './server-ground.ts';
+import type { ServerContext } from './server-context.ts';
 import type { ServerStore } from './server-store.ts';
 
 /** The identity records of nodes, servers and users. Authenticators read them, and joins and revocations write them. */
 export interface ServerIdentities {
-  readonly ledger: IdentityCache;
+  readonly identityCache: IdentityCache;
   readonly registrar: IdentityRegistrar;
 }
 
@@ -16,16 +16,16 @@ export function openIdentities(
   { certificate, log, options, trust, world }: ServerContext,
   starting: AsyncDisposableStack,
 ): ServerIdentities {
-  const ledger = starting.use(new StoredIdentities({ store, world }));
+  const identityCache = starting.use(new StoredIdentities({ store, world }));
   let last = '';
   const restrict = (): void => {
-    const servers = restrictedServers(ledger);
+    const servers = restrictedServers(identityCache);
     const text = JSON.stringify([...servers]);
     if (text === last) return;
     last = text;
     restrictServers?.(servers);
   };
-  starting.use(ledger.onChange(restrict));
+  starting.use(identityCache.onChange(restrict));
   const registrar = identityRegistrar(store, world, () => trust.issuer.hash);
   const closing = new AbortController();
   const key = certifiedKeyHash(certificate.current.certificate);
@@ -37,14 +37,14 @@ export function openIdentities(
     closing.abort(new Error('the server is shutting down'));
     await entered;
   });
-  return { ledger, registrar };
+  return { identityCache, registrar };
 }
 
 /** The restrictions for the Raft worker thread, which authenticates peers itself but cannot read the records. */
-function restrictedServers(ledger: IdentityCache): RestrictedServers {
+function restrictedServers(identityCache: IdentityCache): RestrictedServers {
   const restricted = new Map<string, readonly string[]>();
-  for (const name of ledger.names('server')) {
-    const { record, revocation } = ledger.entry({ kind: 'server', name });
+  for (const name of identityCache.names('server')) {
+    const { record, revocation } = identityCache.entry({ kind: 'server', name });
     if (revocation !== undefined) restricted.set(name, []);
     else if (record?.exact === true) restricted.set(name, record.keys);
   }

@@ -3,7 +3,7 @@ import type { Logger } from 'pino';
 import { JoinError, type Joined, joinCluster } from '../security/join-client.ts';
 import type { KeyPairPem } from '../security/x509.ts';
 import { storeDirectoryId } from './embedded-engine.ts';
-import type { OwnAddresses } from './server-ground.ts';
+import type { OwnAddresses } from './server-context.ts';
 
 export interface ServerJoiningOptions {
   readonly urls: readonly string[];

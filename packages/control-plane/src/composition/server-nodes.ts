@@ -1,8 +1,8 @@
 import { X509Certificate } from 'node:crypto';
 import { LeaderContact } from '../cluster/leader-contact.ts';
 import { logRouter } from '../cluster/log-router.ts';
-import { peerQuestions } from '../cluster/peer-questions.ts';
-import { RpcDoor } from '../cluster/rpc-door.ts';
+import { peerQueries } from '../cluster/peer-queries.ts';
+import { RpcAuthenticator } from '../cluster/rpc-authenticator.ts';
 import { openRpcListener, type RpcListenerOptions } from '../cluster/rpc-listener.ts';
 import { ServerClients } from '../cluster/server-clients.ts';
 import { ServerClocks } from '../cluster/server-clocks.ts';
@@ -14,7 +14,7 @@ import { streamRouter } from '../cluster/stream-router.ts';
 import { tunnelRouter } from '../cluster/tunnel-router.ts';
 import { AgentGateway } from '../gateway/agent-gateway.ts';
 import { kubeletReviews, servingCertificates } from '../gateway/kubelet-access.ts';
-import { podKeyProofs } from '../gateway/pod-key-proofs.ts';
+import { podCertificateHandler } from '../gateway/pod-certificates.ts';
 import { podTokens } from '../gateway/pod-tokens.ts';
 import { StreamExchange } from '../gateway/stream-exchange.ts';
 import type { ControlPlaneMonitor } from '../health/control-plane-monitor.ts';
@@ -26,7 +26,7 @@ import { createApiAuthenticator } from '../security/authentication.ts';
 import { grpcChannelCredentials, grpcServerCredentials } from '../security/grpc-credentials.ts';
 import { UsageDirectory } from '../usage/usage-directory.ts';
 import { UsageSharing } from '../usage/usage-sharing.ts';
-import type { ServerContext } from './server-ground.ts';
+import type { ServerContext } from './server-context.ts';
 import { openHealth } from './server-health.ts';
 import type { ServerState } from './server-state.ts';
 
@@ -51,8 +51,8 @@ export async function openNodes(
 ): Promise<ServerNodes> {
   const { certificate, dataDirectory, log, metrics, options, trust, world } = context;
   const { cache, events, identities, readiness, registry, self, store, tokens, nodeStreams } = state;
-  const { ledger } = identities;
-  const clients = starting.use(new ServerClients(grpcChannelCredentials(certificate, ledger)));
+  const { identityCache } = identities;
+  const clients = starting.use(new ServerClients(grpcChannelCredentials(certificate, identityCache)));
   const monitor = openHealth(context, state, clients, starting);
   const others = (): readonly string[] =>
     serverList(store, self)
@@ -61,7 +61,7 @@ export async function openNodes(
   const peers = () =>
     serverList(store, self)
       .filter(({ name }) => name !== self.name)
-      .map((peer) => peerQuestions(clients, world, peer));
+      .map((peer) => peerQueries(clients, world, peer));
   const clocks = starting.use(new ServerClocks({ store, world, log, metrics, peers }));
   monitor.add(clockCheck(clocks));
   const usage = starting.use(new UsageDirectory(world));
@@ -91,15 +91,15 @@ export async function openNodes(
   const servers = starting.use(new ServerService({ store, gateway, directory, usage, world }));
   const address = hostAndPort(options.gatewayListen.host, options.gatewayListen.port);
   const credentials = grpcServerCredentials(certificate);
-  const door = starting.use(new RpcDoor({ ledger, trust, log }));
+  const authenticator = starting.use(new RpcAuthenticator({ identityCache, trust, log }));
   starting.use(
     await openRpcListener({
       address,
       credentials,
-      door,
+      authenticator,
       gateway,
       issuePodToken: podTokens({ cache, tokens }),
-      requestPodCertificate: podKeyProofs({ cache, registry }),
+      requestPodCertificate: podCertificateHandler({ cache, registry }),
       ...kubeletCalls(context, state, starting),
       servers,
       checkHealth: checkHealthHandler(() => monitor.ownProblems()),
@@ -145,8 +145,8 @@ function kubeletCalls(
   { authorize, cache, identities, reviewToken, self, store }: ServerState,
   starting: AsyncDisposableStack,
 ): Pick<RpcListenerOptions, 'issueServingCertificate' | 'reviewKubeletRequest'> {
-  const door = starting.use(
-    createApiAuthenticator({ ledger: identities.ledger, trust, reviewToken, clock: world.clock }),
+  const authenticator = starting.use(
+    createApiAuthenticator({ identityCache: identities.identityCache, trust, reviewToken, clock: world.clock }),
   );
   const isServerAddress = (ip: string): boolean =>
     serverList(store, self).some(({ apiAddress }) => apiAddress.startsWith(`${ip}:`)) ||
@@ -160,6 +160,6 @@ function kubeletCalls(
       serviceCidr,
       world,
     }),
-    reviewKubeletRequest: kubeletReviews({ door, authorize }),
+    reviewKubeletRequest: kubeletReviews({ authenticator, authorize }),
   };
 }

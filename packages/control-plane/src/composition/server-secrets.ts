@@ -1,12 +1,12 @@
 import type { MemberAddress, Store } from '@berth/store';
 import { serverList } from '../cluster/server-list.ts';
+import { encryptedStore } from '../secrets/encrypted-store.ts';
+import { newSecretKey, secretKey } from '../secrets/encrypted-value.ts';
 import { KeyRing, setAsideDamagedKeyRing } from '../secrets/key-ring.ts';
 import { KeyRotation } from '../secrets/key-rotation.ts';
-import { encryptedStore } from '../secrets/sealed-store.ts';
-import { newSecretKey, secretKey } from '../secrets/sealed-value.ts';
-import { SecretEncryption } from '../secrets/secret-sealing.ts';
-import { fetchFromPeers } from './asking-servers.ts';
-import type { ServerContext } from './server-ground.ts';
+import { SecretEncryption } from '../secrets/secret-encryption.ts';
+import { fetchFromPeers } from './peer-requests.ts';
+import type { ServerContext } from './server-context.ts';
 
 /** Encryption of Secrets at rest. */
 export interface ServerSecrets {

@@ -1,7 +1,7 @@
 import { createRegistry, type ObjectCache, openObjectCache, type Registry } from '@berth/registry';
 import type { MemberAddress } from '@berth/store';
 import { admissionMetrics } from '../admission/admission-metrics.ts';
-import { dynamicAdmission } from '../admission/people-admission.ts';
+import { dynamicAdmission } from '../admission/dynamic-admission.ts';
 import { serverList } from '../cluster/server-list.ts';
 import { dnsSettingsAdmission } from '../gateway/dns-settings.ts';
 import { AdmissionFailures } from '../health/admission-failures.ts';
@@ -26,7 +26,7 @@ import { ServiceAccountTokens } from '../security/service-account-tokens.ts';
 import { loadBalancerPorts, serviceAddressOwners } from '../security/service-address-owners.ts';
 import { trustBundles } from '../security/trust-bundles.ts';
 import { NodeStreams } from '../streams/node-streams.ts';
-import type { ServerContext } from './server-ground.ts';
+import type { ServerContext } from './server-context.ts';
 import { openIdentities, type ServerIdentities } from './server-identities.ts';
 import { type ServerReadiness, serverReadiness } from './server-readiness.ts';
 import { openSecrets, type ServerSecrets } from './server-secrets.ts';
@@ -112,7 +112,7 @@ export async function openState(
   });
   const events: EventRecorder = starting.use(createEventRecorder({ registry, world, log, metrics: loopMetrics }));
   const isRevoked = (): boolean =>
-    identities.ledger.entry({ kind: 'server', name: addresses.name }).revocation !== undefined;
+    identities.identityCache.entry({ kind: 'server', name: addresses.name }).revocation !== undefined;
   const readiness = starting.use(serverReadiness({ store, cache, world, isRevoked }));
   const accounts = accountAuthentication({ cache, tokens, newest });
   const { oidc: settings } = context.options;

@@ -3,7 +3,7 @@ import type { RestrictedServers, Store } from '@berth/store';
 import type { ConsensusGroup } from '../cluster/member-routes.ts';
 import type { StoreFaults } from '../health/server-checks.ts';
 import type { Membership, ServerAddresses } from '../security/join-messages.ts';
-import type { ServerContext } from './server-ground.ts';
+import type { ServerContext } from './server-context.ts';
 
 /** The store of one server, and the cluster operations that its engine supports. */
 export interface ServerStore {

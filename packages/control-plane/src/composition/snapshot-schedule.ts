@@ -5,7 +5,7 @@ import { Gauge } from 'prom-client';
 import type { ConsensusGroup } from '../cluster/member-routes.ts';
 import type { ControlPlaneMonitor } from '../health/control-plane-monitor.ts';
 import { CountedSum } from '../metrics/counted-metric.ts';
-import type { ServerContext } from './server-ground.ts';
+import type { ServerContext } from './server-context.ts';
 
 const pollMs = 1_000;
 /** Saving takes time of its own, which matters with short intervals. */

@@ -1,4 +1,4 @@
-import { type ApiObject, type AskForVersion, type CustomResourceDefinition, internalError } from '@berth/api';
+import { type ApiObject, type CustomResourceDefinition, internalError, type WebhookConverter } from '@berth/api';
 import { callWebhook, type WebhookDependencies } from '../webhooks/webhook-client.ts';
 
 /** Kubernetes' limit. */
@@ -16,7 +16,7 @@ interface ConversionResponse {
 export function conversionWebhook(
   dependencies: WebhookDependencies,
   { metadata, spec }: CustomResourceDefinition,
-): AskForVersion | undefined {
+): WebhookConverter | undefined {
   const { strategy, webhook } = spec.conversion ?? { strategy: 'None' };
   const { clientConfig, conversionReviewVersions = [] } = webhook ?? {};
   const version = reviewVersions.find((known) => conversionReviewVersions.includes(known));

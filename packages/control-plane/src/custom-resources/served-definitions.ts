@@ -1,11 +1,11 @@
 import {
-  type AskForVersion,
   type CustomResourceDefinition,
   customKinds,
   deepEqual,
   type Kind,
   resources,
   type Stored,
+  type WebhookConverter,
 } from '@berth/api';
 import type { KindDirectory, ObjectCache } from '@berth/registry';
 import type { Logger } from 'pino';
@@ -17,7 +17,7 @@ export interface ServedDefinitionsOptions {
   readonly kinds: KindDirectory;
   readonly log: Logger;
   /** Creates the client for a CRD's conversion webhook. Returns undefined if the CRD has none. */
-  converter?(definition: CustomResourceDefinition): AskForVersion | undefined;
+  converter?(definition: CustomResourceDefinition): WebhookConverter | undefined;
 }
 
 interface Served {

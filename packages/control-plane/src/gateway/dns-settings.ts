@@ -1,5 +1,5 @@
 import { isIP, isIPv4, isIPv6 } from 'node:net';
-import { type ApiObject, type ConfigMap, FaultList, resources } from '@berth/api';
+import { type ApiObject, type ConfigMap, FieldErrorList, resources } from '@berth/api';
 import type { AdmissionStep } from '@berth/registry';
 import type { agentV1 } from '@berth/wire';
 
@@ -15,22 +15,22 @@ const domainName = /^(?=.{1,253}$)[a-z0-9_]([-a-z0-9_]*[a-z0-9_])?(\.[a-z0-9_]([
  */
 export function dnsSettings(
   { data = {} }: Pick<ConfigMap, 'data'>,
-  faults: FaultList = new FaultList(),
+  errors: FieldErrorList = new FieldErrorList(),
 ): agentV1.DnsSettings {
   const { stubDomains: stubText = '', upstreamNameservers: upstreamText = '' } = data;
-  const upstreamServers = upstreamText.trim() === '' ? [] : serverList(parseJson(upstreamText), upstreamField, faults);
+  const upstreamServers = upstreamText.trim() === '' ? [] : serverList(parseJson(upstreamText), upstreamField, errors);
   const stubs = stubText.trim() === '' ? {} : parseJson(stubText);
   if (typeof stubs !== 'object' || stubs === null || Array.isArray(stubs)) {
-    faults.invalid(stubField, stubText, 'must be a JSON object such as {"corp.example": ["192.0.2.53"]}');
+    errors.invalid(stubField, stubText, 'must be a JSON object such as {"corp.example": ["192.0.2.53"]}');
     return { stubDomains: [], upstreamServers };
   }
   const stubDomains = Object.entries(stubs).flatMap(([name, value]) => {
     const domain = name.toLowerCase().replace(/\.$/, '');
-    const servers = serverList(value, stubField, faults);
-    if (!domainName.test(domain)) faults.invalid(stubField, name, 'must be a domain name such as corp.example');
+    const servers = serverList(value, stubField, errors);
+    if (!domainName.test(domain)) errors.invalid(stubField, name, 'must be a domain name such as corp.example');
     else if (servers.length > 0) return [{ domain, servers }];
     else if (Array.isArray(value) && value.length === 0)
-      faults.invalid(stubField, name, 'must have at least one server');
+      errors.invalid(stubField, name, 'must have at least one server');
     return [];
   });
   return { stubDomains, upstreamServers };
@@ -40,14 +40,14 @@ export function dnsSettings(
 export function dnsSettingsAdmission(clusterDomain: string): AdmissionStep {
   return {
     name: 'dns-settings',
-    concerns: ({ resource }, operation) =>
+    appliesTo: ({ resource }, operation) =>
       resource === resources.configMaps.resource && (operation === 'create' || operation === 'update'),
-    admit(draft, { before }, faults) {
+    admit(draft, { before }, errors) {
       if (`${draft.metadata.namespace}/${draft.metadata.name}` !== clusterDnsKey) return;
       if (JSON.stringify(draft['data']) === JSON.stringify(before?.['data'])) return;
-      for (const { domain } of dnsSettings(draft as ApiObject as ConfigMap, faults).stubDomains) {
+      for (const { domain } of dnsSettings(draft as ApiObject as ConfigMap, errors).stubDomains) {
         if (`.${domain}`.endsWith(`.${clusterDomain}`))
-          faults.invalid(stubField, domain, `must be outside the cluster domain ${clusterDomain}`);
+          errors.invalid(stubField, domain, `must be outside the cluster domain ${clusterDomain}`);
       }
     },
   };
@@ -56,14 +56,14 @@ export function dnsSettingsAdmission(clusterDomain: string): AdmissionStep {
 const stubField = 'data[stubDomains]';
 const upstreamField = 'data[upstreamNameservers]';
 
-function serverList(value: unknown, field: string, faults: FaultList): string[] {
+function serverList(value: unknown, field: string, errors: FieldErrorList): string[] {
   if (!Array.isArray(value) || value.length > serversMax) {
-    faults.invalid(field, value, `must be a JSON list of at most ${serversMax} servers, such as ["192.0.2.53"]`);
+    errors.invalid(field, value, `must be a JSON list of at most ${serversMax} servers, such as ["192.0.2.53"]`);
     return [];
   }
   return value.filter((server: unknown) => {
     if (typeof server === 'string' && isNameServer(server)) return true;
-    faults.invalid(field, server, 'must be an IP address with an optional port, such as 192.0.2.53 or 192.0.2.53:5353');
+    errors.invalid(field, server, 'must be an IP address with an optional port, such as 192.0.2.53 or 192.0.2.53:5353');
     return false;
   });
 }

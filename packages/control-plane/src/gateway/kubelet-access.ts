@@ -5,7 +5,7 @@ import type { agentV1 } from '@berth/wire';
 import { messageOf, type World } from '@berth/world';
 import { type handleUnaryCall, status } from '@grpc/grpc-js';
 import type { Authorize } from '../http/access.ts';
-import type { ApiDoor } from '../security/authentication.ts';
+import type { ApiAuthenticator } from '../security/authentication.ts';
 import { subjectOf } from '../security/identity.ts';
 import { type Issuer, issueCertificate, publicKeyOfRequest } from '../security/x509.ts';
 import { CallError, nodeCall } from './node-call.ts';
@@ -61,7 +61,7 @@ export function mayBeCertified(
 }
 
 export interface KubeletReviewOptions {
-  readonly door: Pick<ApiDoor, 'admit' | 'authenticate'>;
+  readonly authenticator: Pick<ApiAuthenticator, 'admit' | 'authenticate'>;
   readonly authorize: Authorize;
 }
 
@@ -71,10 +71,10 @@ export interface KubeletReviewOptions {
  */
 export function kubeletReviews({
   authorize,
-  door,
+  authenticator,
 }: KubeletReviewOptions): handleUnaryCall<agentV1.KubeletRequest, agentV1.KubeletRequestReview> {
   return nodeCall(async (nodeName, request) => {
-    const requester = await authenticate(door, request);
+    const requester = await authenticate(authenticator, request);
     if (requester === undefined) return { user: '', allowed: false };
     for (const subresource of request.subresources.slice(0, subresourcesMax)) {
       const resource = { group: '', version: 'v1', plural: 'nodes', name: nodeName, subresource };
@@ -86,13 +86,13 @@ export function kubeletReviews({
 }
 
 async function authenticate(
-  door: KubeletReviewOptions['door'],
+  authenticator: KubeletReviewOptions['authenticator'],
   { authorization, certificate }: agentV1.KubeletRequest,
 ): Promise<Requester | undefined> {
   const asked = { path: '', socket: undefined };
   try {
-    if (authorization !== '') return await door.authenticate({ ...asked, authorization });
-    return certificate.length === 0 ? undefined : await door.admit(Buffer.from(certificate), asked);
+    if (authorization !== '') return await authenticator.authenticate({ ...asked, authorization });
+    return certificate.length === 0 ? undefined : await authenticator.admit(Buffer.from(certificate), asked);
   } catch (error) {
     if (error instanceof ApiError && error.status.reason === 'Unauthorized') return undefined;
     throw error;

@@ -1,11 +1,11 @@
 import {
-  folderFinalizer,
-  folderMadeAnnotation,
+  directoryCreatedAnnotation,
   formatTime,
+  localVolumeFinalizer,
+  localVolumeLocation,
   type PersistentVolume,
   resources,
   type Stored,
-  volumeFolder,
 } from '@berth/api';
 import type { ObjectCache, Registry } from '@berth/registry';
 import type { agentV1 } from '@berth/wire';
@@ -28,12 +28,12 @@ export function nodeVolumes(cache: Pick<ObjectCache, 'of'>, nodeName: string): a
   return cache
     .of(persistentVolumes)
     .list()
-    .filter((volume) => volumeFolder(volume)?.nodeName === nodeName)
+    .filter((volume) => localVolumeLocation(volume)?.nodeName === nodeName)
     .map((volume) => {
       const { annotations, name, uid } = volume.metadata;
       const { name: claimName = '', namespace: claimNamespace = '' } = volume.spec?.claimRef ?? {};
-      const folder = volumeFolder(volume)?.folder ?? '';
-      const made = annotations?.[folderMadeAnnotation] !== undefined;
+      const folder = localVolumeLocation(volume)?.folder ?? '';
+      const made = annotations?.[directoryCreatedAnnotation] !== undefined;
       return { name, uid, folder, claimNamespace, claimName, made, removing: mustRemove(volume, nodeName) };
     });
 }
@@ -41,12 +41,12 @@ export function nodeVolumes(cache: Pick<ObjectCache, 'of'>, nodeName: string): a
 /** Whether a volume's data must be deleted: its object is being deleted and has no other finalizer. */
 export function mustRemove(volume: Stored<PersistentVolume>, nodeName: string): boolean {
   const { deletionTimestamp, finalizers = [] } = volume.metadata;
-  const isLastHold = finalizers.length === 1 && finalizers[0] === folderFinalizer;
+  const isLastHold = finalizers.length === 1 && finalizers[0] === localVolumeFinalizer;
   return (
     deletionTimestamp !== undefined &&
     isLastHold &&
     volume.spec?.persistentVolumeReclaimPolicy === 'Delete' &&
-    volumeFolder(volume)?.nodeName === nodeName
+    localVolumeLocation(volume)?.nodeName === nodeName
   );
 }
 
@@ -86,13 +86,13 @@ function changed(
   now: string,
 ): Stored<PersistentVolume> | undefined {
   const { metadata } = volume;
-  if (metadata.uid !== uid || volumeFolder(volume)?.nodeName !== nodeName) return undefined;
+  if (metadata.uid !== uid || localVolumeLocation(volume)?.nodeName !== nodeName) return undefined;
   if (gone) {
     if (!mustRemove(volume, nodeName)) return undefined;
     const { finalizers: _, ...rest } = metadata;
     return { ...volume, metadata: rest };
   }
   const { annotations } = metadata;
-  if (annotations?.[folderMadeAnnotation] !== undefined) return undefined;
-  return { ...volume, metadata: { ...metadata, annotations: { ...annotations, [folderMadeAnnotation]: now } } };
+  if (annotations?.[directoryCreatedAnnotation] !== undefined) return undefined;
+  return { ...volume, metadata: { ...metadata, annotations: { ...annotations, [directoryCreatedAnnotation]: now } } };
 }

@@ -3,7 +3,8 @@ import {
   type ApiObject,
   type ConfigReference,
   configKey,
-  mayConcern,
+  localVolumeLocation,
+  mayAffectPod,
   type Node,
   type PersistentVolume,
   type PersistentVolumeClaim,
@@ -11,7 +12,6 @@ import {
   podReferences,
   resources,
   type Stored,
-  volumeFolder,
   volumeReferences,
 } from '@berth/api';
 import { type ObjectCache, objectKey } from '@berth/registry';
@@ -75,7 +75,7 @@ export class NodeAssignment {
   /** The keys of the sent pods whose selected objects may be affected by a change to this object. */
   selecting(reference: ConfigReference): readonly string[] {
     if (!isSelected(reference.kind)) return [];
-    return [...this.#pods].flatMap(([key, { pod }]) => (mayConcern(pod, reference) ? [key] : []));
+    return [...this.#pods].flatMap(([key, { pod }]) => (mayAffectPod(pod, reference) ? [key] : []));
   }
 
   /** Messages for the objects that a pod's selectors have started or stopped matching. */
@@ -92,7 +92,7 @@ export class NodeAssignment {
   /** Whether a volume is a directory of this node, or was one when the list was last sent. */
   concernsVolume(name: string): boolean {
     const volume = this.#source.of(resources.persistentVolumes).get(name);
-    if (volume !== undefined && volumeFolder(volume)?.nodeName === this.#nodeName) return true;
+    if (volume !== undefined && localVolumeLocation(volume)?.nodeName === this.#nodeName) return true;
     return this.#volumes?.some((each) => each.name === name) === true;
   }
 
@@ -108,7 +108,7 @@ export class NodeAssignment {
   removal(name: string): readonly Message[] {
     const volume = this.#source.of(resources.persistentVolumes).get(name);
     if (volume === undefined || !mustRemove(volume, this.#nodeName)) return [];
-    const { folder = '' } = volumeFolder(volume) ?? {};
+    const { folder = '' } = localVolumeLocation(volume) ?? {};
     return [{ $case: 'removeFolder', value: { name, uid: volume.metadata.uid, folder } }];
   }
 

@@ -5,7 +5,7 @@ import {
   type Pod,
   resources,
   type Stored,
-  takesBundle,
+  selectsBundle,
   wantsCertificate,
 } from '@berth/api';
 import type { ObjectCache } from '@berth/registry';
@@ -22,7 +22,7 @@ export function selectedReferences(pod: Stored<Pod>, source: Pick<ObjectCache, '
   const requests = wantsCertificate(pod) ? source.of(resources.podCertificateRequests).by('pod', pod.metadata.uid) : [];
   return [
     ...bundles
-      .filter((bundle) => wanted.some((each) => takesBundle(each, bundle)))
+      .filter((bundle) => wanted.some((each) => selectsBundle(each, bundle)))
       .map(({ metadata }) => ({ kind: 'ClusterTrustBundle', namespace: '', name: metadata.name }) as const),
     ...requests
       .filter(({ metadata }) => metadata.namespace === pod.metadata.namespace)

@@ -1,4 +1,11 @@
-import { FaultList, faultText, type Message, type NodeStatus, structuralDecode, validateFields } from '@berth/api';
+import {
+  FieldErrorList,
+  fieldErrorText,
+  type Message,
+  type NodeStatus,
+  structuralDecode,
+  validateFields,
+} from '@berth/api';
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -11,7 +18,7 @@ export type OnDropped = (what: string) => void;
  */
 export function validFields<T extends object>(message: Message<T>, given: Fields, onDropped: OnDropped): Partial<T> {
   const whole = structuralDecode(message, given);
-  if (whole.typeFaults.length === 0 && errorsOf(message, whole.value).length === 0) return whole.value as Partial<T>;
+  if (whole.decodeErrors.length === 0 && errorsOf(message, whole.value).length === 0) return whole.value as Partial<T>;
   const valid: Record<string, unknown> = {};
   for (const [name, value] of Object.entries(given)) {
     const kind = message.fieldsByName.get(name)?.type.kind;
@@ -46,18 +53,18 @@ function joined(kind: string, parts: readonly unknown[]): unknown {
 }
 
 function validPart(message: Message<object>, name: string, part: unknown, onDropped: OnDropped): unknown {
-  const { value, typeFaults } = structuralDecode(message, { [name]: part });
-  const problem = typeFaults[0]?.message ?? errorsOf(message, value).find((text) => isAt(text, name));
+  const { value, decodeErrors } = structuralDecode(message, { [name]: part });
+  const problem = decodeErrors[0]?.message ?? errorsOf(message, value).find((text) => isAt(text, name));
   if (problem === undefined) return (value as Fields)[name];
   onDropped(problem);
   return undefined;
 }
 
 function errorsOf(message: Message<object>, value: object): readonly string[] {
-  const faults = new FaultList();
-  validateFields(message, value, faults);
-  checkReported(value, faults);
-  return faults.faults.map(faultText);
+  const errors = new FieldErrorList();
+  validateFields(message, value, errors);
+  checkReported(value, errors);
+  return errors.errors.map(fieldErrorText);
 }
 
 const phases = ['Failed', 'Pending', 'Running', 'Succeeded', 'Unknown'];
@@ -66,15 +73,15 @@ const conditionStates = ['False', 'True', 'Unknown'];
 /** The API stores any text in these fields of a status, as Kubernetes does. An agent that reports one is faulty. */
 function checkReported(
   { phase, conditions = [], addresses = [] }: Pick<NodeStatus, 'phase' | 'conditions' | 'addresses'>,
-  faults: FaultList,
+  errors: FieldErrorList,
 ): void {
-  if (phase !== undefined && !phases.includes(phase)) faults.unsupported('phase', phase, phases);
+  if (phase !== undefined && !phases.includes(phase)) errors.unsupported('phase', phase, phases);
   for (const [index, { type, status }] of conditions.entries()) {
-    if (!type) faults.required(`conditions[${index}].type`);
-    if (!conditionStates.includes(status)) faults.unsupported(`conditions[${index}].status`, status, conditionStates);
+    if (!type) errors.required(`conditions[${index}].type`);
+    if (!conditionStates.includes(status)) errors.unsupported(`conditions[${index}].status`, status, conditionStates);
   }
   for (const [index, { type, address }] of addresses.entries())
-    if (!type || !address) faults.required(`addresses[${index}]`, 'type and address');
+    if (!type || !address) errors.required(`addresses[${index}]`, 'type and address');
 }
 
 function isAt(problem: string, field: string): boolean {

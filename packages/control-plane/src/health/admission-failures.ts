@@ -41,14 +41,14 @@ export class AdmissionFailures {
   /** Wraps dynamic admission to record its outcomes. */
   observe(admission: DynamicAdmission): DynamicAdmission {
     return {
-      inquiry: (kind, operation, subresource) => {
-        const inquiry = admission.inquiry(kind, operation, subresource);
-        if (inquiry === undefined) return undefined;
+      admissionSession: (kind, operation, subresource) => {
+        const admissionSession = admission.admissionSession(kind, operation, subresource);
+        if (admissionSession === undefined) return undefined;
         return {
-          mutates: inquiry.mutates,
-          mutate: (subject) => inquiry.mutate(subject).catch((error: unknown) => this.#record(subject, error)),
+          mutates: admissionSession.mutates,
+          mutate: (subject) => admissionSession.mutate(subject).catch((error: unknown) => this.#record(subject, error)),
           validate: (subject) =>
-            inquiry.validate(subject).then(
+            admissionSession.validate(subject).then(
               () => void this.#failures.delete(requestOf(subject)),
               (error: unknown) => this.#record(subject, error),
             ),

@@ -2,7 +2,7 @@ import {
   type ApiObject,
   type ControlPlaneHealth,
   clusterHealth,
-  type HealthAnswer,
+  type HealthResponse,
   healthKinds,
   type Kind,
   type ListObjects,
@@ -26,7 +26,7 @@ export interface ClusterHealthRoutesOptions {
 /** `GET /berth/v1/health[?namespace=NAME]`: the health model, evaluated over the objects that the user may list. It works without a leader. */
 export function clusterHealthRoutes(app: FastifyInstance, options: ClusterHealthRoutesOptions): void {
   const { authorize, cache, clock, clusterId, monitor, serverName } = options;
-  app.get('/berth/v1/health', async (request): Promise<HealthAnswer> => {
+  app.get('/berth/v1/health', async (request): Promise<HealthResponse> => {
     const { requester } = stateOf(request);
     if (requester === undefined) throw new Error('the health route was reached without authentication');
     const namespace = queryText(request.query as Query, 'namespace');

@@ -6,7 +6,7 @@ import type { Clock } from '@berth/world';
 export function healthReportTimes(clock: Pick<Clock, 'wallMs'>): AdmissionStep {
   return {
     name: 'health-report-times',
-    concerns: ({ resource }, operation) =>
+    appliesTo: ({ resource }, operation) =>
       resource === resources.healthReports.resource && (operation === 'create' || operation === 'update'),
     complete(draft, request) {
       const { spec } = draft as ApiObject as Partial<HealthReport>;

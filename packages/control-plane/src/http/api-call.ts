@@ -1,12 +1,12 @@
 import { type IncludeObject, type Kind, notAcceptable } from '@berth/api';
 import { type Moment, type Query, queryText, type Requester } from '@berth/registry';
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { type AnswerForm, answerMediaTypes, chooseForm } from './answer-form.ts';
 import type { BodyText } from './body-text.ts';
-import { acceptAsJson } from './protobuf-answer.ts';
+import type { HandlerDependencies } from './handler-dependencies.ts';
+import { acceptAsJson } from './protobuf-response.ts';
 import type { ReadScope } from './read-scope.ts';
 import type { ResourcePath } from './resource-path.ts';
-import type { HandlerDependencies } from './server-parts.ts';
+import { negotiateFormat, type ResponseFormat, responseMediaTypes } from './response-format.ts';
 
 /** An authenticated and authorized resource request. */
 export interface ApiCall {
@@ -28,16 +28,16 @@ export interface ApiCall {
 }
 
 /** The response format that the client accepts. Throws 406 if none is supported. */
-export function formatOf(call: ApiCall): AnswerForm {
-  const form = chooseForm(acceptAsJson(call) ?? call.request.headers.accept);
-  if (form === undefined) throw notAcceptable(answerMediaTypes);
+export function formatOf(call: ApiCall): ResponseFormat {
+  const form = negotiateFormat(acceptAsJson(call) ?? call.request.headers.accept);
+  if (form === undefined) throw notAcceptable(responseMediaTypes);
   return form;
 }
 
 /** Like `formatOf`, for responses that are never a table, such as a Scale. */
-export function plainEncodingOf(call: ApiCall): AnswerForm['encoding'] {
-  const form = chooseForm(acceptAsJson(call) ?? call.request.headers.accept, { transformed: false });
-  if (form === undefined) throw notAcceptable(answerMediaTypes);
+export function plainEncodingOf(call: ApiCall): ResponseFormat['encoding'] {
+  const form = negotiateFormat(acceptAsJson(call) ?? call.request.headers.accept, { transformed: false });
+  if (form === undefined) throw notAcceptable(responseMediaTypes);
   return form.encoding;
 }
 

@@ -1,7 +1,7 @@
 import { type Binding, badRequest } from '@berth/api';
 import { bindingKind, podBindingOf } from '@berth/registry';
-import { type ApiResponse, successResponse } from './answer.ts';
 import { type ApiCall, nameOf } from './api-call.ts';
+import { type ApiResponse, successResponse } from './api-response.ts';
 import { readBody } from './sub-resource-body.ts';
 import { writeContext } from './write-context.ts';
 

@@ -1,6 +1,6 @@
 import { parentPort } from 'node:worker_threads';
 import { ApiError } from '@berth/api';
-import { keepCompiledCode } from '@berth/world';
+import { scheduleCompileCacheFlush } from '@berth/world';
 import { type BodyText, readBodyText } from './body-text.ts';
 import type { BodyReply, BodyRequest } from './large-bodies.ts';
 
@@ -25,5 +25,5 @@ function replyTo(
 }
 
 if (parentPort === null) throw new Error('this file runs as a worker thread only');
-keepCompiledCode();
+scheduleCompileCacheFlush();
 serve(parentPort);

@@ -1,6 +1,6 @@
 import type { Requester } from '@berth/registry';
+import type { HandlerDependencies } from './handler-dependencies.ts';
 import type { ResourcePath } from './resource-path.ts';
-import type { HandlerDependencies } from './server-parts.ts';
 
 export interface ConnectionRequest {
   readonly server: Pick<HandlerDependencies, 'registry'>;
@@ -13,7 +13,7 @@ export interface ConnectionRequest {
  * Runs admission webhooks and policies for a CONNECT request. `options` is the query in its Kubernetes form, such as
  * PodExecOptions.
  */
-export async function confirmConnection(
+export async function admitConnection(
   { path, requester, server, warn }: ConnectionRequest,
   options: Readonly<Record<string, unknown>> & { readonly kind: string },
 ): Promise<void> {
@@ -23,5 +23,5 @@ export async function confirmConnection(
   const posted = { apiVersion: 'v1', ...options };
   const place = { name, ...(namespace === undefined ? {} : { namespace }) };
   const context = { requester, cause: `user:${requester.user}`, ...(warn === undefined ? {} : { warn }) };
-  await server.registry.confirmConnection({ kind, subresource, name: place, posted }, context);
+  await server.registry.admitConnection({ kind, subresource, name: place, posted }, context);
 }

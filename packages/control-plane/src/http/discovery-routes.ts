@@ -2,7 +2,7 @@ import { routeNotFound } from '@berth/api';
 import type { KindDirectory } from '@berth/registry';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { ExtensionApis } from '../aggregation/extension-apis.ts';
-import { jsonBytes } from './answer.ts';
+import { jsonBytes } from './api-response.ts';
 import { discoveryDocuments } from './discovery-documents.ts';
 import { parseAccept } from './media-type.ts';
 

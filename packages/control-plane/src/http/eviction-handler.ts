@@ -1,6 +1,6 @@
 import { evictionKind } from '@berth/registry';
-import { type ApiResponse, successResponse } from './answer.ts';
 import type { ApiCall } from './api-call.ts';
+import { type ApiResponse, successResponse } from './api-response.ts';
 import { objectNameOf } from './object-handlers.ts';
 import { readBody } from './sub-resource-body.ts';
 import { writeContext } from './write-context.ts';

@@ -1,4 +1,4 @@
-import { FaultList, invalid } from '@berth/api';
+import { FieldErrorList, invalid } from '@berth/api';
 import { queryFlag, queryText } from '@berth/registry';
 import type { ApiCall } from './api-call.ts';
 import { fromHeaderValue } from './header-text.ts';
@@ -39,8 +39,8 @@ function programOf({ request }: ApiCall): string {
   return program.replaceAll(/\p{C}/gu, '').slice(0, nameBytesMax) || 'unknown';
 }
 
-function invalidPatchOptions(find: (errors: FaultList) => void): Error {
-  const errors = new FaultList();
+function invalidPatchOptions(find: (errors: FieldErrorList) => void): Error {
+  const errors = new FieldErrorList();
   find(errors);
-  return invalid({ group: 'meta.k8s.io', kind: 'PatchOptions' }, '', errors.faults);
+  return invalid({ group: 'meta.k8s.io', kind: 'PatchOptions' }, '', errors.errors);
 }

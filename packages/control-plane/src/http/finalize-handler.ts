@@ -1,6 +1,6 @@
-import type { ApiResponse } from './answer.ts';
 import { type ApiCall, nameOf } from './api-call.ts';
-import { objectResponse } from './object-answer.ts';
+import type { ApiResponse } from './api-response.ts';
+import { objectResponse } from './object-response.ts';
 import { parsedBody } from './request-body.ts';
 import { writeContext } from './write-context.ts';
 

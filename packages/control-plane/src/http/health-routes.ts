@@ -2,9 +2,9 @@ import { componentStatus, encodeObject, notFound, routeNotFound } from '@berth/a
 import { decodeStored, parseListOptions, selectionOf } from '@berth/registry';
 import { type KeyValue, revision } from '@berth/store';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import type { ApiResponse } from './answer.ts';
 import type { ApiCall } from './api-call.ts';
-import { listResponse, objectResponse } from './object-answer.ts';
+import type { ApiResponse } from './api-response.ts';
+import { listResponse, objectResponse } from './object-response.ts';
 import type { HealthCheck, Readiness } from './readiness.ts';
 
 /**

@@ -1,24 +1,24 @@
-import { ApiError, badRequest, parseTime, type ToldChange } from '@berth/api';
+import { ApiError, badRequest, type ChangeRecord, parseTime } from '@berth/api';
 import {
   decodeStored,
   foundBytesMax,
+  type HistoryChange,
   keyOf,
+  type ObjectHistory,
   type ObjectName,
-  type Past,
-  type PastChange,
   type Query,
   queryInteger,
   queryText,
   type Selects,
 } from '@berth/registry';
 import { type KeyRange, type Revision, revision, type StoreEvent } from '@berth/store';
-import { type ApiResponse, jsonBytes } from './answer.ts';
 import type { ApiCall } from './api-call.ts';
+import { type ApiResponse, jsonBytes } from './api-response.ts';
+import { changeRecordOf, redacted } from './change-record.ts';
+import type { HandlerDependencies } from './handler-dependencies.ts';
 import { readConsistency } from './read-consistency.ts';
 import { recordedChanges } from './recorded-history.ts';
 import { reserveResponse } from './request-shares.ts';
-import type { HandlerDependencies } from './server-parts.ts';
-import { changeRecordOf, redacted } from './told-change.ts';
 import { Visibility } from './visibility.ts';
 
 const changesDefault = 50;
@@ -56,13 +56,13 @@ export async function objectCauses(call: ApiCall, name: ObjectName): Promise<Api
   await reserveResponse(call, foundBytesMax);
   const { until } = await boundsOf(server, query);
   if (until?.expired !== undefined) throw until.expired;
-  const { origin, steps } = await server.registry.past.causes(kind, name, {
+  const { origin, steps } = await server.registry.history.causes(kind, name, {
     fresh: readConsistency(query),
     after: revisionBefore(await scope.firstRevision()),
     ...(until?.revision === undefined ? {} : { before: until.revision }),
   });
   const visibility = new Visibility(server, requester, 'get');
-  const items: ToldChange[] = [];
+  const items: ChangeRecord[] = [];
   let isOriginVisible = false;
   for (const step of steps) {
     await server.registry.steps.next(valueBytes(step.event));
@@ -79,7 +79,7 @@ export interface ChangeList {
   readonly oldest?: { readonly revision: number; readonly time: string };
   /** There may be more changes before this revision. Pass it as `before` to get the next page. */
   readonly before?: number;
-  readonly items: readonly ToldChange[];
+  readonly items: readonly ChangeRecord[];
 }
 
 /** The changes that a user may see and has asked for. */
@@ -130,7 +130,7 @@ export async function changeList(server: HandlerDependencies, query: Query, filt
       })
     : { items: [] };
   if (until?.expired !== undefined && recorded.items.length === 0) throw until.expired;
-  const oldest = await server.registry.past.oldest(filter.firstRevision);
+  const oldest = await server.registry.history.oldest(filter.firstRevision);
   const before = kept.before ?? recorded.before;
   return {
     kind: 'ChangeList',
@@ -144,19 +144,19 @@ export async function changeList(server: HandlerDependencies, query: Query, filt
 }
 
 async function retainedChanges(
-  { registry: { past, steps } }: HandlerDependencies,
+  { registry: { history, steps } }: HandlerDependencies,
   { range, selects, isVisible }: ChangeFilter,
-  search: Omit<Parameters<Past['changes']>[0], 'from'>,
+  search: Omit<Parameters<ObjectHistory['changes']>[0], 'from'>,
 ): Promise<Pick<ChangeList, 'before' | 'items'>> {
-  const wants = async ({ event, revision: at }: PastChange): Promise<boolean> => {
+  const wants = async ({ event, revision: at }: HistoryChange): Promise<boolean> => {
     if (!(await isVisible(keyOf(event), at))) return false;
     if (selects === undefined) return true;
     await steps.next(valueBytes(event));
     const versions = [event.previous, event.kind === 'put' ? event.kv : undefined];
     return versions.some((version) => version !== undefined && selects(decodeStored(version)));
   };
-  const { changes, ...next } = await past.changes({ ...range, ...search, wants });
-  const items: ToldChange[] = [];
+  const { changes, ...next } = await history.changes({ ...range, ...search, wants });
+  const items: ChangeRecord[] = [];
   for (const change of changes) {
     await steps.next(valueBytes(change.event));
     items.push(changeRecordOf(change));
@@ -174,7 +174,7 @@ interface Bound {
 
 /** The revision of `until` is exclusive. */
 async function boundsOf(
-  { registry: { past } }: HandlerDependencies,
+  { registry: { history } }: HandlerDependencies,
   query: Query,
 ): Promise<{ readonly since: Bound | undefined; readonly until: Bound | undefined }> {
   const fresh = readConsistency(query);
@@ -184,7 +184,7 @@ async function boundsOf(
     throw badRequest(`before: must be a revision, got ${JSON.stringify(before)}`);
   const boundAt = async (text: string, offset: number): Promise<Bound> => {
     try {
-      return { revision: revision((await past.moment(text, fresh)).revision + offset) };
+      return { revision: revision((await history.moment(text, fresh)).revision + offset) };
     } catch (expired) {
       if (!(expired instanceof ApiError) || expired.reason !== 'Expired') throw expired;
       const wallMs = parseTime(text);

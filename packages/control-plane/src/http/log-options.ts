@@ -1,4 +1,4 @@
-import { FaultList, formatTime, invalid, parseTime } from '@berth/api';
+import { FieldErrorList, formatTime, invalid, parseTime } from '@berth/api';
 import { type Query, queryFlag, queryInteger, queryText } from '@berth/registry';
 import type { LogsTunnel } from './tunnel-port.ts';
 
@@ -8,11 +8,11 @@ export function logOptions(
   podName: string,
   nowMs: number,
 ): Omit<LogsTunnel, 'kind' | 'podUid' | 'container'> {
-  const errors = new FaultList();
+  const errors = new FieldErrorList();
   const tailLines = atLeast(0, 'tailLines', query, errors);
   const limitBytes = atLeast(1, 'limitBytes', query, errors);
   const sinceTime = sinceOf(query, nowMs, errors);
-  if (errors.faults.length > 0) throw invalid({ group: '', kind: 'PodLogOptions' }, podName, errors.faults);
+  if (errors.errors.length > 0) throw invalid({ group: '', kind: 'PodLogOptions' }, podName, errors.errors);
   return {
     follow: queryFlag(query, 'follow') ?? false,
     previous: queryFlag(query, 'previous') ?? false,
@@ -23,13 +23,13 @@ export function logOptions(
   };
 }
 
-function atLeast(min: number, name: string, query: Query, errors: FaultList): number | undefined {
+function atLeast(min: number, name: string, query: Query, errors: FieldErrorList): number | undefined {
   const value = queryInteger(query, name);
   if (value !== undefined && value < min) errors.invalid(name, value, `must be greater than or equal to ${min}`);
   return value;
 }
 
-function sinceOf(query: Query, nowMs: number, errors: FaultList): string | undefined {
+function sinceOf(query: Query, nowMs: number, errors: FieldErrorList): string | undefined {
   const seconds = atLeast(1, 'sinceSeconds', query, errors);
   const time = queryText(query, 'sinceTime');
   if (seconds !== undefined && time !== undefined)

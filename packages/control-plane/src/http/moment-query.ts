@@ -9,7 +9,7 @@ export async function momentOf({ query, scope, server }: ApiCall): Promise<Momen
   if (at === undefined) return undefined;
   if (queryText(query, 'resourceVersion') !== undefined)
     throw badRequest('at: cannot be combined with resourceVersion');
-  const moment = await server.registry.past.moment(at, readConsistency(query));
+  const moment = await server.registry.history.moment(at, readConsistency(query));
   const limit = await scope.limitAfter(moment.revision);
   if (limit !== undefined) throw limit.error;
   return moment;

@@ -2,7 +2,7 @@ import {
   ApiError,
   badRequest,
   encodeObject,
-  FaultList,
+  FieldErrorList,
   formatTime,
   invalid,
   type Kind,
@@ -20,13 +20,13 @@ import {
 } from '@berth/registry';
 import type { Consistency } from '@berth/store';
 import { withoutIssuedToken } from '../security/account-secrets.ts';
-import { type ApiResponse, successResponse } from './answer.ts';
 import { type ApiCall, nameOf } from './api-call.ts';
+import { type ApiResponse, successResponse } from './api-response.ts';
 import { deleteOptions } from './delete-options.ts';
 import { rejectForce } from './field-manager.ts';
 import { changeHistory, objectCauses } from './history-handlers.ts';
 import { momentOf, optionsAt } from './moment-query.ts';
-import { listResponse, objectResponse } from './object-answer.ts';
+import { listResponse, objectResponse } from './object-response.ts';
 import { applyOf, isApply, patchOf } from './patch-body.ts';
 import { getConsistency, readConsistency } from './read-consistency.ts';
 import { parsedBody } from './request-body.ts';
@@ -49,7 +49,7 @@ export async function getObject(call: ApiCall): Promise<ApiResponse> {
   const { registry } = server;
   const found = await (moment === undefined
     ? registry.read(kind, name, getConsistency(query))
-    : registry.past.read(kind, name, moment.revision));
+    : registry.history.read(kind, name, moment.revision));
   await reserveResponse(call, found.value.length);
   return objectResponse(moment === undefined ? call : { ...call, moment }, found);
 }
@@ -128,9 +128,9 @@ const conditionalKinds: readonly Kind[] = [
 function versioned(kind: Kind, name: string, sent: unknown): unknown {
   const { resourceVersion = '' } = (sent as { readonly metadata?: ObjectMeta } | null)?.metadata ?? {};
   if (resourceVersion !== '' && resourceVersion !== '0') return sent;
-  const errors = new FaultList();
+  const errors = new FieldErrorList();
   errors.within('metadata', () => errors.invalid('resourceVersion', 0, 'must be specified for an update'));
-  throw invalid(kind, name, errors.faults);
+  throw invalid(kind, name, errors.errors);
 }
 
 /** Creates an object on PUT. As in Kubernetes, the resourceVersion of the deleted object is ignored. */
@@ -192,7 +192,7 @@ export async function deleteObject(call: ApiCall): Promise<ApiResponse> {
   const { request, dryRun } = deleteOptions(call);
   const outcome = await call.server.registry.delete(call.kind, objectNameOf(call), request, writeContext(call, dryRun));
   if (outcome.kind !== 'deleted') return objectResponse(call, outcome.written);
-  if (call.kind.deletionShowsObject === true) return objectResponse(call, asDeleted(call, outcome.written));
+  if (call.kind.deleteReturnsObject === true) return objectResponse(call, asDeleted(call, outcome.written));
   const { group, plural } = call.kind;
   const { uid } = outcome.written.object().metadata;
   return successResponse(200, { name: nameOf(call), ...(group === '' ? {} : { group }), kind: plural, uid });
@@ -202,7 +202,7 @@ export async function deleteObject(call: ApiCall): Promise<ApiResponse> {
 function asDeleted({ kind, server }: ApiCall, written: Written): StoredBytes {
   const object = written.object();
   const { deletionGracePeriodSeconds, deletionTimestamp, generation } = object.metadata;
-  if (kind.ending?.graceSeconds === undefined || deletionGracePeriodSeconds === 0) return written;
+  if (kind.deletion?.graceSeconds === undefined || deletionGracePeriodSeconds === 0) return written;
   const metadata = {
     ...object.metadata,
     deletionTimestamp: formatTime(server.world.clock.wallMs()),

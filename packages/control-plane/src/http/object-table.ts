@@ -1,6 +1,6 @@
 import { columnDefinitions, type IncludeObject, type Kind, type TableRow, tableRow } from '@berth/api';
 import type { StoredObject } from '@berth/registry';
-import type { MetaVersion } from './answer-form.ts';
+import type { MetaVersion } from './response-format.ts';
 
 /** What `kubectl get` prints: the server decides the columns and formats the cells. */
 export function tableOf(

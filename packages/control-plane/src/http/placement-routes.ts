@@ -2,9 +2,9 @@ import { badRequest, notFound, resources, unauthorized } from '@berth/api';
 import { type Explanation, type Suggestion, withVisiblePods } from '@berth/scheduler';
 import type { FastifyInstance } from 'fastify';
 import type { PlacementQuestions } from '../scheduling/placement-questions.ts';
+import type { HandlerDependencies } from './handler-dependencies.ts';
 import { shareHolderOf } from './request-shares.ts';
 import { stateOf } from './request-state.ts';
-import type { HandlerDependencies } from './server-parts.ts';
 import { Visibility } from './visibility.ts';
 
 /** The default number of nodes that are reported in detail. */

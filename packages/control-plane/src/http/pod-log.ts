@@ -2,8 +2,8 @@ import { badRequest, type ContainerStatus, type Pod, resources } from '@berth/ap
 import { queryText, toApiError } from '@berth/registry';
 import { clientPresence } from '../streams/client-presence.ts';
 import { openResponse } from '../streams/open-response.ts';
-import type { ApiResponse } from './answer.ts';
 import type { ApiCall } from './api-call.ts';
+import type { ApiResponse } from './api-response.ts';
 import { logOptions } from './log-options.ts';
 import { objectNameOf } from './object-handlers.ts';
 import { chosenContainer } from './pod-container.ts';

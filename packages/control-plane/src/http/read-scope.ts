@@ -10,7 +10,7 @@ import {
 } from '@berth/registry';
 import { type Revision, revision } from '@berth/store';
 import type { Decision } from './access.ts';
-import type { HandlerDependencies } from './server-parts.ts';
+import type { HandlerDependencies } from './handler-dependencies.ts';
 
 /** Every user who may read a Secret may read the values that it had for this long, so that watches and paged lists can resume. */
 const recentSecretsMs = 5 * 60_000;

@@ -1,8 +1,8 @@
-import type { ToldChange } from '@berth/api';
+import type { ChangeRecord } from '@berth/api';
 import { parseStorageKey } from '@berth/registry';
 import { defaultRetention } from '@berth/store';
 import { changedKey, changesIn, type RecordedChange, readRecords } from '../audit/change-records.ts';
-import type { HandlerDependencies } from './server-parts.ts';
+import type { HandlerDependencies } from './handler-dependencies.ts';
 
 export interface RecordedChangesRequest {
   /** Only this namespace's record is read; undefined: all. */
@@ -20,7 +20,7 @@ export interface RecordedChangesRequest {
 export async function recordedChanges(
   { registry, store, world }: HandlerDependencies,
   request: RecordedChangesRequest,
-): Promise<{ readonly items: readonly ToldChange[]; readonly before?: number }> {
+): Promise<{ readonly items: readonly ChangeRecord[]; readonly before?: number }> {
   const sinceMs = Math.max(request.sinceMs, world.clock.wallMs() - defaultRetention.historyMs);
   const found: { readonly key: string; readonly change: RecordedChange }[] = [];
   for (const record of await readRecords(store, request.namespace, 'local')) {
@@ -36,7 +36,7 @@ export async function recordedChanges(
   // The changes of one revision stay on one page.
   const last = found[request.limit - 1]?.change[0] ?? 0;
   const page = found.filter(({ change: [at] }) => at >= last);
-  const items = page.flatMap(({ change: [revision, wallMs, type, resource, name, user], key }): ToldChange[] => {
+  const items = page.flatMap(({ change: [revision, wallMs, type, resource, name, user], key }): ChangeRecord[] => {
     const { apiVersion, kind } = registry.kinds.all.find((each) => each.resource === resource) ?? {};
     if (apiVersion === undefined || kind === undefined) return [];
     const namespace = parseStorageKey(key)?.namespace;

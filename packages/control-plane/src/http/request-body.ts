@@ -3,11 +3,11 @@ import type { RepeatedKeys } from '@berth/registry';
 import type { FastifyRequest } from 'fastify';
 import type { ApiCall } from './api-call.ts';
 import { type BodyText, readBodyText, type TextFormat } from './body-text.ts';
+import type { HandlerDependencies } from './handler-dependencies.ts';
 import { bodyBounds, parseJson } from './json-text.ts';
 import { largeBytes } from './large-bodies.ts';
 import { parseMediaType } from './media-type.ts';
 import { stateOf } from './request-state.ts';
-import type { HandlerDependencies } from './server-parts.ts';
 
 /** The expected type of a body: its name for error messages, and its schema for protobuf. */
 interface ExpectedBody {

@@ -17,13 +17,13 @@ import type { ActiveRequests } from './active-requests.ts';
 import { impersonated } from './impersonation.ts';
 import { largeBytes } from './large-bodies.ts';
 import type { OpenStreams } from './open-streams.ts';
+import type { Reauthorizer } from './reauthorization.ts';
 import { RequestHolds } from './request-holds.ts';
 import type { RequestKind, RequestMetrics } from './request-metrics.ts';
 import { setState, stateOf, type Wait, waitedMs } from './request-state.ts';
 import { type RequestTarget, requestTarget } from './request-target.ts';
 import type { ResourcePath } from './resource-path.ts';
 import type { ClusterInfo, ServerLimits } from './server-options.ts';
-import type { Reauthorizer } from './standing-access.ts';
 
 export interface RequestHooks {
   /**

@@ -1,8 +1,8 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { ShareHolder } from '../fairness/user-shares.ts';
+import type { HandlerDependencies } from './handler-dependencies.ts';
 import { largeBytes } from './large-bodies.ts';
 import { stateOf } from './request-state.ts';
-import type { HandlerDependencies } from './server-parts.ts';
 
 /** A client that reads nothing of a large response for this long is disconnected, to free the memory. */
 const stalledResponseMs = 60_000;

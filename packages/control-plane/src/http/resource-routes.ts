@@ -2,14 +2,15 @@ import { componentStatus, type Kind, methodNotAllowed, notFound, routeNotFound, 
 import type { Query } from '@berth/registry';
 import { isStorableName } from '@berth/registry';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import { podAttach, podExec } from '../streams/exec-handlers.ts';
 import { podPortForward } from '../streams/port-forward-handler.ts';
-import { podAttach, podExec } from '../streams/program-handlers.ts';
-import type { ApiResponse } from './answer.ts';
 import { type ApiCall, formatOf } from './api-call.ts';
+import type { ApiResponse } from './api-response.ts';
 import { bindNamed, bindPosted } from './binding-handlers.ts';
-import { send } from './error-answer.ts';
+import { send } from './error-response.ts';
 import { evict } from './eviction-handler.ts';
 import { finalize } from './finalize-handler.ts';
+import type { HandlerDependencies } from './handler-dependencies.ts';
 import { componentStatuses } from './health-routes.ts';
 import {
   createObject,
@@ -21,7 +22,7 @@ import {
   updateObject,
 } from './object-handlers.ts';
 import { podLog } from './pod-log.ts';
-import { inAcceptedEncoding } from './protobuf-answer.ts';
+import { inAcceptedEncoding } from './protobuf-response.ts';
 import { ReadScope } from './read-scope.ts';
 import { receiveBody } from './received-body.ts';
 import { isLarge, largeText } from './request-body.ts';
@@ -29,7 +30,6 @@ import { stateOf } from './request-state.ts';
 import type { ResourcePath } from './resource-path.ts';
 import { reviewHandlers } from './review-handlers.ts';
 import { getScale, patchScale, updateScale } from './scale-handlers.ts';
-import type { HandlerDependencies } from './server-parts.ts';
 import { createToken } from './token-handler.ts';
 import { warningHeader } from './warning-header.ts';
 import { watchObjects } from './watch-handler.ts';

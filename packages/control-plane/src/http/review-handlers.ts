@@ -1,7 +1,7 @@
 import {
   type Access,
+  type AccessAttributes,
   type ApiObject,
-  type AskedAttributes,
   badRequest,
   type Kind,
   localSubjectAccessReview,
@@ -15,9 +15,9 @@ import {
   type UserInfo,
 } from '@berth/api';
 import type { Requester } from '@berth/registry';
-import type { ApiResponse } from './answer.ts';
 import { type ApiCall, plainEncodingOf } from './api-call.ts';
-import { valueAnswer } from './object-answer.ts';
+import type { ApiResponse } from './api-response.ts';
+import { valueResponse } from './object-response.ts';
 import { readBody } from './sub-resource-body.ts';
 import { writeContext } from './write-context.ts';
 
@@ -79,7 +79,7 @@ function read<T extends ApiObject>(call: ApiCall, kind: Kind<T>): T {
 
 function respond(call: ApiCall, content: object): ApiResponse {
   const { apiVersion, kind } = call.kind;
-  return valueAnswer(
+  return valueResponse(
     { kind, apiVersion, metadata: { creationTimestamp: null }, ...content },
     plainEncodingOf(call),
     201,
@@ -90,13 +90,13 @@ async function accessResponse(
   call: ApiCall,
   spec: object,
   who: Requester,
-  asked: AskedAttributes,
+  asked: AccessAttributes,
 ): Promise<ApiResponse> {
   const { allowed, reason } = await call.server.authorize(who, accessOf(asked));
   return respond(call, { spec, status: { allowed, ...(reason === undefined ? {} : { reason }) } });
 }
 
-function accessOf({ nonResourceAttributes, resourceAttributes }: AskedAttributes): Access {
+function accessOf({ nonResourceAttributes, resourceAttributes }: AccessAttributes): Access {
   if (resourceAttributes === undefined)
     return { verb: nonResourceAttributes?.verb ?? '', path: nonResourceAttributes?.path ?? '' };
   const { group = '', name, namespace, resource = '', subresource, verb = '', version = '' } = resourceAttributes;

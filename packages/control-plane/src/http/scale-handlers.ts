@@ -1,11 +1,11 @@
 import { encodeObject, type Scale, scaleMessage, scaleResource } from '@berth/api';
 import { applyPatch, readValue, scaleKind, scaleOf } from '@berth/registry';
 import { revision } from '@berth/store';
-import type { ApiResponse } from './answer.ts';
 import type { ApiCall } from './api-call.ts';
+import type { ApiResponse } from './api-response.ts';
 import { rejectForce } from './field-manager.ts';
-import { objectResponse } from './object-answer.ts';
 import { objectNameOf } from './object-handlers.ts';
+import { objectResponse } from './object-response.ts';
 import { applyOf, isApply, patchOf } from './patch-body.ts';
 import { getConsistency } from './read-consistency.ts';
 import { readBody } from './sub-resource-body.ts';

@@ -10,8 +10,8 @@ import type { ReviewToken } from '../security/account-authentication.ts';
 import type { RulesOf } from '../security/authorization.ts';
 import type { ServiceAccountTokens } from '../security/service-account-tokens.ts';
 import type { Authenticate, Authorize } from './access.ts';
+import type { HandlerDependencies } from './handler-dependencies.ts';
 import type { Readiness } from './readiness.ts';
-import type { HandlerDependencies } from './server-parts.ts';
 import type { OpenStream } from './stream-port.ts';
 import type { OpenTunnel } from './tunnel-port.ts';
 

@@ -2,10 +2,10 @@ import { badRequest } from '@berth/api';
 import { foundBytesMax, parseStorageKey, type Query, queryText } from '@berth/registry';
 import { prefixRange, type Revision, revision } from '@berth/store';
 import type { FastifyInstance } from 'fastify';
+import type { HandlerDependencies } from './handler-dependencies.ts';
 import { type ChangeList, changeList } from './history-handlers.ts';
 import { reserveResponse } from './request-shares.ts';
 import { stateOf } from './request-state.ts';
-import type { HandlerDependencies } from './server-parts.ts';
 import { Visibility } from './visibility.ts';
 
 /** Omitted by default: they change constantly and describe other objects, which have their own history. */

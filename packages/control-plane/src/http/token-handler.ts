@@ -12,10 +12,10 @@ import {
 } from '@berth/api';
 import type { BodyKind } from '@berth/registry';
 import type { AccountClaims, NamedObject } from '../security/service-account-tokens.ts';
-import type { ApiResponse } from './answer.ts';
 import { type ApiCall, plainEncodingOf } from './api-call.ts';
-import { valueAnswer } from './object-answer.ts';
+import type { ApiResponse } from './api-response.ts';
 import { objectNameOf } from './object-handlers.ts';
+import { valueResponse } from './object-response.ts';
 import { readBody } from './sub-resource-body.ts';
 import { writeContext } from './write-context.ts';
 
@@ -52,7 +52,7 @@ export async function createToken(call: ApiCall): Promise<ApiResponse> {
     spec: { ...spec, ...issued, expirationSeconds },
     status: { token, ...(expiresMs === undefined ? {} : { expirationTimestamp: formatTime(expiresMs) }) },
   };
-  return valueAnswer(value, plainEncodingOf(call), 201);
+  return valueResponse(value, plainEncodingOf(call), 201);
 }
 
 type Bound = NonNullable<TokenRequest['spec']['boundObjectRef']>;

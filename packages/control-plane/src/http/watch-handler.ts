@@ -1,22 +1,22 @@
 import {
+  ConvertingWatchSink,
+  convertAll,
   decodeStored,
   parseWatchOptions,
   type Selection,
-  ShownEvents,
-  showAll,
   type WatchOptions,
 } from '@berth/registry';
 import type { Revision, WatchEnd } from '@berth/store';
 import { openResponse } from '../streams/open-response.ts';
-import type { ApiResponse } from './answer.ts';
-import { contentTypes } from './answer-form.ts';
 import { type ApiCall, formatOf, includedObject } from './api-call.ts';
-import { acceptAsJson, protobufWatchFormat, protobufWatchType } from './protobuf-answer.ts';
+import type { ApiResponse } from './api-response.ts';
+import { acceptAsJson, protobufWatchFormat, protobufWatchType } from './protobuf-response.ts';
 import { readConsistency } from './read-consistency.ts';
 import { reserveInitialEvents } from './request-shares.ts';
+import { contentTypes } from './response-format.ts';
 import { lingerMs, type StreamedResponse } from './response-stream.ts';
 import { upgradeOf } from './upgrade.ts';
-import { type WatchFormat, watchFormat } from './watch-form.ts';
+import { type WatchFormat, watchFormat } from './watch-format.ts';
 import { startWatch, type WatchStart } from './watch-start.ts';
 import { WatchStream } from './watch-stream.ts';
 
@@ -33,7 +33,7 @@ export async function watchObjects(call: ApiCall): Promise<ApiResponse> {
   const { initial, ...from } = await startWatch(server.store, selection, options, readConsistency(query));
   // A watch that begins with a state has not asked for the past.
   const limit = from.resumes ? await scope.limitAfter(from.revision) : undefined;
-  const start = { ...from, initial: await showAll(kind, initial), hiddenUpTo: limit?.revision ?? 0 };
+  const start = { ...from, initial: await convertAll(kind, initial), hiddenUpTo: limit?.revision ?? 0 };
   using sending = new DisposableStack();
   sending.use(await reserveInitialEvents(call, start.initial));
   const isProtobuf = acceptAsJson(call) !== undefined;
@@ -103,7 +103,7 @@ async function followUntilEnd(
       startRevision: (start.revision + 1) as Revision,
       ...(options.allowWatchBookmarks ? { bookmarkIntervalMs } : {}),
     },
-    call.kind.conversion === undefined ? sink : new ShownEvents(call.kind, sink),
+    call.kind.conversion === undefined ? sink : new ConvertingWatchSink(call.kind, sink),
   );
   const reason = await ended.promise;
   if (reason.kind === 'slow') metrics.watcherTerminated(call.kind.resource);

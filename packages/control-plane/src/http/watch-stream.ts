@@ -3,7 +3,7 @@ import { HistoryGoneError, type Selects, transitionOf } from '@berth/registry';
 import type { Revision, StoreEvent, WatchEnd, WatchSink } from '@berth/store';
 import type { EventEncodings } from './event-encoding.ts';
 import type { StreamedResponse } from './response-stream.ts';
-import type { WatchFormat } from './watch-form.ts';
+import type { WatchFormat } from './watch-format.ts';
 
 export interface WatchStreamOptions {
   readonly response: StreamedResponse;

@@ -19,7 +19,7 @@ export function clusterView(options: ClusterViewOptions): View {
     kinds: () => registry.kinds.all,
     dependents: (uid) => [...cache.dependentsOf(uid)].sort((left, right) => (left.resource < right.resource ? -1 : 1)),
     nodeSession: (nodeName) => sessions.get(nodeName),
-    agentsConnectedSinceMs: () => sessions.heardSinceMs,
+    agentsConnectedSinceMs: () => sessions.connectedSinceMs,
     apiServers,
     podUsage,
     metrics: readings,

@@ -298,7 +298,7 @@ export class ControlLoop implements AsyncDisposable {
     return {
       wallMs: clock.wallMs(),
       monotonicMs: clock.monotonicMs(),
-      hearingSinceMonotonicMs: this.#leadership.stallDetector.sinceMonotonicMs,
+      observingSinceMonotonicMs: this.#leadership.stallDetector.sinceMonotonicMs,
     };
   }
 

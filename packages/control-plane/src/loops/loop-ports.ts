@@ -14,7 +14,7 @@ export type LoopRegistry = Pick<
 export interface NodeSessions {
   get(nodeName: string): NodeSession | undefined;
   /** Since when at least one agent has been connected without interruption. Undefined while none is connected. */
-  readonly heardSinceMs: number | undefined;
+  readonly connectedSinceMs: number | undefined;
   /** Called when a node's `Ready` condition changes from `Unknown` to `True`. */
   noteReady?(nodeName: string): void;
   /** Called with the name of a node whose `connected` has changed. */
@@ -25,7 +25,7 @@ export interface NodeSessions {
 export type ExtensionChange = Pick<ObjectChange, 'resource' | 'before' | 'after'>;
 
 /** Why a plan cannot be executed yet. */
-export interface Doubt {
+export interface UnconfirmedPlan {
   readonly why: string;
   /** An event for a user who is waiting and can resolve the problem. */
   readonly event?: EventDraft;
@@ -42,7 +42,7 @@ export interface LoopExtensions {
   /** Called when another kind has been listed, so that owners of that kind can be looked up. */
   onListed(listener: () => void): Disposable;
   /** Verifies a plan's assumptions. Undefined if the plan may be executed. `catchUp` brings the cache up to date. */
-  doubt(plan: Plan, catchUp: () => Promise<void>): Promise<Doubt | undefined>;
+  doubt(plan: Plan, catchUp: () => Promise<void>): Promise<UnconfirmedPlan | undefined>;
   /** Writes owners and finalizers; resolves to the new resourceVersion. */
   update(resource: Resource, object: AnyObject): Promise<string>;
   delete(resource: Resource, place: ObjectName, request: DeleteRequest): Promise<void>;

@@ -41,7 +41,7 @@ export interface ControllersOptions {
    * The earliest time at which agents can be expected to have found this server, on the monotonic clock. Default:
    * immediately.
    */
-  readonly agentsComeFromMs?: number;
+  readonly agentsExpectedFromMs?: number;
   /** Default: all of `@berth/controllers`. */
   readonly controllers?: readonly Controller[];
 }
@@ -62,7 +62,7 @@ export function startControllers(options: ControllersOptions): AsyncDisposable {
   const { cache, extensions, log, registry, sessions, world } = options;
   const stopping = new AbortController();
   const view = clusterView(options);
-  const stallDetector = new StallDetector(world, options.agentsComeFromMs);
+  const stallDetector = new StallDetector(world, options.agentsExpectedFromMs);
   const leadership: Leadership = {
     ...options,
     view,

@@ -35,23 +35,23 @@ export function nodeCapacity(cache: CapacityCache): AdmissionStep {
   const reservations = new BindingReservations(cache);
   return {
     name: 'node-capacity',
-    concerns: isConcerned,
-    async admit(draft, { companions, operation, reader }) {
+    appliesTo: isConcerned,
+    async admit(draft, { additionalOps, operation, reader }) {
       const pod = draft as ObjectDraft & Stored<Pod>;
       const { nodeName = '' } = pod.spec ?? {};
       if ((operation === 'create' || operation === 'resize') && nodeName !== '')
-        companions.also(invalidateReservations(nodeName, pod.metadata.uid));
+        additionalOps.addOperations(invalidateReservations(nodeName, pod.metadata.uid));
       if (operation !== 'bind') return;
       const answer = await reservations.take(nodeName, pod, reader);
       if (answer.kind === 'full') throw conflict(bindings, pod.metadata.name, answer.why);
       const { reservation, devices } = answer;
-      companions.suppose(...reservation.compare);
-      companions.also(...reservation.success);
-      companions.whenSettled((at) => (at === undefined ? reservation.dropped() : reservation.written(at)));
+      additionalOps.addCondition(...reservation.compare);
+      additionalOps.addOperations(...reservation.success);
+      additionalOps.whenSettled((at) => (at === undefined ? reservation.dropped() : reservation.written(at)));
       if (devices !== undefined)
         draft.metadata.annotations = { ...draft.metadata.annotations, [devicesAnnotation]: devices };
     },
-    release: (node, companions) => companions.also(forgetReservations(node.metadata.name)),
+    release: (node, additionalOps) => additionalOps.addOperations(forgetReservations(node.metadata.name)),
   };
 }
 

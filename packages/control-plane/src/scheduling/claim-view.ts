@@ -1,5 +1,6 @@
 import {
-  folderDriver,
+  localVolumeDriver,
+  localVolumeLocation,
   type NodeSelector,
   type NodeSelectorTerm,
   type PersistentVolume,
@@ -7,7 +8,6 @@ import {
   resources,
   type StorageClass,
   type Stored,
-  volumeFolder,
   volumePlacementOf,
 } from '@berth/api';
 import {
@@ -68,7 +68,7 @@ function boundConstraint(
 ): NodeConstraint {
   const { name } = claim.metadata;
   const sharing = claimSharing(claim);
-  const local = volumeFolder(volume);
+  const local = localVolumeLocation(volume);
   // A local volume is on one node, so pods on different nodes cannot use it concurrently.
   const isExclusive = sharing === 'one-pod' || (sharing === 'one-node' && local === undefined);
   const holder = isExclusive ? claimHolder(cache, claim, excludedUid) : undefined;
@@ -94,7 +94,7 @@ function boundConstraint(
 function unboundConstraint(cache: VolumeCache, claim: Stored<PersistentVolumeClaim>): NodeConstraint {
   const storageClass = cache.of(storageClasses).get(classOf(claim));
   if (storageClass?.volumeBindingMode !== 'WaitForFirstConsumer') return { state: 'pending' };
-  if (storageClass.provisioner === folderDriver) {
+  if (storageClass.provisioner === localVolumeDriver) {
     const reason = localProvisioningError(storageClass, claim);
     return reason === undefined ? localVolumeConstraint(cache, claim, storageClass) : { state: 'pending', reason };
   }

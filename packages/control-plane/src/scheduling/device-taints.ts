@@ -6,7 +6,7 @@ import type { Clock } from '@berth/world';
 export function deviceTaints(clock: Pick<Clock, 'wallMs'>): AdmissionStep {
   return {
     name: 'device-taints',
-    concerns: ({ resource }, operation) =>
+    appliesTo: ({ resource }, operation) =>
       resource === resources.deviceTaintRules.resource && (operation === 'create' || operation === 'update'),
     complete(draft, request) {
       const { spec } = draft as ApiObject as Partial<DeviceTaintRule>;

@@ -63,13 +63,13 @@ export interface StepResult {
 }
 
 /** A scheduler name, and its strategy for choosing among equally suitable nodes. */
-export interface SchedulerChoice {
+export interface SchedulerConfig {
   readonly schedulerName: string;
   readonly strategy: Strategy;
 }
 
 /** The default schedulers. */
-export const standardSchedulers: readonly SchedulerChoice[] = [
+export const standardSchedulers: readonly SchedulerConfig[] = [
   { schedulerName: 'default-scheduler', strategy: 'pack' },
 ];
 

@@ -15,7 +15,7 @@ import type { Timers } from '@berth/world';
 import { budgetChange, budgetResource } from './budget-change.ts';
 import { claimView } from './claim-view.ts';
 import { driversChange } from './drivers-change.ts';
-import type { ClusterChange, SchedulerChoice } from './placement-engine.ts';
+import type { ClusterChange, SchedulerConfig } from './placement-engine.ts';
 import { sessionFor, takeStep } from './session-step.ts';
 import { labelsOfNamespace, slimNode } from './slim-object.ts';
 
@@ -27,7 +27,7 @@ const sliceLength = 500;
 export interface PlacementQuestionsOptions {
   readonly cache: Pick<ObjectCache, 'of' | 'revision'>;
   /** The same configuration as the running scheduler. */
-  readonly schedulers: readonly SchedulerChoice[];
+  readonly schedulers: readonly SchedulerConfig[];
   readonly timers: Pick<Timers, 'sleep'>;
 }
 

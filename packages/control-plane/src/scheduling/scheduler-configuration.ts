@@ -1,6 +1,6 @@
 import { readYaml } from '@berth/api';
 import type { Strategy } from '@berth/scheduler';
-import { type SchedulerChoice, standardSchedulers } from './placement-engine.ts';
+import { type SchedulerConfig, standardSchedulers } from './placement-engine.ts';
 
 const strategies: readonly Strategy[] = ['pack', 'spread', 'balanced', 'stranding'];
 const profilesMax = 32;
@@ -11,7 +11,7 @@ const namePattern = /^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$/;
  * scheduler uses `pack` unless the file overrides it. Throws an `Error` that names the field, the value found and what
  * is expected.
  */
-export function parseSchedulers(text: string): readonly SchedulerChoice[] {
+export function parseSchedulers(text: string): readonly SchedulerConfig[] {
   const root = fieldsOf('the file', valueIn(text), ['profiles']);
   const { profiles } = root;
   if (!Array.isArray(profiles) || profiles.length === 0)
@@ -33,7 +33,7 @@ function valueIn(text: string): unknown {
   }
 }
 
-function choiceOf(path: string, profile: unknown): SchedulerChoice {
+function choiceOf(path: string, profile: unknown): SchedulerConfig {
   const { schedulerName, strategy } = fieldsOf(path, profile, ['schedulerName', 'strategy']);
   if (typeof schedulerName !== 'string' || !namePattern.test(schedulerName))
     throw new Error(

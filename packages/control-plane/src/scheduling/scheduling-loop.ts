@@ -8,7 +8,7 @@ import { type BindingResult, BindingWriter } from './binding-writer.ts';
 import { ClusterFeed, type SchedulingCache } from './cluster-feed.ts';
 import { EvictionWriter } from './eviction-writer.ts';
 import { inProcessEngine } from './in-process-engine.ts';
-import type { PlacementEngine, Preempting, SchedulerChoice, StepRequest, StepResult } from './placement-engine.ts';
+import type { PlacementEngine, Preempting, SchedulerConfig, StepRequest, StepResult } from './placement-engine.ts';
 import { type SchedulingMetrics, schedulingMetrics } from './scheduling-metrics.ts';
 import { UnschedulableWriter } from './unschedulable-writer.ts';
 import { WakeSignal } from './wake-signal.ts';
@@ -34,7 +34,7 @@ export interface SchedulingOptions {
   readonly recordEvent: (event: SchedulingEvent) => void;
   /** Default: a thread of its own. */
   readonly engine?: 'thread' | 'in-process';
-  readonly schedulers: readonly SchedulerChoice[];
+  readonly schedulers: readonly SchedulerConfig[];
 }
 
 /** The maximum number of changes in one step, so that no step takes long. */

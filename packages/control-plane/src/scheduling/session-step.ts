@@ -5,13 +5,13 @@ import type {
   ClusterChange,
   Placement,
   Preempting,
-  SchedulerChoice,
+  SchedulerConfig,
   StepRequest,
   StepResult,
   Unschedulable,
 } from './placement-engine.ts';
 
-export function sessionFor(schedulers: readonly SchedulerChoice[]): Session {
+export function sessionFor(schedulers: readonly SchedulerConfig[]): Session {
   return createSession({ profiles: schedulers.map(({ schedulerName, strategy }) => profile(schedulerName, strategy)) });
 }
 

@@ -2,9 +2,10 @@ import {
   type ApiObject,
   conflict,
   encodeObject,
-  folderDriver,
   formatTime,
   type Kind,
+  localVolumeDriver,
+  localVolumeLocation,
   type Node,
   type NodeSelector,
   type PersistentVolume,
@@ -15,7 +16,6 @@ import {
   resources,
   type Stored,
   selectsNode,
-  volumeFolder,
 } from '@berth/api';
 import {
   boundStatus,
@@ -55,7 +55,7 @@ export interface VolumeAdmissionOptions {
 export function volumeBinding(options: VolumeAdmissionOptions): AdmissionStep {
   return {
     name: 'volume-binding',
-    concerns: ({ resource }, operation) =>
+    appliesTo: ({ resource }, operation) =>
       resource === pods.resource && (operation === 'bind' || operation === 'create'),
     async admit(draft, request) {
       const pod = draft as typeof draft & Stored<Pod>;
@@ -116,10 +116,11 @@ class ClaimBinder {
     if (!this.#isReachable(volume.spec?.nodeAffinity?.required))
       return `volume ${volume.metadata.name} of claim ${metadata.name} is not on this node`;
     // A concurrent deletion of the claim must either see this pod or make this transaction fail.
-    this.#suppose(persistentVolumeClaims, claim);
+    this.#addCondition(persistentVolumeClaims, claim);
     const sharing = claimSharing(claim);
     // A local volume is on one node anyway.
-    if (sharing === 'everywhere' || (sharing === 'one-node' && volumeFolder(volume) !== undefined)) return undefined;
+    if (sharing === 'everywhere' || (sharing === 'one-node' && localVolumeLocation(volume) !== undefined))
+      return undefined;
     const holder = claimHolder(this.#options.cache, claim, this.#pod.metadata.uid);
     if (holder !== undefined && (sharing === 'one-pod' || holder.spec.nodeName !== this.#node.metadata.name))
       return `pod ${holder.metadata.name} uses claim ${metadata.name} on node ${holder.spec.nodeName}`;
@@ -143,7 +144,7 @@ class ClaimBinder {
     if (needsProvisioning && isProvisionedExternally(storageClass)) return this.#claimFor(claim);
     if (
       needsProvisioning &&
-      (storageClass.provisioner !== folderDriver || localProvisioningError(storageClass, claim) !== undefined)
+      (storageClass.provisioner !== localVolumeDriver || localProvisioningError(storageClass, claim) !== undefined)
     )
       return "node(s) didn't find available persistent volumes to bind";
     if (needsProvisioning && !this.#isReachable(topologyOf(storageClass).nodeAffinity))
@@ -153,12 +154,12 @@ class ClaimBinder {
       return `claim ${claim.metadata.name} has to be on node ${required}`;
     // If two pods start a volume group on different nodes at the same time, the second transaction fails.
     if (required === undefined)
-      for (const member of groupMembers(cache, claim)) this.#suppose(persistentVolumeClaims, member);
+      for (const member of groupMembers(cache, claim)) this.#addCondition(persistentVolumeClaims, member);
     const wallMs = world.clock.wallMs();
     const volume = found ?? this.#withIdentity(newLocalVolume(claim, storageClass, this.#node), wallMs);
     this.#taken.add(volume.metadata.name);
-    this.#suppose(persistentVolumes, volume);
-    this.#suppose(persistentVolumeClaims, claim);
+    this.#addCondition(persistentVolumes, volume);
+    this.#addCondition(persistentVolumeClaims, claim);
     this.#put(persistentVolumes, { ...withClaim(volume, claim), status: volumeStatus(volume, 'Bound', wallMs) });
     this.#put(persistentVolumeClaims, { ...withVolume(claim, volume), status: boundStatus(claim, volume) });
     if (needsProvisioning) this.#recordProvisioned(claim, volume);
@@ -173,7 +174,7 @@ class ClaimBinder {
     const user = claimHolder(this.#options.cache, claim, this.#pod.metadata.uid);
     if (user !== undefined && user.spec.nodeName !== this.#node.metadata.name)
       return `the volume of claim ${claim.metadata.name} is being provisioned for node ${user.spec.nodeName}`;
-    this.#suppose(persistentVolumeClaims, claim);
+    this.#addCondition(persistentVolumeClaims, claim);
     this.#put(persistentVolumeClaims, claim);
     return undefined;
   }
@@ -192,19 +193,24 @@ class ClaimBinder {
   }
 
   /** Makes the transaction conditional on the object being unchanged. Version 0 means that it must not exist. */
-  #suppose(kind: Kind, { metadata }: Stored<ApiObject>): void {
+  #addCondition(kind: Kind, { metadata }: Stored<ApiObject>): void {
     const revision = Number(metadata.resourceVersion) as Revision;
-    this.#request.companions.suppose({ key: storageKey(kind, nameOf(metadata)), target: 'mod', is: '=', revision });
+    this.#request.additionalOps.addCondition({
+      key: storageKey(kind, nameOf(metadata)),
+      target: 'mod',
+      is: '=',
+      revision,
+    });
   }
 
   #put<T extends ApiObject>(kind: Kind<T>, object: T & Stored<ApiObject>): void {
     const key = storageKey(kind, nameOf(object.metadata));
-    this.#request.companions.also({ kind: 'put', key, value: encodeObject<T>(kind, object) });
+    this.#request.additionalOps.addOperations({ kind: 'put', key, value: encodeObject<T>(kind, object) });
   }
 
   #recordProvisioned({ metadata }: Stored<PersistentVolumeClaim>, volume: Stored<PersistentVolume>): void {
     const { name, namespace = '', resourceVersion, uid } = metadata;
-    this.#request.companions.whenSettled((at) => {
+    this.#request.additionalOps.whenSettled((at) => {
       if (at === undefined) return;
       this.#options.recordEvent({
         about: { kind: 'PersistentVolumeClaim', apiVersion: 'v1', name, namespace, resourceVersion, uid },

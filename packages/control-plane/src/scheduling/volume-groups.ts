@@ -1,4 +1,4 @@
-import { type PersistentVolumeClaim, resources, type Stored, volumeFolder, volumePlacementOf } from '@berth/api';
+import { localVolumeLocation, type PersistentVolumeClaim, resources, type Stored, volumePlacementOf } from '@berth/api';
 import type { ObjectCache } from '@berth/registry';
 
 type VolumeCache = Pick<ObjectCache, 'of'>;
@@ -25,7 +25,7 @@ export function requiredNode(cache: VolumeCache, claim: PersistentVolumeClaim): 
     const { volumeName } = member.spec ?? {};
     if (volumeName === undefined) return volumePlacementOf(member)?.node;
     const volume = cache.of(resources.persistentVolumes).get(volumeName);
-    return volume === undefined ? undefined : volumeFolder(volume)?.nodeName;
+    return volume === undefined ? undefined : localVolumeLocation(volume)?.nodeName;
   };
   return groupMembers(cache, claim)
     .map(nodeOf)

@@ -1,9 +1,9 @@
 import { Worker } from 'node:worker_threads';
-import type { PlacementEngine, SchedulerChoice, StepRequest, StepResult } from './placement-engine.ts';
+import type { PlacementEngine, SchedulerConfig, StepRequest, StepResult } from './placement-engine.ts';
 import type { SchedulerThreadData } from './scheduler-message.ts';
 
 /** Runs the session in a worker thread, so that a large placement never delays the API server. */
-export function workerEngine(schedulers: readonly SchedulerChoice[]): PlacementEngine {
+export function workerEngine(schedulers: readonly SchedulerConfig[]): PlacementEngine {
   return new WorkerEngine(schedulers);
 }
 
@@ -12,7 +12,7 @@ class WorkerEngine implements PlacementEngine {
   #waiting: PromiseWithResolvers<StepResult> | undefined;
   #failure: Error | undefined;
 
-  constructor(schedulers: readonly SchedulerChoice[]) {
+  constructor(schedulers: readonly SchedulerConfig[]) {
     const workerData: SchedulerThreadData = { schedulers };
     this.#worker = new Worker(new URL('./scheduler-worker.ts', import.meta.url), { workerData, name: 'scheduler' });
     this.#worker.on('message', (answer: StepResult) => {

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { readFileIfPresent, setAside, unlessUnreadable, writeSecretFile } from '../security/secret-file.ts';
-import { type SecretKey, secretKey } from './sealed-value.ts';
+import { type SecretKey, secretKey } from './encrypted-value.ts';
 
 /** The format of the keys on disk and in the join response. */
 export interface KeyRingFile {

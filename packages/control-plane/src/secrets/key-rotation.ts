@@ -3,10 +3,10 @@ import type { Store } from '@berth/store';
 import type { World } from '@berth/world';
 import type { Logger } from 'pino';
 import { type FoundRecord, SharedRecord, type SharedRecordOptions } from '../cluster/shared-record.ts';
+import { newSecretKey, type SecretKey } from './encrypted-value.ts';
 import type { KeyRing } from './key-ring.ts';
-import { newSecretKey, type SecretKey } from './sealed-value.ts';
-import { countSecrets, reencryptSecrets, type SecretCount } from './secret-rewriting.ts';
-import type { SecretEncryption } from './secret-sealing.ts';
+import type { SecretEncryption } from './secret-encryption.ts';
+import { countSecrets, reencryptSecrets, type SecretCount } from './secret-reencryption.ts';
 
 /**
  * - `spreading`: the key is distributed to all servers. Nothing is encrypted with it yet.

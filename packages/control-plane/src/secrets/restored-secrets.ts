@@ -1,7 +1,7 @@
 import type { KeyValue } from '@berth/store';
+import { encryptionKeyId } from './encrypted-value.ts';
 import { KeyRing, readKeyRing, writeKeyRing } from './key-ring.ts';
-import { encryptionKeyId } from './sealed-value.ts';
-import { secretRange } from './secret-sealing.ts';
+import { secretRange } from './secret-encryption.ts';
 
 /** The ids of keys that the Secrets in a restored state need and that are missing from the data directory. */
 export async function missingSecretKeys(

@@ -19,7 +19,7 @@ export interface AccountSecretsOptions {
 export function accountSecrets({ authorities, tokens }: AccountSecretsOptions): AdmissionStep {
   return {
     name: 'service-account-secrets',
-    concerns: ({ resource }, operation) =>
+    appliesTo: ({ resource }, operation) =>
       resource === resources.secrets.resource && (operation === 'create' || operation === 'update'),
     async complete(draft, request) {
       if (draft['type'] !== tokenType) return;

@@ -4,7 +4,7 @@ import type { World } from '@berth/world';
 import { parse } from 'yaml';
 import type { CertificateAuthority } from './certificate-authority.ts';
 import { adminIdentity, type Identity, identityOf, requesterOf } from './identity.ts';
-import type { IdentityCache } from './identity-ledger.ts';
+import type { IdentityCache } from './identity-cache.ts';
 import { serversOwnAdmin } from './identity-records.ts';
 import { type IdentityRegistrar, untilWritten } from './identity-registrar.ts';
 import { printKubeconfig } from './kubeconfig.ts';
@@ -16,7 +16,7 @@ export interface AdminKubeconfigOptions {
   readonly world: World;
   readonly dataDir: string;
   readonly authority: CertificateAuthority;
-  readonly ledger: Pick<IdentityCache, 'validity' | 'onChange'>;
+  readonly identityCache: Pick<IdentityCache, 'validity' | 'onChange'>;
   readonly registrar: Pick<IdentityRegistrar, 'enter' | 'extend'>;
   readonly serverName: string;
   /** `https://host:port` of this server. */
@@ -75,10 +75,10 @@ class ManagedKubeconfig implements AdminKubeconfig {
   }
 
   begin(): void {
-    const { ledger, world } = this.#options;
+    const { identityCache, world } = this.#options;
     this.#following.use(world.timers.every(checkIntervalMs, () => this.#check()));
     this.#following.use(
-      ledger.onChange(() => {
+      identityCache.onChange(() => {
         if (this.#present !== undefined && !this.#isValid(this.#present)) this.#check();
       }),
     );
@@ -162,7 +162,7 @@ class ManagedKubeconfig implements AdminKubeconfig {
 
   #isValid({ certificate, identity }: Contents): boolean {
     if (identity === undefined) return false;
-    const validity = this.#options.ledger.validity(identity, certifiedKeyHash(certificate));
+    const validity = this.#options.identityCache.validity(identity, certifiedKeyHash(certificate));
     // An unregistered key is about to be registered.
     return validity.kind === 'valid' || !validity.isRevoked;
   }

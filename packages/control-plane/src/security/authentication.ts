@@ -7,7 +7,7 @@ import type { Authenticate, Credentials } from '../http/access.ts';
 import type { ReviewToken } from './account-authentication.ts';
 import { type ClusterTrust, isSignedBy } from './cluster-trust.ts';
 import { type Identity, identityOf, requesterOf } from './identity.ts';
-import type { IdentityCache } from './identity-ledger.ts';
+import type { IdentityCache } from './identity-cache.ts';
 import type { PresentedCertificate } from './join-service.ts';
 import { certifiedKeyHash, issuedMsOf } from './x509.ts';
 
@@ -27,7 +27,7 @@ interface Peer {
 }
 
 /** The authenticator of the HTTPS API. */
-export interface ApiDoor extends Disposable {
+export interface ApiAuthenticator extends Disposable {
   readonly authenticate: Authenticate;
   /**
    * Authenticates a browser session by the certificate that opened it, as if the connection had presented that
@@ -37,7 +37,7 @@ export interface ApiDoor extends Disposable {
 }
 
 export interface ApiAuthenticatorOptions {
-  readonly ledger: IdentityCache;
+  readonly identityCache: IdentityCache;
   readonly trust: Pick<ClusterTrust, 'trusts' | 'onChange'>;
   readonly clock: Pick<Clock, 'wallMs'>;
   readonly reviewToken: ReviewToken;
@@ -54,7 +54,12 @@ const servedWhileStale: ReadonlySet<string> = new Set(['/berth/v1/members', '/be
  * revoked. Revocation closes the client's connections immediately. A bearer token takes precedence: if it is invalid,
  * the certificate is not considered.
  */
-export function createApiAuthenticator({ clock, reviewToken, ledger, trust }: ApiAuthenticatorOptions): ApiDoor {
+export function createApiAuthenticator({
+  clock,
+  reviewToken,
+  identityCache,
+  trust,
+}: ApiAuthenticatorOptions): ApiAuthenticator {
   const peers = new WeakMap<TLSSocket, Peer | null>();
   const connected = new Map<TLSSocket, Peer>();
   const connect = (socket: TLSSocket, peer: Peer): void => {
@@ -69,16 +74,17 @@ export function createApiAuthenticator({ clock, reviewToken, ledger, trust }: Ap
   };
   const verify = async (peer: Peer | null, path: string): Promise<Requester | undefined> => {
     if (peer === null || clock.wallMs() > peer.notAfterMs) return undefined;
-    if (!ledger.isCurrent && !servedWhileStale.has(path) && !(await ledger.caughtUp())) throw revocationsNotLoaded();
-    if (rejectionOf(peer, ledger) !== undefined) await ledger.readNewest();
-    const rejection = rejectionOf(peer, ledger);
+    if (!identityCache.isCurrent && !servedWhileStale.has(path) && !(await identityCache.caughtUp()))
+      throw revocationsNotLoaded();
+    if (rejectionOf(peer, identityCache) !== undefined) await identityCache.readNewest();
+    const rejection = rejectionOf(peer, identityCache);
     if (rejection !== undefined) throw new ApiError('Unauthorized', rejection);
     return peer.requester;
   };
   const following = new DisposableStack();
   following.use(
-    ledger.onChange(() => {
-      for (const [socket, peer] of connected) if (rejectionOf(peer, ledger) !== undefined) socket.destroy();
+    identityCache.onChange(() => {
+      for (const [socket, peer] of connected) if (rejectionOf(peer, identityCache) !== undefined) socket.destroy();
     }),
   );
   // Certificates of a retired CA also become invalid on open connections.
@@ -90,7 +96,7 @@ export function createApiAuthenticator({ clock, reviewToken, ledger, trust }: Ap
   return {
     async authenticate({ authorization, path, socket }: Credentials) {
       if (authorization !== undefined) {
-        if (!ledger.isCurrent && !(await ledger.caughtUp())) throw revocationsNotLoaded();
+        if (!identityCache.isCurrent && !(await identityCache.caughtUp())) throw revocationsNotLoaded();
         return await bearerOf(authorization, reviewToken);
       }
       if (socket === undefined || !socket.authorized) return undefined;
@@ -113,9 +119,9 @@ async function bearerOf(authorization: string, reviewToken: ReviewToken): Promis
   return verdict?.requester;
 }
 
-function rejectionOf({ identity, issuedMs, keyHash }: Peer, ledger: IdentityCache): string | undefined {
+function rejectionOf({ identity, issuedMs, keyHash }: Peer, identityCache: IdentityCache): string | undefined {
   if (identity === undefined) return undefined;
-  const validity = ledger.validity(identity, keyHash, issuedMs);
+  const validity = identityCache.validity(identity, keyHash, issuedMs);
   return validity.kind === 'valid' ? undefined : validity.message;
 }
 

@@ -1,4 +1,4 @@
-import { type Access, type Authority, type PolicyRule, resources, ruleAllows, serviceUnavailable } from '@berth/api';
+import { type Access, type AuthorizeFn, type PolicyRule, resources, ruleAllows, serviceUnavailable } from '@berth/api';
 import type { ObjectCache, Requester } from '@berth/registry';
 import type { Authorize, Decision } from '../http/access.ts';
 import { groups } from './identity.ts';
@@ -64,7 +64,7 @@ export function rulesByRoles({ cache, newest }: RbacAuthorizerOptions): RulesOf 
 }
 
 /** A synchronous authorizer over the cached roles, for CEL expressions in policies. */
-export function cachedAuthorizer(cache: RoleCache, requester: Requester): Authority {
+export function cachedAuthorizer(cache: RoleCache, requester: Requester): AuthorizeFn {
   return (access, account) => {
     const who = account === undefined ? requester : accountNamed(account);
     return isSuperuser(who) ? { allowed: true } : decide(cache, who, access);

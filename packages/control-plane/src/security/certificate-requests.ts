@@ -5,7 +5,7 @@ import {
   type Draft,
   decisionsOf,
   deepEqual,
-  type FaultList,
+  type FieldErrorList,
   forbidden,
   formatTime,
   frontProxyName,
@@ -42,7 +42,7 @@ const groupResource = { group: 'certificates.k8s.io', resource: 'certificatesign
 export function certificateRequests(options: CertificateRequestsOptions): AdmissionStep {
   return {
     name: 'certificate-requests',
-    concerns: ({ resource }, operation) =>
+    appliesTo: ({ resource }, operation) =>
       resource === certificateSigningRequests.resource && (operation === 'create' || operation === 'status'),
     complete(draft, { context: { requester }, operation }) {
       const { spec } = draftOf(draft);
@@ -69,7 +69,7 @@ function draftOf(draft: ObjectDraft): Draft<CertificateSigningRequest> {
   return draft as Draft<ApiObject> as Draft<CertificateSigningRequest>;
 }
 
-async function checkRequest({ metadata, spec }: CertificateSigningRequest, errors: FaultList): Promise<void> {
+async function checkRequest({ metadata, spec }: CertificateSigningRequest, errors: FieldErrorList): Promise<void> {
   const found = await readClientRequest(pemOf(spec.request)).catch((error: Error) => error);
   if (found instanceof Error) errors.invalid('spec.request', '<PEM>', found.message);
   else if (spec.signerName === ownSigner && hasPrivilegedGroup(found.organizations))

@@ -2,7 +2,7 @@ import type { PeerCertificate } from 'node:tls';
 import { withAeadCipherSuites } from '@berth/wire';
 import { type ChannelCredentials, experimental, type ServerCredentials } from '@grpc/grpc-js';
 import { groups, identityOf, requesterOf } from './identity.ts';
-import type { IdentityCache } from './identity-ledger.ts';
+import type { IdentityCache } from './identity-cache.ts';
 import type { TlsMaterial, TlsSource } from './server-certificate.ts';
 import { certifiedKeyHash } from './x509.ts';
 
@@ -16,26 +16,32 @@ export function grpcServerCredentials(source: TlsSource): ServerCredentials {
  * Mutual TLS to another server. Host names are not compared: a server is identified by the cluster CA and the
  * organization in its certificate (proto/join-protocol.md, step 2), and must not be revoked.
  */
-export function grpcChannelCredentials(source: TlsSource, ledger: Pick<IdentityCache, 'validity'>): ChannelCredentials {
+export function grpcChannelCredentials(
+  source: TlsSource,
+  identityCache: Pick<IdentityCache, 'validity'>,
+): ChannelCredentials {
   const provider = new FollowingCertificateProvider(source);
   return experimental.createCertificateProviderChannelCredentials(provider, provider, {
     checkServerIdentity: (_host, certificate) =>
-      serverIdentityFault(certificate) ?? revocationError(certificate, ledger),
+      serverIdentityError(certificate) ?? revocationError(certificate, identityCache),
   });
 }
 
 /** For `checkServerIdentity`: returns undefined if the certificate belongs to any server. */
-export function serverIdentityFault(certificate: Parameters<typeof requesterOf>[0]): Error | undefined {
+export function serverIdentityError(certificate: Parameters<typeof requesterOf>[0]): Error | undefined {
   const requester = requesterOf(certificate);
   if (requester?.groups.includes(groups.servers)) return undefined;
   return new Error(`${requester?.user ?? 'a certificate without a name'} is not a server of the cluster`);
 }
 
-function revocationError(certificate: PeerCertificate, ledger: Pick<IdentityCache, 'validity'>): Error | undefined {
+function revocationError(
+  certificate: PeerCertificate,
+  identityCache: Pick<IdentityCache, 'validity'>,
+): Error | undefined {
   const requester = requesterOf(certificate);
   const identity = requester === undefined ? undefined : identityOf(requester);
   if (identity === undefined) return undefined;
-  const validity = ledger.validity(identity, certifiedKeyHash(certificate.raw));
+  const validity = identityCache.validity(identity, certifiedKeyHash(certificate.raw));
   return validity.kind === 'valid' ? undefined : new Error(validity.message);
 }
 

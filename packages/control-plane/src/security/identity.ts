@@ -80,7 +80,7 @@ function texts(value: unknown): readonly string[] {
 const namePattern = /^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$/;
 
 /** Returns an error message if a machine name is invalid. */
-export function nameFault(name: string): string | undefined {
+export function nameError(name: string): string | undefined {
   if (name.length > nameLengthMax) return `name must have at most ${nameLengthMax} characters, got ${name.length}`;
   if (!namePattern.test(name))
     return `name must be lower-case letters, digits, "-" or "." and begin and end with a letter or digit, got ${JSON.stringify(name)}`;

@@ -1,7 +1,7 @@
 import { request } from 'node:https';
 import type { PeerCertificate } from 'node:tls';
 import { certificateHash } from './certificate-authority.ts';
-import { serverIdentityFault } from './grpc-credentials.ts';
+import { serverIdentityError } from './grpc-credentials.ts';
 import type { JoinResponse, ServerAddresses } from './join-messages.ts';
 import { parseJoinToken } from './join-token.ts';
 import { createCertificateRequest, generateKeyPair, type KeyPairPem } from './x509.ts';
@@ -59,7 +59,7 @@ export async function joinCluster(options: JoinClusterOptions): Promise<Joined> 
     method: 'POST',
     body,
     timeoutMs,
-    trust: { ca: caCertificate, checkServerIdentity: (_host, certificate) => serverIdentityFault(certificate) },
+    trust: { ca: caCertificate, checkServerIdentity: (_host, certificate) => serverIdentityError(certificate) },
   });
   if (response.status !== 200) throw rejection(response);
   return { ...(response.body as JoinResponse), privateKey: keys.privateKey };

@@ -2,8 +2,8 @@ import { type Clock, messageOf } from '@berth/world';
 import type { KeyRingFile } from '../secrets/key-ring.ts';
 import type { CertificateAuthority } from './certificate-authority.ts';
 import type { FailureLimiter } from './failure-limiter.ts';
-import { type Identity, nameFault } from './identity.ts';
-import type { IdentityCache } from './identity-ledger.ts';
+import { type Identity, nameError } from './identity.ts';
+import type { IdentityCache } from './identity-cache.ts';
 import { revokedKeyMessage } from './identity-records.ts';
 import type { IdentityRegistrar, MachineKind } from './identity-registrar.ts';
 import type {
@@ -16,7 +16,7 @@ import type {
   ServerEntry,
 } from './join-messages.ts';
 import { parseJoinToken } from './join-token.ts';
-import type { JoinTokenStore, TokenRecord } from './token-ledger.ts';
+import type { JoinTokenStore, TokenRecord } from './join-token-store.ts';
 import { publicKeyHash, publicKeyOfRequest } from './x509.ts';
 
 /** Reasons of `metav1.Status`. */
@@ -50,7 +50,7 @@ export interface ClusterDirectory {
 export interface JoinServiceOptions {
   readonly authority: CertificateAuthority;
   readonly tokens: JoinTokenStore;
-  readonly ledger: Pick<IdentityCache, 'formerOwnerOf'>;
+  readonly identityCache: Pick<IdentityCache, 'formerOwnerOf'>;
   readonly registrar: IdentityRegistrar;
   readonly limiter: FailureLimiter;
   readonly cluster: ClusterDirectory;
@@ -120,7 +120,7 @@ export class JoinService {
   }
 
   async #join(request: JoinRequest): Promise<JoinOutcome> {
-    const error = nameFault(request.name);
+    const error = nameError(request.name);
     if (error !== undefined) return rejected('BadRequest', error);
     const token = parseJoinToken(request.token);
     if (token === undefined)
@@ -151,7 +151,7 @@ export class JoinService {
   }
 
   async #admit(request: JoinRequest, publicKeyPem: string): Promise<JoinOutcome> {
-    const { authority, cluster, ledger, registrar } = this.#options;
+    const { authority, cluster, identityCache, registrar } = this.#options;
     const { name, server } = request;
     const kind: MachineKind = server === undefined ? 'node' : 'server';
     // A joining server receives only one CA key, so it could not take part in the rotation.
@@ -161,7 +161,7 @@ export class JoinService {
         retryAfterSeconds: 30,
       };
     const keyHash = publicKeyHash(publicKeyPem);
-    const former = ledger.formerOwnerOf(keyHash);
+    const former = identityCache.formerOwnerOf(keyHash);
     if (former !== undefined) return rejected('Forbidden', revokedKeyMessage(former));
     const claim = await registrar.claim(kind, name, keyHash, () => cluster.isPresent(kind, name));
     if (claim === 'taken') return rejected('AlreadyExists', nameTakenMessage(kind, name));

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
 import { messageOf } from '@berth/world';
 import { createLocalJWKSet, type JSONWebKeySet } from 'jose';
-import { responseText } from '../http/answer-text.ts';
+import { responseText } from '../http/response-text.ts';
 import { connectToUrl } from '../webhooks/outgoing-tls.ts';
 import type { OidcOptions } from './oidc.ts';
 

@@ -1,13 +1,13 @@
 import type { KeyObject } from 'node:crypto';
 import {
   type ApiObject,
-  type FaultList,
+  type FieldErrorList,
   formatTime,
   type PodCertificateRequest,
   type PodCertificateRequestStatus,
   parseTime,
   pemBlocks,
-  podCertificateAnswer,
+  podCertificateOutcome,
   resources,
 } from '@berth/api';
 import type { AdmissionStep } from '@berth/registry';
@@ -36,7 +36,7 @@ const renewalMs = 10 * minuteMs;
 export function podCertificates({ authorize, world }: PodCertificatesOptions): AdmissionStep {
   return {
     name: 'pod-certificates',
-    concerns: ({ resource }, operation) =>
+    appliesTo: ({ resource }, operation) =>
       resource === resources.podCertificateRequests.resource && (operation === 'create' || operation === 'status'),
     async admit(draft, request, errors) {
       const next = draft as ApiObject as PodCertificateRequest;
@@ -47,7 +47,8 @@ export function podCertificates({ authorize, world }: PodCertificatesOptions): A
       if (key instanceof Error || request.operation === 'create') return;
       await requireSignerPermission(authorize, request, 'sign', next.spec.signerName);
       const nowMs = world.clock.wallMs();
-      if (podCertificateAnswer(next) === 'Issued') errors.within('status', () => checkIssued(next, key, nowMs, errors));
+      if (podCertificateOutcome(next) === 'Issued')
+        errors.within('status', () => checkIssued(next, key, nowMs, errors));
       const conditions = next.status.conditions ?? [];
       const lastTransitionTime = formatTime(nowMs);
       draft['status'] = { ...next.status, conditions: conditions.map((each) => ({ lastTransitionTime, ...each })) };
@@ -55,7 +56,12 @@ export function podCertificates({ authorize, world }: PodCertificatesOptions): A
   };
 }
 
-function checkIssued({ spec, status }: PodCertificateRequest, key: KeyObject, nowMs: number, errors: FaultList): void {
+function checkIssued(
+  { spec, status }: PodCertificateRequest,
+  key: KeyObject,
+  nowMs: number,
+  errors: FieldErrorList,
+): void {
   const blocks = pemBlocks(status.certificateChain ?? '');
   const chain = blocks.map(({ body, label }) => (label === 'CERTIFICATE' ? certificateOf(body) : undefined));
   const broken = chain.indexOf(undefined);
@@ -81,7 +87,7 @@ function checkIssued({ spec, status }: PodCertificateRequest, key: KeyObject, no
 function checkTimes(
   { beginRefreshAt, notAfter, notBefore }: PodCertificateRequestStatus,
   { fromMs, nowMs, toMs }: { readonly fromMs: number; readonly toMs: number; readonly nowMs: number },
-  errors: FaultList,
+  errors: FieldErrorList,
 ): void {
   const check = (field: string, time: string | undefined, wanted: string, isSo: (ms: number) => boolean): void => {
     const ms = time === undefined ? undefined : parseTime(time);

@@ -11,21 +11,21 @@ import { parseRecord, recordKey, revocationKey, revoke } from './identity-record
 export function returningNodes(clock: Pick<Clock, 'wallMs'>): AdmissionStep {
   return {
     name: 'returning-nodes',
-    concerns: (kind, operation) =>
+    appliesTo: (kind, operation) =>
       kind.resource === resources.nodes.resource && (operation === 'create' || operation === 'delete'),
-    async admit(draft, { companions, context, name, operation, reader }) {
+    async admit(draft, { additionalOps, context, name, operation, reader }) {
       if (operation !== 'create' || !context.requester.groups.includes(groups.nodes)) return;
       const identity = { kind: 'node', name: name.name } as const;
       // A registration that is still in flight must not recreate a node that was deleted in the meantime.
-      companions.suppose({ key: revocationKey(identity), target: 'version', is: '=', version: 0 });
+      additionalOps.addCondition({ key: revocationKey(identity), target: 'version', is: '=', version: 0 });
       const record = await reader.get(recordKey(identity));
       if (record !== undefined && parseRecord(record).cordoned === true)
         draft['spec'] = { ...(draft['spec'] as NodeSpec | undefined), unschedulable: true };
     },
-    release({ metadata: { name }, spec }, companions) {
+    release({ metadata: { name }, spec }, additionalOps) {
       const wasCordoned = (spec as NodeSpec | undefined)?.unschedulable === true;
       const revocation = { struckMs: clock.wallMs(), ...(wasCordoned ? { cordoned: true as const } : {}) };
-      companions.also(revoke({ kind: 'node', name }, revocation));
+      additionalOps.addOperations(revoke({ kind: 'node', name }, revocation));
     },
   };
 }

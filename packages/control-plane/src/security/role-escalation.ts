@@ -31,7 +31,7 @@ const bindingKinds: ReadonlySet<string> = new Set([clusterRoleBindings.resource,
 export function roleEscalation(cache: RoleCache, authorize: Authorize): AdmissionStep {
   return {
     name: 'role-escalation',
-    concerns: ({ resource }, operation) =>
+    appliesTo: ({ resource }, operation) =>
       (operation === 'create' || operation === 'update') && (roleKinds.has(resource) || bindingKinds.has(resource)),
     async admit(draft, request) {
       const { before, context, kind } = request;

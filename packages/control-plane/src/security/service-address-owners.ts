@@ -1,5 +1,5 @@
 import { isIPv4 } from 'node:net';
-import { type ApiObject, type FaultList, forbidden, resources, type Service } from '@berth/api';
+import { type ApiObject, type FieldErrorList, forbidden, resources, type Service } from '@berth/api';
 import {
   type AdmissionRequest,
   type AdmissionStep,
@@ -39,7 +39,7 @@ interface Claim {
 export function serviceAddressOwners(options: ServiceAddressOptions): AdmissionStep {
   return {
     name: 'service-address-owners',
-    concerns: ({ resource }, operation) =>
+    appliesTo: ({ resource }, operation) =>
       resource === resources.services.resource && (operation === 'create' || operation === 'update'),
     async admit(draft, request, errors) {
       const service = draft as ApiObject as Service;
@@ -71,7 +71,7 @@ export function loadBalancerPorts(cache: Pick<ObjectCache, 'of'>): ReadonlySet<n
   return new Set(claims.filter(({ kind }) => kind !== 'node-port').map(({ port }) => port));
 }
 
-function report(errors: FaultList, { field, ip, port }: Claim, error: string): void {
+function report(errors: FieldErrorList, { field, ip, port }: Claim, error: string): void {
   errors.invalid(field, ip === '' ? port : ip, error);
 }
 

@@ -10,7 +10,7 @@ import {
   type NewToken,
   type TokenRecord,
   tokenTtlSeconds,
-} from './token-ledger.ts';
+} from './join-token-store.ts';
 
 export interface TokenRoutesOptions {
   readonly tokenStore: JoinTokenStore;

@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto';
-import { type ApiObject, type ClusterTrustBundle, type FaultList, pemBlocks, resources } from '@berth/api';
+import { type ApiObject, type ClusterTrustBundle, type FieldErrorList, pemBlocks, resources } from '@berth/api';
 import type { AdmissionStep } from '@berth/registry';
 import type { Authorize } from '../http/access.ts';
 import { isGarbageCollectionUpdate } from './role-escalation.ts';
@@ -12,7 +12,7 @@ import { requireSignerPermission } from './signer-rights.ts';
 export function trustBundles(authorize: Authorize): AdmissionStep {
   return {
     name: 'trust-bundles',
-    concerns: ({ resource }, operation) =>
+    appliesTo: ({ resource }, operation) =>
       resource === resources.clusterTrustBundles.resource && (operation === 'create' || operation === 'update'),
     async admit(draft, request, errors) {
       const { spec } = draft as ApiObject as ClusterTrustBundle;
@@ -24,7 +24,7 @@ export function trustBundles(authorize: Authorize): AdmissionStep {
   };
 }
 
-function checkCaCertificates(bundle: string, errors: FaultList): void {
+function checkCaCertificates(bundle: string, errors: FieldErrorList): void {
   for (const [index, { body }] of pemBlocks(bundle).entries()) {
     const certificate = certificateOf(body);
     if (certificate === undefined) errors.unfit('spec.trustBundle', `entry ${index} does not parse as X.509`);

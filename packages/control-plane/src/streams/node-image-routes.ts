@@ -2,7 +2,7 @@ import { text } from 'node:stream/consumers';
 import { ApiError, badRequest, imageNodeOf, nodeImages, notFound, resources, serviceUnavailable } from '@berth/api';
 import { storageKey } from '@berth/registry';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import type { HandlerDependencies } from '../http/server-parts.ts';
+import type { HandlerDependencies } from '../http/handler-dependencies.ts';
 import { clientPresence } from './client-presence.ts';
 import { exchange } from './proxy/proxy-exchange.ts';
 import { connectToTarget } from './proxy/target-connection.ts';

@@ -3,9 +3,9 @@ import { ApiError, badRequest } from '@berth/api';
 import type { Query } from '@berth/registry';
 import { SpdyConnection, type SpdyStream } from '@berth/wire';
 import { createWebSocketStream } from 'ws';
-import type { ApiResponse } from '../http/answer.ts';
 import type { ApiCall } from '../http/api-call.ts';
-import { confirmConnection } from '../http/connection-request.ts';
+import type { ApiResponse } from '../http/api-response.ts';
+import { admitConnection } from '../http/connection-request.ts';
 import { takeNodeStream } from '../http/request-shares.ts';
 import { upgradeOf } from '../http/upgrade.ts';
 import { clientPresence } from './client-presence.ts';
@@ -29,7 +29,7 @@ export async function podPortForward(call: ApiCall): Promise<ApiResponse> {
   const podUid = pod.metadata.uid ?? '';
   const upgrade = upgradeOf(call.request.raw);
   if (upgrade === undefined) throw badRequest('Upgrade request required');
-  await confirmConnection(call, { kind: 'PodPortForwardOptions', ports: portsOf(call.query) });
+  await admitConnection(call, { kind: 'PodPortForwardOptions', ports: portsOf(call.query) });
   using presence = clientPresence(call);
   const dial: Dial = async (port) => {
     using opening = new DisposableStack();

@@ -91,7 +91,7 @@ export class AdapterMetrics implements MetricReadings, Disposable {
     return items.map(amountOf).filter((value) => value !== undefined);
   }
 
-  whyUntold(namespace: string, subject: MetricSubject, metric: MetricIdentifier): string | undefined {
+  adapterError(namespace: string, subject: MetricSubject, metric: MetricIdentifier): string | undefined {
     const api = this.#adapter(subject);
     if (api === undefined) return undefined;
     const path = this.#pathOf(api, namespace, subject, metric);

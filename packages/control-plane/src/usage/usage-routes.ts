@@ -21,10 +21,10 @@ import {
 import { parseListOptions, type Query, selectionOf } from '@berth/registry';
 import type { Clock } from '@berth/world';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import { type AnswerForm, answerMediaTypes, chooseForm } from '../http/answer-form.ts';
-import { send } from '../http/error-answer.ts';
-import { valueAnswer } from '../http/object-answer.ts';
+import { send } from '../http/error-response.ts';
+import { valueResponse } from '../http/object-response.ts';
 import { stateOf } from '../http/request-state.ts';
+import { negotiateFormat, type ResponseFormat, responseMediaTypes } from '../http/response-format.ts';
 import type { UsageDirectory } from './usage-directory.ts';
 import { metricsOfNode, metricsOfPod } from './usage-objects.ts';
 
@@ -116,12 +116,18 @@ function answer(
   found: readonly Metrics[],
   isSingle: boolean,
 ): void {
-  const form = chooseForm(request.headers.accept);
-  if (form === undefined) throw notAcceptable(answerMediaTypes);
-  send(reply, valueAnswer(shaped(form, kind, found, isSingle, clock.wallMs()), form.encoding));
+  const form = negotiateFormat(request.headers.accept);
+  if (form === undefined) throw notAcceptable(responseMediaTypes);
+  send(reply, valueResponse(shaped(form, kind, found, isSingle, clock.wallMs()), form.encoding));
 }
 
-function shaped(form: AnswerForm, kind: Kind, found: readonly Metrics[], isSingle: boolean, nowMs: number): unknown {
+function shaped(
+  form: ResponseFormat,
+  kind: Kind,
+  found: readonly Metrics[],
+  isSingle: boolean,
+  nowMs: number,
+): unknown {
   const metadata = {};
   switch (form.kind) {
     case 'table': {

@@ -4,7 +4,7 @@ import type { Duplex } from 'node:stream';
 import { parseExactJson } from '@berth/api';
 import type { ObjectCache } from '@berth/registry';
 import type { World } from '@berth/world';
-import { responseText } from '../http/answer-text.ts';
+import { responseText } from '../http/response-text.ts';
 import type { OpenStream } from '../http/stream-port.ts';
 import { proxyTarget } from '../streams/proxy/proxy-target.ts';
 import { connectToTarget } from '../streams/proxy/target-connection.ts';

@@ -1,7 +1,7 @@
 import { customKinds } from '@berth/api';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { draftOf } from '../../../api/test/custom/definitions.ts';
-import { type AdmissionCluster, openAdmissionCluster } from './guarded-cluster.ts';
+import { type AdmissionCluster, openAdmissionCluster } from './admission-cluster.ts';
 
 const group = 'admissionregistration.k8s.io';
 const rule = { apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE', 'UPDATE'], resources: ['configmaps'] };

@@ -1,6 +1,6 @@
 import { resources } from '@berth/api';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { type AdmissionCluster, openAdmissionCluster } from './guarded-cluster.ts';
+import { type AdmissionCluster, openAdmissionCluster } from './admission-cluster.ts';
 import { patched, WebhookServer } from './webhook-server.ts';
 
 const group = 'admissionregistration.k8s.io';

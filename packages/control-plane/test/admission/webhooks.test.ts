@@ -1,7 +1,7 @@
 import { type Pod, resources } from '@berth/api';
 import { realWorld } from '@berth/world';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { type AdmissionCluster, openAdmissionCluster } from './guarded-cluster.ts';
+import { type AdmissionCluster, openAdmissionCluster } from './admission-cluster.ts';
 import { patched, WebhookServer } from './webhook-server.ts';
 
 const validating = 'validatingwebhookconfigurations.admissionregistration.k8s.io';
@@ -184,7 +184,7 @@ describe('a validating webhook', () => {
       const posted = { apiVersion: 'v1', kind: 'PodExecOptions', command: [command] };
       const name = { namespace: 'default', name: 'p' };
       const asked = { kind: cluster.registry.kinds.of('pods'), subresource: 'exec', name, posted };
-      return cluster.registry.confirmConnection(asked, cluster.context);
+      return cluster.registry.admitConnection(asked, cluster.context);
     };
     await connect('ls');
     expect((await rejection(connect('sh'))).message).toContain('denied the request');

@@ -1,6 +1,6 @@
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { addNode, admin, pod } from '../../../registry/test/engine-fixture.ts';
+import { addNode, admin, pod } from '../../../registry/test/registry-fixture.ts';
 import { reportAvailability } from '../../src/aggregation/availability-reports.ts';
 import { ExtensionApis } from '../../src/aggregation/extension-apis.ts';
 import { FrontProxy } from '../../src/aggregation/front-proxy.ts';

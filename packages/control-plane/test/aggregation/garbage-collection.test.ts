@@ -1,9 +1,9 @@
 import type { ObjectMeta, OwnerReference } from '@berth/api';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { garbageCollector } from '../../../controllers/src/garbage-collector/garbage-collector.ts';
-import { objectsMax } from '../../src/aggregation/kind-mirror.ts';
+import { objectsMax } from '../../src/aggregation/metadata-informer.ts';
 import { admin, LoopCluster } from '../loops/loop-cluster.ts';
-import { FakeExtension, type Propagation } from './played-extension.ts';
+import { FakeExtension, type Propagation } from './fake-extension.ts';
 
 type KindName = 'ConfigMap' | 'Flunder';
 

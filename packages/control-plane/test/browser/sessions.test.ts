@@ -1,18 +1,18 @@
 import { request } from 'node:https';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { createCertificateRequest, generateKeyPair } from '../../src/security/x509.ts';
-import { ApiClient, temporaryFolder } from '../server/running-server.ts';
+import { ApiClient, temporaryDirectory } from '../server/running-server.ts';
 import { TestCluster } from '../server/test-cluster.ts';
 import { PlainBrowser } from './plain-browser.ts';
 
 const namespaces = '/api/v1/namespaces';
 const session = '/berth/v1/session';
 
-let directory: Awaited<ReturnType<typeof temporaryFolder>>;
+let directory: Awaited<ReturnType<typeof temporaryDirectory>>;
 let cluster: TestCluster;
 let admin: ApiClient;
 beforeAll(async () => {
-  directory = await temporaryFolder();
+  directory = await temporaryDirectory();
   cluster = await TestCluster.start(directory.path);
   admin = await cluster.admin('s1');
 });

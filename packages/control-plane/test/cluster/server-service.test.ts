@@ -1,11 +1,11 @@
 import { channelOptions, serverV1 } from '@berth/wire';
 import { credentials, type ServiceError, status } from '@grpc/grpc-js';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { type GatewayBench, openGatewayBench } from '../gateway/gateway-bench.ts';
+import { type GatewayFixture, openGatewayFixture } from '../gateway/gateway-fixture.ts';
 
-let bench: GatewayBench;
+let bench: GatewayFixture;
 beforeEach(async () => {
-  bench = await openGatewayBench();
+  bench = await openGatewayFixture();
 });
 afterEach(async () => {
   await bench[Symbol.asyncDispose]();

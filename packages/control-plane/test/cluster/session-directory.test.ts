@@ -50,18 +50,18 @@ test('a session that is missing from a full report has ended', () => {
 
 test('the connected period lasts from the first session until the last one ends', () => {
   const { clock, directory } = openDirectory();
-  expect(directory.heardSinceMs).toBeUndefined();
+  expect(directory.connectedSinceMs).toBeUndefined();
   clock.nowMs = 100;
   directory.update('s1', [n1]);
   clock.nowMs = 200;
   directory.update('s2', [{ nodeName: 'n2', connected: true }]);
   directory.lose('s1');
-  expect(directory.heardSinceMs).toBe(100);
+  expect(directory.connectedSinceMs).toBe(100);
   directory.lose('s2');
-  expect(directory.heardSinceMs).toBeUndefined();
+  expect(directory.connectedSinceMs).toBeUndefined();
   clock.nowMs = 900;
   directory.update('s2', [n1]);
-  expect(directory.heardSinceMs).toBe(900);
+  expect(directory.connectedSinceMs).toBe(900);
 });
 
 test('losing a server disconnects its agents, except those that have moved', () => {

@@ -3,14 +3,14 @@ import { realWorld } from '@berth/world';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { SessionDirectory } from '../../src/cluster/session-directory.ts';
 import { startSessionReporter } from '../../src/cluster/session-reporter.ts';
-import { type GatewayBench, openGatewayBench } from '../gateway/gateway-bench.ts';
+import { type GatewayFixture, openGatewayFixture } from '../gateway/gateway-fixture.ts';
 
-let leader: GatewayBench;
-let follower: GatewayBench;
+let leader: GatewayFixture;
+let follower: GatewayFixture;
 let reporters: Disposable[];
 beforeEach(async () => {
-  leader = await openGatewayBench({ name: 's1' });
-  follower = await openGatewayBench({ name: 's2', authority: leader.authority });
+  leader = await openGatewayFixture({ name: 's1' });
+  follower = await openGatewayFixture({ name: 's2', authority: leader.authority });
   follower.store.elect({ follow: memberOf(leader) });
   reporters = [report(leader, 's1'), report(follower, 's2')];
 });
@@ -20,12 +20,12 @@ afterEach(async () => {
   await leader[Symbol.asyncDispose]();
 });
 
-function report(bench: GatewayBench, serverName: string): Disposable {
+function report(bench: GatewayFixture, serverName: string): Disposable {
   const { clients, directory, gateway, store } = bench;
   return startSessionReporter({ store, gateway, directory, clients, world: realWorld, serverName });
 }
 
-function memberOf({ address }: GatewayBench): MemberAddress {
+function memberOf({ address }: GatewayFixture): MemberAddress {
   return { memberId: '1', name: 's1', apiAddress: '', gatewayAddress: address, peerAddress: '' };
 }
 

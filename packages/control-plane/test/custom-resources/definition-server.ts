@@ -5,9 +5,9 @@ import { Registry as MetricsRegistry } from 'prom-client';
 import { expect } from 'vitest';
 import { conversionWebhook } from '../../src/custom-resources/conversion-webhook.ts';
 import { serveDefinitions } from '../../src/custom-resources/served-definitions.ts';
-import { duringReigns } from '../../src/loops/leader-reigns.ts';
 import { loopMetrics } from '../../src/loops/loop-metrics.ts';
 import { startControllers } from '../../src/loops/start-controllers.ts';
+import { whileLeader } from '../../src/loops/while-leader.ts';
 import type { WebhookDependencies } from '../../src/webhooks/webhook-client.ts';
 import { openServer, type Reply, type ServerFixture } from '../http/server-fixture.ts';
 
@@ -25,13 +25,13 @@ export async function openDefinitionServer(): Promise<DefinitionServer> {
   const { kinds } = server.registry.typed;
   const converter = conversionWebhook.bind(undefined, { world: realWorld } as WebhookDependencies);
   const serving = serveDefinitions({ cache: server.cache, kinds, log, converter });
-  const loops = duringReigns(server.store, (fence) =>
+  const loops = whileLeader(server.store, (fence) =>
     startControllers({
       registry: server.registry.typed,
       cache: server.cache,
       sessions: {
         get: () => undefined,
-        heardSinceMs: undefined,
+        connectedSinceMs: undefined,
         onChange: () => ({ [Symbol.dispose]: () => undefined }),
       },
       apiServers: () => [],

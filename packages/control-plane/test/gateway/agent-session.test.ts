@@ -3,31 +3,31 @@ import type { agentV1 } from '@berth/wire';
 import { status } from '@grpc/grpc-js';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { generateKeyPair } from '../../src/security/x509.ts';
-import { type GatewayBench, openGatewayBench, serverAddress } from './gateway-bench.ts';
+import { type GatewayFixture, openGatewayFixture, serverAddress } from './gateway-fixture.ts';
 import { objectOf } from './scripted-agent.ts';
 import { pod, putConfig, web } from './session-objects.ts';
 
-let bench: GatewayBench;
+let fixture: GatewayFixture;
 beforeEach(async () => {
-  bench = await openGatewayBench();
+  fixture = await openGatewayFixture();
 });
 afterEach(async () => {
-  await bench[Symbol.asyncDispose]();
+  await fixture[Symbol.asyncDispose]();
 });
 
 describe('session start', () => {
   test('welcome, the node, its pods with what they refer to, the network, then synced', async () => {
-    await putConfig(bench, 'configmaps', 'settings', { data: { a: '1' } });
-    await putConfig(bench, 'secrets', 'password');
-    await putConfig(bench, 'secrets', 'of-somebody-else');
-    await putConfig(bench, 'serviceaccounts', 'default');
+    await putConfig(fixture, 'configmaps', 'settings', { data: { a: '1' } });
+    await putConfig(fixture, 'secrets', 'password');
+    await putConfig(fixture, 'secrets', 'of-somebody-else');
+    await putConfig(fixture, 'serviceaccounts', 'default');
     const volumes = [{ name: 'v', secret: { secretName: 'password' } }];
     const containers = [{ name: 'c', image: 'i', envFrom: [{ configMapRef: { name: 'settings' } }] }];
-    await bench.registry.put(web, pod('n1', { volumes, containers }));
-    await bench.registry.put({ ...web, name: 'other' }, pod('n2'));
-    const stored = await bench.registry.put({ ...web, name: 'late' }, pod('n1'));
-    await bench.cache.waitFor(bench.store.status().revision);
-    const agent = await bench.agent('n1');
+    await fixture.registry.put(web, pod('n1', { volumes, containers }));
+    await fixture.registry.put({ ...web, name: 'other' }, pod('n2'));
+    const stored = await fixture.registry.put({ ...web, name: 'late' }, pod('n1'));
+    await fixture.cache.waitFor(fixture.store.status().revision);
+    const agent = await fixture.agent('n1');
     agent.hello();
 
     const { revision } = await agent.next('synced');
@@ -54,7 +54,7 @@ describe('session start', () => {
     expect(agent.received[0]).toEqual({
       $case: 'welcome',
       value: {
-        clusterId: bench.store.clusterId,
+        clusterId: fixture.store.clusterId,
         serverName: 's1',
         heartbeatIntervalMs: 300,
         clusterDomain: 'cluster.local',
@@ -64,7 +64,7 @@ describe('session start', () => {
   });
 
   test('all nodes are notified when one moves to another zone', async () => {
-    const agent = await bench.agent('n1');
+    const agent = await fixture.agent('n1');
     agent.keepAlive();
     agent.hello();
     await agent.next('synced');
@@ -72,13 +72,13 @@ describe('session start', () => {
       const labels = { 'topology.kubernetes.io/zone': zone };
       const status = { addresses: [{ type: 'InternalIP', address: '10.1.0.2' }] };
       const node = { apiVersion: 'v1', kind: 'Node', metadata: { labels }, spec: { podCIDR: '10.244.2.0/24' }, status };
-      await bench.registry.put({ resource: 'nodes', name: 'n2' }, node);
+      await fixture.registry.put({ resource: 'nodes', name: 'n2' }, node);
       await agent.next('network', ({ routes }) => routes[0]?.zone === zone);
     }
   });
 
   test('the Node object is made from the hello: labels, taints, capacity, Ready', async () => {
-    const agent = await bench.agent('n1');
+    const agent = await fixture.agent('n1');
     agent.hello(
       {},
       {
@@ -87,7 +87,7 @@ describe('session start', () => {
         status: { capacity: { cpu: '4' }, addresses: [{ type: 'InternalIP', address: '10.1.0.1' }] },
       },
     );
-    const node = await bench.settled<Node>('nodes', 'n1', ({ status }) => status?.conditions?.[0]?.status === 'True');
+    const node = await fixture.settled<Node>('nodes', 'n1', ({ status }) => status?.conditions?.[0]?.status === 'True');
     expect(node.metadata.labels).toEqual({ 'topology.kubernetes.io/zone': 'z1', 'kubernetes.io/hostname': 'n1' });
     expect(node.spec.taints).toEqual([{ key: 'gpu', effect: 'NoSchedule' }]);
     expect(node.status).toMatchObject({
@@ -100,36 +100,36 @@ describe('session start', () => {
   });
 
   test('labels and cordon set by others stay when an agent comes back', async () => {
-    await bench.registry.put(
+    await fixture.registry.put(
       { resource: 'nodes', name: 'n1' },
       { kind: 'Node', apiVersion: 'v1', metadata: { labels: { team: 'a' } }, spec: { unschedulable: true } },
     );
-    const agent = await bench.agent('n1');
+    const agent = await fixture.agent('n1');
     agent.hello({}, { metadata: { labels: { disk: 'ssd' } }, spec: { taints: [{ key: 'x', effect: 'NoSchedule' }] } });
-    const node = await bench.settled<Node>('nodes', 'n1', ({ status }) => status?.conditions !== undefined);
+    const node = await fixture.settled<Node>('nodes', 'n1', ({ status }) => status?.conditions !== undefined);
     expect(node.metadata.labels).toEqual({ team: 'a', disk: 'ssd', 'kubernetes.io/hostname': 'n1' });
     expect(node.spec).toEqual({ unschedulable: true });
   });
 
   test('an agent that reports nothing new costs no write', async () => {
-    const agent = await bench.agent('n1');
+    const agent = await fixture.agent('n1');
     agent.hello();
-    await bench.settled<Node>('nodes', 'n1', ({ status }) => status?.conditions !== undefined);
-    const written = bench.registry.writes.length;
+    await fixture.settled<Node>('nodes', 'n1', ({ status }) => status?.conditions !== undefined);
+    const written = fixture.registry.writes.length;
     agent.send({ $case: 'nodeStatus', value: { status: Buffer.from('{}') } });
     agent.send({ $case: 'heartbeat', value: { sequence: 7 } });
     await agent.next('heartbeatAck', ({ sequence }) => sequence === 7);
-    expect(bench.registry.writes.slice(written)).toEqual([]);
+    expect(fixture.registry.writes.slice(written)).toEqual([]);
   });
 
   test('Ready is written again after another client overwrites it', async () => {
-    const agent = await bench.agent('n1');
+    const agent = await fixture.agent('n1');
     agent.hello();
     const isReady = ({ status }: Node): boolean => status?.conditions?.[0]?.status === 'True';
-    const node = await bench.settled<Node>('nodes', 'n1', isReady);
+    const node = await fixture.settled<Node>('nodes', 'n1', isReady);
     const lost = [{ type: 'Ready', status: 'Unknown', reason: 'NodeStatusUnknown' }];
-    await bench.registry.put({ resource: 'nodes', name: 'n1' }, { ...node, status: { conditions: lost } });
-    await bench.settled<Node>(
+    await fixture.registry.put({ resource: 'nodes', name: 'n1' }, { ...node, status: { conditions: lost } });
+    await fixture.settled<Node>(
       'nodes',
       'n1',
       (now) => isReady(now) && now.metadata.resourceVersion !== node.metadata.resourceVersion,
@@ -140,7 +140,7 @@ describe('session start', () => {
 describe('the servers of the cluster', () => {
   test('a server that joins while a session runs is sent to the agent', async () => {
     const servers = [serverAddress('s1', '10.0.0.1')];
-    await using growing = await openGatewayBench({ servers: () => servers });
+    await using growing = await openGatewayFixture({ servers: () => servers });
     const agent = await growing.agent('n1');
     agent.hello();
     const names = ({ servers: known }: agentV1.Servers): string[] => known.map(({ name }) => name);
@@ -155,7 +155,7 @@ describe('the servers of the cluster', () => {
   });
 
   test('nothing is sent while they stay the same', async () => {
-    const agent = await bench.agent('n1');
+    const agent = await fixture.agent('n1');
     agent.hello();
     await agent.next('servers');
     await agent.next('synced');
@@ -171,21 +171,21 @@ describe('session admission', () => {
     { what: 'another version of the protocol', hello: { protocolVersion: 9 }, code: status.FAILED_PRECONDITION },
     { what: 'a node that is not JSON', hello: { node: Buffer.from('{') }, code: status.INVALID_ARGUMENT },
   ])('$what is rejected', async ({ hello, code }) => {
-    const agent = await bench.agent('n1');
+    const agent = await fixture.agent('n1');
     agent.hello(hello);
     expect((await agent.end())?.code).toBe(code);
-    expect(bench.gateway.sessions()).toEqual([]);
+    expect(fixture.gateway.sessions()).toEqual([]);
   });
 
   test('a message before the hello is rejected', async () => {
-    const agent = await bench.agent('n1');
+    const agent = await fixture.agent('n1');
     agent.send({ $case: 'heartbeat', value: { sequence: 1 } });
     expect((await agent.end())?.code).toBe(status.INVALID_ARGUMENT);
   });
 
   test('the key of another machine with the same name is rejected', async () => {
-    await bench.registrar.claim('node', 'n1', 'the hash of some other key', async () => false);
-    const agent = await bench.agent('n1');
+    await fixture.registrar.claim('node', 'n1', 'the hash of some other key', async () => false);
+    const agent = await fixture.agent('n1');
     agent.hello();
     const end = await agent.end();
     expect(end?.code).toBe(status.PERMISSION_DENIED);
@@ -193,18 +193,18 @@ describe('session admission', () => {
   });
 
   test('a certificate of another cluster does not even connect', async () => {
-    await using other = await openGatewayBench();
+    await using other = await openGatewayFixture();
     const stranger = await other.identity('n1');
-    const agent = await bench.agent('n1', { ...stranger, caCertificate: bench.authority.certificate });
+    const agent = await fixture.agent('n1', { ...stranger, caCertificate: fixture.authority.certificate });
     agent.hello();
     expect((await agent.end())?.code).toBe(status.UNAVAILABLE);
   });
 
   test('a server certificate is not accepted as a node certificate', async () => {
     const keys = await generateKeyPair();
-    const certificate = await bench.authority.issue({ kind: 'server', name: 'n1' }, keys.publicKey);
-    const caCertificate = bench.authority.certificate;
-    const agent = await bench.agent('n1', { caCertificate, certificate, privateKey: keys.privateKey });
+    const certificate = await fixture.authority.issue({ kind: 'server', name: 'n1' }, keys.publicKey);
+    const caCertificate = fixture.authority.certificate;
+    const agent = await fixture.agent('n1', { caCertificate, certificate, privateKey: keys.privateKey });
     agent.hello();
     expect((await agent.end())?.code).toBe(status.PERMISSION_DENIED);
   });
@@ -212,45 +212,45 @@ describe('session admission', () => {
 
 describe('session end', () => {
   test('a second session of the same node replaces the first without a disconnect', async () => {
-    const identity = await bench.identity('n1');
+    const identity = await fixture.identity('n1');
     const changes: boolean[] = [];
-    bench.gateway.onSession(({ connected }) => void changes.push(connected));
-    const first = await bench.agent('n1', identity);
+    fixture.gateway.onSession(({ connected }) => void changes.push(connected));
+    const first = await fixture.agent('n1', identity);
     first.hello();
     await first.next('synced');
-    const second = await bench.agent('n1', identity);
+    const second = await fixture.agent('n1', identity);
     second.hello({ processId: 'p2' });
     await second.next('synced');
     expect((await first.end())?.code).toBe(status.ABORTED);
     expect(changes).toEqual([true, true]);
-    expect(bench.gateway.sessions()).toEqual([{ nodeName: 'n1', processId: 'p2', connected: true }]);
+    expect(fixture.gateway.sessions()).toEqual([{ nodeName: 'n1', processId: 'p2', connected: true }]);
   });
 
   test('a disconnecting agent is detected immediately', async () => {
-    const agent = await bench.agent('n1');
+    const agent = await fixture.agent('n1');
     agent.hello();
     await agent.next('synced');
     const { promise, resolve } = Promise.withResolvers<void>();
-    bench.gateway.onSession(({ connected }) => (connected ? undefined : resolve()));
+    fixture.gateway.onSession(({ connected }) => (connected ? undefined : resolve()));
     agent.leave();
     await promise;
-    expect(bench.gateway.hasSession('n1')).toBe(false);
+    expect(fixture.gateway.hasSession('n1')).toBe(false);
   });
 
   test('at shutdown, agents are redirected first', async () => {
-    const agent = await bench.agent('n1');
+    const agent = await fixture.agent('n1');
     agent.hello();
     await agent.next('synced');
-    const closing = bench.gateway[Symbol.asyncDispose]();
+    const closing = fixture.gateway[Symbol.asyncDispose]();
     expect((await agent.next('goodbye')).reason).toBe('the server is shutting down');
     agent.leave();
     await closing;
-    expect(bench.gateway.sessions()).toEqual([]);
+    expect(fixture.gateway.sessions()).toEqual([]);
   });
 
   test('a removed server that keeps running redirects its agents and accepts no new ones', async () => {
     let removal: string | undefined;
-    await using removed = await openGatewayBench({ removal: () => removal });
+    await using removed = await openGatewayFixture({ removal: () => removal });
     const agent = await removed.agent('n1');
     agent.hello();
     agent.keepAlive();
@@ -265,7 +265,7 @@ describe('session end', () => {
 
 describe('timeouts', () => {
   test('an agent that sends no messages is disconnected', async () => {
-    await using strict = await openGatewayBench({ limits: { silenceMs: 200 } });
+    await using strict = await openGatewayFixture({ limits: { silenceMs: 200 } });
     const agent = await strict.agent('n1');
     agent.hello();
     await agent.next('welcome');
@@ -278,7 +278,7 @@ describe('timeouts', () => {
 });
 
 test('an agent that does not read its messages is disconnected, and until then costs only its marks', async () => {
-  await using strict = await openGatewayBench({ limits: { blockedMs: 400 } });
+  await using strict = await openGatewayFixture({ limits: { blockedMs: 400 } });
   const agent = await strict.agent('n1');
   agent.hello();
   await agent.next('synced');
@@ -300,15 +300,15 @@ test('an agent that does not read its messages is disconnected, and until then c
 });
 
 test('without a quorum, an agent gets the known state, and synced only when the quorum returns', async () => {
-  await bench.registry.put(web, pod('n1'));
-  await bench.cache.waitFor(bench.store.status().revision);
-  bench.store.elect({ leaderless: 'cut off' });
-  const agent = await bench.agent('n1');
+  await fixture.registry.put(web, pod('n1'));
+  await fixture.cache.waitFor(fixture.store.status().revision);
+  fixture.store.elect({ leaderless: 'cut off' });
+  const agent = await fixture.agent('n1');
   agent.hello();
   await agent.next('pod');
   agent.send({ $case: 'heartbeat', value: { sequence: 1 } });
   await agent.next('heartbeatAck');
   expect(agent.received.map(({ $case }) => $case)).not.toContain('synced');
-  bench.store.elect('lead');
+  fixture.store.elect('lead');
   await agent.next('synced');
 });

@@ -5,25 +5,25 @@ import { realWorld } from '@berth/world';
 import { pino } from 'pino';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { dice } from '../../../node-agent/test/support/dice.ts';
-import { admin } from '../../../registry/test/engine-fixture.ts';
 import { PlainObjects } from '../../../registry/test/plain-objects.ts';
-import { type GatewayBench, openGatewayBench } from './gateway-bench.ts';
+import { admin } from '../../../registry/test/registry-fixture.ts';
+import { type GatewayFixture, openGatewayFixture } from './gateway-fixture.ts';
 import type { ScriptedAgent } from './scripted-agent.ts';
 
-let bench: GatewayBench;
+let fixture: GatewayFixture;
 let objects: PlainObjects;
 let logged: string[];
 beforeEach(async () => {
   logged = [];
   const log = pino({ level: 'warn' }, { write: (line: string) => void logged.push(line) });
-  bench = await openGatewayBench({
+  fixture = await openGatewayFixture({
     log,
     registryOver: (store) => createRegistry({ store, world: realWorld, admission: [] }),
   });
-  objects = new PlainObjects(createRegistry({ store: bench.store, world: realWorld, admission: [] }));
+  objects = new PlainObjects(createRegistry({ store: fixture.store, world: realWorld, admission: [] }));
   await objects.create('namespaces', undefined, { metadata: { name: 'default' } }, admin);
 });
-afterEach(() => bench[Symbol.asyncDispose]());
+afterEach(() => fixture[Symbol.asyncDispose]());
 
 const isReady = ({ status }: Node): boolean => status?.conditions?.some(({ type }) => type === 'Ready') === true;
 
@@ -33,10 +33,10 @@ async function join(
   address: string,
   metadata: object = {},
 ): Promise<{ agent: ScriptedAgent; block: string }> {
-  const agent = await bench.agent(name);
+  const agent = await fixture.agent(name);
   agent.keepAlive();
   agent.hello({}, { metadata, status: { addresses: [{ type: 'InternalIP', address }] } });
-  const node = await bench.settled<Node>('nodes', name, isReady);
+  const node = await fixture.settled<Node>('nodes', name, isReady);
   return { agent, block: node.spec.podCIDR ?? '' };
 }
 
@@ -44,7 +44,7 @@ async function run(name: string, nodeName: string): Promise<{ namespace: string;
   const spec = { nodeName, containers: [{ name: 'c', image: 'web' }] };
   const pod = { metadata: { name, labels: { app: 'web' } }, spec };
   const made = await objects.create('pods', 'default', pod, admin);
-  await bench.settled<Pod>('pods', `default/${name}`, () => true);
+  await fixture.settled<Pod>('pods', `default/${name}`, () => true);
   return { namespace: 'default', name, uid: made.metadata.uid };
 }
 
@@ -131,14 +131,14 @@ test('a node that reports a thousand invalid values affects no others, and is lo
   const liarIp = own.replace(/0\/24$/, '9');
   liar.podStatus(mine, ready(liarIp));
   liar.send({ $case: 'nodeStatus', value: { status: Buffer.from('{"capacity":{"cpu":"7"}}') } });
-  await bench.settled<Pod>('pods', 'default/of-liar', ({ status }) => status?.podIP === liarIp);
-  const node = await bench.settled<Node>('nodes', 'liar', ({ status }) => status?.capacity?.['cpu'] === '7');
+  await fixture.settled<Pod>('pods', 'default/of-liar', ({ status }) => status?.podIP === liarIp);
+  const node = await fixture.settled<Node>('nodes', 'liar', ({ status }) => status?.capacity?.['cpu'] === '7');
   expect(node.status?.addresses).toEqual([{ type: 'InternalIP', address: '10.1.0.1' }]);
-  expect((await bench.settled<Pod>('pods', 'default/of-good', () => true)).status?.podIP).toBe(goodIp);
+  expect((await fixture.settled<Pod>('pods', 'default/of-good', () => true)).status?.podIP).toBe(goodIp);
 
   for (const ip of ['127.0.0.1', goodIp]) {
     liar.podStatus(never, ready(ip));
-    const { status } = await bench.settled<Pod>(
+    const { status } = await fixture.settled<Pod>(
       'pods',
       'default/of-liar-too',
       (pod) => pod.status?.phase === 'Running',
@@ -151,9 +151,9 @@ test('a node that reports a thousand invalid values affects no others, and is lo
   expect(table.routes.map(({ nodeIp }) => nodeIp).sort()).toEqual(['10.1.0.1', '10.1.0.2', '10.1.0.3']);
   const service = { metadata: { name: 'web' }, spec: { selector: { app: 'web' }, ports: [{ port: 80 }] } };
   await objects.create('services', 'default', service, admin);
-  await bench.settled('services', 'default/web', () => true);
-  const view = { of: bench.cache.of.bind(bench.cache) } as View;
-  const now = { wallMs: 0, monotonicMs: 0, hearingSinceMonotonicMs: 0 };
+  await fixture.settled('services', 'default/web', () => true);
+  const view = { of: fixture.cache.of.bind(fixture.cache) } as View;
+  const now = { wallMs: 0, monotonicMs: 0, observingSinceMonotonicMs: 0 };
   const loops = allControllers({
     ...defaultTimings,
     rootCaPem: '',
@@ -170,27 +170,27 @@ test('a node that reports a thousand invalid values affects no others, and is lo
     logged.filter((line) => line.includes('"liar"')),
     `seed ${seed}`,
   ).toHaveLength(1);
-  expect(bench.events.filter(({ about, reason }) => about.name === 'liar' && reason === 'ReportLeftOut')).not.toEqual(
+  expect(fixture.events.filter(({ about, reason }) => about.name === 'liar' && reason === 'ReportLeftOut')).not.toEqual(
     [],
   );
-  expect(bench.events.filter(({ about }) => about.name === 'good')).toEqual([]);
+  expect(fixture.events.filter(({ about }) => about.name === 'good')).toEqual([]);
 });
 
 test('a node cannot set labels reserved for administrators, and does not change theirs', async () => {
   const labels = { 'node-role.kubernetes.io/control-plane': '', 'topology.kubernetes.io/zone': 'a', disk: 'ssd' };
   const { agent } = await join('n1', '10.1.0.1', { labels });
   const labelsNow = async (holds: (labels: Readonly<Record<string, string>>) => boolean) =>
-    (await bench.settled<Node>('nodes', 'n1', ({ metadata }) => holds(metadata.labels ?? {}))).metadata.labels;
+    (await fixture.settled<Node>('nodes', 'n1', ({ metadata }) => holds(metadata.labels ?? {}))).metadata.labels;
   expect(await labelsNow(() => true)).toEqual({
     'kubernetes.io/hostname': 'n1',
     'topology.kubernetes.io/zone': 'a',
     disk: 'ssd',
   });
-  expect(bench.events.map(({ message }) => message)).toEqual([
+  expect(fixture.events.map(({ message }) => message)).toEqual([
     expect.stringContaining('node-role.kubernetes.io/control-plane'),
   ]);
 
-  const { resourceVersion: _any, ...metadata } = (await bench.settled<Node>('nodes', 'n1', isReady)).metadata;
+  const { resourceVersion: _any, ...metadata } = (await fixture.settled<Node>('nodes', 'n1', isReady)).metadata;
   await objects.update(
     { resource: 'nodes', name: 'n1' },
     { metadata: { ...metadata, labels: { ...metadata.labels, disk: 'slow' } } },
@@ -205,7 +205,7 @@ test('a node cannot set labels reserved for administrators, and does not change 
 
 test("extended resources that a client writes to a node's status are kept", async () => {
   const { agent } = await join('n1', '10.1.0.1');
-  const stored = await bench.settled<Node>('nodes', 'n1', isReady);
+  const stored = await fixture.settled<Node>('nodes', 'n1', isReady);
   const devices = { 'example.com/gpu': '2' };
   await objects.updateStatus(
     { resource: 'nodes', name: 'n1' },
@@ -213,6 +213,6 @@ test("extended resources that a client writes to a node's status are kept", asyn
     admin,
   );
   agent.send({ $case: 'nodeStatus', value: { status: Buffer.from('{"capacity":{"cpu":"8"}}') } });
-  const node = await bench.settled<Node>('nodes', 'n1', ({ status }) => status?.capacity?.['cpu'] === '8');
+  const node = await fixture.settled<Node>('nodes', 'n1', ({ status }) => status?.capacity?.['cpu'] === '8');
   expect(node.status?.capacity).toEqual({ cpu: '8', ...devices });
 });

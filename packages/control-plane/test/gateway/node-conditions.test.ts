@@ -2,14 +2,14 @@ import type { Node } from '@berth/api';
 import { status } from '@grpc/grpc-js';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { SessionConditions } from '../../src/gateway/session-conditions.ts';
-import { type GatewayBench, openGatewayBench } from './gateway-bench.ts';
+import { type GatewayFixture, openGatewayFixture } from './gateway-fixture.ts';
 
-let first: GatewayBench;
-let second: GatewayBench;
+let first: GatewayFixture;
+let second: GatewayFixture;
 beforeEach(async () => {
-  first = await openGatewayBench({ others: () => [second.address] });
+  first = await openGatewayFixture({ others: () => [second.address] });
   const { authority, store } = first;
-  second = await openGatewayBench({ name: 's2', authority, store, others: () => [first.address] });
+  second = await openGatewayFixture({ name: 's2', authority, store, others: () => [first.address] });
 });
 afterEach(async () => {
   await second[Symbol.asyncDispose]();
@@ -17,8 +17,8 @@ afterEach(async () => {
 });
 
 /** A live agent of node n1 whose process has the given age. */
-async function agentAt(bench: GatewayBench, processId: string, minutes: number, more: object = {}) {
-  const agent = await bench.agent('n1');
+async function agentAt(fixture: GatewayFixture, processId: string, minutes: number, more: object = {}) {
+  const agent = await fixture.agent('n1');
   agent.hello({ processId, processAgeMs: minutes * 60_000, isDuplicate: false, ...more });
   agent.keepAlive();
   return agent;

@@ -1,15 +1,15 @@
 import type { CSINode, Node, PersistentVolume, PersistentVolumeClaim } from '@berth/api';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { type GatewayBench, openGatewayBench } from './gateway-bench.ts';
+import { type GatewayFixture, openGatewayFixture } from './gateway-fixture.ts';
 import { objectOf, type ScriptedAgent } from './scripted-agent.ts';
 import { pod, web } from './session-objects.ts';
 
-let bench: GatewayBench;
+let fixture: GatewayFixture;
 beforeEach(async () => {
-  bench = await openGatewayBench();
+  fixture = await openGatewayFixture();
 });
 afterEach(async () => {
-  await bench[Symbol.asyncDispose]();
+  await fixture[Symbol.asyncDispose]();
 });
 
 const disk = {
@@ -30,8 +30,8 @@ function volume(csi: object, metadata: object = {}): Record<string, unknown> {
 }
 
 async function connected(nodeName: string): Promise<ScriptedAgent> {
-  await bench.cache.waitFor(bench.store.status().revision);
-  const agent = await bench.agent(nodeName);
+  await fixture.cache.waitFor(fixture.store.status().revision);
+  const agent = await fixture.agent(nodeName);
   agent.hello();
   await agent.next('synced');
   return agent;
@@ -39,43 +39,47 @@ async function connected(nodeName: string): Promise<ScriptedAgent> {
 
 test("an agent receives the volumes of a pod's claims and their dependencies before the pod", async () => {
   const put = (resource: string, name: string, object: object, namespace?: string) =>
-    bench.registry.put({ resource, name, ...(namespace === undefined ? {} : { namespace }) }, { ...object });
-  await bench.registry.put(volumeRef, volume(disk));
+    fixture.registry.put({ resource, name, ...(namespace === undefined ? {} : { namespace }) }, { ...object });
+  await fixture.registry.put(volumeRef, volume(disk));
   await put('secrets', 'key', { kind: 'Secret' }, 'ops');
   await put('volumeattachments.storage.k8s.io', 'v.n1', { kind: 'VolumeAttachment' });
   await put('persistentvolumeclaims', 'data', { kind: 'PersistentVolumeClaim', spec: { volumeName: 'v' } }, 'default');
   const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }];
-  await bench.registry.put(web, pod('n1', { volumes }));
+  await fixture.registry.put(web, pod('n1', { volumes }));
   const agent = await connected('n1');
   const order = agent.received.flatMap(({ $case, value }) =>
     $case === 'config' ? [value.kind] : $case === 'pod' ? ['Pod'] : [],
   );
   expect(order).toEqual(['VolumeAttachment', 'Secret', 'PersistentVolume', 'PersistentVolumeClaim', 'Pod']);
-  await bench.registry.put(volumeRef, volume({ ...disk, fsType: 'ext4' }));
+  await fixture.registry.put(volumeRef, volume({ ...disk, fsType: 'ext4' }));
   const changed = await agent.next('config', ({ kind }) => kind === 'PersistentVolume');
   expect(objectOf<PersistentVolume>(changed.object).spec?.csi?.fsType).toBe('ext4');
 });
 
 test('a created directory is recorded on its volume, and is deleted once no other finalizer remains', async () => {
   const finalizers = ['kubernetes.io/pv-protection', 'folder.berth.dev/data'];
-  const { uid } = (await bench.registry.put(volumeRef, volume(folder, { finalizers }))).metadata;
+  const { uid } = (await fixture.registry.put(volumeRef, volume(folder, { finalizers }))).metadata;
   const [agent, other] = [await connected('n1'), await connected('n2')];
   for (const each of [other, agent]) each.send({ $case: 'folder', value: { name: 'v', uid, gone: false } });
-  const made = await bench.settled<PersistentVolume>(
+  const made = await fixture.settled<PersistentVolume>(
     'persistentvolumes',
     'v',
     ({ metadata }) => metadata.annotations?.['folder.berth.dev/made'] !== undefined,
   );
-  expect(bench.registry.writes.filter((write) => write.includes('persistentvolumes'))).toHaveLength(1);
+  expect(fixture.registry.writes.filter((write) => write.includes('persistentvolumes'))).toHaveLength(1);
   const deletionTimestamp = '2026-01-01T00:00:00Z';
   const held = { ...made.metadata, deletionTimestamp };
-  await bench.registry.put(volumeRef, volume(folder, held));
+  await fixture.registry.put(volumeRef, volume(folder, held));
   await agent.roundTrip();
   expect(agent.received.some(({ $case }) => $case === 'removeFolder')).toBe(false);
-  await bench.registry.put(volumeRef, volume(folder, { ...held, finalizers: ['folder.berth.dev/data'] }));
+  await fixture.registry.put(volumeRef, volume(folder, { ...held, finalizers: ['folder.berth.dev/data'] }));
   expect(await agent.next('removeFolder')).toEqual({ name: 'v', uid, folder: 'pvc-1' });
   agent.send({ $case: 'folder', value: { name: 'v', uid, gone: true } });
-  await bench.settled<PersistentVolume>('persistentvolumes', 'v', ({ metadata }) => metadata.finalizers === undefined);
+  await fixture.settled<PersistentVolume>(
+    'persistentvolumes',
+    'v',
+    ({ metadata }) => metadata.finalizers === undefined,
+  );
 });
 
 test("a node's CSI drivers are recorded in its CSINode, and their topology in its labels", async () => {
@@ -83,9 +87,13 @@ test("a node's CSI drivers are recorded in its CSINode, and their topology in it
   const topology = { 'topology.disk.example.com/rack': 'r1', 'node-restriction.kubernetes.io/team': 'a' };
   const driver = { name: 'disk.example.com', nodeId: 'i-7', volumesMax: 16, topology };
   agent.send({ $case: 'drivers', value: { drivers: [driver] } });
-  const { spec } = await bench.settled<CSINode>('csinodes.storage.k8s.io', 'n1', ({ spec }) => spec.drivers.length > 0);
+  const { spec } = await fixture.settled<CSINode>(
+    'csinodes.storage.k8s.io',
+    'n1',
+    ({ spec }) => spec.drivers.length > 0,
+  );
   expect(spec.drivers).toMatchObject([{ name: 'disk.example.com', nodeID: 'i-7', allocatable: { count: 16 } }]);
-  const { labels } = bench.cache.of('nodes').get('n1')?.metadata ?? {};
+  const { labels } = fixture.cache.of('nodes').get('n1')?.metadata ?? {};
   expect(labels).toMatchObject({ 'topology.disk.example.com/rack': 'r1' });
   expect(labels).not.toHaveProperty(['node-restriction.kubernetes.io/team']);
 });
@@ -99,12 +107,15 @@ test("a claim records the expansion result from its pod's node; other nodes, siz
     allocatedResourceStatuses: { storage: 'NodeResizePending' },
   };
   const name = { namespace: 'default', name: 'data' };
-  await bench.registry.put(volumeRef, { kind: 'PersistentVolume', spec: { csi: disk, capacity: { storage: '3Gi' } } });
-  const { metadata } = await bench.registry.put(
+  await fixture.registry.put(volumeRef, {
+    kind: 'PersistentVolume',
+    spec: { csi: disk, capacity: { storage: '3Gi' } },
+  });
+  const { metadata } = await fixture.registry.put(
     { resource, ...name },
     { kind: 'PersistentVolumeClaim', spec: { volumeName: 'v' }, status },
   );
-  await bench.registry.put(
+  await fixture.registry.put(
     web,
     pod('n1', { volumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }] }),
   );
@@ -112,7 +123,7 @@ test("a claim records the expansion result from its pod's node; other nodes, siz
   const done = { ...name, uid: metadata.uid, size: '3Gi', error: '', infeasible: false };
   const statusAfter = async (state: string) =>
     (
-      await bench.settled<PersistentVolumeClaim>(
+      await fixture.settled<PersistentVolumeClaim>(
         resource,
         'default/data',
         (now) => now.status?.allocatedResourceStatuses?.['storage'] !== state,
@@ -134,14 +145,14 @@ test("a claim records the expansion result from its pod's node; other nodes, siz
 
 test("a driver whose topology contradicts the node's zone is ignored, and the node gets a condition", async () => {
   const zone = 'topology.kubernetes.io/zone';
-  const agent = await bench.agent('n1');
+  const agent = await fixture.agent('n1');
   agent.hello({}, { metadata: { labels: { [zone]: 'dc-1' } } });
   await agent.next('synced');
   const driver = (name: string, value: string) => ({ name, nodeId: 'i', volumesMax: 0, topology: { [zone]: value } });
   const report = async (value: string, count: number): Promise<Node> => {
     agent.send({ $case: 'drivers', value: { drivers: [driver('a', value), driver('b', 'dc-1')] } });
-    await bench.settled<CSINode>('csinodes.storage.k8s.io', 'n1', ({ spec }) => spec.drivers.length === count);
-    return bench.cache.of('nodes').get('n1') as unknown as Node;
+    await fixture.settled<CSINode>('csinodes.storage.k8s.io', 'n1', ({ spec }) => spec.drivers.length === count);
+    return fixture.cache.of('nodes').get('n1') as unknown as Node;
   };
   const refused = ({ status }: Node) => status?.conditions?.find(({ type }) => type === 'StorageDriverRefused');
   const node = await report('eu-1a', 1);
@@ -154,18 +165,18 @@ test("a driver whose topology contradicts the node's zone is ignored, and the no
 });
 
 test('an agent is sent the local volumes of its node, and again when they change', async () => {
-  const { uid } = (await bench.registry.put(volumeRef, volume(folder))).metadata;
+  const { uid } = (await fixture.registry.put(volumeRef, volume(folder))).metadata;
   const [agent, other] = [await connected('n1'), await connected('n2')];
   const lists = ({ received }: ScriptedAgent) =>
     received.flatMap((each) => (each.$case === 'volumes' ? [each.value.volumes] : []));
   const listed = { name: 'v', uid, folder: 'pvc-1', claimNamespace: '', claimName: '', made: false, removing: false };
   expect(lists(agent)).toEqual([[listed]]);
   const spec = { csi: folder, claimRef: { namespace: 'shop', name: 'data' } };
-  await bench.registry.put(volumeRef, { ...volume(folder, { annotations: { 'folder.berth.dev/made': 'x' } }), spec });
+  await fixture.registry.put(volumeRef, { ...volume(folder, { annotations: { 'folder.berth.dev/made': 'x' } }), spec });
   await expect
     .poll(() => lists(agent).at(-1))
     .toMatchObject([{ claimNamespace: 'shop', claimName: 'data', made: true }]);
-  await bench.registry.put(volumeRef, volume(disk));
+  await fixture.registry.put(volumeRef, volume(disk));
   await expect.poll(() => lists(agent).at(-1)).toEqual([]);
   expect(lists(other)).toEqual([[]]);
 });

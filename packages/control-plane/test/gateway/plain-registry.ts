@@ -64,7 +64,7 @@ export function plainRegistry(store: Store): PlainRegistry {
 
   return {
     writes,
-    get past() {
+    get history() {
       return unused();
     },
     get reads() {
@@ -135,7 +135,7 @@ export function plainRegistry(store: Store): PlainRegistry {
     applyScale: unused,
     bind: unused,
     evict: unused,
-    confirmConnection: unused,
+    admitConnection: unused,
     finalizeNamespace: unused,
   };
 }

@@ -1,7 +1,7 @@
 import { agentV1, channelOptions } from '@berth/wire';
 import { realWorld } from '@berth/world';
 import { type ClientDuplexStream, credentials, type ServiceError } from '@grpc/grpc-js';
-import { serverIdentityFault } from '../../src/security/grpc-credentials.ts';
+import { serverIdentityError } from '../../src/security/grpc-credentials.ts';
 
 export type FromServer = NonNullable<agentV1.ServerMessage['message']>;
 type Of<Case extends FromServer['$case']> = Extract<FromServer, { $case: Case }>['value'];
@@ -37,7 +37,7 @@ export class ScriptedAgent implements Disposable {
         Buffer.from(identity.caCertificate),
         Buffer.from(identity.privateKey),
         Buffer.from(identity.certificate),
-        { checkServerIdentity: (_host, certificate) => serverIdentityFault(certificate) },
+        { checkServerIdentity: (_host, certificate) => serverIdentityError(certificate) },
       ),
       channelOptions({ 'grpc.ssl_target_name_override': 'kubernetes.default.svc' }),
     );

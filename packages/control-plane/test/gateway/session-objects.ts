@@ -1,4 +1,4 @@
-import type { GatewayBench } from './gateway-bench.ts';
+import type { GatewayFixture } from './gateway-fixture.ts';
 
 export const web = { resource: 'pods', namespace: 'default', name: 'web' };
 
@@ -14,11 +14,11 @@ export function pod(nodeName: string, spec: object = {}, metadata: object = {}):
 type ConfigResource = 'configmaps' | 'secrets' | 'serviceaccounts';
 
 export async function putConfig(
-  bench: GatewayBench,
+  fixture: GatewayFixture,
   resource: ConfigResource,
   name: string,
   data: object = {},
 ): Promise<void> {
   const kind = { configmaps: 'ConfigMap', secrets: 'Secret', serviceaccounts: 'ServiceAccount' }[resource];
-  await bench.registry.put({ resource, namespace: 'default', name }, { kind, apiVersion: 'v1', ...data });
+  await fixture.registry.put({ resource, namespace: 'default', name }, { kind, apiVersion: 'v1', ...data });
 }

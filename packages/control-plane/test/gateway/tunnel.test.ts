@@ -5,7 +5,7 @@ import { type ClientDuplexStream, status } from '@grpc/grpc-js';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { tunnelRouter } from '../../src/cluster/tunnel-router.ts';
 import type { OpenTunnel } from '../../src/http/tunnel-port.ts';
-import { type GatewayBench, openGatewayBench } from './gateway-bench.ts';
+import { type GatewayFixture, openGatewayFixture } from './gateway-fixture.ts';
 import type { ScriptedAgent } from './scripted-agent.ts';
 
 const request = {
@@ -18,11 +18,11 @@ const request = {
   tailLines: 10,
 } as const;
 
-let near: GatewayBench;
-let far: GatewayBench;
+let near: GatewayFixture;
+let far: GatewayFixture;
 beforeEach(async () => {
-  near = await openGatewayBench();
-  far = await openGatewayBench({ name: 's2', store: near.store, authority: near.authority });
+  near = await openGatewayFixture();
+  far = await openGatewayFixture({ name: 's2', store: near.store, authority: near.authority });
 });
 afterEach(async () => {
   await far[Symbol.asyncDispose]();
@@ -30,13 +30,13 @@ afterEach(async () => {
 });
 
 /** Opens tunnels as the HTTP layer of `server` does. */
-function router(server: GatewayBench): OpenTunnel {
+function router(server: GatewayFixture): OpenTunnel {
   const otherGateways = (): readonly string[] =>
-    [near, far].filter((bench) => bench !== server).map(({ address }) => address);
+    [near, far].filter((fixture) => fixture !== server).map(({ address }) => address);
   return tunnelRouter({ gateway: server.gateway, clients: server.clients, world: realWorld, otherGateways });
 }
 
-async function connected(server: GatewayBench): Promise<ScriptedAgent> {
+async function connected(server: GatewayFixture): Promise<ScriptedAgent> {
   const agent = await server.agent('n1');
   agent.hello();
   await agent.next('synced');
@@ -82,7 +82,7 @@ function failure(promise: Promise<unknown>): Promise<ApiError> {
 }
 
 describe.each(['this server', 'another server'])('a tunnel to a node whose session is on %s', (where) => {
-  const home = (): GatewayBench => (where === 'this server' ? near : far);
+  const home = (): GatewayFixture => (where === 'this server' ? near : far);
   const open = (signal = new AbortController().signal) => router(near)('n1', request, signal);
 
   test('delivers everything that the agent sends', async () => {

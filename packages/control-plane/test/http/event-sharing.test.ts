@@ -5,10 +5,10 @@ import { memoryStore, type Revision, revision, type StoreEvent } from '@berth/st
 import { realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
 import { putObject, removeObject } from '../../../registry/test/store-objects.ts';
-import type { AnswerForm } from '../../src/http/answer-form.ts';
 import { EventEncodings } from '../../src/http/event-encoding.ts';
+import type { ResponseFormat } from '../../src/http/response-format.ts';
 import { ResponseStream } from '../../src/http/response-stream.ts';
-import { watchFormat } from '../../src/http/watch-form.ts';
+import { watchFormat } from '../../src/http/watch-format.ts';
 import { WatchStream, type WatchStreamOptions } from '../../src/http/watch-stream.ts';
 
 /** A response that accepts all writes while `waiting` is small. */
@@ -105,7 +105,7 @@ test('table watchers with different includeObject values share nothing', async (
   const written = asked.map((): Uint8Array[] => []);
   using watches = new DisposableStack();
   for (const [index, included] of asked.entries()) {
-    const table = watchFormat(configMap, { kind: 'table', version: 'v1' } as AnswerForm, included, realWorld);
+    const table = watchFormat(configMap, { kind: 'table', version: 'v1' } as ResponseFormat, included, realWorld);
     watches.use(
       store.watch(storageRange(resources.configMaps), stream(encodings, written[index] ?? [], { form: table })),
     );

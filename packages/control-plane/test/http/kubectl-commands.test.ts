@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { admin, at } from '../../../registry/test/engine-fixture.ts';
+import { admin, at } from '../../../registry/test/registry-fixture.ts';
 import { kubectlReleases, presentReleases } from './kubectl.ts';
 import { done, kubectlScenarios } from './kubectl-host.ts';
 

@@ -3,7 +3,7 @@ import { realWorld, type World } from '@berth/world';
 import { expect, test } from 'vitest';
 import { readBodyText, type TextFormat } from '../../src/http/body-text.ts';
 import { LargeBodies } from '../../src/http/large-bodies.ts';
-import { generateBody } from './made-bodies.ts';
+import { generateBody } from './generated-bodies.ts';
 import { openServer } from './server-fixture.ts';
 
 const seeds = Array.from({ length: 16 }, (_, index) => index + 1);

@@ -8,7 +8,7 @@ import { createCertificateAuthority } from '../../src/security/certificate-autho
 import type { Identity } from '../../src/security/identity.ts';
 import { printKubeconfig } from '../../src/security/kubeconfig.ts';
 import { generateKeyPair } from '../../src/security/x509.ts';
-import { noRecords, noTokens, oneAuthority } from '../security/no-records.ts';
+import { noRecords, noTokens, trustAll } from '../security/no-records.ts';
 import { openServer, type ServerFixture } from './server-fixture.ts';
 
 export interface TlsServer extends AsyncDisposable {
@@ -40,16 +40,16 @@ export async function openTlsServer(
   };
   const own = await issue({ kind: 'server', name: 'server-1' }, ['localhost', '127.0.0.1']);
   const admin = await issue({ kind: 'admin', name: 'berth-admin' });
-  const door = createApiAuthenticator({
-    ledger: noRecords,
-    trust: oneAuthority,
+  const authenticator = createApiAuthenticator({
+    identityCache: noRecords,
+    trust: trustAll,
     reviewToken: noTokens,
     clock: realWorld.clock,
   });
   const server = await openServer({
     world: realWorld,
     authenticate: async (credentials) =>
-      (await door.authenticate(credentials)) ??
+      (await authenticator.authenticate(credentials)) ??
       (credentials.authorization === 'Bearer admin' ? { user: 'test', groups: ['system:masters'] } : undefined),
     authorize: async ({ groups }) => ({ allowed: groups.includes('system:masters') }),
     tls: { ...own, ca: authority.certificate, ...tlsOptions },
@@ -80,7 +80,7 @@ export async function openTlsServer(
     issue,
     async [Symbol.asyncDispose]() {
       await server[Symbol.asyncDispose]();
-      door[Symbol.dispose]();
+      authenticator[Symbol.dispose]();
       await rm(directory, { recursive: true, force: true });
     },
   };

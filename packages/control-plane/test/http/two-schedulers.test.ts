@@ -2,7 +2,7 @@ import { type Pod, resources, type Stored } from '@berth/api';
 import { realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
 import { connect, schedule } from '../../../../examples/custom-scheduler/scheduler.ts';
-import { addNode, admin, pod } from '../../../registry/test/engine-fixture.ts';
+import { addNode, admin, pod } from '../../../registry/test/registry-fixture.ts';
 import { standardSchedulers } from '../../src/scheduling/placement-engine.ts';
 import { startScheduling } from '../../src/scheduling/scheduling-loop.ts';
 import type { ServerFixture } from './server-fixture.ts';

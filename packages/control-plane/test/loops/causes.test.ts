@@ -6,8 +6,8 @@ import { LoopCluster, node, webDeployment } from './loop-cluster.ts';
 /** The cause chain of a pod's last change, with the author of each step. */
 async function causesOf(cluster: LoopCluster, name: string): Promise<Pick<CauseChain, 'origin'> & { by: string[] }> {
   const place = { namespace: 'default', name };
-  const { past } = cluster.registry.typed;
-  const { origin, steps } = await past.causes(resources.pods, place, { fresh: { kind: 'linearizable' } });
+  const { history } = cluster.registry.typed;
+  const { origin, steps } = await history.causes(resources.pods, place, { fresh: { kind: 'linearizable' } });
   return { origin, by: steps.map(({ cause }) => parseCause(cause).name ?? '') };
 }
 

@@ -14,10 +14,10 @@ import { Registry as MetricsRegistry } from 'prom-client';
 import { PlainObjects } from '../../../registry/test/plain-objects.ts';
 import { ExtensionObjects, type ExtensionObjectsOptions } from '../../src/aggregation/extension-objects.ts';
 import { createEventRecorder, type EventRecorder } from '../../src/loops/event-recorder.ts';
-import { duringReigns } from '../../src/loops/leader-reigns.ts';
 import { type LoopMetrics, loopMetrics } from '../../src/loops/loop-metrics.ts';
 import type { LoopRegistry, NodeSessions, PodUsages } from '../../src/loops/loop-ports.ts';
 import { startControllers } from '../../src/loops/start-controllers.ts';
+import { whileLeader } from '../../src/loops/while-leader.ts';
 import { nodeCapacity } from '../../src/scheduling/binding-reservations.ts';
 import { type LateStore, lateStore } from './late-store.ts';
 import { ManualWorld } from './manual-world.ts';
@@ -54,7 +54,7 @@ class TestSessions implements NodeSessions {
   readonly #world: ManualWorld;
   readonly #sessions = new Map<string, NodeSession>();
   /** By default, behaves as if another node were always connected. */
-  heardSinceMs: number | undefined = Number.NEGATIVE_INFINITY;
+  connectedSinceMs: number | undefined = Number.NEGATIVE_INFINITY;
   readonly #listeners = new Set<(nodeName: string) => void>();
 
   constructor(world: ManualWorld) {
@@ -114,7 +114,7 @@ export class LoopCluster implements AsyncDisposable {
   start(): void {
     const { cache, metrics, sessions, world } = this;
     const registry = this.registry.typed;
-    this.#leaderWork = duringReigns(this.store, (fence) => {
+    this.#leaderWork = whileLeader(this.store, (fence) => {
       const leadership = new AsyncDisposableStack();
       const { apis } = this.#options;
       const log = pino({ level: 'silent' });
@@ -133,7 +133,7 @@ export class LoopCluster implements AsyncDisposable {
           metrics,
           recordEvent: this.events.record,
           settings,
-          agentsComeFromMs: world.clock.monotonicMs() + (this.#options.agentsComeAfterMs ?? 0),
+          agentsExpectedFromMs: world.clock.monotonicMs() + (this.#options.agentsComeAfterMs ?? 0),
           ...(this.#options.controllers === undefined ? {} : { controllers: this.#options.controllers }),
         }),
       );

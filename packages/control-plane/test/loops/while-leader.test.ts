@@ -1,6 +1,6 @@
 import type { Fence, Leadership } from '@berth/store';
 import { expect, test } from 'vitest';
-import { duringReigns } from '../../src/loops/leader-reigns.ts';
+import { whileLeader } from '../../src/loops/while-leader.ts';
 import { ManualWorld } from './manual-world.ts';
 
 /** Leadership that the test controls, and a log of the work done under it. */
@@ -46,7 +46,7 @@ const leaderless: Leadership = { kind: 'leaderless', reason: 'an election' };
 
 test('work runs while this server is the leader, once for each term', async () => {
   const election = new FakeLeadership();
-  const work = duringReigns(election, election.start);
+  const work = whileLeader(election, election.start);
   expect(election.log).toEqual([]);
   await election.become(leader('1'));
   await election.become(leader('1'));
@@ -60,7 +60,7 @@ test('work runs while this server is the leader, once for each term', async () =
 
 test('the work of a new term starts only when that of the previous term has stopped', async () => {
   const election = new FakeLeadership();
-  duringReigns(election, election.start);
+  whileLeader(election, election.start);
   await election.become(leader('1'));
   await election.become(leaderless);
   await election.become(leader('2'));
@@ -71,7 +71,7 @@ test('the work of a new term starts only when that of the previous term has stop
 
 test('a term that ends before its work could start is skipped', async () => {
   const election = new FakeLeadership();
-  duringReigns(election, election.start);
+  whileLeader(election, election.start);
   await election.become(leader('1'));
   await election.become(leader('2'));
   await election.become(leader('3'));

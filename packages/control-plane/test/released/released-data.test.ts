@@ -5,7 +5,7 @@ import { gunzipSync } from 'node:zlib';
 import { readStoppedMember, recoverMember, restoreSnapshot } from '@berth/store';
 import { realWorld } from '@berth/world';
 import { describe, expect, test } from 'vitest';
-import { ApiClient, freePorts, startTestServer, temporaryFolder } from '../server/running-server.ts';
+import { ApiClient, freePorts, startTestServer, temporaryDirectory } from '../server/running-server.ts';
 
 // Each fixture holds what a released commit wrote: one server's data directory without `pki`, a snapshot, and the
 // objects as its API returned them. No key is in the repository, so a server cannot read the encrypted
@@ -27,7 +27,9 @@ const derivedKinds = ['Endpoints', 'EndpointSlice'];
 
 describe.each(releases)('data written by $commit', ({ commit, podCidr, unservedKinds }) => {
   const fixture = (name: string): string => join(import.meta.dirname, 'fixtures', commit, name);
-  const objects: readonly ReleasedObject[] = JSON.parse(gunzipSync(readFileSync(fixture('objects.json.gz'))).toString());
+  const objects: readonly ReleasedObject[] = JSON.parse(
+    gunzipSync(readFileSync(fixture('objects.json.gz'))).toString(),
+  );
 
   async function expectAllObjects(dataDir: string, flags: readonly string[]): Promise<void> {
     const keys = await readStoppedMember(realWorld, join(dataDir, 'store'), (valuesIn) =>
@@ -55,7 +57,7 @@ describe.each(releases)('data written by $commit', ({ commit, podCidr, unservedK
   }
 
   test('a data directory opens with all its objects', async () => {
-    await using directory = await temporaryFolder();
+    await using directory = await temporaryDirectory();
     execFileSync('tar', ['-xzf', fixture('data-directory.tar.gz'), '--no-same-owner', '-C', directory.path]);
     await recoverMember({ world: realWorld, dataDirectory: join(directory.path, 'store') });
     // Without this file, the server creates a new CA in place of the one that the fixture lacks.
@@ -64,7 +66,7 @@ describe.each(releases)('data written by $commit', ({ commit, podCidr, unservedK
   });
 
   test('a snapshot is restored with all its objects', async () => {
-    await using directory = await temporaryFolder();
+    await using directory = await temporaryDirectory();
     const snapshot = join(directory.path, 'cluster.snapshot');
     writeFileSync(snapshot, gunzipSync(readFileSync(fixture('cluster.snapshot.gz'))));
     const member = { name: 'server-1', peerAddress: '', apiAddress: '', gatewayAddress: '' };

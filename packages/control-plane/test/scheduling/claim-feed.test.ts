@@ -1,13 +1,13 @@
 import type { Pod } from '@berth/api';
 import { realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
-import { addNode, admin, openEngine, pod } from '../../../registry/test/engine-fixture.ts';
+import { addNode, admin, openTestRegistry, pod } from '../../../registry/test/registry-fixture.ts';
 import { claimView } from '../../src/scheduling/claim-view.ts';
 import { ClusterFeed } from '../../src/scheduling/cluster-feed.ts';
 import { volumeBinding } from '../../src/scheduling/volume-admission.ts';
 
 test('the scheduler learns which nodes can run the pods of a claim, and why others cannot', async () => {
-  await using engine = await openEngine({
+  await using engine = await openTestRegistry({
     admission: (cache) => [volumeBinding({ cache, world: realWorld, recordEvent: () => undefined })],
   });
   const { cache, registry } = engine;
@@ -51,7 +51,7 @@ test('the scheduler learns which nodes can run the pods of a claim, and why othe
 });
 
 test("the scheduler learns a claim's driver and each node's volume limit", async () => {
-  await using engine = await openEngine();
+  await using engine = await openTestRegistry();
   const { cache, registry, store } = engine;
   const ignore = () => undefined;
   using feed = new ClusterFeed(cache, { onChanges: ignore, onAssigned: ignore, onGone: ignore });

@@ -10,16 +10,16 @@ import {
   at,
   type Fixture,
   newest,
-  openEngine,
+  openTestRegistry,
   pod,
-  refusalOf,
-} from '../../../registry/test/engine-fixture.ts';
+  rejectionOf,
+} from '../../../registry/test/registry-fixture.ts';
 import { slowStore } from '../../../registry/test/slow-store.ts';
 import { nodeCapacity } from '../../src/scheduling/binding-reservations.ts';
 
 let engine: Fixture;
 beforeEach(async () => {
-  engine = await openEngine({ admission: (cache) => [nodeCapacity(cache)] });
+  engine = await openTestRegistry({ admission: (cache) => [nodeCapacity(cache)] });
 });
 afterEach(() => engine[Symbol.asyncDispose]());
 
@@ -42,7 +42,7 @@ describe('a binding', () => {
     await addPod('a', { cpu: '1500m' });
     await addPod('b', { cpu: '1' });
     await bind('a');
-    expect(await refusalOf(bind('b'))).toEqual({
+    expect(await rejectionOf(bind('b'))).toEqual({
       code: 409,
       reason: 'Conflict',
       message:
@@ -60,7 +60,7 @@ describe('a binding', () => {
     const ended = (now: object) => ({ ...now, status: { ...(now as Pod).status, phase: 'Succeeded' } });
     await engine.registry.modify(ref, 'status', ended, admin);
     await bind('b');
-    expect(await refusalOf(bind('c'))).toMatchObject({ code: 409 });
+    expect(await rejectionOf(bind('c'))).toMatchObject({ code: 409 });
     await engine.registry.delete({ ...ref, name: 'b' }, { gracePeriodSeconds: 0 }, admin);
     await bind('c');
     expect(await nodeOf('c')).toBe('n1');
@@ -69,12 +69,12 @@ describe('a binding', () => {
   test('to a missing or cordoned node is rejected', async () => {
     await addPod('a', {});
     const rejection = 'Operation cannot be fulfilled on pods/binding "a"';
-    expect((await refusalOf(bind('a', 'n9'))).message).toBe(`${rejection}: node n9 does not exist`);
-    expect((await refusalOf(bind('a', 'n/9'))).message).toBe(`${rejection}: node n/9 does not exist`);
+    expect((await rejectionOf(bind('a', 'n9'))).message).toBe(`${rejection}: node n9 does not exist`);
+    expect((await rejectionOf(bind('a', 'n/9'))).message).toBe(`${rejection}: node n/9 does not exist`);
     await addNode(engine.registry);
     const cordoned = (node: object) => ({ ...node, spec: { ...(node as Pod).spec, unschedulable: true } });
     await engine.registry.modify({ resource: 'nodes', name: 'n1' }, 'object', cordoned, admin);
-    expect((await refusalOf(bind('a'))).message).toBe(
+    expect((await rejectionOf(bind('a'))).message).toBe(
       `${rejection}: the pod does not fit on node n1: the node is unschedulable`,
     );
   });
@@ -83,7 +83,7 @@ describe('a binding', () => {
     await addNode(engine.registry, 'n1', { cpu: '2' });
     await addPod('static', { cpu: '2' }, { nodeName: 'n1' });
     await addPod('a', { cpu: '1' });
-    expect((await refusalOf(bind('a'))).message).toContain('requested 1, 0 of 2 is free');
+    expect((await rejectionOf(bind('a'))).message).toContain('requested 1, 0 of 2 is free');
   });
 
   test('assigns devices if none were chosen, and never one that is in use', async () => {
@@ -91,13 +91,13 @@ describe('a binding', () => {
     const gpu = { 'berth.dev/gpu': '1' };
     for (const name of ['a', 'b', 'c']) await addPod(name, gpu, { limits: gpu });
     await bind('a', 'n1', { 'berth.dev/devices': '{"berth.dev/gpu":[1]}' });
-    expect((await refusalOf(bind('b', 'n1', { 'berth.dev/devices': '{"berth.dev/gpu":[1]}' }))).message).toContain(
+    expect((await rejectionOf(bind('b', 'n1', { 'berth.dev/devices': '{"berth.dev/gpu":[1]}' }))).message).toContain(
       'requested 1000/1000 of device 1, 0/1000 is free',
     );
     await bind('b');
     const bound = await engine.registry.get({ resource: 'pods', namespace: 'default', name: 'b' }, newest);
     expect(bound.metadata.annotations).toEqual({ 'berth.dev/devices': '{"berth.dev/gpu":[0]}' });
-    expect((await refusalOf(bind('c'))).message).toContain('Insufficient berth.dev/gpu');
+    expect((await rejectionOf(bind('c'))).message).toContain('Insufficient berth.dev/gpu');
   });
 
   test('gives pods that are bound in the same moment different devices', async () => {
@@ -185,7 +185,7 @@ async function usedOf({ registry }: Fixture): Promise<readonly number[]> {
 
 /** Runs all bindings concurrently, through servers whose caches lag by different amounts. */
 async function bindConcurrently(tries: readonly Attempt[], delays: readonly (readonly number[])[]): Promise<void> {
-  await using fixture = await openEngine({ admission: (cache) => [nodeCapacity(cache)] });
+  await using fixture = await openTestRegistry({ admission: (cache) => [nodeCapacity(cache)] });
   const caches = delays.map((each) => {
     const store = slowStore(fixture.store, cycle(each));
     return { store, cache: openObjectCache({ store, world: realWorld }) };

@@ -1,5 +1,5 @@
-import { expect, test } from 'vitest';
 import { UsageError } from '@berth/flags';
+import { expect, test } from 'vitest';
 import { parseSchedulers } from '../../src/scheduling/scheduler-configuration.ts';
 import { parseServerOptions } from '../../src/server-options.ts';
 

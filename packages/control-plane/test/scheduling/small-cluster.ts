@@ -1,7 +1,7 @@
 import { type Namespace, type Node, notFound, type Pod } from '@berth/api';
 import type { Registry, StoredObject } from '@berth/registry';
 import { Registry as MetricsRegistry } from 'prom-client';
-import { type SchedulerChoice, standardSchedulers } from '../../src/scheduling/placement-engine.ts';
+import { type SchedulerConfig, standardSchedulers } from '../../src/scheduling/placement-engine.ts';
 import { type SchedulingEvent, startScheduling } from '../../src/scheduling/scheduling-loop.ts';
 import { type ManualWorld, manualWorld } from './manual-world.ts';
 
@@ -30,7 +30,7 @@ export class SmallCluster {
 
   start(
     engine: 'thread' | 'in-process' = 'in-process',
-    schedulers: readonly SchedulerChoice[] = standardSchedulers,
+    schedulers: readonly SchedulerConfig[] = standardSchedulers,
   ): AsyncDisposable {
     return startScheduling({
       registry: this.#registry(),

@@ -6,10 +6,10 @@ import {
   admin,
   type Fixture,
   newest,
-  openEngine,
+  openTestRegistry,
   pod,
-  refusalOf,
-} from '../../../registry/test/engine-fixture.ts';
+  rejectionOf,
+} from '../../../registry/test/registry-fixture.ts';
 import type { EventReport } from '../../src/loops/event-report.ts';
 import { nodeCapacity } from '../../src/scheduling/binding-reservations.ts';
 import { volumeBinding } from '../../src/scheduling/volume-admission.ts';
@@ -19,7 +19,7 @@ let events: EventReport[];
 beforeEach(async () => {
   events = [];
   const recordEvent = (event: EventReport) => void events.push(event);
-  engine = await openEngine({
+  engine = await openTestRegistry({
     admission: (cache) => [volumeBinding({ cache, world: realWorld, recordEvent }), nodeCapacity(cache)],
   });
   for (const name of ['n1', 'n2']) await addNode(engine.registry, name);
@@ -96,7 +96,7 @@ test('later pods of the claim may only go where its volume is', async () => {
   await addClaim('data', 'standard');
   for (const name of ['a', 'b', 'c']) await addPod(name, ['data']);
   await bind('a', 'n2');
-  expect((await refusalOf(bind('b', 'n1'))).message).toMatch(/of claim data is not on this node$/);
+  expect((await rejectionOf(bind('b', 'n1'))).message).toMatch(/of claim data is not on this node$/);
   await bind('c', 'n2');
 });
 
@@ -105,7 +105,7 @@ test('a pod that does not fit leaves its claims unchanged', async () => {
   await addClaim('data', 'standard');
   const resources = { requests: { cpu: '64' } };
   await addPod('large', ['data'], { containers: [{ name: 'c', image: 'web:1', resources }] });
-  expect((await refusalOf(bind('large', 'n1'))).message).toMatch(/Insufficient cpu/);
+  expect((await rejectionOf(bind('large', 'n1'))).message).toMatch(/Insufficient cpu/);
   expect((await claim('data')).status?.phase).toBe('Pending');
   expect((await engine.registry.list('persistentvolumes', undefined, newest)).items).toEqual([]);
 });
@@ -122,7 +122,7 @@ test('manually created volumes are bound on their nodes, one for each claim', as
   for (const name of ['a', 'b']) await addClaim(name, 'disks');
   await addPod('both', ['a', 'b']);
   const none = "node(s) didn't find available persistent volumes to bind";
-  expect((await refusalOf(bind('both', 'n1'))).message).toContain(none);
+  expect((await rejectionOf(bind('both', 'n1'))).message).toContain(none);
   expect((await claim('a')).spec?.volumeName).toBeUndefined();
   await addVolume('d3', 'n1');
   await bind('both', 'n1');
@@ -146,7 +146,7 @@ test('a volume that every node can reach is used by one node at a time if its ac
   await addClaim('data', 'net');
   for (const name of ['a', 'b']) await addPod(name, ['data']);
   await bind('a', 'n1');
-  expect((await refusalOf(bind('b', 'n2'))).message).toMatch(/pod a uses claim data on node n1$/);
+  expect((await rejectionOf(bind('b', 'n2'))).message).toMatch(/pod a uses claim data on node n1$/);
   await bind('b', 'n1');
 });
 
@@ -160,7 +160,7 @@ test('a pod created with a node name gets its local volume there, and a missing 
 test('claims without a class get the newest default class, and can be expanded if their class allows it', async () => {
   const annotations = { 'storageclass.kubernetes.io/is-default-class': 'true' };
   await addClass('fixed', 'a.example.com', { metadata: { name: 'fixed', annotations } });
-  engine.laterBy(1_000);
+  engine.advanceClock(1_000);
   await addClass('flexible', 'b.example.com', {
     metadata: { name: 'flexible', annotations },
     allowVolumeExpansion: true,
@@ -177,5 +177,7 @@ test('claims without a class get the newest default class, and can be expanded i
     await engine.registry.modify(ref, 'object', change, admin);
   };
   await grow('a');
-  expect((await refusalOf(grow('b'))).message).toMatch(/the storageclass that provisions the pvc must support resize$/);
+  expect((await rejectionOf(grow('b'))).message).toMatch(
+    /the storageclass that provisions the pvc must support resize$/,
+  );
 });

@@ -1,7 +1,14 @@
 import type { VolumePlacement } from '@berth/api';
 import { realWorld } from '@berth/world';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { addNode, admin, type Fixture, openEngine, pod, refusalOf } from '../../../registry/test/engine-fixture.ts';
+import {
+  addNode,
+  admin,
+  type Fixture,
+  openTestRegistry,
+  pod,
+  rejectionOf,
+} from '../../../registry/test/registry-fixture.ts';
 import { claimView } from '../../src/scheduling/claim-view.ts';
 import { volumeBinding } from '../../src/scheduling/volume-admission.ts';
 
@@ -10,7 +17,7 @@ const create = (resource: string, namespace: string | undefined, object: object)
   engine.registry.create(resource, namespace, object, admin);
 
 beforeEach(async () => {
-  engine = await openEngine({
+  engine = await openTestRegistry({
     admission: (cache) => [volumeBinding({ cache, world: realWorld, recordEvent: () => undefined })],
   });
   for (const name of ['n1', 'n2']) await addNode(engine.registry, name);
@@ -60,7 +67,7 @@ test('the first claim of a group needs capacity and labels for all, and the othe
     undefined,
     ['n2'],
   ]);
-  expect((await refusalOf(bind('web', 'n1'))).message).toContain('claim web has to be on node n2');
+  expect((await rejectionOf(bind('web', 'n1'))).message).toContain('claim web has to be on node n2');
   await bind('web', 'n2');
   await bind('other', 'n1');
 });
@@ -75,5 +82,5 @@ test('a claim whose data is already on a node determines the node of its group',
   await addUser('db', { group: 'shop', node: 'n2' });
   await addUser('web', { group: 'shop' });
   for (const name of ['db', 'web'])
-    expect((await refusalOf(bind(name, 'n1'))).message).toContain('has to be on node n2');
+    expect((await rejectionOf(bind(name, 'n1'))).message).toContain('has to be on node n2');
 });

@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { type MemoryStore, memoryStore, type Revision } from '@berth/store';
 import { realWorld } from '@berth/world';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
+import { encryptedStore } from '../../src/secrets/encrypted-store.ts';
+import { encryptionKeyId } from '../../src/secrets/encrypted-value.ts';
 import { KeyRing } from '../../src/secrets/key-ring.ts';
 import { KeyRotation, type KeyStatus } from '../../src/secrets/key-rotation.ts';
-import { encryptedStore } from '../../src/secrets/sealed-store.ts';
-import { encryptionKeyId } from '../../src/secrets/sealed-value.ts';
-import { SecretEncryption, secretRange } from '../../src/secrets/secret-sealing.ts';
+import { SecretEncryption, secretRange } from '../../src/secrets/secret-encryption.ts';
 
 const silent = { info: () => undefined, warn: () => undefined, debug: () => undefined };
 

@@ -7,7 +7,7 @@ import { createApiAuthenticator } from '../../src/security/authentication.ts';
 import { createCertificateAuthority } from '../../src/security/certificate-authority.ts';
 import { identityOf, requesterOf } from '../../src/security/identity.ts';
 import { generateKeyPair } from '../../src/security/x509.ts';
-import { noRecords, noTokens, oneAuthority } from './no-records.ts';
+import { noRecords, noTokens, trustAll } from './no-records.ts';
 
 /** A connection whose client presented an administrator certificate. */
 async function connection({ authorized = true, clock = realWorld.clock } = {}): Promise<TLSSocket> {
@@ -25,8 +25,8 @@ async function connection({ authorized = true, clock = realWorld.clock } = {}): 
 describe('the requester', () => {
   const path = '/api/v1/pods';
   const { authenticate } = createApiAuthenticator({
-    ledger: noRecords,
-    trust: oneAuthority,
+    identityCache: noRecords,
+    trust: trustAll,
     reviewToken: noTokens,
     clock: realWorld.clock,
   });

@@ -7,7 +7,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { type AdminKubeconfigOptions, manageAdminKubeconfig } from '../../src/security/admin-kubeconfig.ts';
 import { certificateAuthority, createCertificateAuthority } from '../../src/security/certificate-authority.ts';
-import { StoredIdentities } from '../../src/security/identity-ledger.ts';
+import { StoredIdentities } from '../../src/security/identity-cache.ts';
 import { identityRegistrar } from '../../src/security/identity-registrar.ts';
 import { shiftedWorld } from './shifted-world.ts';
 
@@ -38,16 +38,16 @@ async function clusterOptions() {
   };
   const authority = certificateAuthority(world, await createCertificateAuthority(world), 3 * 3_600_000);
   const store = memoryStore(world);
-  const ledger = new StoredIdentities({ store, world });
+  const identityCache = new StoredIdentities({ store, world });
   open.use(store);
-  open.use(ledger);
+  open.use(identityCache);
   const options: AdminKubeconfigOptions = {
     world: { ...world, timers },
     dataDir,
     authority,
     server: 'https://10.0.0.1:6443',
     serverName: 's1',
-    ledger,
+    identityCache,
     registrar: identityRegistrar(store, world, () => authority.hash),
   };
   return { world, looks, options };

@@ -1,6 +1,6 @@
 import { type PolicyRule, ruleAllows } from '@berth/api';
 import { expect, test } from 'vitest';
-import { admin, openEngine, pod } from '../../../registry/test/engine-fixture.ts';
+import { admin, openTestRegistry, pod } from '../../../registry/test/registry-fixture.ts';
 import type { Authorize } from '../../src/http/access.ts';
 import { annotationRights } from '../../src/security/annotation-rights.ts';
 
@@ -15,7 +15,7 @@ test.each<[PolicyRule, boolean]>([
   const authorize: Authorize = async (_requester, access) => ({
     allowed: access.resource?.namespace === 'default' && ruleAllows(rule, access),
   });
-  await using engine = await openEngine({ mayOverrideAnnotation: annotationRights(authorize) });
+  await using engine = await openTestRegistry({ mayOverrideAnnotation: annotationRights(authorize) });
   const sent = pod('p', {}, { annotations: { 'berth.dev/devices': '{}' } });
   const made = engine.registry.create('pods', 'default', sent, { ...admin, requester: { user: 'ann', groups: [] } });
   if (isAllowed) await expect(made).resolves.toBeDefined();

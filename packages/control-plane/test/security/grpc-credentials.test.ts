@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { createCertificateAuthority } from '../../src/security/certificate-authority.ts';
 import type { TlsMaterial, TlsSource } from '../../src/security/server-certificate.ts';
 import { generateKeyPair } from '../../src/security/x509.ts';
-import { openGatewayBench } from '../gateway/gateway-bench.ts';
+import { openGatewayFixture } from '../gateway/gateway-fixture.ts';
 
 /** A certificate that a test replaces. */
 class ReplaceableTls implements TlsSource {
@@ -56,7 +56,7 @@ test('new connections get a renewed certificate while open sessions continue', a
   const serialOf = ({ certificate }: TlsMaterial): string => new X509Certificate(certificate).serialNumber;
   const [first, second] = [await material(), await material()];
   const tls = new ReplaceableTls(first);
-  await using bench = await openGatewayBench({ authority, tls });
+  await using bench = await openGatewayFixture({ authority, tls });
   const before = await bench.agent('n1');
   before.hello();
   await before.next('synced');

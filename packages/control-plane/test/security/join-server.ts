@@ -8,11 +8,11 @@ import {
   createCertificateAuthority,
 } from '../../src/security/certificate-authority.ts';
 import { FailureLimiter } from '../../src/security/failure-limiter.ts';
-import { StoredIdentities } from '../../src/security/identity-ledger.ts';
+import { StoredIdentities } from '../../src/security/identity-cache.ts';
 import { identityRegistrar } from '../../src/security/identity-registrar.ts';
 import { joinRoutes } from '../../src/security/join-routes.ts';
 import { type ClusterDirectory, JoinService } from '../../src/security/join-service.ts';
-import { type JoinTokenStore, joinTokenStore } from '../../src/security/token-ledger.ts';
+import { type JoinTokenStore, joinTokenStore } from '../../src/security/join-token-store.ts';
 import { generateKeyPair } from '../../src/security/x509.ts';
 import { type ShiftedWorld, shiftedWorld } from './shifted-world.ts';
 
@@ -52,7 +52,7 @@ export async function startJoinServer(options: { readonly leafLifetimeMs?: numbe
     secretKeys: () => ({ version: 1, keys: [] }),
     authority,
     tokens: tokenStore,
-    ledger: identities,
+    identityCache: identities,
     registrar: identityRegistrar(store, world, () => authority.hash),
     limiter: new FailureLimiter(world.clock),
     cluster,

@@ -1,7 +1,7 @@
 import { realWorld } from '@berth/world';
 import type { ReviewToken } from '../../src/security/account-authentication.ts';
 import type { ClusterTrust } from '../../src/security/cluster-trust.ts';
-import type { IdentityCache } from '../../src/security/identity-ledger.ts';
+import type { IdentityCache } from '../../src/security/identity-cache.ts';
 import { ServiceAccountTokens } from '../../src/security/service-account-tokens.ts';
 import { generateKeyPair } from '../../src/security/x509.ts';
 
@@ -18,7 +18,7 @@ export const noRecords: IdentityCache = {
 };
 
 /** Trusts every certificate that TLS has accepted. */
-export const oneAuthority: Pick<ClusterTrust, 'trusts' | 'onChange'> = {
+export const trustAll: Pick<ClusterTrust, 'trusts' | 'onChange'> = {
   trusts: () => true,
   onChange: () => ({ [Symbol.dispose]: () => undefined }),
 };

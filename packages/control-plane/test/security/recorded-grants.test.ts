@@ -3,7 +3,7 @@ import type { Requester, WriteContext } from '@berth/registry';
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { recorded } from '../../../api/test/recorded-answers.ts';
-import { admin, type Fixture, openEngine, refusalOf } from '../../../registry/test/engine-fixture.ts';
+import { admin, type Fixture, openTestRegistry, rejectionOf } from '../../../registry/test/registry-fixture.ts';
 import type { Authorize } from '../../src/http/access.ts';
 import { rbacAuthorizer } from '../../src/security/authorization.ts';
 import { newestState } from '../../src/security/newest-state.ts';
@@ -40,7 +40,7 @@ function accessesOf(rules: readonly PolicyRule[]): readonly Access[] {
 let engine: Fixture;
 let authorize: Authorize;
 beforeAll(async () => {
-  engine = await openEngine({
+  engine = await openTestRegistry({
     admission: (cache) => [roleEscalation(cache, (requester, access) => authorize(requester, access))],
   });
   const { cache, store } = engine;
@@ -85,7 +85,7 @@ describe('the holder of a role may do and grant what its rules cover according t
 
     const given = writeRole(`of-${user}`, asked.servant, { requester, cause: `user:${user}` });
     if (out.covers) return await given;
-    const { code, message } = await refusalOf(given);
+    const { code, message } = await rejectionOf(given);
     expect([code, message.split('\n').slice(1)]).toEqual([403, compactRules(out.missing).map(ruleText)]);
   });
 });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { admin, openEngine } from '../../../registry/test/engine-fixture.ts';
+import { admin, openTestRegistry } from '../../../registry/test/registry-fixture.ts';
 import type { Authorize } from '../../src/http/access.ts';
 import { roleEscalation } from '../../src/security/role-escalation.ts';
 import type { RoleCache } from '../../src/security/role-grants.ts';
@@ -33,7 +33,7 @@ test.each<[string, string, object, string | undefined]>([
     let granted = '';
     const authorize: Authorize = async (_requester, { verb }) =>
       verb === granted ? { allowed: true, reason: '' } : { allowed: false, reason: '' };
-    await using engine = await openEngine({ admission: () => [roleEscalation(cache, authorize)] });
+    await using engine = await openTestRegistry({ admission: () => [roleEscalation(cache, authorize)] });
     const { registry } = engine;
     for (const name of ['pods', 'secrets'])
       await registry.create(`clusterroles.${apiGroup}`, undefined, { metadata: { name }, rules: reading(name) }, admin);

@@ -3,8 +3,8 @@ import { createRegistry, type ObjectCache, openObjectCache, type Registry, type 
 import { memoryStore } from '@berth/store';
 import { realWorld } from '@berth/world';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { admin } from '../../../registry/test/engine-fixture.ts';
 import { PlainObjects } from '../../../registry/test/plain-objects.ts';
+import { admin } from '../../../registry/test/registry-fixture.ts';
 import { dnsSettingsAdmission } from '../../src/gateway/dns-settings.ts';
 import { rbacAuthorizer } from '../../src/security/authorization.ts';
 import { loadBalancerPorts, serviceAddressOwners } from '../../src/security/service-address-owners.ts';

@@ -1,6 +1,6 @@
 import 'reflect-metadata';
 import type { Kind } from '@berth/api';
-import { FaultList, faultText, resources } from '@berth/api';
+import { FieldErrorList, fieldErrorText, resources } from '@berth/api';
 import type { AdmissionRequest, AdmissionStep, ObjectDraft } from '@berth/registry';
 import { BasicConstraintsExtension, Pkcs10CertificateRequestGenerator, X509CertificateGenerator } from '@peculiar/x509';
 import { expect, test } from 'vitest';
@@ -21,11 +21,11 @@ const authorize = async (_who: unknown, { resource, verb }: { resource?: { name?
 });
 
 async function admitted(step: AdmissionStep, kind: unknown, draft: object, more: object): Promise<string> {
-  const faults = new FaultList();
+  const errors = new FieldErrorList();
   const context = { requester: { username: 'ann', groups: [] } };
   const request = { kind: kind as Kind, context, name: { name: 'web' }, ...more } as unknown as AdmissionRequest;
-  await step.admit?.(draft as ObjectDraft, request, faults);
-  return faults.faults.map(faultText).join('\n');
+  await step.admit?.(draft as ObjectDraft, request, errors);
+  return errors.errors.map(fieldErrorText).join('\n');
 }
 
 async function certificate(lifeMs: number, { ca = false, publicKey = keys.publicKey } = {}): Promise<string> {

@@ -4,7 +4,7 @@ import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parseAuditPolicy } from '../../src/audit/audit-settings.ts';
 import type { Server } from '../../src/server.ts';
-import { ApiClient, freePorts, inMemory, startTestServer, temporaryFolder } from './running-server.ts';
+import { ApiClient, freePorts, inMemory, startTestServer, temporaryDirectory } from './running-server.ts';
 
 const policy = `
 apiVersion: audit.k8s.io/v1
@@ -20,12 +20,12 @@ rules:
     nonResourceURLs: ["/openapi*"]
 `;
 
-let directory: Awaited<ReturnType<typeof temporaryFolder>>;
+let directory: Awaited<ReturnType<typeof temporaryDirectory>>;
 let server: Server;
 let admin: ApiClient;
 const core = '/api/v1/namespaces/default';
 beforeAll(async () => {
-  directory = await temporaryFolder();
+  directory = await temporaryDirectory();
   const file = join(directory.path, 'policy.yaml');
   await writeFile(file, policy);
   const flags = ['--audit-policy', file, '--audit-log-size', '1', '--audit-log-keep', '2'];

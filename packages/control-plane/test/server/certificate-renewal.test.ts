@@ -2,7 +2,7 @@ import { connect } from 'node:tls';
 import type { World } from '@berth/world';
 import { expect, test } from 'vitest';
 import { shiftedWorld } from '../security/shifted-world.ts';
-import { freePorts, inMemory, startTestServer, temporaryFolder } from './running-server.ts';
+import { freePorts, inMemory, startTestServer, temporaryDirectory } from './running-server.ts';
 
 // These tests run complete servers, with their own threads and processes, on a machine that may be busy.
 
@@ -22,7 +22,7 @@ function daysLeftAt(port: number): Promise<number> {
 }
 
 test('a running server serves a new certificate on all ports after two thirds of the lifetime', async () => {
-  await using directory = await temporaryFolder();
+  await using directory = await temporaryDirectory();
   const ports = await freePorts(3);
   const [api = 0, gateway = 0] = ports;
   const shifted = shiftedWorld();

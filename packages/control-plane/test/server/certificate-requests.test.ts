@@ -4,9 +4,9 @@ import { Pkcs10CertificateRequestGenerator } from '@peculiar/x509';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { createCertificateRequest, generateKeyPair } from '../../src/security/x509.ts';
 import type { Server } from '../../src/server.ts';
-import { type Answer, ApiClient, freePorts, inMemory, startTestServer, temporaryFolder } from './running-server.ts';
+import { type Answer, ApiClient, freePorts, inMemory, startTestServer, temporaryDirectory } from './running-server.ts';
 
-let directory: Awaited<ReturnType<typeof temporaryFolder>>;
+let directory: Awaited<ReturnType<typeof temporaryDirectory>>;
 let server: Server;
 let admin: ApiClient;
 const path = '/apis/certificates.k8s.io/v1/certificatesigningrequests';
@@ -14,7 +14,7 @@ const signerName = 'kubernetes.io/kube-apiserver-client';
 const usages = ['client auth'];
 
 beforeAll(async () => {
-  directory = await temporaryFolder();
+  directory = await temporaryDirectory();
   const ports = await freePorts(3);
   server = await startTestServer({ name: 's1', dataDir: directory.path, ports, openStore: inMemory().openStore });
   await server.ready();

@@ -1,9 +1,9 @@
 import { connect } from 'node:tls';
 import { expect, test } from 'vitest';
-import { adminIdentity, freePorts, startTestServer, temporaryFolder } from './running-server.ts';
+import { adminIdentity, freePorts, startTestServer, temporaryDirectory } from './running-server.ts';
 
 test('the API, gateway and peer listeners negotiate only AEAD cipher suites', async () => {
-  await using directory = await temporaryFolder();
+  await using directory = await temporaryDirectory();
   const ports = await freePorts(3);
   await using server = await startTestServer({ name: 's1', dataDir: directory.path, ports });
   await server.ready();

@@ -3,17 +3,17 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { joinCluster } from '../../src/security/join-client.ts';
 import { ScriptedAgent } from '../gateway/scripted-agent.ts';
 import { type EtcdServer, startEtcd } from './etcd-server.ts';
-import { temporaryFolder } from './running-server.ts';
+import { temporaryDirectory } from './running-server.ts';
 import { TestCluster } from './test-cluster.ts';
 
 // These tests run complete servers, with their own threads and processes, on a machine that may be busy.
 
 describe.each(['embedded', 'etcd'])('three servers over the %s store', (engine) => {
-  let directory: Awaited<ReturnType<typeof temporaryFolder>>;
+  let directory: Awaited<ReturnType<typeof temporaryDirectory>>;
   let etcd: EtcdServer | undefined;
   let cluster: TestCluster;
   beforeAll(async () => {
-    directory = await temporaryFolder();
+    directory = await temporaryDirectory();
     etcd = engine === 'etcd' ? await startEtcd() : undefined;
     const flags = etcd === undefined ? [] : ['--store', `etcd://${etcd.endpoint}`];
     cluster = await TestCluster.start(directory.path, flags);

@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { realWorld } from '@berth/world';
-import { freePorts, temporaryFolder } from './running-server.ts';
+import { freePorts, temporaryDirectory } from './running-server.ts';
 
 export interface EtcdServer extends AsyncDisposable {
   /** `host:port` for clients. */
@@ -9,7 +9,7 @@ export interface EtcdServer extends AsyncDisposable {
 
 /** Debian's etcd with one member on free loopback ports. */
 export async function startEtcd(): Promise<EtcdServer> {
-  const directory = await temporaryFolder();
+  const directory = await temporaryDirectory();
   const [client, peer] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
   const settings = {
     name: 'test',

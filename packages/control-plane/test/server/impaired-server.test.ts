@@ -1,12 +1,12 @@
 import { status } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
 import { joinCluster } from '../../src/security/join-client.ts';
-import { openGatewayBench, serverAddress } from '../gateway/gateway-bench.ts';
+import { openGatewayFixture, serverAddress } from '../gateway/gateway-fixture.ts';
 import { ScriptedAgent } from '../gateway/scripted-agent.ts';
-import { ApiClient, freePorts, inMemory, startTestServer, temporaryFolder } from './running-server.ts';
+import { ApiClient, freePorts, inMemory, startTestServer, temporaryDirectory } from './running-server.ts';
 
 test('a server without a leader notifies its agents, accepts only agents without a session, and reports its recovery', async () => {
-  await using directory = await temporaryFolder();
+  await using directory = await temporaryDirectory();
   const ports = await freePorts(3);
   const { openStore, store } = inMemory();
   await using server = await startTestServer({ name: 's1', dataDir: directory.path, ports, openStore });
@@ -36,7 +36,7 @@ test('a server without a leader notifies its agents, accepts only agents without
 });
 
 test('an impaired server sends a goodbye message to an agent of an earlier version, and keeps its session', async () => {
-  await using bench = await openGatewayBench({
+  await using bench = await openGatewayFixture({
     servers: () => [serverAddress('s1', '10.0.0.1'), serverAddress('s2', '10.0.0.2')],
     impairment: () => 'the server has no leader',
   });

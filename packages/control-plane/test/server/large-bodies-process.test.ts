@@ -2,8 +2,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
-import { generateBody } from '../http/made-bodies.ts';
-import { ApiClient, freePorts, temporaryFolder } from './running-server.ts';
+import { generateBody } from '../http/generated-bodies.ts';
+import { ApiClient, freePorts, temporaryDirectory } from './running-server.ts';
 import type { TurnReport } from './turn-meter.ts';
 
 /** `BODIES=200` sends more. */
@@ -27,7 +27,7 @@ function slowness(): number {
 }
 
 test('while maximum-size bodies arrive, other requests are served within 100 ms, and the memory is released', async () => {
-  await using directory = await temporaryFolder();
+  await using directory = await temporaryDirectory();
   const [api, gateway, peer] = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
   const flags = ['--name', 's1', '--data-dir', directory.path, '--log-level', 'warn'];
   flags.push('--listen', `${api}`, '--gateway-listen', `${gateway}`, '--peer-listen', `${peer}`);

@@ -4,15 +4,15 @@ import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { verifySnapshot } from '@berth/store';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type Answer, ApiClient, freePorts, inMemory, startTestServer, temporaryFolder } from './running-server.ts';
+import { type Answer, ApiClient, freePorts, inMemory, startTestServer, temporaryDirectory } from './running-server.ts';
 import { TestCluster } from './test-cluster.ts';
 
 // These tests run complete servers, with their own threads, on a machine that may be busy.
 
-let directory: Awaited<ReturnType<typeof temporaryFolder>>;
+let directory: Awaited<ReturnType<typeof temporaryDirectory>>;
 let cluster: TestCluster;
 beforeAll(async () => {
-  directory = await temporaryFolder();
+  directory = await temporaryDirectory();
   cluster = await TestCluster.start(directory.path, ['--zone', 'east']);
 });
 afterAll(async () => {
@@ -167,7 +167,7 @@ test('a server that was removed while it was down reports that to clients', asyn
 });
 
 test('a cluster with an external store reports that it has no members', async () => {
-  await using other = await temporaryFolder();
+  await using other = await temporaryDirectory();
   const { openStore } = inMemory();
   await using server = await startTestServer({ name: 'm1', dataDir: other.path, ports: await freePorts(3), openStore });
   const admin = await ApiClient.admin(server);

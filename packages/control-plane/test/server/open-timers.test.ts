@@ -1,9 +1,9 @@
 import { countedTimers, realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
-import { ApiClient, freePorts, startTestServer, temporaryFolder } from './running-server.ts';
+import { ApiClient, freePorts, startTestServer, temporaryDirectory } from './running-server.ts';
 
 test('a server that has been stopped leaves no timer', async () => {
-  await using directory = await temporaryFolder();
+  await using directory = await temporaryDirectory();
   const timers = countedTimers(realWorld.timers);
   const world = { ...realWorld, timers };
   const server = await startTestServer({ name: 's1', dataDir: directory.path, ports: await freePorts(3), world });

@@ -58,7 +58,7 @@ export function inMemory(): { readonly openStore: OpenServerStore; readonly stor
   };
 }
 
-export async function temporaryFolder(): Promise<AsyncDisposable & { readonly path: string }> {
+export async function temporaryDirectory(): Promise<AsyncDisposable & { readonly path: string }> {
   const path = await mkdtemp(join(tmpdir(), 'berth-server-'));
   return {
     path,

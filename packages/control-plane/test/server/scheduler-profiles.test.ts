@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { ApiClient, freePorts, inMemory, startTestServer, temporaryFolder } from './running-server.ts';
+import { ApiClient, freePorts, inMemory, startTestServer, temporaryDirectory } from './running-server.ts';
 
 const configuration = `
 profiles:
@@ -10,7 +10,7 @@ profiles:
 `;
 
 test('a server schedules each pod with the configured profile that the pod names', async () => {
-  await using directory = await temporaryFolder();
+  await using directory = await temporaryDirectory();
   const file = join(directory.path, 'profiles.yaml');
   await writeFile(file, configuration);
   await using server = await startTestServer({

@@ -1,5 +1,5 @@
-import { expect, test } from 'vitest';
 import { UsageError } from '@berth/flags';
+import { expect, test } from 'vitest';
 import { parseServerOptions, serverFlags, serverUsage } from '../../src/server-options.ts';
 
 const sources = { readFile: (path: string): string => `contents of ${path}\n` };
@@ -71,7 +71,9 @@ test('snapshots use the configured directory and interval, or are disabled', () 
   expect(parse(...flags).snapshots).toEqual({ directory: '/backup', everyMs: 3_600_000, keep: 48 });
   expect(parse('--snapshot-every', 'off').snapshots).toBeUndefined();
   expect(() => parse('--snapshot-every', '10ms')).toThrow('--snapshot-every must be at least 1s, or off');
-  expect(() => parse('--snapshot-keep', '0')).toThrow('--snapshot-keep must be a whole number from 1 to 9999999, got "0"');
+  expect(() => parse('--snapshot-keep', '0')).toThrow(
+    '--snapshot-keep must be a whole number from 1 to 9999999, got "0"',
+  );
 });
 
 test.each([

@@ -6,7 +6,7 @@ import { PassThrough } from 'node:stream';
 import { connect as connectSecurely } from 'node:tls';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
-import { ApiClient, adminIdentity, freePorts, temporaryFolder } from './running-server.ts';
+import { ApiClient, adminIdentity, freePorts, temporaryDirectory } from './running-server.ts';
 
 // These tests run complete servers, with their own threads and processes, on a machine that may be busy.
 
@@ -62,7 +62,7 @@ test('a usage error exits with code 2 and a message', async () => {
 });
 
 test('a server reports readiness, keeps acknowledged writes through SIGKILL, and stops gracefully on SIGTERM, even if its peers hang', async () => {
-  await using directory = await temporaryFolder();
+  await using directory = await temporaryDirectory();
   const [api, gateway, peer] = await freePorts(3);
   const flags = ['--name', 's1', '--data-dir', directory.path, '--listen', `127.0.0.1:${api}`, '--log-level', 'warn'];
   flags.push('--gateway-listen', `127.0.0.1:${gateway}`, '--peer-listen', `127.0.0.1:${peer}`);
@@ -103,7 +103,7 @@ test('a server reports readiness, keeps acknowledged writes through SIGKILL, and
 });
 
 test('a server whose data directory has become empty creates no second cluster until its marker is deleted', async () => {
-  await using directory = await temporaryFolder();
+  await using directory = await temporaryDirectory();
   const dataDir = `${directory.path}/data`;
   const [api, gateway, peer] = await freePorts(3);
   const flags = ['--name', 's1', '--data-dir', dataDir, '--listen', `127.0.0.1:${api}`, '--log-level', 'warn'];

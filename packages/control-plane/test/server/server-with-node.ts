@@ -1,7 +1,7 @@
 import { joinCluster } from '../../src/security/join-client.ts';
 import type { Server } from '../../src/server.ts';
 import { ScriptedAgent } from '../gateway/scripted-agent.ts';
-import { ApiClient, freePorts, inMemory, startTestServer, temporaryFolder } from './running-server.ts';
+import { ApiClient, freePorts, inMemory, startTestServer, temporaryDirectory } from './running-server.ts';
 
 interface ServerWithNode extends AsyncDisposable {
   readonly dataDir: string;
@@ -13,7 +13,7 @@ interface ServerWithNode extends AsyncDisposable {
 /** A complete server over an in-memory store, with the scripted node `n1`, ready for pods in `default`. */
 export async function startServerWithNode(): Promise<ServerWithNode> {
   await using starting = new AsyncDisposableStack();
-  const { path: dataDir } = starting.use(await temporaryFolder());
+  const { path: dataDir } = starting.use(await temporaryDirectory());
   const ports = await freePorts(3);
   const server = starting.use(await startTestServer({ name: 's1', dataDir, ports, openStore: inMemory().openStore }));
   await server.ready();

@@ -3,17 +3,17 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { joinCluster } from '../../src/security/join-client.ts';
 import type { Server } from '../../src/server.ts';
 import { objectOf, ScriptedAgent } from '../gateway/scripted-agent.ts';
-import { type Answer, ApiClient, freePorts, inMemory, startTestServer, temporaryFolder } from './running-server.ts';
+import { type Answer, ApiClient, freePorts, inMemory, startTestServer, temporaryDirectory } from './running-server.ts';
 import { joinScriptedNode } from './server-with-node.ts';
 
 // These tests run complete servers, with their own threads and processes, on a machine that may be busy.
 
-let directory: Awaited<ReturnType<typeof temporaryFolder>>;
+let directory: Awaited<ReturnType<typeof temporaryDirectory>>;
 let ports: readonly number[];
 let server: Server;
 let admin: ApiClient;
 beforeAll(async () => {
-  directory = await temporaryFolder();
+  directory = await temporaryDirectory();
   ports = await freePorts(3);
   const { openStore } = inMemory();
   const flags = ['--metrics-listen', '127.0.0.1:0', '--zone', 'z1', '--node-loss-after', '300ms'];
@@ -170,7 +170,7 @@ describe('a node', () => {
 });
 
 test('a stopping server redirects its agents and frees its ports, and keeps its identity after a restart', async () => {
-  await using own = await temporaryFolder();
+  await using own = await temporaryDirectory();
   const ownPorts = await freePorts(3);
   const start = () =>
     startTestServer({ name: 's9', dataDir: own.path, ports: ownPorts, openStore: inMemory().openStore });

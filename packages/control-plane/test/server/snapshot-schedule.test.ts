@@ -1,10 +1,10 @@
 import { readdir } from 'node:fs/promises';
 import { verifySnapshot } from '@berth/store';
 import { expect, test } from 'vitest';
-import { ApiClient, freePorts, startTestServer, temporaryFolder } from './running-server.ts';
+import { ApiClient, freePorts, startTestServer, temporaryDirectory } from './running-server.ts';
 
 test('a server saves scheduled snapshots, keeps the newest, and reports the time of the last one', async () => {
-  await using directory = await temporaryFolder();
+  await using directory = await temporaryDirectory();
   const snapshots = `${directory.path}/snapshots`;
   const flags = ['--snapshot-every', '1s', '--snapshot-keep', '2', '--snapshot-dir', snapshots];
   await using running = new AsyncDisposableStack();

@@ -10,12 +10,12 @@ import type { FastifyInstance } from 'fastify';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { generateKeyPair, issueCertificate } from '../../src/security/x509.ts';
 import type { Server } from '../../src/server.ts';
-import { ApiClient, freePorts, inMemory, startTestServer, temporaryFolder } from './running-server.ts';
+import { ApiClient, freePorts, inMemory, startTestServer, temporaryDirectory } from './running-server.ts';
 
 /** Every route of a complete server, as registered with Fastify. */
 const routes: { readonly method: string; readonly url: string }[] = [];
 
-let directory: Awaited<ReturnType<typeof temporaryFolder>>;
+let directory: Awaited<ReturnType<typeof temporaryDirectory>>;
 let server: Server;
 let admin: ApiClient;
 const connections = new Agent({ keepAlive: true, maxSockets: 8 });
@@ -35,7 +35,7 @@ function listen(message: unknown): void {
 
 beforeAll(async () => {
   diagnostics.subscribe('fastify.initialization', listen);
-  directory = await temporaryFolder();
+  directory = await temporaryDirectory();
   server = await startTestServer({
     name: 's1',
     dataDir: directory.path,

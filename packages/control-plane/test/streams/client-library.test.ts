@@ -32,16 +32,16 @@ test('a program runs a command with input, outputs and an exit code', async () =
 test('a program reads a page through a forwarded port', async () => {
   const site = createServer((_asked, answer) => void answer.end('a page')).listen(0, '127.0.0.1');
   const forward = new PortForward(config);
-  const door = createListener(async (socket) => {
+  const authenticator = createListener(async (socket) => {
     const { port } = site.address() as AddressInfo;
     const opened = await forward.portForward('default', 'box', [port], socket, null, socket);
     if (typeof opened !== 'function') opened.onclose = () => socket.end();
   }).listen(0, '127.0.0.1');
-  await new Promise((resolve) => door.once('listening', resolve));
-  const client = connect((door.address() as AddressInfo).port, '127.0.0.1');
+  await new Promise((resolve) => authenticator.once('listening', resolve));
+  const client = connect((authenticator.address() as AddressInfo).port, '127.0.0.1');
   client.write('GET / HTTP/1.0\r\n\r\n');
   expect(await text(client)).toMatch(/^HTTP\/1\.1 200 [\s\S]*a page$/);
-  door.close();
+  authenticator.close();
   site.close();
 });
 

@@ -1,4 +1,4 @@
-import { addNode, admin, pod } from '../../../registry/test/engine-fixture.ts';
+import { addNode, admin, pod } from '../../../registry/test/registry-fixture.ts';
 import { openTlsServer, type TlsServer } from '../http/tls-server.ts';
 import { LocalNode } from './local-node.ts';
 

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import type { ToldChange } from '@berth/api';
+import type { ChangeRecord } from '@berth/api';
 import { defaultRetention } from '@berth/store';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { bytesOf, fairLimit, type RecordedChange, trimmed } from '../../src/audit/change-records.ts';
@@ -47,7 +47,7 @@ describe('when one team writes more than the history keeps', () => {
     for (let next: string | undefined = path; next !== undefined; ) {
       const { body, status } = await client.get(next);
       expect(status, body.message).toBe(200);
-      for (const { by, object, type, valuesDropped } of body.items as unknown as readonly ToldChange[])
+      for (const { by, object, type, valuesDropped } of body.items as unknown as readonly ChangeRecord[])
         lines.push(`${by.name} ${type} ${object.name}${valuesDropped === true ? '' : ' with values'}`);
       next = body['before'] === undefined ? undefined : `${path}&before=${body['before']}`;
     }

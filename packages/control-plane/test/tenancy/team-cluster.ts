@@ -14,7 +14,7 @@ import {
   adminIdentity,
   freePorts,
   startTestServer,
-  temporaryFolder,
+  temporaryDirectory,
 } from '../server/running-server.ts';
 
 export interface Route {
@@ -56,7 +56,7 @@ export const mergePatch = { 'content-type': 'application/merge-patch+json' } as 
 
 export async function openTeamCluster({ flags = [], retention = {} }: TeamClusterOptions = {}): Promise<TeamCluster> {
   await using starting = new AsyncDisposableStack();
-  const { path: dataDir } = starting.use(await temporaryFolder());
+  const { path: dataDir } = starting.use(await temporaryDirectory());
   const ports = await freePorts(3);
   let aheadMs = 0;
   const { monotonicMs, wallMs } = realWorld.clock;

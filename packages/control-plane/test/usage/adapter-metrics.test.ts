@@ -91,7 +91,7 @@ test("an adapter's failure reason is kept for the autoscaler to report", async (
   const answers: Record<string, object> = {};
   const { metrics, world } = adapterFor('external.metrics.k8s.io', answers);
   using _closing = metrics;
-  const why = () => metrics.whyUntold('default', { kind: 'external' }, { name: 'queue' });
+  const why = () => metrics.adapterError('default', { kind: 'external' }, { name: 'queue' });
   metrics.external('default', { name: 'queue' });
   expect(why()).toBe('the adapter of external.metrics.k8s.io has not responded yet');
   await world.advance(1);
@@ -101,7 +101,7 @@ test("an adapter's failure reason is kept for the autoscaler to report", async (
   answers['/apis/external.metrics.k8s.io/v1beta1/namespaces/default/queue'] = { items: [] };
   await world.advance(10_000);
   expect(why()).toBe('no metrics returned from external.metrics.k8s.io');
-  expect(metrics.whyUntold('default', { kind: 'pods', selector }, metric)).toBeUndefined();
+  expect(metrics.adapterError('default', { kind: 'pods', selector }, metric)).toBeUndefined();
 });
 
 test('queries follow a changed APIService', async () => {

@@ -26,7 +26,7 @@ export function replicasForPodsMetric(
   });
   const groups = groupPods(measured, metric.name, now);
   if (groups.measured.size === 0) {
-    const adapterError = metrics.whyUntold?.(namespace, { kind: 'pods', selector }, metric);
+    const adapterError = metrics.adapterError?.(namespace, { kind: 'pods', selector }, metric);
     return metricUnavailable(
       metric,
       adapterError ?? withScrapeHint(`no pod of the workload in namespace ${namespace} reports this metric`),
@@ -50,7 +50,7 @@ export function replicasForObjectMetric(
 ): MetricResult {
   const value = scaled.metrics.ofObject(namespace, describedObject, metric);
   if (value !== undefined) return replicasForValue(value, target, scaled);
-  const adapterError = scaled.metrics.whyUntold?.(namespace, { kind: 'object', object: describedObject }, metric);
+  const adapterError = scaled.metrics.adapterError?.(namespace, { kind: 'object', object: describedObject }, metric);
   const { kind, name } = describedObject;
   return metricUnavailable(
     metric,
@@ -65,7 +65,7 @@ export function replicasForExternalMetric(
 ): MetricResult {
   const values = scaled.metrics.external(namespace, metric);
   if (values.length === 0) {
-    const adapterError = scaled.metrics.whyUntold?.(namespace, { kind: 'external' }, metric);
+    const adapterError = scaled.metrics.adapterError?.(namespace, { kind: 'external' }, metric);
     return metricUnavailable(
       metric,
       adapterError ?? withScrapeHint(`no pod in namespace ${namespace} reports this metric`),

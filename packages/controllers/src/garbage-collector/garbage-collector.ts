@@ -4,7 +4,7 @@ import {
   type Controller,
   type Dependent,
   everyKind,
-  type NobodyHolds,
+  type NoBlockingDependents,
   type OwnerKind,
   type Plan,
   type ReconcileKey,
@@ -12,9 +12,9 @@ import {
   type Write,
 } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
-import { postponeDeletion, terminationPollMs } from '../order/end-order.ts';
+import { postponeDeletion, terminationPollMs } from '../order/termination-order.ts';
 import { isDeleting, withFinalizers, withOwners, withoutOwners } from '../ownership.ts';
-import { holdsOwner, ownersAreGone } from './assumptions.ts';
+import { blocksOwnerDeletion, ownersAreGone } from './assumptions.ts';
 import {
   foregroundFinalizer,
   type OwnerClasses,
@@ -100,7 +100,7 @@ function collect(item: Dependent, view: View, owners: OwnerResolver): Plan {
   const classes = owners.classify(item.object, view);
   const gone = [...classes.absent, ...classes.waiting];
   if (gone.length === 0) return { writes: [] };
-  return { writes: collectionWrites(item, view, classes), premises: ownersAreGone(gone, item, owners) };
+  return { writes: collectionWrites(item, view, classes), assumptions: ownersAreGone(gone, item, owners) };
 }
 
 /** An object with at least one existing owner is kept, and its references to the other owners are removed. */
@@ -122,10 +122,10 @@ function collectionWrites(item: Dependent, view: View, { solid, absent, waiting 
 
 /** The dependents are deleted under their own keys. The finalizer is removed when the last blocking one is gone. */
 function awaitDependents(item: Dependent, view: View): Plan {
-  const assumption: NobodyHolds = { kind: 'nobodyHolds', owner: item, propagation: 'Foreground' };
-  if (view.dependents(item.object.metadata.uid).some(({ object }) => holdsOwner(assumption, object)))
+  const assumption: NoBlockingDependents = { kind: 'nobodyHolds', owner: item, propagation: 'Foreground' };
+  if (view.dependents(item.object.metadata.uid).some(({ object }) => blocksOwnerDeletion(assumption, object)))
     return { writes: [] };
-  return { writes: [update(item, withoutFinalizer(item.object, foregroundFinalizer))], premises: [assumption] };
+  return { writes: [update(item, withoutFinalizer(item.object, foregroundFinalizer))], assumptions: [assumption] };
 }
 
 /**
@@ -141,7 +141,7 @@ function orphan(item: Dependent, view: View): Plan {
   if (freed.length > 0) return { writes: freed, orphaning: item.object };
   return {
     writes: [update(item, withoutFinalizer(item.object, orphanFinalizer))],
-    premises: [{ kind: 'nobodyHolds', owner: item, propagation: 'Orphan' }],
+    assumptions: [{ kind: 'nobodyHolds', owner: item, propagation: 'Orphan' }],
   };
 }
 

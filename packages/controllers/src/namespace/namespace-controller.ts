@@ -10,7 +10,7 @@ import {
   type Write,
 } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
-import { postponeDeletion, terminationPollMs } from '../order/end-order.ts';
+import { postponeDeletion, terminationPollMs } from '../order/termination-order.ts';
 import { isDeleting } from '../ownership.ts';
 import { statusWrites } from '../status-write.ts';
 import { deletionConditions } from './namespace-conditions.ts';

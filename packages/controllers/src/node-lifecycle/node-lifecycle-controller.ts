@@ -5,7 +5,7 @@ import { disconnection, outageDelayMs } from '../pod-disconnection.ts';
 import { sameValue } from '../semantic-equality.ts';
 import type { NodeLossSettings } from '../settings.ts';
 import { wantedTaints } from './condition-taints.ts';
-import { evictionDelayMs } from './eviction-pace.ts';
+import { evictionDelayMs } from './eviction-rate.ts';
 import { type Liveness, livenessOf, lostConditions, returnCheckInMs, returnedConditions } from './node-liveness.ts';
 import { markDisconnected, markingDelayMs, unmarkReported } from './pod-marking.ts';
 import { evictions } from './taint-eviction.ts';

@@ -22,13 +22,13 @@ export function livenessOf(nodeName: string, view: View, now: Now, settings: Nod
   if (session?.connected === true) {
     return { kind: 'connected', connectedForMs: now.monotonicMs - session.sinceMonotonicMs };
   }
-  const graceEndsMs = now.hearingSinceMonotonicMs + settings.newLeaderGraceMs;
+  const graceEndsMs = now.observingSinceMonotonicMs + settings.newLeaderGraceMs;
   const lostAtMs =
     session === undefined
       ? graceEndsMs
       : Math.max(graceEndsMs, session.sinceMonotonicMs + nodeGraceMs(session, settings));
   if (now.monotonicMs < lostAtMs) return { kind: 'silent', lostInMs: lostAtMs - now.monotonicMs };
-  const silentForMs = now.monotonicMs - (session?.sinceMonotonicMs ?? now.hearingSinceMonotonicMs);
+  const silentForMs = now.monotonicMs - (session?.sinceMonotonicMs ?? now.observingSinceMonotonicMs);
   return { kind: 'lost', silentForMs, sinceMonotonicMs: lostAtMs };
 }
 

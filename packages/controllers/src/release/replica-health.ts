@@ -120,7 +120,7 @@ export function replicaHealth(pod: Stored<Pod>, limits: ReplicaLimits, view: Vie
 function watchedMs({ spec }: Stored<Pod>, view: View, now: Now): number {
   const session = view.nodeSession(spec.nodeName ?? '');
   if (session?.connected === false) return 0;
-  return now.monotonicMs - (session?.sinceMonotonicMs ?? now.hearingSinceMonotonicMs);
+  return now.monotonicMs - (session?.sinceMonotonicMs ?? now.observingSinceMonotonicMs);
 }
 
 /** The container has been running since before that time, or had completed by then. */

@@ -1,8 +1,8 @@
 import type { Pod, Stored } from '@berth/api';
 import { compareText } from '../object-key.ts';
 import type { DomainOf } from '../upgrade-domains.ts';
+import type { CountedPod } from './pod-counts.ts';
 import { replacedPod } from './replacement.ts';
-import type { CountedPod } from './replica-set-census.ts';
 
 const deletionCostAnnotation = 'controller.kubernetes.io/pod-deletion-cost';
 

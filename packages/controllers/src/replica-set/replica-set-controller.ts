@@ -8,10 +8,10 @@ import { isReady } from '../pod-state.ts';
 import type { NodeLossSettings } from '../settings.ts';
 import { type DomainOf, upgradeDomains } from '../upgrade-domains.ts';
 import { rankForDeletion } from './deletion-rank.ts';
+import { type CountedPod, countPods, type PodCounts } from './pod-counts.ts';
 import { rejectionBackoffMs } from './rejection-backoff.ts';
 import { markReplacement, unreplaced } from './replacement.ts';
 import { type ReplicaOwner, replicaSetOwner } from './replica-owner.ts';
-import { type CountedPod, countPods, type PodCounts } from './replica-set-census.ts';
 import { remainingConditions, replicaSetStatus, statusWrites, withFailure } from './replica-set-status.ts';
 
 /** Creations or deletions in one plan; the rest follows in the next. */

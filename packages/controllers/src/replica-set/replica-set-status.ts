@@ -2,8 +2,8 @@ import { formatTime, type ReplicaSet, type ReplicaSetCondition, type ReplicaSetS
 import { withCondition, withoutCondition } from '../conditions.ts';
 import type { Now, Write, WriteRejection } from '../controller.ts';
 import { sameValue } from '../semantic-equality.ts';
+import type { PodCounts } from './pod-counts.ts';
 import type { ReplicaOwner } from './replica-owner.ts';
-import type { PodCounts } from './replica-set-census.ts';
 
 const failureCondition = 'ReplicaFailure';
 

@@ -1,5 +1,6 @@
 import {
   attachmentName,
+  localVolumeLocation,
   type PersistentVolume,
   type PersistentVolumeClaim,
   type Pod,
@@ -7,7 +8,6 @@ import {
   resources,
   type Stored,
   type VolumeAttachment,
-  volumeFolder,
   volumesUnmountedCondition,
 } from '@berth/api';
 import { findCondition } from '../conditions.ts';
@@ -53,7 +53,7 @@ export const attachmentController: Controller = {
 /** Whether the volume has to be attached to a node before it can be mounted. */
 function requiresAttachment(volume: PersistentVolume, view: View): boolean {
   const driver = volume.spec?.csi?.driver;
-  if (driver === undefined || volumeFolder(volume) !== undefined) return false;
+  if (driver === undefined || localVolumeLocation(volume) !== undefined) return false;
   return view.of(csiDrivers).get(driver)?.spec.attachRequired !== false;
 }
 

@@ -1,5 +1,6 @@
 import {
   claimFinalizer,
+  localVolumeLocation,
   namedStorageClass,
   type PersistentVolume,
   type PersistentVolumeClaim,
@@ -7,7 +8,6 @@ import {
   podClaims,
   resources,
   type Stored,
-  volumeFolder,
 } from '@berth/api';
 import type { AnyObject, Controller, Now, ObjectKey, Plan, View, Write } from '../controller.ts';
 import { keyOf, objectKey } from '../object-key.ts';
@@ -16,9 +16,9 @@ import { statusWrites } from '../status-write.ts';
 import { expansionWrites } from './claim-expansion.ts';
 import { type Wait, waitForNode, waitForPodTermination, withWait } from './claim-wait.ts';
 import { defaultClass } from './default-class.ts';
+import { forProvisioner, pendingReasonOf, waiting } from './pending-claim.ts';
 import { boundStatus, volumeStatus, wasBound, withClaim, withVolume } from './volume-binding.ts';
 import { classOf, findVolume, isReservedFor, mismatchOf } from './volume-matching.ts';
-import { forProvisioner, pendingReasonOf, waiting } from './waiting-claim.ts';
 
 const { nodes, persistentVolumeClaims, persistentVolumes, pods, storageClasses } = resources;
 
@@ -59,7 +59,7 @@ function claimsOnNode({ metadata }: AnyObject, view: View): readonly ObjectKey[]
   const local = view
     .of(persistentVolumes)
     .list()
-    .filter((volume) => volumeFolder(volume)?.nodeName === metadata.name)
+    .filter((volume) => localVolumeLocation(volume)?.nodeName === metadata.name)
     .flatMap((volume) => claimsOfVolume(volume, view));
   const used = view.of(pods).by('node', metadata.name).flatMap(claimsOfPod);
   return [...new Set([...local, ...used])];

@@ -1,11 +1,11 @@
 import {
   compareQuantities,
+  localVolumeLocation,
   type PersistentVolume,
   type PersistentVolumeClaim,
   parseQuantity,
   resources,
   type Stored,
-  volumeFolder,
 } from '@berth/api';
 import type { Write } from '../controller.ts';
 import { statusWrites } from '../status-write.ts';
@@ -17,7 +17,7 @@ export function expansionWrites(
   claim: Stored<PersistentVolumeClaim>,
   volume: Stored<PersistentVolume>,
 ): readonly Write[] {
-  if (volumeFolder(volume) === undefined) return [];
+  if (localVolumeLocation(volume) === undefined) return [];
   const wanted = claim.spec?.resources?.requests?.['storage'] ?? '0';
   const { capacity } = volume.spec ?? {};
   const size = capacity?.['storage'] ?? '0';

@@ -1,5 +1,6 @@
 import {
   formatTime,
+  localVolumeLocation,
   type Node,
   type PersistentVolume,
   type PersistentVolumeClaim,
@@ -7,7 +8,6 @@ import {
   type Pod,
   resources,
   type Stored,
-  volumeFolder,
 } from '@berth/api';
 import { findCondition, withoutCondition } from '../conditions.ts';
 import type { Now, View } from '../controller.ts';
@@ -41,7 +41,7 @@ export function withWait({ status }: Pick<Claim, 'status'>, wait: Wait | undefin
 
 /** The wait of a claim that is not being deleted. */
 export function waitForNode(claim: Claim, volume: Stored<PersistentVolume>, view: View): Wait | undefined {
-  const local = volumeFolder(volume);
+  const local = localVolumeLocation(volume);
   if (local !== undefined) return waitForVolumeNode(local.nodeName, view);
   const writer = claimSharing(claim) === 'everywhere' ? undefined : userOnUnreachableNode(claim, view);
   if (writer === undefined) return undefined;

@@ -1,7 +1,7 @@
 import {
   defaultAmong,
   defaultClassAnnotation,
-  folderDriver,
+  localVolumeDriver,
   resources,
   type StorageClass,
   type Stored,
@@ -57,7 +57,7 @@ function localStorageClass({ isDefault }: { readonly isDefault: boolean }): NewO
           'Directories on the node where the first pod of a claim runs. The data stays on that node.',
       },
     },
-    provisioner: folderDriver,
+    provisioner: localVolumeDriver,
     reclaimPolicy: 'Delete',
     volumeBindingMode: 'WaitForFirstConsumer',
     allowVolumeExpansion: true,

@@ -1,7 +1,7 @@
 import {
-  folderDriver,
-  folderFinalizer,
   hostnameLabel,
+  localVolumeDriver,
+  localVolumeFinalizer,
   type Node,
   type PersistentVolume,
   type PersistentVolumeClaim,
@@ -20,13 +20,13 @@ export function localProvisioningError(
   { spec }: PersistentVolumeClaim,
 ): string | undefined {
   if (volumeBindingMode !== 'WaitForFirstConsumer')
-    return `${folderDriver} creates a directory on the node of the first pod: volumeBindingMode of the class must be WaitForFirstConsumer, found ${volumeBindingMode}`;
+    return `${localVolumeDriver} creates a directory on the node of the first pod: volumeBindingMode of the class must be WaitForFirstConsumer, found ${volumeBindingMode}`;
   if (spec?.volumeMode === 'Block')
-    return `${folderDriver} creates directories: volumeMode must be Filesystem, found Block`;
+    return `${localVolumeDriver} creates directories: volumeMode must be Filesystem, found Block`;
   const source = spec?.dataSourceRef ?? spec?.dataSource;
   return source === undefined
     ? undefined
-    : `${folderDriver} creates empty directories: dataSource must be absent, found ${source.kind} ${source.name}; clones and snapshots need the StorageClass of a CSI driver`;
+    : `${localVolumeDriver} creates empty directories: dataSource must be absent, found ${source.kind} ${source.name}; clones and snapshots need the StorageClass of a CSI driver`;
 }
 
 /**
@@ -51,12 +51,12 @@ export function newLocalVolume(
     kind: 'PersistentVolume',
     metadata: {
       name,
-      annotations: { [provisionedBy]: folderDriver },
-      finalizers: [volumeFinalizer, folderFinalizer],
+      annotations: { [provisionedBy]: localVolumeDriver },
+      finalizers: [volumeFinalizer, localVolumeFinalizer],
     },
     spec: {
       capacity: { storage: resources?.requests?.['storage'] ?? '0' },
-      csi: { driver: folderDriver, volumeHandle: name, volumeAttributes: { node: node.name } },
+      csi: { driver: localVolumeDriver, volumeHandle: name, volumeAttributes: { node: node.name } },
       accessModes,
       persistentVolumeReclaimPolicy: reclaimPolicy,
       storageClassName: classOf(claim),

@@ -1,12 +1,12 @@
 import {
-  folderFinalizer,
+  localVolumeFinalizer,
+  localVolumeLocation,
   type PersistentVolume,
   type PersistentVolumeClaim,
   parseTime,
   resources,
   type Stored,
   volumeFinalizer,
-  volumeFolder,
 } from '@berth/api';
 import type { AnyObject, Controller, Now, ObjectKey, Plan, View, Write } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
@@ -61,7 +61,7 @@ function volumesOfRemovedNode({ metadata: { name } }: AnyObject, view: View): re
   return view
     .of(persistentVolumes)
     .list()
-    .filter((volume) => isDeleting(volume) && volumeFolder(volume)?.nodeName === name)
+    .filter((volume) => isDeleting(volume) && localVolumeLocation(volume)?.nodeName === name)
     .map(({ metadata }) => metadata.name);
 }
 
@@ -98,7 +98,7 @@ function released(volume: Stored<PersistentVolume>, wallMs: number): readonly Wr
   switch (spec?.persistentVolumeReclaimPolicy) {
     case 'Delete':
       // The provisioner deletes the volumes that it created. Berth cannot delete the data of a manually created volume.
-      if (volumeFolder(volume) !== undefined)
+      if (localVolumeLocation(volume) !== undefined)
         return wasBoundHere(volume)
           ? [...release, { kind: 'delete', resource, key, uid, resourceVersion }]
           : failed(volume, wallMs, neverBound);
@@ -152,12 +152,14 @@ function finalize(volume: Stored<PersistentVolume>, view: View, { wallMs }: Now)
   const claim = claimOf(volume, view);
   if (claim !== undefined && claim.spec?.volumeName === metadata.name) return { writes: [] };
   if (finalizers.includes(volumeFinalizer)) return without(volumeFinalizer);
-  if (!finalizers.includes(folderFinalizer)) return { writes: [] };
-  if (spec?.persistentVolumeReclaimPolicy !== 'Delete') return without(folderFinalizer);
-  const { nodeName = '' } = volumeFolder(volume) ?? {};
+  if (!finalizers.includes(localVolumeFinalizer)) return { writes: [] };
+  if (spec?.persistentVolumeReclaimPolicy !== 'Delete') return without(localVolumeFinalizer);
+  const { nodeName = '' } = localVolumeLocation(volume) ?? {};
   if (view.of(nodes).get(nodeName) !== undefined) return { writes: [] };
   const waitedMs = wallMs - (parseTime(metadata.deletionTimestamp ?? '') ?? wallMs);
-  return waitedMs >= nodeReturnMs ? without(folderFinalizer) : { writes: [], requeueAfterMs: nodeReturnMs - waitedMs };
+  return waitedMs >= nodeReturnMs
+    ? without(localVolumeFinalizer)
+    : { writes: [], requeueAfterMs: nodeReturnMs - waitedMs };
 }
 
 function update(object: Stored<PersistentVolume>): Write {

@@ -5,8 +5,6 @@ import { ignoring, OpenPath } from '../volume/files/open-path.ts';
 import { defaultLogDir } from '../volume/pod-directories.ts';
 import { logFileMode } from './rotated-file.ts';
 
-export { defaultLogDir };
-
 /** One run of a container. */
 export interface LoggedContainer extends Pick<MemberIdentity, 'attempt' | 'container' | 'namespace' | 'pod' | 'uid'> {
   readonly id: string;

@@ -2,11 +2,11 @@ import { join, relative } from 'node:path';
 import {
   type Container,
   engineSettingsKey,
+  localVolumeLocation,
   type Pod,
   podClaims,
   type Volume,
   type VolumeMount,
-  volumeFolder,
 } from '@berth/api';
 import type { BindMount, DeviceMapping } from '../engine/container-spec.ts';
 import { messageOf } from '../engine/engine-error.ts';
@@ -112,7 +112,7 @@ export function isAgentOwned(pod: Pod, container: Container, target: string, con
   const claimName = podClaims(pod).find((each) => each.volume === name)?.name ?? '';
   const { volumeName = '' } = config.get('PersistentVolumeClaim', pod.metadata.namespace ?? '', claimName)?.spec ?? {};
   const persistent = config.get('PersistentVolume', '', volumeName);
-  return persistent !== undefined && volumeFolder(persistent) !== undefined;
+  return persistent !== undefined && localVolumeLocation(persistent) !== undefined;
 }
 
 /** The volumes that a container gets as block devices. */

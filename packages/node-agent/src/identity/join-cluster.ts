@@ -1,5 +1,5 @@
 import { createHash, X509Certificate } from 'node:crypto';
-import { spreadPauseMs, type World } from '@berth/world';
+import { jitteredDelayMs, type World } from '@berth/world';
 import type { Log } from '../logging/log.ts';
 import { certificateRequest, newPrivateKey } from './certificate-request.ts';
 import { clusterRequest, JoinError } from './cluster-request.ts';
@@ -43,7 +43,7 @@ export async function joinCluster(options: JoinOptions): Promise<NodeIdentity> {
       log.warn({ server, error: error.message }, 'joining failed; trying again');
     }
     if ((attempt + 1) % servers.length > 0) continue;
-    await world.timers.sleep(spreadPauseMs(world.random, pauseMs), signal);
+    await world.timers.sleep(jitteredDelayMs(world.random, pauseMs), signal);
     pauseMs = Math.min(pauseMs * 2, retryMsMax);
   }
 }

@@ -7,7 +7,7 @@ export interface AgentGauges {
   readonly containers: () => number;
   readonly connected: () => boolean;
   readonly reportsWaiting: () => number;
-  readonly engineAnswers: () => boolean;
+  readonly engineResponds: () => boolean;
 }
 
 /** Metrics that the agent's components update. */
@@ -45,7 +45,7 @@ export function agentMetrics(gauges: AgentGauges, instruments: AgentInstruments 
   read('berth_agent_containers', 'Containers of the node in the engine, sandboxes included.', gauges.containers);
   read('berth_agent_connected', '1 while the agent has a session with a server.', () => Number(gauges.connected()));
   read('berth_agent_reports_waiting', 'Reports that no server has acknowledged yet.', gauges.reportsWaiting);
-  read('berth_agent_engine_up', '1 while the container engine responds.', () => Number(gauges.engineAnswers()));
+  read('berth_agent_engine_up', '1 while the container engine responds.', () => Number(gauges.engineResponds()));
   for (const metric of Object.values(instruments)) {
     // Probe metrics have their own registry and endpoint.
     if (!(metric instanceof ProbeMetrics)) registry.registerMetric(metric);

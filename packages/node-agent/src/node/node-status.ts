@@ -45,7 +45,7 @@ export type NodeProblems = { readonly [Type in keyof typeof healthyConditions]?:
 
 /** The parts of the node status that change at run time. */
 export interface NodeHealth {
-  readonly engineAnswers: boolean;
+  readonly engineResponds: boolean;
   readonly problems: NodeProblems;
   readonly images: readonly ImageRecord[];
   /** Absent while the agent does not listen there. */
@@ -92,12 +92,12 @@ function byName(a: string, b: string): number {
 }
 
 /** The servers set Ready while the session is up. The agent reports it only when the engine is unreachable. */
-function nodeConditions({ engineAnswers, problems }: NodeHealth): readonly NodeCondition[] {
+function nodeConditions({ engineResponds, problems }: NodeHealth): readonly NodeCondition[] {
   const conditions = Object.entries(healthyConditions).map(([type, healthy]): NodeCondition => {
     const problem = problems[type as keyof NodeProblems];
     return { type, status: problem === undefined ? 'False' : 'True', ...(problem ?? healthy) };
   });
-  if (engineAnswers) return conditions;
+  if (engineResponds) return conditions;
   const message = 'the container engine is not responding';
   return [...conditions, { type: 'Ready', status: 'False', reason: 'EngineUnreachable', message }];
 }

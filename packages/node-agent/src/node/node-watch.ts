@@ -38,7 +38,7 @@ export interface NodeWatchOptions {
 export class NodeWatch implements Disposable {
   readonly #options: NodeWatchOptions;
   readonly #timers = new DisposableStack();
-  #health: NodeHealth = { engineAnswers: true, problems: {}, images: [] };
+  #health: NodeHealth = { engineResponds: true, problems: {}, images: [] };
 
   constructor(options: NodeWatchOptions) {
     this.#options = options;
@@ -54,9 +54,9 @@ export class NodeWatch implements Disposable {
     return this.#health;
   }
 
-  engineAnswers(engineAnswers: boolean): void {
-    this.#change({ engineAnswers });
-    if (engineAnswers) void this.refresh();
+  engineResponds(engineResponds: boolean): void {
+    this.#change({ engineResponds });
+    if (engineResponds) void this.refresh();
   }
 
   listensAt(kubeletPort: number): void {

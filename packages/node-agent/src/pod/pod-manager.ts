@@ -1,4 +1,4 @@
-import { type ConfigKind, isFinalPhase, mayConcern, type Pod, type PodStatus } from '@berth/api';
+import { type ConfigKind, isFinalPhase, mayAffectPod, type Pod, type PodStatus } from '@berth/api';
 import { hostPortsOf, takenHostPort } from '../network/host-ports.ts';
 import type { PodPorts } from '../pod-model/pod-ports.ts';
 import type { PodSituation } from '../pod-model/pod-situation.ts';
@@ -66,7 +66,7 @@ export class PodManager implements Disposable {
   configChanged(kind: ConfigKind, namespace: string, name: string): void {
     for (const worker of this.#workers.values()) {
       const { pod } = worker;
-      if (pod !== undefined && mayConcern(pod, { kind, namespace, name })) worker.refreshFiles();
+      if (pod !== undefined && mayAffectPod(pod, { kind, namespace, name })) worker.refreshFiles();
     }
   }
 

@@ -1,4 +1,4 @@
-import { type Pod, type PodSizes, podSizes, sameSizes, sizesInForce, withSizes } from '@berth/api';
+import { appliedSizes, type Pod, type PodSizes, podSizes, sameSizes, withSizes } from '@berth/api';
 import type { ResizeRejection } from '../pod-model/resize-admission.ts';
 
 /** Checks whether a resize fits on the node. Returns undefined if it does. */
@@ -23,7 +23,7 @@ export class PodSizing {
   fit(requested: Pod): Pod {
     const wanted = podSizes(requested.spec);
     // After an agent restart, the allocated resources come from the pod status.
-    this.#granted ??= sizesInForce(requested);
+    this.#granted ??= appliedSizes(requested);
     this.#rejection = sameSizes(wanted, this.#granted) ? undefined : this.#admit(requested, this.#granted);
     if (this.#rejection !== undefined) return { ...requested, spec: withSizes(requested.spec, this.#granted) };
     this.#granted = wanted;

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import type { agentV1 } from '@berth/wire';
-import { spreadPauseMs, type World } from '@berth/world';
+import { jitteredDelayMs, type World } from '@berth/world';
 import { type CallOptions, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import type { NodeIdentity } from '../identity/node-identity.ts';
 import type { Log } from '../logging/log.ts';
@@ -207,7 +207,7 @@ export class SessionClient implements AsyncDisposable {
   async #pause(leastMs: number): Promise<void> {
     if (this.#stop.signal.aborted) return;
     const { random, timers } = this.#options.world;
-    await timers.sleep(spreadPauseMs(random, leastMs), this.#change.signal).catch(() => undefined);
+    await timers.sleep(jitteredDelayMs(random, leastMs), this.#change.signal).catch(() => undefined);
   }
 
   /** Tries to open a session with the next server. Resolves to true if every server has now failed. */

@@ -1,4 +1,4 @@
-import { type Pod, podClaims, volumeFolder, wholeAmount } from '@berth/api';
+import { localVolumeLocation, type Pod, podClaims, wholeAmount } from '@berth/api';
 import type { World } from '@berth/world';
 import { StartLimiter } from '../concurrency/start-limiter.ts';
 import type { Engine } from '../engine/engine.ts';
@@ -108,7 +108,7 @@ export class StorageStats {
     );
     if (volume === undefined || volume.spec?.volumeMode === 'Block') return undefined;
     const size = volume.spec?.capacity?.['storage'];
-    const isDirectory = volumeFolder(volume) !== undefined && size !== undefined;
+    const isDirectory = localVolumeLocation(volume) !== undefined && size !== undefined;
     return await (isDirectory ? this.#directory(path, wholeAmount(size)) : this.fileSystem(path));
   }
 

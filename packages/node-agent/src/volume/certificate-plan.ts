@@ -1,4 +1,4 @@
-import { type PodCertificateRequest, parseTime, pemBlocks, pemText, podCertificateAnswer } from '@berth/api';
+import { type PodCertificateRequest, parseTime, pemBlocks, pemText, podCertificateOutcome } from '@berth/api';
 
 /** A private key and its certificate chain, in PEM. */
 export interface IssuedCertificate {
@@ -41,7 +41,7 @@ export function nextCredential(
     if (nowMs - asked.askedAtMs < lostMs) return credential;
     return credential.kind === 'renewing' ? { kind: 'issued', issued: credential.issued } : { kind: 'none' };
   }
-  const answer = podCertificateAnswer(request);
+  const answer = podCertificateOutcome(request);
   if (answer === undefined) return credential;
   const { beginRefreshAt = '', certificateChain = '', conditions = [] } = request.status;
   if (answer !== 'Issued') {

@@ -1,9 +1,9 @@
 import {
   checkDnsSubdomain,
-  folderMadeAnnotation,
+  directoryCreatedAnnotation,
+  localVolumeLocation,
   type PersistentVolume,
   resourceAmount,
-  volumeFolder,
 } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import type { World } from '@berth/world';
@@ -61,10 +61,10 @@ export class LocalVolumes implements Disposable {
   async open(volume: PersistentVolume): Promise<OpenedVolume> {
     const { disk, directories, log, report } = this.#options;
     const { name = '', uid = '', annotations } = volume.metadata;
-    const { folder = '' } = volumeFolder(volume) ?? {};
+    const { folder = '' } = localVolumeLocation(volume) ?? {};
     const path = this.#pathOf(folder);
     const own = directories.own(path);
-    const wasMade = annotations?.[folderMadeAnnotation] !== undefined;
+    const wasMade = annotations?.[directoryCreatedAnnotation] !== undefined;
     await disk.require();
     if (!wasMade) await disk.mark();
     // The container's user must be able to write. The parent directory keeps other users out.
@@ -87,12 +87,12 @@ export class LocalVolumes implements Disposable {
 
   /** Updates the quota of a directory in use to the size of its volume. */
   async grow(volume: PersistentVolume): Promise<void> {
-    if (this.#sizes.get(volumeFolder(volume)?.folder ?? '') !== volume.spec?.capacity?.['storage'])
+    if (this.#sizes.get(localVolumeLocation(volume)?.folder ?? '') !== volume.spec?.capacity?.['storage'])
       await this.#limit(volume);
   }
 
   async #limit(volume: PersistentVolume): Promise<string | undefined> {
-    const { folder = '' } = volumeFolder(volume) ?? {};
+    const { folder = '' } = localVolumeLocation(volume) ?? {};
     const { storage } = volume.spec?.capacity ?? {};
     if (storage === undefined) return undefined;
     this.#sizes.set(folder, storage);

@@ -5,7 +5,7 @@ import {
   type Pod,
   type PodCertificateProjection,
   type Secret,
-  takesBundle,
+  selectsBundle,
   trustAnchors,
   type Volume,
   type VolumeProjection,
@@ -69,7 +69,7 @@ function bundlePayload(
   mode: number,
   { config }: PayloadSources,
 ): Payload {
-  const bundles = config.all('ClusterTrustBundle').filter((bundle) => takesBundle(wanted, bundle));
+  const bundles = config.all('ClusterTrustBundle').filter((bundle) => selectsBundle(wanted, bundle));
   if (bundles.length === 0 && wanted.optional !== true) {
     const { name, signerName } = wanted;
     const what = name === undefined ? `of the signer "${signerName}" with these labels` : `"${name}"`;

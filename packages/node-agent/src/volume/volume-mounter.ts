@@ -1,4 +1,5 @@
 import {
+  localVolumeLocation,
   type NFSVolumeSource,
   nfsOptionsOf,
   type PersistentVolume,
@@ -7,7 +8,6 @@ import {
   type PodClaim,
   podClaims,
   type Volume,
-  volumeFolder,
 } from '@berth/api';
 import type { EventSink } from '../pod-model/pod-ports.ts';
 import type { ConfigView } from '../pod-spec/config-store.ts';
@@ -51,7 +51,7 @@ export class VolumeMounter {
     if (await mounts.isMounted(target)) await drivers.republish(use);
     else await this.#mountAt(target, use);
     if (claimed?.volume.spec?.csi === undefined) return;
-    if (volumeFolder(claimed.volume) !== undefined) return await localVolumes.grow(claimed.volume);
+    if (localVolumeLocation(claimed.volume) !== undefined) return await localVolumes.grow(claimed.volume);
     const size = await drivers.expand(use);
     if (size === undefined) return;
     const message = `volume ${claimed.volume.metadata.name} was expanded to ${size}`;
@@ -107,7 +107,7 @@ export class VolumeMounter {
     const { drivers, localVolumes } = this.#options;
     const { name } = use.volume;
     const { hostPath, local, nfs, volumeMode } = volume.spec ?? {};
-    if (volumeFolder(volume) !== undefined) {
+    if (localVolumeLocation(volume) !== undefined) {
       const { path, unlimited } = await localVolumes.open(volume);
       if (unlimited !== undefined) this.#reportUnenforcedSize(use.pod, volume, unlimited);
       return { path, isOwnable: true };
@@ -153,7 +153,7 @@ function checkVolumeMode({ pod, volume: { name } }: VolumeUse, persistent: Persi
         `its volumeMode is ${volumeMode}: container "${container.name}" must name it in ${right}, found in ${wrong}`,
       );
   }
-  if (volumeMode === 'Block' && ((csi ?? local) === undefined || volumeFolder(persistent) !== undefined))
+  if (volumeMode === 'Block' && ((csi ?? local) === undefined || localVolumeLocation(persistent) !== undefined))
     throw new Error(`volume ${persistent.metadata.name} has volumeMode Block: it must be a local or CSI volume`);
 }
 

@@ -1,4 +1,4 @@
-import type { FaultList, Kind } from '@berth/api';
+import type { FieldErrorList, Kind } from '@berth/api';
 import type { WriteContext } from '../contract/registry.ts';
 import type { ObjectName, StoredObject } from '../contract/stored-object.ts';
 import type { AdditionalOperations } from '../transaction/additional-operations.ts';
@@ -21,7 +21,7 @@ export interface AdmissionRequest {
   /** Reads the state that a decision depends on. If that state turns out to be stale, admission runs again. */
   readonly reader: StateReader;
   /** Allocations, releases and conditions that go into the same transaction as the object. */
-  readonly companions: AdditionalOperations;
+  readonly additionalOps: AdditionalOperations;
 }
 
 /**
@@ -32,13 +32,13 @@ export interface AdmissionRequest {
 export interface AdmissionStep {
   /** A readable name in kebab-case, e.g. `namespace-lifecycle`. */
   readonly name: string;
-  concerns(kind: Kind, operation: WriteOperation): boolean;
+  appliesTo(kind: Kind, operation: WriteOperation): boolean;
   /** Checks whether the write is allowed at all, regardless of its content. Runs first. */
   permit?(request: AdmissionRequest): Promise<void> | void;
   /** Fills in what the client omitted, before the object is validated. */
   complete?(draft: ObjectDraft, request: AdmissionRequest): Promise<void> | void;
   /** Checks a valid object and allocates what it needs. For a deletion, it receives the stored object. */
-  admit?(draft: ObjectDraft, request: AdmissionRequest, faults: FaultList): Promise<void> | void;
+  admit?(draft: ObjectDraft, request: AdmissionRequest, errors: FieldErrorList): Promise<void> | void;
   /** Releases the allocations of a deleted object. Called for kinds whose `delete` operation `concerns` accepts. */
-  release?(object: StoredObject, companions: AdditionalOperations): void;
+  release?(object: StoredObject, additionalOps: AdditionalOperations): void;
 }

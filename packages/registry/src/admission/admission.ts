@@ -1,4 +1,4 @@
-import { FaultList, type Kind } from '@berth/api';
+import { FieldErrorList, type Kind } from '@berth/api';
 import type { StoredObject } from '../contract/stored-object.ts';
 import type { AdditionalOperations } from '../transaction/additional-operations.ts';
 import { type ObjectDraft, rejectIfInvalid } from '../transaction/object-draft.ts';
@@ -28,19 +28,19 @@ export class Admission {
 
   /** Rejects the write with all field errors that the steps found. */
   async admit(draft: ObjectDraft, request: AdmissionRequest): Promise<void> {
-    const faults = new FaultList();
-    for (const step of this.#of(request.kind, request.operation)) await step.admit?.(draft, request, faults);
-    rejectIfInvalid(request.kind, draft, faults.faults);
+    const errors = new FieldErrorList();
+    for (const step of this.#of(request.kind, request.operation)) await step.admit?.(draft, request, errors);
+    rejectIfInvalid(request.kind, draft, errors.errors);
   }
 
-  release(kind: Kind, object: StoredObject, companions: AdditionalOperations): void {
-    for (const step of this.#of(kind, 'delete')) step.release?.(object, companions);
+  release(kind: Kind, object: StoredObject, additionalOps: AdditionalOperations): void {
+    for (const step of this.#of(kind, 'delete')) step.release?.(object, additionalOps);
   }
 
   #of(kind: Kind, operation: WriteOperation): readonly AdmissionStep[] {
     const known = this.#concerned.get(kind) ?? new Map<WriteOperation, readonly AdmissionStep[]>();
     this.#concerned.set(kind, known);
-    const found = known.get(operation) ?? this.#steps.filter((step) => step.concerns(kind, operation));
+    const found = known.get(operation) ?? this.#steps.filter((step) => step.appliesTo(kind, operation));
     known.set(operation, found);
     return found;
   }

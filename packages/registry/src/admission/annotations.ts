@@ -26,15 +26,15 @@ export function annotationAdmission(mayOverride: MayOverride = isMaster): Admiss
   return {
     name: 'annotations',
     // The sub-resources `status` and `binding` can write annotations too.
-    concerns: (_kind, operation) => operation !== 'delete' && operation !== 'resize',
-    async admit(draft, request, faults) {
+    appliesTo: (_kind, operation) => operation !== 'delete' && operation !== 'resize',
+    async admit(draft, request, errors) {
       const { before, context, kind } = request;
       // Controllers copy from templates, which were checked when they were written or are older than these rules.
       if (context.requester.groups.includes('system:servers')) return;
       const ownKind = kind.isCustom === true ? '' : kind.kind;
       const own = annotationChanges(ownKind, draft.metadata.annotations, before?.metadata.annotations);
       for (const [path, changes] of [['metadata', own] as const, ...templateChanges(draft, request)]) {
-        checkAnnotationValues(changes, path, faults);
+        checkAnnotationValues(changes, path, errors);
         for (const warning of annotationWarnings(changes, path)) context.warn?.(warning);
         for (const change of changes) await authorize(change, path, request, mayOverride);
       }
@@ -86,7 +86,7 @@ function restrictionOn(
 /** As in Kubernetes, the legacy AppArmor annotation of a new pod becomes the field of its container. */
 export const appArmorAnnotations: AdmissionStep = {
   name: 'app-armor-annotations',
-  concerns: ({ resource }, operation) => resource === resources.pods.resource && operation === 'create',
+  appliesTo: ({ resource }, operation) => resource === resources.pods.resource && operation === 'create',
   complete(draft) {
     const { metadata, spec } = draft as unknown as Partial<Pod>;
     if (metadata?.annotations === undefined || spec?.containers === undefined) return;

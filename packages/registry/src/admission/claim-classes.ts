@@ -20,8 +20,8 @@ const { persistentVolumeClaims, storageClasses } = resources;
 /** A claim without a StorageClass gets the default class, if there is one. An empty class name requests no class. */
 export const defaultStorageClass: AdmissionStep = {
   name: 'default-storage-class',
-  concerns: ({ resource }, operation) => resource === persistentVolumeClaims.resource && operation === 'create',
-  async complete(draft, { companions: { reader } }) {
+  appliesTo: ({ resource }, operation) => resource === persistentVolumeClaims.resource && operation === 'create',
+  async complete(draft, { additionalOps: { reader } }) {
     const spec = specOf(draft);
     if (namedStorageClass({ metadata: draft.metadata, spec }) !== undefined) return;
     const { kvs } = await reader.range(storageRange(storageClasses));
@@ -33,8 +33,8 @@ export const defaultStorageClass: AdmissionStep = {
 /** A claim can be expanded only if its StorageClass allows volume expansion. */
 export const claimExpansion: AdmissionStep = {
   name: 'persistent-volume-claim-resize',
-  concerns: ({ resource }, operation) => resource === persistentVolumeClaims.resource && operation === 'update',
-  async admit(draft, { before, companions: { reader }, name }) {
+  appliesTo: ({ resource }, operation) => resource === persistentVolumeClaims.resource && operation === 'update',
+  async admit(draft, { before, additionalOps: { reader }, name }) {
     const [now, then] = [specOf(draft), before === undefined ? undefined : specOf(before)];
     if (compareQuantities(sizeOf(now), sizeOf(then)) <= 0) return;
     const className = namedStorageClass({ metadata: draft.metadata, spec: now }) ?? '';

@@ -9,10 +9,10 @@ import type { AdmissionStep } from './admission-step.ts';
  */
 export const customResourceLifecycle: AdmissionStep = {
   name: 'custom-resource-lifecycle',
-  concerns: ({ isCustom }, operation) => isCustom === true && operation === 'create',
-  async permit({ kind, name: { name }, companions }) {
+  appliesTo: ({ isCustom }, operation) => isCustom === true && operation === 'create',
+  async permit({ kind, name: { name }, additionalOps }) {
     const key = storageKey(resources.customResourceDefinitions, { name: kind.resource });
-    const kv = await companions.reader.get(key);
+    const kv = await additionalOps.reader.get(key);
     const definition = kv === undefined ? undefined : decodeStored<CustomResourceDefinition>(kv);
     if (kv === undefined || definition === undefined || isTerminating(definition.status))
       throw forbidden(
@@ -20,6 +20,6 @@ export const customResourceLifecycle: AdmissionStep = {
         name,
         `create not allowed while custom resource definition is terminating`,
       );
-    companions.suppose({ key, target: 'mod', is: '=', revision: kv.modRevision });
+    additionalOps.addCondition({ key, target: 'mod', is: '=', revision: kv.modRevision });
   },
 };

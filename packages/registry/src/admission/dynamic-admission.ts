@@ -20,7 +20,7 @@ export interface AdmissionSubject {
 }
 
 /** Dynamic admission of one write. Responses are reused when the write is retried. */
-export interface Inquiry {
+export interface AdmissionSession {
   /** Whether a mutating webhook or policy may change the object. */
   readonly mutates: boolean;
   /**
@@ -35,5 +35,5 @@ export interface Inquiry {
 /** The admission webhooks and policies that users have configured. */
 export interface DynamicAdmission {
   /** Undefined if no webhook or policy matches such requests, which is the usual case. `kind` may be any version. */
-  inquiry(kind: Kind, operation: AdmissionOperation, subresource: string): Inquiry | undefined;
+  admissionSession(kind: Kind, operation: AdmissionOperation, subresource: string): AdmissionSession | undefined;
 }

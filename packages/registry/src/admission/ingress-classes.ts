@@ -8,8 +8,8 @@ const defaultAnnotation = 'ingressclass.kubernetes.io/is-default-class';
 /** A new Ingress that sets neither `ingressClassName` nor the legacy annotation gets the default IngressClass. */
 export const defaultIngressClass: AdmissionStep = {
   name: 'default-ingress-class',
-  concerns: ({ resource }, operation) => resource === resources.ingresses.resource && operation === 'create',
-  async complete(draft, { companions: { reader } }) {
+  appliesTo: ({ resource }, operation) => resource === resources.ingresses.resource && operation === 'create',
+  async complete(draft, { additionalOps: { reader } }) {
     const spec = draft['spec'] as Ingress['spec'];
     if ((spec?.ingressClassName ?? draft.metadata.annotations?.[ingressClassAnnotation]) !== undefined) return;
     const { kvs } = await reader.range(storageRange(resources.ingressClasses));

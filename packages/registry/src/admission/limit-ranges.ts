@@ -28,7 +28,7 @@ const annotation = 'kubernetes.io/limit-ranger';
 /** Applies the default requests and limits of the namespace's LimitRanges, and enforces their minimums and maximums. */
 export const limitRanges: AdmissionStep = {
   name: 'limit-ranges',
-  concerns: ({ resource }, operation) =>
+  appliesTo: ({ resource }, operation) =>
     operation === 'resize' ||
     (operation === 'create' && resource === pods.resource) ||
     ((operation === 'create' || operation === 'update') && resource === persistentVolumeClaims.resource),
@@ -41,20 +41,20 @@ export const limitRanges: AdmissionStep = {
     // A claim that is older than the limits can still be bound, labelled and deleted.
     if (request.operation === 'update' && deepEqual(askedBy(draft), askedBy(request.before))) return;
     const items = await itemsFor(request);
-    const faults = request.kind.resource === pods.resource ? podErrors(draft, items) : claimErrors(draft, items);
-    if (faults.length === 0) return;
+    const errors = request.kind.resource === pods.resource ? podErrors(draft, items) : claimErrors(draft, items);
+    if (errors.length === 0) return;
     const { group, plural } = request.kind;
-    const [error = ''] = faults;
+    const [error = ''] = errors;
     throw forbidden(
       { group, resource: plural },
       request.name.name,
-      faults.length === 1 ? error : `[${faults.join(', ')}]`,
+      errors.length === 1 ? error : `[${errors.join(', ')}]`,
     );
   },
 };
 
-async function itemsFor({ companions, name }: AdmissionRequest): Promise<readonly LimitRangeItem[]> {
-  const { kvs } = await companions.reader.range(storageRange(limitRangeKind, name.namespace));
+async function itemsFor({ additionalOps, name }: AdmissionRequest): Promise<readonly LimitRangeItem[]> {
+  const { kvs } = await additionalOps.reader.range(storageRange(limitRangeKind, name.namespace));
   return kvs.flatMap((kv) => decodeStored<LimitRange>(kv).spec?.limits ?? []);
 }
 
@@ -131,8 +131,8 @@ function minimumErrors({ min, type }: LimitRangeItem, requests: Amounts, limits:
 }
 
 function maximumErrors(item: LimitRangeItem, requests: Amounts, limits: Amounts): readonly string[] {
-  const faults = beyond(item, 'limit', limits);
-  return faults.length > 0 ? faults : beyond({ ...item, max: onlyOf(item.max, requests) }, 'request', requests);
+  const errors = beyond(item, 'limit', limits);
+  return errors.length > 0 ? errors : beyond({ ...item, max: onlyOf(item.max, requests) }, 'request', requests);
 }
 
 function beyond({ max, type }: LimitRangeItem, what: 'limit' | 'request', amounts: Amounts): readonly string[] {

@@ -12,20 +12,20 @@ const permanent = new Set(['default', 'kube-system', 'kube-public']);
  */
 export const namespaceLifecycle: AdmissionStep = {
   name: 'namespace-lifecycle',
-  concerns: (kind, operation) => (kind.namespaced ? operation === 'create' : isPermanentKind(kind, operation)),
-  async permit({ kind, name: { name, namespace }, companions }) {
+  appliesTo: (kind, operation) => (kind.namespaced ? operation === 'create' : isPermanentKind(kind, operation)),
+  async permit({ kind, name: { name, namespace }, additionalOps }) {
     if (namespace === undefined) {
       if (permanent.has(name))
         throw forbidden({ group: '', resource: 'namespaces' }, name, 'this namespace may not be deleted');
       return;
     }
     const key = storageKey(resources.namespaces, { name: namespace });
-    const kv = await companions.reader.get(key);
+    const kv = await additionalOps.reader.get(key);
     if (kv === undefined) throw notFound({ group: '', resource: 'namespaces' }, namespace);
     const { metadata, status } = decodeStored<Namespace>(kv);
     if (metadata.deletionTimestamp !== undefined || status?.phase === 'Terminating')
       throw beingTerminated(kind, namespace, name);
-    companions.suppose({ key, target: 'mod', is: '=', revision: kv.modRevision });
+    additionalOps.addCondition({ key, target: 'mod', is: '=', revision: kv.modRevision });
   },
 };
 

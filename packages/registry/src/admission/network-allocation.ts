@@ -29,17 +29,17 @@ export function nodePodCidrs(ranges: NetworkRanges, world: Pick<World, 'clock'>)
   const specOf = (node: ObjectDraft | StoredObject): NodeSpec => (node['spec'] as NodeSpec | undefined) ?? {};
   return {
     name: 'node-address-blocks',
-    concerns: (kind, operation) => kind.resource === resources.nodes.resource && allocatesOrReleases(operation),
-    async admit(draft, { before, companions, operation }, faults) {
+    appliesTo: (kind, operation) => kind.resource === resources.nodes.resource && allocatesOrReleases(operation),
+    async admit(draft, { before, additionalOps, operation }, errors) {
       if (operation === 'delete' || (before !== undefined && specOf(before).podCIDR !== undefined)) return;
       const spec = specOf(draft);
-      const podCIDR = spec.podCIDR ?? (await podCidrs.allocateAny(companions));
-      if (spec.podCIDR !== undefined) await podCidrs.allocateRequested(companions, podCIDR, faults);
+      const podCIDR = spec.podCIDR ?? (await podCidrs.allocateAny(additionalOps));
+      if (spec.podCIDR !== undefined) await podCidrs.allocateRequested(additionalOps, podCIDR, errors);
       draft['spec'] = { ...spec, podCIDR, podCIDRs: spec.podCIDRs ?? [podCIDR] };
     },
-    release(node, companions) {
+    release(node, additionalOps) {
       const { podCIDR } = specOf(node);
-      if (podCIDR !== undefined) podCidrs.free(companions, podCIDR);
+      if (podCIDR !== undefined) podCidrs.free(additionalOps, podCIDR);
     },
   };
 }
@@ -53,13 +53,13 @@ export function serviceAddresses(ranges: NetworkRanges): AdmissionStep {
   const specOf = (service: ObjectDraft | StoredObject): Service['spec'] => service['spec'] as Service['spec'];
   return {
     name: 'service-addresses',
-    concerns: (kind, operation) => kind.resource === resources.services.resource && allocatesOrReleases(operation),
-    async admit(draft, { before, companions, operation }, faults) {
+    appliesTo: (kind, operation) => kind.resource === resources.services.resource && allocatesOrReleases(operation),
+    async admit(draft, { before, additionalOps, operation }, errors) {
       if (operation === 'delete') return;
       const held = before === undefined ? undefined : specOf(before);
-      draft['spec'] = await allocateForService(pools, companions, held, specOf(draft), faults);
+      draft['spec'] = await allocateForService(pools, additionalOps, held, specOf(draft), errors);
     },
-    release: (service, companions) => releaseForService(pools, companions, specOf(service)),
+    release: (service, additionalOps) => releaseForService(pools, additionalOps, specOf(service)),
   };
 }
 

@@ -10,7 +10,7 @@ const notReady = { key: 'node.kubernetes.io/not-ready', effect: 'NoSchedule' };
  */
 export const newNodeTaint: AdmissionStep = {
   name: 'taint-nodes-by-condition',
-  concerns: ({ resource }, operation) => resource === resources.nodes.resource && operation === 'create',
+  appliesTo: ({ resource }, operation) => resource === resources.nodes.resource && operation === 'create',
   complete(draft, { context }) {
     const { spec, status } = draft as unknown as Node;
     const { taints = [] } = spec;

@@ -39,18 +39,23 @@ export class PendingQuotaUsage {
   }
 
   /** Appends a write to the chain on which it was admitted. It is counted from when it is sent until it settles. */
-  add(namespace: string, ahead: Chain | undefined, changed: Chain['quotas'], companions: AdditionalOperations): void {
-    const { key, length, quotas } = ahead ?? newChain(namespace, companions);
-    companions.suppose({ key, target: 'version', is: '=', version: length });
-    companions.also({ kind: 'put', key, value: noBytes });
+  add(
+    namespace: string,
+    ahead: Chain | undefined,
+    changed: Chain['quotas'],
+    additionalOps: AdditionalOperations,
+  ): void {
+    const { key, length, quotas } = ahead ?? newChain(namespace, additionalOps);
+    additionalOps.addCondition({ key, target: 'version', is: '=', version: length });
+    additionalOps.addOperations({ kind: 'put', key, value: noBytes });
     const chain = { key, length: length + 1, quotas: new Map([...quotas, ...changed]) };
     const { promise, resolve } = Promise.withResolvers<void>();
     const writes = this.#writes.get(namespace) ?? new Set();
-    companions.whenSent(() => {
+    additionalOps.whenSent(() => {
       this.#chains.set(namespace, chain);
       this.#writes.set(namespace, writes.add(promise));
     });
-    companions.whenSettled((at) => {
+    additionalOps.whenSettled((at) => {
       // If this write failed, the writes that depend on it fail too.
       if (at === undefined || this.#chains.get(namespace) === chain) this.#chains.delete(namespace);
       writes.delete(promise);
@@ -73,9 +78,9 @@ function prefixOf(namespace: string): string {
  * The first write of a chain deletes the previous chain's key. It uses two ranges, because a transaction may not put a
  * key that it deletes.
  */
-function newChain(namespace: string, companions: AdditionalOperations): Chain {
+function newChain(namespace: string, additionalOps: AdditionalOperations): Chain {
   const { from, to } = prefixRange(prefixOf(namespace));
-  const key = `${from}${companions.integer(2 ** 32)}`;
-  companions.also({ kind: 'delete', from, to: key }, { kind: 'delete', from: nextKey(key), to });
+  const key = `${from}${additionalOps.integer(2 ** 32)}`;
+  additionalOps.addOperations({ kind: 'delete', from, to: key }, { kind: 'delete', from: nextKey(key), to });
   return { key, length: 0, quotas: new Map() };
 }

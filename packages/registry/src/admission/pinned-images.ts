@@ -6,7 +6,7 @@ import type { AdmissionStep } from './admission-step.ts';
 /** A new pod of a revision with pinned image digests uses those digests, even if the tags have moved since. */
 export const pinnedImages: AdmissionStep = {
   name: 'pinned-images',
-  concerns: ({ resource }, operation) => resource === resources.pods.resource && operation === 'create',
+  appliesTo: ({ resource }, operation) => resource === resources.pods.resource && operation === 'create',
   async complete(draft, { reader }) {
     const place = pinnedRevisionOf(draft.metadata);
     if (place === undefined) return;

@@ -17,14 +17,14 @@ import { withTokenVolume } from './token-volume.ts';
 const pods = { group: '', resource: 'pods' };
 const defaultServiceAccount = 'default';
 
-const concernsNewPods: AdmissionStep['concerns'] = (kind, operation) =>
+const concernsNewPods: AdmissionStep['appliesTo'] = (kind, operation) =>
   kind.resource === resources.pods.resource && operation === 'create';
 
 /** Sets a pod's priority from its PriorityClass. */
 export const podPriority: AdmissionStep = {
   name: 'priority',
-  concerns: concernsNewPods,
-  async complete(draft, { companions: { reader } }) {
+  appliesTo: concernsNewPods,
+  async complete(draft, { additionalOps: { reader } }) {
     const spec = podSpecOf(draft);
     const name = draft.metadata.name ?? '';
     const requested = spec.priorityClassName ?? '';
@@ -58,9 +58,9 @@ export const podPriority: AdmissionStep = {
 /** Only one class may be the default. */
 export const priorityClasses: AdmissionStep = {
   name: 'priority-classes',
-  concerns: ({ resource }, operation) =>
+  appliesTo: ({ resource }, operation) =>
     resource === resources.priorityClasses.resource && (operation === 'create' || operation === 'update'),
-  async admit(draft, { before, companions: { reader }, kind, name: { name } }) {
+  async admit(draft, { before, additionalOps: { reader }, kind, name: { name } }) {
     if (draft['globalDefault'] !== true || before?.['globalDefault'] === true) return;
     const other = await defaultClass(reader);
     if (other !== undefined)
@@ -106,7 +106,7 @@ function foundClass({ metadata: { name }, preemptionPolicy, value }: Stored<Prio
  */
 export const podServiceAccount: AdmissionStep = {
   name: 'service-account',
-  concerns: (kind, operation) =>
+  appliesTo: (kind, operation) =>
     kind.resource === resources.pods.resource && (operation === 'create' || operation === 'update'),
   async complete(draft, { operation, reader }) {
     if (operation !== 'create') return;

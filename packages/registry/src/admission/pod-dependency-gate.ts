@@ -4,7 +4,7 @@ import type { AdmissionStep } from './admission-step.ts';
 /** Adds a scheduling gate to a pod that depends on other workloads. A controller removes it when they are ready. */
 export const podDependencyGate: AdmissionStep = {
   name: 'pod-dependency-gate',
-  concerns: (kind, operation) => kind.resource === resources.pods.resource && operation === 'create',
+  appliesTo: (kind, operation) => kind.resource === resources.pods.resource && operation === 'create',
   complete(draft) {
     const { metadata, spec, status } = draft as unknown as Pod;
     if (podDependencies(metadata).length === 0 || (spec.nodeName ?? '') !== '') return;

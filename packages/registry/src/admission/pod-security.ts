@@ -2,12 +2,12 @@ import {
   type ApiObject,
   annotationChanges,
   checkPodSecurityLabels,
-  FaultList,
+  FieldErrorList,
   forbidden,
   type Pod,
-  podSecurityHome,
   podSecurityPolicy,
   podSecuritySettings,
+  podSecuritySettingsNamespace,
   podViolations,
   podViolationText,
   resources,
@@ -32,7 +32,7 @@ type Mode = keyof PodSecuritySettings['defaults'];
  */
 export const podSecurity: AdmissionStep = {
   name: 'pod-security',
-  concerns: ({ resource }, operation) =>
+  appliesTo: ({ resource }, operation) =>
     resource === resources.pods.resource
       ? operation !== 'delete' && operation !== 'resize'
       : (operation === 'create' || operation === 'update') && podTemplatePath(resource) !== undefined,
@@ -72,7 +72,7 @@ async function namespaceMetadata({ reader }: AdmissionRequest, name: string): Pr
 }
 
 async function settingsOf(request: AdmissionRequest): Promise<PodSecuritySettings> {
-  return podSecuritySettings(await namespaceMetadata(request, podSecurityHome));
+  return podSecuritySettings(await namespaceMetadata(request, podSecuritySettingsNamespace));
 }
 
 function isExempt(settings: PodSecuritySettings, namespace: string, { spec }: CheckedPod): boolean {
@@ -87,7 +87,7 @@ function policyOf(
   labels: Labels,
   mode: Mode,
 ): ReturnType<typeof podSecurityPolicy> {
-  return podSecurityPolicy(labels, mode, namespace === podSecurityHome ? undefined : defaults[mode]);
+  return podSecurityPolicy(labels, mode, namespace === podSecuritySettingsNamespace ? undefined : defaults[mode]);
 }
 
 /** The maximum number of existing pods that are checked when a namespace gets a stricter level. */
@@ -96,20 +96,20 @@ const podsCheckedMax = 3_000;
 /** Rejects invalid Pod Security labels, and warns about existing pods that violate a stricter level. */
 export const podSecurityLabels: AdmissionStep = {
   name: 'pod-security-labels',
-  concerns: ({ resource }, operation) =>
+  appliesTo: ({ resource }, operation) =>
     (operation === 'create' || operation === 'update') && resource === resources.namespaces.resource,
-  async admit(draft, request, faults) {
+  async admit(draft, request, errors) {
     const { before } = request;
     const { labels = {} } = draft.metadata;
-    if (before === undefined || hasValidLabels(before)) checkPodSecurityLabels(labels, faults);
+    if (before === undefined || hasValidLabels(before)) checkPodSecurityLabels(labels, errors);
     if (before !== undefined && request.context.warn !== undefined) await warnAboutViolations(before, labels, request);
   },
 };
 
 function hasValidLabels({ metadata }: StoredObject): boolean {
-  const faults = new FaultList();
-  checkPodSecurityLabels(metadata.labels ?? {}, faults);
-  return faults.faults.length === 0;
+  const errors = new FieldErrorList();
+  checkPodSecurityLabels(metadata.labels ?? {}, errors);
+  return errors.errors.length === 0;
 }
 
 async function warnAboutViolations(before: StoredObject, labels: Labels, request: AdmissionRequest): Promise<void> {

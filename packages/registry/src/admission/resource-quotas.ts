@@ -42,26 +42,26 @@ export function resourceQuotas(): AdmissionStep {
   const pending = new PendingQuotaUsage();
   return {
     name: 'resource-quotas',
-    concerns: ({ namespaced, resource }, operation) =>
+    appliesTo: ({ namespaced, resource }, operation) =>
       operation === 'delete'
         ? resource === quotaKind.resource
         : namespaced &&
           resource !== 'events' &&
           (operation === 'create' || operation === 'resize' || (operation === 'update' && growing.has(resource))),
     async admit(draft, request) {
-      const { before, companions, kind, name, operation } = request;
+      const { before, additionalOps, kind, name, operation } = request;
       if (operation === 'delete') return;
       if (operation === 'update' && kind.resource === 'pods' && hasDeadline(draft) === hasDeadline(before)) return;
       const { namespace = '' } = name;
       const range = storageRange(quotaKind, namespace);
-      if ((await companions.reader.keys(range)).length === 0) return;
+      if ((await additionalOps.reader.keys(range)).length === 0) return;
       // Serialize the writes: concurrent ones would only conflict on the quota object.
       const end = await locks.next(namespace);
-      companions.whenSettled(end);
+      additionalOps.whenSettled(end);
       // Pending writes may still fail, so the final attempt waits for them before it can deny this one.
-      if (companions.reader.isNewest) await pending.settled(namespace);
-      else companions.whenSent(end);
-      const { kvs } = await companions.reader.range(range);
+      if (additionalOps.reader.isNewest) await pending.settled(namespace);
+      else additionalOps.whenSent(end);
+      const { kvs } = await additionalOps.reader.range(range);
       const chain = pending.of(namespace);
       const changed = new Map<string, ExpectedQuota>();
       for (const kv of kvs) {
@@ -71,15 +71,15 @@ export function resourceQuotas(): AdmissionStep {
         const used = await usedWith(present, draft, before, request);
         if (used === undefined) continue;
         const quota = { ...present, status: { hard: present.spec?.hard ?? {}, used } };
-        if (ahead === undefined) companions.suppose({ key, target: 'mod', is: '=', revision: kv.modRevision });
-        else companions.suppose({ key, target: 'version', is: '=', version: ahead.version });
+        if (ahead === undefined) additionalOps.addCondition({ key, target: 'mod', is: '=', revision: kv.modRevision });
+        else additionalOps.addCondition({ key, target: 'version', is: '=', version: ahead.version });
         changed.set(key, { quota, version: (ahead ?? kv).version + 1 });
         if (key !== storageKey(kind, name))
-          companions.also({ kind: 'put', key, value: encodeObject(quotaKind, quota) });
+          additionalOps.addOperations({ kind: 'put', key, value: encodeObject(quotaKind, quota) });
       }
-      if (changed.size > 0) pending.add(namespace, chain, changed, companions);
+      if (changed.size > 0) pending.add(namespace, chain, changed, additionalOps);
     },
-    release: ({ metadata: { namespace = '' } }, companions) => companions.also(forgetChains(namespace)),
+    release: ({ metadata: { namespace = '' } }, additionalOps) => additionalOps.addOperations(forgetChains(namespace)),
   };
 }
 
@@ -96,7 +96,7 @@ async function usedWith(
   quota: Stored<ResourceQuota>,
   draft: ApiObject,
   before: ApiObject | undefined,
-  { companions, kind, name }: AdmissionRequest,
+  { additionalOps, kind, name }: AdmissionRequest,
 ): Promise<Readonly<Record<string, string>> | undefined> {
   const { spec = {}, status } = quota;
   if (!isInScope(spec, kind, draft)) return undefined;
@@ -113,7 +113,7 @@ async function usedWith(
   });
   if (grown.length === 0) return undefined;
   const isCounted = grown.every(({ resource }) => status?.used?.[resource] !== undefined);
-  const counted = isCounted ? undefined : await count(quota, kind, companions.reader);
+  const counted = isCounted ? undefined : await count(quota, kind, additionalOps.reader);
   const steps = grown.map(({ more, most, resource }) => {
     const known = status?.used?.[resource];
     const used = known === undefined ? (counted?.get(resource) ?? parseQuantity('0')) : parseQuantity(known);

@@ -17,8 +17,8 @@ type Amounts = Readonly<Record<string, string>>;
 /** Applies the overhead, node selector and tolerations of a pod's RuntimeClass. */
 export const runtimeClasses: AdmissionStep = {
   name: 'runtime-class',
-  concerns: ({ resource }, operation) => resource === resources.pods.resource && operation === 'create',
-  async complete(draft, { companions: { reader }, name }) {
+  appliesTo: ({ resource }, operation) => resource === resources.pods.resource && operation === 'create',
+  async complete(draft, { additionalOps: { reader }, name }) {
     const spec = draft['spec'] as PodSpec;
     const reject = (why: string) => forbidden({ group: '', resource: 'pods' }, name.name, why);
     const requested = spec.runtimeClassName ?? '';

@@ -8,8 +8,8 @@ import type { AdmissionStep } from './admission-step.ts';
  */
 export const serviceEndpoints: AdmissionStep = {
   name: 'service-endpoints',
-  concerns: ({ resource }, operation) => resource === resources.services.resource && operation === 'delete',
-  release({ metadata: { name, namespace = '' } }, companions) {
-    companions.also({ kind: 'delete', from: storageKey(resources.endpoints, { namespace, name }) });
+  appliesTo: ({ resource }, operation) => resource === resources.services.resource && operation === 'delete',
+  release({ metadata: { name, namespace = '' } }, additionalOps) {
+    additionalOps.addOperations({ kind: 'delete', from: storageKey(resources.endpoints, { namespace, name }) });
   },
 };

@@ -1,4 +1,4 @@
-import { type FaultList, internalError } from '@berth/api';
+import { type FieldErrorList, internalError } from '@berth/api';
 import type { AdditionalOperations } from '../transaction/additional-operations.ts';
 import { AllocationPool, type Candidates } from '../transaction/allocation-pool.ts';
 import { containsAddress, formatIpv4, type Ipv4Range, parseIpv4, parseIpv4Range } from './ipv4-range.ts';
@@ -15,27 +15,27 @@ export class ClusterIpAllocation {
     this.#candidates = candidatesOf(this.#range);
   }
 
-  async allocateAny(companions: AdditionalOperations): Promise<string> {
-    const address = await addresses.draw(companions.reader, this.#candidates, companions.integer, new Set());
+  async allocateAny(additionalOps: AdditionalOperations): Promise<string> {
+    const address = await addresses.draw(additionalOps.reader, this.#candidates, additionalOps.integer, new Set());
     if (address === undefined)
       throw internalError(`failed to allocate a cluster IP: range ${this.#range.text} is full`);
-    companions.take(addresses, address);
+    additionalOps.take(addresses, address);
     return address;
   }
 
-  async allocateRequested(companions: AdditionalOperations, address: string, faults: FaultList): Promise<void> {
+  async allocateRequested(additionalOps: AdditionalOperations, address: string, errors: FieldErrorList): Promise<void> {
     const reject = (why: string): void =>
-      faults.invalid('spec.clusterIPs', [address], `failed to allocate IP ${address}: ${why}`);
+      errors.invalid('spec.clusterIPs', [address], `failed to allocate IP ${address}: ${why}`);
     const number = parseIpv4(address);
     const { first, size, text } = this.#range;
     if (!containsAddress(this.#range, number) || number === first || number === first + size - 1)
       reject(`the provided IP (${address}) is not in the valid range. The range of valid IPs is ${text}`);
-    else if (await addresses.isTaken(companions.reader, address)) reject('provided IP is already allocated');
-    else companions.take(addresses, address);
+    else if (await addresses.isTaken(additionalOps.reader, address)) reject('provided IP is already allocated');
+    else additionalOps.take(addresses, address);
   }
 
-  free(companions: AdditionalOperations, address: string): void {
-    companions.free(addresses, address);
+  free(additionalOps: AdditionalOperations, address: string): void {
+    additionalOps.free(addresses, address);
   }
 }
 

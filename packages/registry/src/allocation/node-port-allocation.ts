@@ -1,4 +1,4 @@
-import { type FaultList, internalError } from '@berth/api';
+import { type FieldErrorList, internalError } from '@berth/api';
 import type { AdditionalOperations } from '../transaction/additional-operations.ts';
 import { AllocationPool, type Candidates } from '../transaction/allocation-pool.ts';
 
@@ -24,35 +24,35 @@ export class NodePortAllocation {
     this.#candidates = candidatesOf(range);
   }
 
-  async allocateAny(companions: AdditionalOperations, used: ReadonlySet<number>): Promise<number> {
+  async allocateAny(additionalOps: AdditionalOperations, used: ReadonlySet<number>): Promise<number> {
     const also = new Set([...used, ...(this.#portsInUse?.() ?? [])].map(String));
-    const port = await ports.draw(companions.reader, this.#candidates, companions.integer, also);
+    const port = await ports.draw(additionalOps.reader, this.#candidates, additionalOps.integer, also);
     if (port === undefined) throw internalError('failed to allocate a nodePort: range is full');
-    companions.take(ports, port);
+    additionalOps.take(ports, port);
     return Number(port);
   }
 
   /** `field` is the port's path in the Service, e.g. `spec.ports[0].nodePort`. */
   async allocateRequested(
-    companions: AdditionalOperations,
+    additionalOps: AdditionalOperations,
     port: number,
     field: string,
-    faults: FaultList,
+    errors: FieldErrorList,
   ): Promise<void> {
     const { first, last } = this.#range;
     if (port < first || port > last)
-      faults.invalid(
+      errors.invalid(
         field,
         port,
         `provided port is not in the valid range. The range of valid ports is ${first}-${last}`,
       );
-    else if (await ports.isTaken(companions.reader, String(port)))
-      faults.invalid(field, port, 'provided port is already allocated');
-    else companions.take(ports, String(port));
+    else if (await ports.isTaken(additionalOps.reader, String(port)))
+      errors.invalid(field, port, 'provided port is already allocated');
+    else additionalOps.take(ports, String(port));
   }
 
-  free(companions: AdditionalOperations, port: number): void {
-    companions.free(ports, String(port));
+  free(additionalOps: AdditionalOperations, port: number): void {
+    additionalOps.free(ports, String(port));
   }
 }
 

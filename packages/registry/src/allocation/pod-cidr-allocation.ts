@@ -1,4 +1,4 @@
-import { type FaultList, internalError } from '@berth/api';
+import { type FieldErrorList, internalError } from '@berth/api';
 import type { Clock } from '@berth/world';
 import type { AdditionalOperations } from '../transaction/additional-operations.ts';
 import { AllocationPool } from '../transaction/allocation-pool.ts';
@@ -29,31 +29,32 @@ export class PodCidrAllocation {
    * Allocates the lowest free block, which gives small clusters recognizable addresses. Nodes that register at the same
    * time get different blocks; otherwise all but one of their writes would have to be retried.
    */
-  async allocateAny(companions: AdditionalOperations): Promise<string> {
-    const taken = await blocks.taken(companions.reader);
+  async allocateAny(additionalOps: AdditionalOperations): Promise<string> {
+    const taken = await blocks.taken(additionalOps.reader);
     this.#forgetOldOffers();
     const address =
       this.#lowest((each) => !taken.has(each) && !this.#offered.has(each)) ?? this.#lowest((each) => !taken.has(each));
     if (address === undefined) throw internalError(`no pod address block is left in ${this.#network.text}`);
     this.#offered.delete(address);
     this.#offered.set(address, this.#clock.monotonicMs());
-    companions.take(blocks, address);
+    additionalOps.take(blocks, address);
     return `${address}/${prefixLength}`;
   }
 
   /** A block outside the pod network is managed externally and accepted unchecked. */
-  async allocateRequested(companions: AdditionalOperations, cidr: string, faults: FaultList): Promise<void> {
+  async allocateRequested(additionalOps: AdditionalOperations, cidr: string, errors: FieldErrorList): Promise<void> {
     const address = this.#address(cidr);
     if (address === undefined) return;
-    if (await blocks.isTaken(companions.reader, address)) faults.invalid('spec.podCIDR', cidr, 'is already allocated');
-    else companions.take(blocks, address);
+    if (await blocks.isTaken(additionalOps.reader, address))
+      errors.invalid('spec.podCIDR', cidr, 'is already allocated');
+    else additionalOps.take(blocks, address);
   }
 
-  free(companions: AdditionalOperations, cidr: string): void {
+  free(additionalOps: AdditionalOperations, cidr: string): void {
     const address = this.#address(cidr);
     if (address === undefined) return;
     this.#offered.delete(address);
-    companions.free(blocks, address);
+    additionalOps.free(blocks, address);
   }
 
   #lowest(isWanted: (address: string) => boolean): string | undefined {

@@ -1,4 +1,10 @@
-import { type FaultList, getsNodePorts, needsHealthCheckPort, type ServicePort, type ServiceSpec } from '@berth/api';
+import {
+  type FieldErrorList,
+  getsNodePorts,
+  needsHealthCheckPort,
+  type ServicePort,
+  type ServiceSpec,
+} from '@berth/api';
 import type { AdditionalOperations } from '../transaction/additional-operations.ts';
 import type { ClusterIpAllocation } from './cluster-ip-allocation.ts';
 import type { NodePortAllocation } from './node-port-allocation.ts';
@@ -16,57 +22,57 @@ export interface ServicePools {
  */
 export async function allocateForService(
   pools: ServicePools,
-  companions: AdditionalOperations,
+  additionalOps: AdditionalOperations,
   before: Spec | undefined,
   wanted: Spec,
-  faults: FaultList,
+  errors: FieldErrorList,
 ): Promise<Spec> {
-  const addressed = await allocateAddress(pools.clusterIps, companions, before, wanted, faults);
-  return allocatePorts(pools.nodePorts, companions, before, addressed, faults);
+  const addressed = await allocateAddress(pools.clusterIps, additionalOps, before, wanted, errors);
+  return allocatePorts(pools.nodePorts, additionalOps, before, addressed, errors);
 }
 
 /** Releases the cluster IP and node ports of a deleted Service. */
-export function releaseForService(pools: ServicePools, companions: AdditionalOperations, spec: Spec): void {
+export function releaseForService(pools: ServicePools, additionalOps: AdditionalOperations, spec: Spec): void {
   const address = addressOf(spec);
-  if (address !== undefined) pools.clusterIps.free(companions, address);
-  for (const port of nodePortsOf(spec)) pools.nodePorts.free(companions, port);
+  if (address !== undefined) pools.clusterIps.free(additionalOps, address);
+  for (const port of nodePortsOf(spec)) pools.nodePorts.free(additionalOps, port);
 }
 
 async function allocateAddress(
   pool: ClusterIpAllocation,
-  companions: AdditionalOperations,
+  additionalOps: AdditionalOperations,
   before: Spec | undefined,
   wanted: Spec,
-  faults: FaultList,
+  errors: FieldErrorList,
 ): Promise<Spec> {
   const held = before === undefined ? undefined : addressOf(before);
   const spec = normalized(wanted);
   const requested = addressOf(spec);
-  if (held !== undefined && held !== requested) pool.free(companions, held);
+  if (held !== undefined && held !== requested) pool.free(additionalOps, held);
   if (!needsAddress(spec) || spec.clusterIP === 'None') return spec;
   if (requested === undefined) {
-    const clusterIP = await pool.allocateAny(companions);
+    const clusterIP = await pool.allocateAny(additionalOps);
     return { ...spec, clusterIP, clusterIPs: [clusterIP] };
   }
-  if (requested !== held) await pool.allocateRequested(companions, requested, faults);
+  if (requested !== held) await pool.allocateRequested(additionalOps, requested, errors);
   return spec;
 }
 
 async function allocatePorts(
   pool: NodePortAllocation,
-  companions: AdditionalOperations,
+  additionalOps: AdditionalOperations,
   before: Spec | undefined,
   spec: Spec,
-  faults: FaultList,
+  errors: FieldErrorList,
 ): Promise<Spec> {
   const held = before === undefined ? new Set<number>() : nodePortsOf(before);
   const used = nodePortsOf(spec);
-  for (const port of held) if (!used.has(port)) pool.free(companions, port);
+  for (const port of held) if (!used.has(port)) pool.free(additionalOps, port);
   const taken = new Set(held);
   const take = async (requested: number | undefined, field: string): Promise<number> => {
-    const port = requested ?? (await pool.allocateAny(companions, used));
+    const port = requested ?? (await pool.allocateAny(additionalOps, used));
     if (requested !== undefined && !taken.has(requested))
-      await pool.allocateRequested(companions, requested, field, faults);
+      await pool.allocateRequested(additionalOps, requested, field, errors);
     used.add(port);
     taken.add(port);
     return port;
@@ -83,7 +89,7 @@ async function allocatePorts(
   if (!needsHealthCheckPort(spec)) return allocated;
   const [requested, field] = [spec.healthCheckNodePort, 'spec.healthCheckNodePort'];
   if (requested !== undefined && ports.some(({ nodePort }) => nodePort === requested))
-    faults.invalid(field, requested, 'provided port is already allocated');
+    errors.invalid(field, requested, 'provided port is already allocated');
   return { ...allocated, healthCheckNodePort: await take(requested, field) };
 }
 

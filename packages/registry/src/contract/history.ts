@@ -9,7 +9,7 @@ export interface Moment {
 }
 
 /** One change of one key. */
-export interface PastChange {
+export interface HistoryChange {
   readonly revision: Revision;
   readonly wallMs: number;
   readonly cause: string;
@@ -18,7 +18,7 @@ export interface PastChange {
 
 export interface HistoryRequest extends KeyRange {
   /** Filters the changes in the range. Excluded changes do not count towards the limit. */
-  readonly wants?: (change: PastChange) => boolean | Promise<boolean>;
+  readonly wants?: (change: HistoryChange) => boolean | Promise<boolean>;
   /** Only changes with this kind of cause: `user`, `controller`… */
   readonly by?: string;
   /** Only changes before this revision. Default: up to the current revision. */
@@ -32,7 +32,7 @@ export interface HistoryRequest extends KeyRange {
 
 export interface HistoryChanges {
   /** Newest first. */
-  readonly changes: readonly PastChange[];
+  readonly changes: readonly HistoryChange[];
   /** There may be more changes before this revision. Absent if the retained history has no more. */
   readonly before?: Revision;
 }
@@ -47,12 +47,12 @@ export type Origin =
 
 export interface CauseChain {
   /** The requested change, followed by the cause of each step. */
-  readonly steps: readonly PastChange[];
+  readonly steps: readonly HistoryChange[];
   readonly origin: Origin;
 }
 
 /** Reads the retained history of the store. Methods reject with an `ApiError`, like those of the registry. */
-export interface Past {
+export interface ObjectHistory {
   /**
    * Resolves a revision or an RFC 3339 time. Rejects with 410 if it was compacted, and with 400 if it is in the future.
    */

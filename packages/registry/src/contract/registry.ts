@@ -1,6 +1,6 @@
 import type { ApiObject, Disruption, Eviction, Int64, Kind, Scale, Stored } from '@berth/api';
 import type { Consistency, Fence } from '@berth/store';
-import type { Past } from './history.ts';
+import type { ObjectHistory } from './history.ts';
 import type { KindDirectory } from './kind-directory.ts';
 import type { ListOptions, ObjectPage, Selection } from './list.ts';
 import type { ObjectName, Written } from './stored-object.ts';
@@ -106,7 +106,7 @@ export interface Registry {
   /** The kinds that are currently served. */
   readonly kinds: KindDirectory;
   /** The retained history of all objects. */
-  readonly past: Past;
+  readonly history: ObjectHistory;
   /** Await `next` before each expensive step over a request body, including parsing. It yields if the body is large. */
   readonly steps: { next(bytes: number | undefined): Promise<void> };
   read<T extends ApiObject>(kind: Kind<T>, name: ObjectName, freshness: Consistency): Promise<Written<T>>;
@@ -186,7 +186,7 @@ export interface Registry {
   /** Deletes a pod unless a disruption budget forbids it. */
   evict(pod: ObjectName, eviction: Partial<Eviction>, context: WriteContext): Promise<void>;
   /** Runs dynamic admission for a CONNECT request such as `exec`, and rejects if it is denied. Nothing is written. */
-  confirmConnection(request: ConnectRequest, context: WriteContext): Promise<void>;
+  admitConnection(request: ConnectRequest, context: WriteContext): Promise<void>;
   /** Replaces `spec.finalizers` of a namespace. A terminating namespace is deleted when the last one is removed. */
   finalizeNamespace(name: string, value: unknown, context: WriteContext): Promise<Outcome>;
 }

@@ -1,6 +1,6 @@
 import type { ContainerStatus, Node, Pod } from '@berth/api';
 import { type Revision, revision, type Store, StoreError, type StoreEvent, type Transaction } from '@berth/store';
-import type { CauseChain, Origin, PastChange } from '../contract/history.ts';
+import type { CauseChain, HistoryChange, Origin } from '../contract/history.ts';
 import type { KindDirectory } from '../contract/kind-directory.ts';
 import { decodeStored, type StoredObject } from '../contract/stored-object.ts';
 import { parseStorageKey, storageKey } from '../stored/resource-key.ts';
@@ -10,7 +10,7 @@ import { type Cause, parseCause } from './cause.ts';
 const stepsMax = 200;
 
 /** Traces a change back to its root cause. Each step is older than the previous one, so the loop terminates. */
-export async function causeChain(store: Store, kinds: KindDirectory, change: PastChange): Promise<CauseChain> {
+export async function causeChain(store: Store, kinds: KindDirectory, change: HistoryChange): Promise<CauseChain> {
   const steps = [change];
   // The step at which a controller acted on a timer. That is the origin, unless a failure started the timer.
   let waited: number | undefined;
@@ -30,7 +30,7 @@ export async function causeChain(store: Store, kinds: KindDirectory, change: Pas
   return { steps, origin: { kind: 'forgotten' } };
 }
 
-function originOf({ event }: PastChange, { kind, trigger }: Cause): Origin | undefined {
+function originOf({ event }: HistoryChange, { kind, trigger }: Cause): Origin | undefined {
   const failure = failureOf(event);
   if (failure !== undefined) return { kind: 'fault', message: failure };
   if (kind === 'user') return { kind: 'person' };
@@ -38,16 +38,16 @@ function originOf({ event }: PastChange, { kind, trigger }: Cause): Origin | und
   return trigger?.kind === 'timer' && trigger.since === undefined ? { kind: 'timer' } : undefined;
 }
 
-function isCreation({ event }: PastChange): boolean {
+function isCreation({ event }: HistoryChange): boolean {
   return event.kind === 'put' && event.kv.version === 1;
 }
 
 async function earlierCause(
   store: Store,
   kinds: KindDirectory,
-  change: PastChange,
+  change: HistoryChange,
   { trigger }: Cause,
-): Promise<PastChange | undefined> {
+): Promise<HistoryChange | undefined> {
   const woken = trigger?.kind === 'change' ? trigger.revision : trigger?.kind === 'timer' ? trigger.since : undefined;
   if (woken !== undefined && woken < change.revision) return await changeAt(store, revision(woken));
   const { event } = change;
@@ -58,7 +58,7 @@ async function earlierCause(
 }
 
 /** The change of the key `wanted` at a revision; without a key, the first change of an object at that revision. */
-async function changeAt(store: Store, at: Revision, wanted?: string): Promise<PastChange | undefined> {
+async function changeAt(store: Store, at: Revision, wanted?: string): Promise<HistoryChange | undefined> {
   const transaction = await transactionAt(store, at);
   const event = transaction?.events.find((each) =>
     wanted === undefined ? parseStorageKey(keyOf(each)) !== undefined : keyOf(each) === wanted,
@@ -90,7 +90,7 @@ function ownerKey(kinds: KindDirectory, { metadata }: StoredObject): string | un
 }
 
 /** The last change of a key up to a revision, if the key existed then. */
-async function lastChange(store: Store, key: string, at: Revision): Promise<PastChange | undefined> {
+async function lastChange(store: Store, key: string, at: Revision): Promise<HistoryChange | undefined> {
   try {
     const { kvs } = await store.range({ from: key, revision: at, consistency: { kind: 'atLeast', revision: at } });
     return kvs[0] === undefined ? undefined : await changeAt(store, kvs[0].modRevision, key);

@@ -8,7 +8,7 @@ import {
   type StoreEvent,
   type Transaction,
 } from '@berth/store';
-import type { HistoryChanges, HistoryRequest, PastChange } from '../contract/history.ts';
+import type { HistoryChange, HistoryChanges, HistoryRequest } from '../contract/history.ts';
 import { parseCause } from './cause.ts';
 import { keyOf } from './cause-chain.ts';
 import { currentRevision } from './moment.ts';
@@ -36,7 +36,7 @@ export async function readChanges(store: Store, request: HistoryRequest): Promis
   const range = boundedRange(request);
   const isSingle = request.to === undefined;
   const reader = new BackwardReader(store);
-  const changes: PastChange[] = [];
+  const changes: HistoryChange[] = [];
   let foundBytes = 0;
   const isFull = (): boolean => changes.length >= request.limit || foundBytes >= foundBytesMax;
   let search = await beginning(store, request);
@@ -68,9 +68,9 @@ async function wantedChanges(
   { cause, revision: at, wallMs }: Transaction,
   events: readonly StoreEvent[],
   { by, wants }: HistoryRequest,
-): Promise<readonly PastChange[]> {
+): Promise<readonly HistoryChange[]> {
   if (by !== undefined && parseCause(cause).kind !== by) return [];
-  const wanted: PastChange[] = [];
+  const wanted: HistoryChange[] = [];
   for (const event of events) {
     const change = { revision: at, wallMs, cause, event };
     if (wants === undefined || (await wants(change))) wanted.push(change);

@@ -1,7 +1,7 @@
 import { type ApiObject, type Kind, notFound } from '@berth/api';
 import { type KeyValue, type Revision, type Store, StoreError } from '@berth/store';
 import type { World } from '@berth/world';
-import type { Past } from '../contract/history.ts';
+import type { ObjectHistory } from '../contract/history.ts';
 import type { KindDirectory } from '../contract/kind-directory.ts';
 import { type ObjectName, Written } from '../contract/stored-object.ts';
 import { storageKey } from '../stored/resource-key.ts';
@@ -10,7 +10,7 @@ import { causeChain } from './cause-chain.ts';
 import { readChanges } from './change-history.ts';
 import { findMoment, oldestMoment } from './moment.ts';
 
-export function openHistory(store: Store, world: World, kinds: KindDirectory): Past {
+export function openHistory(store: Store, world: World, kinds: KindDirectory): ObjectHistory {
   return {
     moment: (text, fresh) => withApiErrors(() => findMoment(store, text, fresh, world.clock.wallMs())),
     oldest: (notBefore) => withApiErrors(() => oldestMoment(store, notBefore)),

@@ -11,7 +11,7 @@ import {
 import type { ListOptions, ObjectPage, Selection } from '../contract/list.ts';
 import { decodeStored } from '../contract/stored-object.ts';
 import { nextKey } from '../stored/resource-key.ts';
-import { showAll } from '../versions/convert-objects.ts';
+import { convertAll } from '../versions/convert-objects.ts';
 import { type ContinuePoint, decodeContinue, encodeContinue } from './continue-token.ts';
 
 /** The number of keys read at once while scanning for selector matches. */
@@ -93,7 +93,7 @@ async function readPage(
     return { revision, items: kvs, continue: tokenAfter(range, last, revision), remaining: count - kvs.length };
   }
   const convert = async (kvs: readonly KeyValue[]): Promise<readonly KeyValue[]> =>
-    convertedTo === undefined ? kvs : await showAll(convertedTo, kvs);
+    convertedTo === undefined ? kvs : await convertAll(convertedTo, kvs);
   return searchPage(store, range, rest, { selects, convert }, limit ?? Number.POSITIVE_INFINITY, plan, tokenAfter);
 }
 

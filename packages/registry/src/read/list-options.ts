@@ -1,4 +1,4 @@
-import { badRequest, FaultList, type Int64, int64Of, invalid } from '@berth/api';
+import { badRequest, FieldErrorList, type Int64, int64Of, invalid } from '@berth/api';
 import { type Revision, revision } from '@berth/store';
 import type { ListOptions, VersionMatch, WatchOptions } from '../contract/list.ts';
 
@@ -35,28 +35,28 @@ export function queryInteger(query: Query, name: string): number | undefined {
 
 export function parseListOptions(query: Query): ListOptions {
   const options = readListOptions(query);
-  const faults = new FaultList();
+  const errors = new FieldErrorList();
   if (queryFlag(query, 'sendInitialEvents') !== undefined)
-    faults.forbidden('sendInitialEvents', 'sendInitialEvents is forbidden for list');
-  checkMatch(options, faults);
-  rejectIfInvalid(faults);
+    errors.forbidden('sendInitialEvents', 'sendInitialEvents is forbidden for list');
+  checkMatch(options, errors);
+  rejectIfInvalid(errors);
   return options;
 }
 
 export function parseWatchOptions(query: Query): WatchOptions {
   const options = readListOptions(query);
   const sendInitialEvents = queryFlag(query, 'sendInitialEvents');
-  const faults = new FaultList();
+  const errors = new FieldErrorList();
   if (sendInitialEvents === undefined) {
     if (options.resourceVersionMatch !== undefined)
-      faults.forbidden(
+      errors.forbidden(
         'resourceVersionMatch',
         'resourceVersionMatch is forbidden for watch unless sendInitialEvents is provided',
       );
   } else if (options.resourceVersionMatch !== 'NotOlderThan') {
-    faults.forbidden('resourceVersionMatch', 'sendInitialEvents requires setting resourceVersionMatch to NotOlderThan');
+    errors.forbidden('resourceVersionMatch', 'sendInitialEvents requires setting resourceVersionMatch to NotOlderThan');
   }
-  rejectIfInvalid(faults);
+  rejectIfInvalid(errors);
   const timeoutSeconds = queryInteger(query, 'timeoutSeconds');
   return {
     ...options,
@@ -81,9 +81,9 @@ function readListOptions(query: Query): ListOptions {
   const version = parseResourceVersion(queryText(query, 'resourceVersion'));
   const match = queryText(query, 'resourceVersionMatch');
   if (match !== undefined && match !== 'Exact' && match !== 'NotOlderThan') {
-    const faults = new FaultList();
-    faults.unsupported('resourceVersionMatch', match, ['Exact', 'NotOlderThan']);
-    rejectIfInvalid(faults);
+    const errors = new FieldErrorList();
+    errors.unsupported('resourceVersionMatch', match, ['Exact', 'NotOlderThan']);
+    rejectIfInvalid(errors);
   }
   const labelSelector = queryText(query, 'labelSelector');
   const fieldSelector = queryText(query, 'fieldSelector');
@@ -98,18 +98,18 @@ function readListOptions(query: Query): ListOptions {
   };
 }
 
-function checkMatch(options: ListOptions, faults: FaultList): void {
+function checkMatch(options: ListOptions, errors: FieldErrorList): void {
   const { resourceVersion, resourceVersionMatch: match } = options;
   if (match === undefined) return;
   const field = 'resourceVersionMatch';
   if (options.continue !== undefined)
-    faults.forbidden(field, 'resourceVersionMatch is forbidden when continue is provided');
+    errors.forbidden(field, 'resourceVersionMatch is forbidden when continue is provided');
   if (resourceVersion === undefined)
-    faults.forbidden(field, 'resourceVersionMatch is forbidden unless resourceVersion is provided');
+    errors.forbidden(field, 'resourceVersionMatch is forbidden unless resourceVersion is provided');
   if (match === 'Exact' && resourceVersion === 0)
-    faults.forbidden(field, 'resourceVersionMatch "exact" is forbidden for resourceVersion "0"');
+    errors.forbidden(field, 'resourceVersionMatch "exact" is forbidden for resourceVersion "0"');
 }
 
-function rejectIfInvalid(faults: FaultList): void {
-  if (faults.faults.length > 0) throw invalid({ group: 'meta.k8s.io', kind: 'ListOptions' }, '', faults.faults);
+function rejectIfInvalid(errors: FieldErrorList): void {
+  if (errors.errors.length > 0) throw invalid({ group: 'meta.k8s.io', kind: 'ListOptions' }, '', errors.errors);
 }

@@ -41,12 +41,12 @@ export class AdditionalOperations {
   }
 
   /** Adds conditions that must hold for the transaction to succeed. */
-  suppose(...compare: readonly Compare[]): void {
+  addCondition(...compare: readonly Compare[]): void {
     this.#compare.push(...compare);
   }
 
   /** Adds operations to the transaction. */
-  also(...operations: readonly Operation[]): void {
+  addOperations(...operations: readonly Operation[]): void {
     this.#success.push(...operations);
   }
 

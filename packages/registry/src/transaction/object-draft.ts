@@ -1,4 +1,4 @@
-import { type ApiObject, type Draft, type Fault, invalid, type Kind, objectWarnings } from '@berth/api';
+import { type ApiObject, type Draft, type FieldError, invalid, type Kind, objectWarnings } from '@berth/api';
 import type { WriteContext } from '../contract/registry.ts';
 import type { StoredObject } from '../contract/stored-object.ts';
 
@@ -18,8 +18,8 @@ export function reportWarnings(kind: Kind, object: ApiObject, { warn }: WriteCon
 }
 
 /** Throws an Invalid error that lists all field errors, if there are any. */
-export function rejectIfInvalid(kind: Kind, draft: ApiObject, faults: readonly Fault[]): void {
-  if (faults.length > 0) throw invalid(kind, draft.metadata.name ?? '', faults);
+export function rejectIfInvalid(kind: Kind, draft: ApiObject, errors: readonly FieldError[]): void {
+  if (errors.length > 0) throw invalid(kind, draft.metadata.name ?? '', errors);
 }
 
 /** Only the requests of clients have a mode of field validation. */

@@ -2,7 +2,7 @@ import {
   type ApiError,
   applyDefaults,
   badRequest,
-  FaultList,
+  FieldErrorList,
   invalid,
   type Message,
   structuralDecode,
@@ -27,15 +27,15 @@ export type Strictness = Pick<WriteContext, 'fieldValidation' | 'repeatedKeys' |
 export function readValue<T extends object>(kind: BodyKind<T>, body: unknown, context: Strictness): T {
   const sentKind = (body as { readonly kind?: unknown } | null)?.kind ?? '';
   if (sentKind !== '' && sentKind !== kind.kind) throw unreadable(kind, `the object sent is a ${String(sentKind)}`);
-  const { value, unknownFields, typeFaults } = structuralDecode(kind.message, body);
-  const [decodeError] = typeFaults;
+  const { value, unknownFields, decodeErrors } = structuralDecode(kind.message, body);
+  const [decodeError] = decodeErrors;
   if (decodeError !== undefined) throw unreadable(kind, decodeError.message);
   const unknown = unknownFields.map((path) => `unknown field ${JSON.stringify(path)}`);
   checkFieldProblems(unknown, context, (all) => unreadable(kind, `strict decoding error: ${all.join(', ')}`));
   if (kind.defaulted === true) applyDefaults(kind.message, value);
-  const faults = new FaultList();
-  validateFields(kind.message, value, faults);
-  if (faults.faults.length > 0) throw invalid(kind, nameOf(value), faults.faults);
+  const errors = new FieldErrorList();
+  validateFields(kind.message, value, errors);
+  if (errors.errors.length > 0) throw invalid(kind, nameOf(value), errors.errors);
   return value;
 }
 

@@ -12,7 +12,7 @@ const convertedByValue = new WeakMap<Uint8Array, WeakMap<Kind, Uint8Array>>();
  * Converts stored objects to the version of `kind`, keeping their order. Objects that need no conversion keep their
  * bytes.
  */
-export async function showAll<B extends StoredBytes>(kind: Kind, items: readonly B[]): Promise<readonly B[]> {
+export async function convertAll<B extends StoredBytes>(kind: Kind, items: readonly B[]): Promise<readonly B[]> {
   const { conversion } = kind;
   if (conversion === undefined || items.length === 0) return items;
   if (conversion.callWebhook !== undefined) await callWebhook(kind, conversion, items);
@@ -20,7 +20,7 @@ export async function showAll<B extends StoredBytes>(kind: Kind, items: readonly
 }
 
 export async function convertOne<B extends StoredBytes>(kind: Kind, item: B): Promise<B> {
-  const [one] = await showAll(kind, [item]);
+  const [one] = await convertAll(kind, [item]);
   return one ?? item;
 }
 

@@ -1,6 +1,6 @@
 import type { Kind } from '@berth/api';
 import type { KeyValue, Revision, StoreEvent, WatchEnd, WatchSink } from '@berth/store';
-import { convertNow, showAll } from './convert-objects.ts';
+import { convertAll, convertNow } from './convert-objects.ts';
 
 /** The maximum number of events that wait for conversion. Beyond it, the watcher counts as too slow. */
 const waitingMax = 10_000;
@@ -12,7 +12,7 @@ const convertedByEvent = new WeakMap<StoreEvent, WeakMap<Kind, StoreEvent>>();
  * Converts store events for a watcher of a version other than the storage version. Order is preserved: while a
  * conversion webhook is called, later events wait.
  */
-export class ShownEvents implements WatchSink {
+export class ConvertingWatchSink implements WatchSink {
   readonly #kind: Kind;
   readonly #sink: WatchSink;
   #last: Promise<void> = Promise.resolve();
@@ -32,7 +32,7 @@ export class ShownEvents implements WatchSink {
     }
     if (this.#waiting + events.length > waitingMax) return false;
     this.#afterwards(events.length, async () => {
-      await showAll(this.#kind, events.flatMap(valuesOf));
+      await convertAll(this.#kind, events.flatMap(valuesOf));
       const converted = events.map((event) => convertEventNow(this.#kind, event) ?? event);
       if (!this.#sink.events(converted, revision)) this.#finish({ kind: 'slow' });
     });

@@ -3,7 +3,7 @@ import {
   type ApiObject,
   applyObjectDefaults,
   decodeObject,
-  FaultList,
+  FieldErrorList,
   invalid,
   isStored,
   type Kind,
@@ -70,9 +70,9 @@ export function checkFieldProblems(
 
 /** The 422 error for a patch that adds unknown fields. */
 function invalidPatch({ kind }: Kind, problems: readonly string[]): ApiError {
-  const faults = new FaultList();
-  faults.unfit('patch', `strict decoding error: ${problems.join(', ')}`);
-  return invalid({ group: '', kind }, '', faults.faults);
+  const errors = new FieldErrorList();
+  errors.unfit('patch', `strict decoding error: ${problems.join(', ')}`);
+  return invalid({ group: '', kind }, '', errors.errors);
 }
 
 /** The storage version of a kind, which determines keys and rules. Errors still use the client's group and plural. */

@@ -5,8 +5,8 @@ import {
   applyObject,
   badRequest,
   decodeObject,
-  fieldsBeside,
   formatTime,
+  ignoredFields,
   invalid,
   type Kind,
   preconditionFailed,
@@ -79,9 +79,9 @@ function checkedBody(kind: Kind, { name }: ObjectName, value: unknown): Fields {
 function checkCustomFields(kind: Kind, name: string, body: Fields): void {
   const undeclared = kind.form.decode(body).unknownFields.map((path) => `.${path}: field not declared in schema`);
   const { nulls, unmergeable } = kind.form.checkApplied?.(body) ?? { nulls: [], unmergeable: [] };
-  const faults = [...unmergeable, ...undeclared];
+  const errors = [...unmergeable, ...undeclared];
   const object = `${name}; ${kind.apiVersion}, Kind=${kind.kind}`;
-  if (faults.length > 0) throw badRequest(`failed to create typed patch object (${object}): ${faults.join(', ')}`);
+  if (errors.length > 0) throw badRequest(`failed to create typed patch object (${object}): ${errors.join(', ')}`);
   if (nulls.length > 0) throw invalid(kind, name, nulls);
 }
 
@@ -97,7 +97,7 @@ export function mergeApplied(
   const application = {
     type: kind.form.mergeType,
     apiVersion: kind.apiVersion,
-    ignored: fieldsBeside(kind, isStatus ? 'status' : 'object'),
+    ignored: ignoredFields(kind, isStatus ? 'status' : 'object'),
     time: formatTime(world.clock.wallMs()),
     manager,
     subresource: part === 'object' ? '' : isStatus ? 'status' : part,

@@ -42,7 +42,7 @@ export async function bindPod(
     name,
     startFrom: 'stored',
     context,
-    async decide(kv, companions) {
+    async decide(kv, additionalOps) {
       if (kv === undefined) throw notFound(groupResource(kind), pod);
       const before = decodeStored<Pod>(kv);
       checkBindable(binding, before);
@@ -52,8 +52,8 @@ export async function bindPod(
         name,
         context,
         before,
-        reader: companions.reader,
-        companions,
+        reader: additionalOps.reader,
+        additionalOps,
       } as const;
       await admission.permit(request);
       const draft = bound(before, binding, formatTime(world.clock.wallMs()));

@@ -18,11 +18,15 @@ export async function admitRequest(
   request: ConnectRequest & Requested,
 ): Promise<void> {
   const { posted, ...requested } = request;
-  const inquiry = dynamicAdmission?.inquiry(requested.kind, requested.operation, requested.subresource);
-  if (inquiry === undefined) return;
+  const admissionSession = dynamicAdmission?.admissionSession(
+    requested.kind,
+    requested.operation,
+    requested.subresource,
+  );
+  if (admissionSession === undefined) return;
   const subject = subjectOf(requested, () => posted);
-  await inquiry.mutate(subject);
-  await inquiry.validate(subject);
+  await admissionSession.mutate(subject);
+  await admissionSession.validate(subject);
 }
 
 /**
@@ -35,8 +39,12 @@ export async function admittedBody<T extends Body>(
   kind: BodyKind<T>,
   posted: T,
 ): Promise<T> {
-  const inquiry = dynamicAdmission?.inquiry(requested.kind, requested.operation, requested.subresource);
-  if (inquiry === undefined) return posted;
+  const admissionSession = dynamicAdmission?.admissionSession(
+    requested.kind,
+    requested.operation,
+    requested.subresource,
+  );
+  if (admissionSession === undefined) return posted;
   let body = posted;
   const subject: AdmissionSubject = {
     ...subjectOf(requested, () => body),
@@ -45,9 +53,9 @@ export async function admittedBody<T extends Body>(
       body = { ...readValue(kind, changed, {}), kind: posted.kind, apiVersion: posted.apiVersion };
     },
   };
-  const again = await inquiry.mutate(subject);
+  const again = await admissionSession.mutate(subject);
   await again?.();
-  await inquiry.validate(subject);
+  await admissionSession.validate(subject);
   return body;
 }
 

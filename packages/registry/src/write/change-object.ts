@@ -2,8 +2,8 @@ import {
   type ApiObject,
   badRequest,
   encodeObject,
-  type Fault,
-  FaultList,
+  type FieldError,
+  FieldErrorList,
   formatTime,
   invalid,
   type Kind,
@@ -60,7 +60,7 @@ export function changeObject<T extends ApiObject>(
     name,
     startFrom: 'stored',
     context,
-    async decide(kv, companions) {
+    async decide(kv, additionalOps) {
       if (kv === undefined) throw notFound(groupResource(change.kind), name.name);
       // A custom resource may have been stored in an earlier version; the draft is in the current storage version.
       const before = decodeStored<T>(await convertOne(kind, kv));
@@ -76,7 +76,7 @@ export function changeObject<T extends ApiObject>(
       await dependencies.steps.next(bytes);
       checkPreconditions(kind, name, draft, before, context);
       const operation = isStatus ? 'status' : part === 'resize' ? 'resize' : 'update';
-      const request = { operation, kind, name, context, before, reader: companions.reader, companions } as const;
+      const request = { operation, kind, name, context, before, reader: additionalOps.reader, additionalOps } as const;
       await dependencies.admission.permit(request);
       const open = { ...dependencies, dynamic, stored: kv };
       if (part === 'object') return await changeWhole(open, request, draft, before);
@@ -114,7 +114,7 @@ async function changeWhole(
   before: StoredObject,
 ): Promise<Decision> {
   const { admission, dynamic, stored } = dependencies;
-  const { kind, companions, context } = request;
+  const { kind, additionalOps, context } = request;
   const prepare = (draft: ObjectDraft): void => {
     keepIdentity(draft, before);
     prepareForUpdate(kind, draft, before);
@@ -132,8 +132,8 @@ async function changeWhole(
   await dependencies.steps.next(context.sentBytes);
   rejectIfInvalid(kind, draft, await dependencies.steps.through(updateChecks(kind, draft, before), context.sentBytes));
   await dynamic.validate(draft, stored);
-  if (isFinished(draft) && kind.ending?.isHeld?.(draft) !== true) {
-    admission.release(kind, before, companions);
+  if (isFinished(draft) && kind.deletion?.isHeld?.(draft) !== true) {
+    admission.release(kind, before, additionalOps);
     return { kind: 'delete', last: encodeObject(kind, draft) };
   }
   if (isUnchanged(draft, decodeStored(stored))) return { kind: 'keep' };
@@ -231,10 +231,10 @@ export function checkPreconditions(
 }
 
 /** In a patch, a different UID is an attempted change and not a precondition. */
-function fixedUid(uid: string): readonly Fault[] {
-  const faults = new FaultList(['metadata']);
-  faults.invalid('uid', uid, 'field is immutable');
-  return faults.faults;
+function fixedUid(uid: string): readonly FieldError[] {
+  const errors = new FieldErrorList(['metadata']);
+  errors.invalid('uid', uid, 'field is immutable');
+  return errors.errors;
 }
 
 /** Restores the metadata that a client may omit because the URL or the store provides it. */

@@ -12,7 +12,7 @@ import {
   type Kind,
   nameSuffix,
   prepareForCreate,
-  withoutFaultsOfOwner,
+  withoutInheritedErrors,
 } from '@berth/api';
 import type { WriteContext } from '../contract/registry.ts';
 import type { Written } from '../contract/stored-object.ts';
@@ -84,10 +84,10 @@ async function validate(
   draft: ObjectDraft,
   context: WriteContext,
 ): Promise<void> {
-  let faults = await dependencies.steps.through(creationChecks(kind, draft), context.sentBytes);
+  let errors = await dependencies.steps.through(creationChecks(kind, draft), context.sentBytes);
   const { namespace, ownerReferences } = draft.metadata;
   const owner =
-    faults.length > 0 && writerOf(context) === 'server'
+    errors.length > 0 && writerOf(context) === 'server'
       ? ownerReferences?.find(({ controller }) => controller === true)
       : undefined;
   const ownerKind =
@@ -95,9 +95,9 @@ async function validate(
   if (owner !== undefined && ownerKind !== undefined && namespace !== undefined) {
     const from = storageKey(ownerKind, { namespace, name: owner.name });
     const [stored] = (await dependencies.store.range({ from, consistency: { kind: 'linearizable' } })).kvs;
-    if (stored !== undefined) faults = withoutFaultsOfOwner(faults, ownerKind, decodeStored(stored));
+    if (stored !== undefined) errors = withoutInheritedErrors(errors, ownerKind, decodeStored(stored));
   }
-  rejectIfInvalid(kind, draft, faults);
+  rejectIfInvalid(kind, draft, errors);
 }
 
 /** The namespace comes from the URL, and the body may repeat it. It is removed from cluster-scoped objects. */
@@ -128,7 +128,7 @@ async function insert<T extends ApiObject>(
   const requested = { operation: 'CREATE', kind: creation.kind as Kind, subresource: '', name, context } as const;
   const dynamic = new DynamicAdmissionRun(dependencies.dynamicAdmission, requested);
   const isCompleted = dynamic.mutates || admission.completes(kind, 'create');
-  if (!isCompleted || kind.nameFault(name.name) !== undefined) await validate(dependencies, kind, draft, context);
+  if (!isCompleted || kind.nameError(name.name) !== undefined) await validate(dependencies, kind, draft, context);
   await dependencies.steps.next(context.sentBytes);
   const { written } = await guardedWrite(dependencies, {
     kind: storage(creation.kind),
@@ -136,9 +136,16 @@ async function insert<T extends ApiObject>(
     uid,
     startFrom: 'absent',
     context,
-    async decide(current, companions) {
+    async decide(current, additionalOps) {
       if (current !== undefined) throw alreadyExists(groupResource(kind), name.name);
-      const request = { operation: 'create', kind, name, context, reader: companions.reader, companions } as const;
+      const request = {
+        operation: 'create',
+        kind,
+        name,
+        context,
+        reader: additionalOps.reader,
+        additionalOps,
+      } as const;
       await admission.permit(request);
       // Copy the draft: this function runs again if the state turns out to be stale.
       const sent = { ...draft };

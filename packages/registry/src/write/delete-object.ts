@@ -48,7 +48,7 @@ export function deleteObject<T extends ApiObject>(
     name,
     startFrom: 'stored',
     context,
-    async decide(kv, companions) {
+    async decide(kv, additionalOps) {
       if (kv === undefined) throw notFound(groupResource(kind), name.name);
       const before = decodeStored(kv);
       checkPreconditions(kind, request, before);
@@ -58,25 +58,25 @@ export function deleteObject<T extends ApiObject>(
         name,
         context,
         before,
-        reader: companions.reader,
-        companions,
+        reader: additionalOps.reader,
+        additionalOps,
       } as const;
       await admission.permit(admitted);
       await dynamic.admitDeletion(kv);
-      const graceSeconds = kind.ending?.graceSeconds?.(before, request.gracePeriodSeconds) ?? 0;
+      const graceSeconds = kind.deletion?.graceSeconds?.(before, request.gracePeriodSeconds) ?? 0;
       const finalizers = finalizersFor(before.metadata.finalizers ?? [], request);
       const draft = draftFrom(before);
       await admission.admit(draft, admitted);
       if (finalizers.length === 0) delete draft.metadata.finalizers;
       else draft.metadata.finalizers = [...finalizers];
-      if (graceSeconds === 0 && finalizers.length === 0 && kind.ending?.isHeld?.(draft) !== true) {
-        admission.release(kind, before, companions);
+      if (graceSeconds === 0 && finalizers.length === 0 && kind.deletion?.isHeld?.(draft) !== true) {
+        admission.release(kind, before, additionalOps);
         return { kind: 'delete' };
       }
       const nowMs = world.clock.wallMs();
       mark(kind, draft, before, graceSeconds, nowMs);
       if (before.metadata.deletionTimestamp === undefined)
-        kind.ending?.mark?.(draft, { disruption: request.disruption, now: formatTime(nowMs) });
+        kind.deletion?.mark?.(draft, { disruption: request.disruption, now: formatTime(nowMs) });
       if (deepEqual(draft, before)) return { kind: 'keep' };
       if (before.apiVersion === kind.apiVersion) return putDecision(kind, draft);
       // The object was stored in an earlier version: write it in the current storage version.
@@ -90,7 +90,7 @@ export function deleteObject<T extends ApiObject>(
 
 /** A later request can shorten the grace period, but not extend it. */
 function mark(
-  { ending }: Kind,
+  { deletion }: Kind,
   { metadata }: ObjectDraft,
   before: StoredObject,
   graceSeconds: Int64,
@@ -100,7 +100,7 @@ function mark(
   if (deletionTimestamp === undefined) {
     metadata.deletionTimestamp = formatTime(nowMs + secondsToMs(graceSeconds));
     metadata.deletionGracePeriodSeconds = graceSeconds;
-    if (generation !== undefined && generation > 0 && ending?.keepsGeneration !== true)
+    if (generation !== undefined && generation > 0 && deletion?.keepsGeneration !== true)
       metadata.generation = generation + 1;
     return;
   }

@@ -1,4 +1,4 @@
-import { type ApiError, type DeleteOptions, FaultList, invalid } from '@berth/api';
+import { type ApiError, type DeleteOptions, FieldErrorList, invalid } from '@berth/api';
 import type { DeleteRequest } from '../contract/registry.ts';
 
 export function deleteRequestOf(options: DeleteOptions): DeleteRequest {
@@ -22,7 +22,7 @@ function propagationOf({ orphanDependents, propagationPolicy }: DeleteOptions): 
 }
 
 function bothPolicies(policy: string): ApiError {
-  const faults = new FaultList();
-  faults.invalid('propagationPolicy', policy, 'orphanDependents and deletionPropagation cannot be both set');
-  return invalid({ group: '', kind: 'DeleteOptions' }, '', faults.faults);
+  const errors = new FieldErrorList();
+  errors.invalid('propagationPolicy', policy, 'orphanDependents and deletionPropagation cannot be both set');
+  return invalid({ group: '', kind: 'DeleteOptions' }, '', errors.errors);
 }

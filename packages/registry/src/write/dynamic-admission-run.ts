@@ -1,4 +1,4 @@
-import type { DynamicAdmission, Inquiry } from '../admission/dynamic-admission.ts';
+import type { AdmissionSession, DynamicAdmission } from '../admission/dynamic-admission.ts';
 import type { StoredBytes } from '../contract/stored-object.ts';
 import type { ObjectDraft } from '../transaction/object-draft.ts';
 import { ObjectSubject, type RequestedChange } from './admission-subject.ts';
@@ -8,17 +8,17 @@ type RunBuiltInSteps = (draft: ObjectDraft) => Promise<ObjectDraft>;
 
 /** Runs the admission webhooks and policies for one write. */
 export class DynamicAdmissionRun {
-  readonly #inquiry: Inquiry | undefined;
+  readonly #admissionSession: AdmissionSession | undefined;
   readonly #requested: RequestedChange;
 
   constructor(admission: DynamicAdmission | undefined, requested: RequestedChange) {
-    this.#inquiry = admission?.inquiry(requested.kind, requested.operation, requested.subresource);
+    this.#admissionSession = admission?.admissionSession(requested.kind, requested.operation, requested.subresource);
     this.#requested = requested;
   }
 
   /** Whether an object may be changed before it is validated. */
   get mutates(): boolean {
-    return this.#inquiry?.mutates === true;
+    return this.#admissionSession?.mutates === true;
   }
 
   /** Runs the mutating phase. The built-in steps run again after each mutation, so that no change bypasses them. */
@@ -27,9 +27,9 @@ export class DynamicAdmissionRun {
     before: StoredBytes | undefined,
     runBuiltInSteps: RunBuiltInSteps,
   ): Promise<ObjectDraft> {
-    if (this.#inquiry === undefined || !this.mutates) return draft;
+    if (this.#admissionSession === undefined || !this.mutates) return draft;
     const subject = new ObjectSubject(this.#requested, before, draft);
-    const again = await this.#inquiry.mutate(subject);
+    const again = await this.#admissionSession.mutate(subject);
     if (again === undefined) return draft;
     const once = await runBuiltInSteps(subject.draft ?? draft);
     subject.draft = once;
@@ -39,14 +39,14 @@ export class DynamicAdmissionRun {
 
   /** Runs the validating phase, and rejects if the write is denied. */
   async validate(draft: ObjectDraft, before: StoredBytes | undefined): Promise<void> {
-    await this.#inquiry?.validate(new ObjectSubject(this.#requested, before, draft));
+    await this.#admissionSession?.validate(new ObjectSubject(this.#requested, before, draft));
   }
 
   /** Runs both phases for a deletion. */
   async admitDeletion(before: StoredBytes): Promise<void> {
-    if (this.#inquiry === undefined) return;
+    if (this.#admissionSession === undefined) return;
     const subject = new ObjectSubject(this.#requested, before, undefined);
-    await this.#inquiry.mutate(subject);
-    await this.#inquiry.validate(subject);
+    await this.#admissionSession.mutate(subject);
+    await this.#admissionSession.validate(subject);
   }
 }

@@ -26,7 +26,7 @@ export function finalizeNamespace(
     name: { name },
     startFrom: 'stored',
     context,
-    async decide(kv, companions) {
+    async decide(kv, additionalOps) {
       if (kv === undefined) throw notFound(groupResource(kind), name);
       const before = decodeStored<Namespace>(kv);
       const wanted = await draftOf(kind, value, context);
@@ -43,7 +43,7 @@ export function finalizeNamespace(
         (metadata.finalizers?.length ?? 0) === 0 &&
         finalizersOf(draft).length === 0
       ) {
-        dependencies.admission.release(kind, before, companions);
+        dependencies.admission.release(kind, before, additionalOps);
         return { kind: 'delete' };
       }
       return deepEqual(draft, before) ? { kind: 'keep' } : putDecision(kind, draft);

@@ -35,7 +35,7 @@ export interface GuardedWrite<T extends ApiObject> {
    * Decides what to do with the current object (undefined if there is none). May be called several times, at first on a
    * state that may be stale. A rejection is final only if it was decided on the latest state.
    */
-  decide(current: KeyValue | undefined, companions: AdditionalOperations): Decision | Promise<Decision>;
+  decide(current: KeyValue | undefined, additionalOps: AdditionalOperations): Decision | Promise<Decision>;
 }
 
 /** A write that keeps conflicting for this long is rejected. */
@@ -66,10 +66,10 @@ export async function guardedWrite<T extends ApiObject>(
     attempt += 1
   ) {
     const reader = new StateReader(store, state.newest ? { kind: 'linearizable' } : { kind: 'local' });
-    const companions = additionalOpsFor(dependencies, write, reader);
+    const additionalOps = additionalOpsFor(dependencies, write, reader);
     let at: Revision | undefined;
     try {
-      const verdict = await settle(write, state.current, companions);
+      const verdict = await settle(write, state.current, additionalOps);
       const final = verdict.kind !== 'reject' && verdict.kind !== 'keep';
       if (!final && !state.newest) {
         const known = state.current?.modRevision;
@@ -77,7 +77,7 @@ export async function guardedWrite<T extends ApiObject>(
         if (state.current?.modRevision !== known || reader.used) continue;
       }
       if (verdict.kind === 'reject') throw verdict.error;
-      const done = await execute<T>(store, write, key, state.current, verdict, companions);
+      const done = await execute<T>(store, write, key, state.current, verdict, additionalOps);
       if (done.kind !== 'conflict') {
         if (write.context.dryRun !== true) at = done.at;
         return done;
@@ -89,7 +89,7 @@ export async function guardedWrite<T extends ApiObject>(
       await acquireLock();
       if (others) state = { current: await new StateReader(store, { kind: 'linearizable' }).get(key), newest: true };
     } finally {
-      companions.settle(at);
+      additionalOps.settle(at);
     }
   }
   throw objectModified(groupResource(write.kind), write.name.name);
@@ -126,10 +126,10 @@ async function firstState(store: Store, write: AnyWrite, key: string): Promise<S
 async function settle(
   write: AnyWrite,
   current: KeyValue | undefined,
-  companions: AdditionalOperations,
+  additionalOps: AdditionalOperations,
 ): Promise<Verdict> {
   try {
-    return await write.decide(current, companions);
+    return await write.decide(current, additionalOps);
   } catch (error) {
     if (error instanceof ApiError) return { kind: 'reject', error };
     throw error;
@@ -142,17 +142,17 @@ async function execute<T extends ApiObject>(
   key: string,
   current: KeyValue | undefined,
   decision: Decision,
-  companions: AdditionalOperations,
+  additionalOps: AdditionalOperations,
 ): Promise<Attempt<T>> {
   if (decision.kind === 'keep') {
     if (current === undefined) throw new Error(`cannot keep ${key}: the key does not exist`);
     return { kind: 'unchanged', written: new Written(current), at: current.modRevision };
   }
-  const txn = transaction(write, key, current, decision, companions);
+  const txn = transaction(write, key, current, decision, additionalOps);
   if (write.context.dryRun === true) return dryRun(store, txn, key, current, decision);
   if (decision.kind === 'put') write.context.beforeStoring?.(decision.value.length);
   const sent = store.txn(txn);
-  companions.send();
+  additionalOps.send();
   const response = await sent;
   if (response.succeeded) return outcome(decision, current, response.revision);
   const [found] = response.responses;
@@ -164,7 +164,7 @@ function transaction(
   key: string,
   current: KeyValue | undefined,
   decision: Exclude<Decision, { kind: 'keep' }>,
-  companions: AdditionalOperations,
+  additionalOps: AdditionalOperations,
 ): TxnRequest {
   const unchanged: Compare =
     current === undefined
@@ -173,8 +173,8 @@ function transaction(
   const change: Operation =
     decision.kind === 'put' ? { kind: 'put', key, value: decision.value } : { kind: 'delete', from: key };
   return {
-    compare: [unchanged, ...companions.compare],
-    success: [change, ...companions.success],
+    compare: [unchanged, ...additionalOps.compare],
+    success: [change, ...additionalOps.success],
     failure: [{ kind: 'range', from: key }],
     ...(context.fence === undefined ? {} : { fence: context.fence }),
     cause: context.cause,

@@ -1,4 +1,4 @@
-import { deepEqual, fieldsBeside, formatTime, type Kind, managedFieldsAfterUpdate } from '@berth/api';
+import { deepEqual, formatTime, ignoredFields, type Kind, managedFieldsAfterUpdate } from '@berth/api';
 import type { WriteContext } from '../contract/registry.ts';
 import type { StoredObject } from '../contract/stored-object.ts';
 import type { ObjectDraft } from '../transaction/object-draft.ts';
@@ -20,7 +20,7 @@ export function updateManagedFields(
   if (fieldManager === undefined && managedFields === undefined) return;
   if (fieldManager !== undefined) {
     const { name: manager, subresource } = fieldManager;
-    const ignored = fieldsBeside(kind, subresource === 'status' ? 'status' : 'object');
+    const ignored = ignoredFields(kind, subresource === 'status' ? 'status' : 'object');
     const time = formatTime(world.clock.wallMs());
     const writing = {
       type: kind.form.mergeType,

@@ -6,7 +6,7 @@ import {
   badRequest,
   type Message,
   PatchError,
-  type PatchFault,
+  type PatchErrorKind,
 } from '@berth/api';
 import type { ObjectPatch } from '../contract/registry.ts';
 
@@ -36,7 +36,7 @@ export function applyPatch(message: Message<object>, { type, value }: ObjectPatc
   }
 }
 
-const patchErrors: Readonly<Record<PatchFault, (error: PatchError) => ApiError>> = {
+const patchErrors: Readonly<Record<PatchErrorKind, (error: PatchError) => ApiError>> = {
   malformed: ({ message }) => badRequest(`error decoding patch: ${message}`),
   inapplicable: ({ message }) => new ApiError('Invalid', `the patch cannot be applied to the object: ${message}`),
   'too-large': ({ message }) => new ApiError('RequestEntityTooLarge', message),

@@ -1,6 +1,6 @@
 import {
   type ApiObject,
-  FaultList,
+  FieldErrorList,
   invalid,
   type Kind,
   mergeTypeOf,
@@ -8,7 +8,7 @@ import {
   printLabelRequirements,
   replicaSelector,
   type Scale,
-  type ScalePlaces,
+  type ScalePaths,
   type Stored,
   scaleMessage,
 } from '@berth/api';
@@ -23,7 +23,7 @@ import { groupResource, type WriteDependencies } from './write-dependencies.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
-const defaultScalePaths: ScalePlaces = { specReplicas: ['spec', 'replicas'], statusReplicas: ['status', 'replicas'] };
+const defaultScalePaths: ScalePaths = { specReplicas: ['spec', 'replicas'], statusReplicas: ['status', 'replicas'] };
 
 const scaleName = { group: 'autoscaling', version: 'v1', kind: 'Scale' };
 
@@ -158,8 +158,8 @@ function checkScale(
 ): void {
   const [{ name }, { spec }] = [place, scale];
   checkPreconditions(kind, place, scale, current, fieldValidation === undefined ? {} : { fieldValidation });
-  const faults = new FaultList();
+  const errors = new FieldErrorList();
   if ((spec.replicas ?? 0) < 0)
-    faults.within('spec', () => faults.invalid('replicas', spec.replicas, 'must be greater than or equal to 0'));
-  if (faults.faults.length > 0) throw invalid({ group: 'autoscaling', kind: 'Scale' }, name, faults.faults);
+    errors.within('spec', () => errors.invalid('replicas', spec.replicas, 'must be greater than or equal to 0'));
+  if (errors.errors.length > 0) throw invalid({ group: 'autoscaling', kind: 'Scale' }, name, errors.errors);
 }

@@ -1,6 +1,6 @@
 import { ApiError, kinds } from '@berth/api';
 import { decodeStored, type WriteContext, type Written } from '../../src/index.ts';
-import { admin, openEngine } from '../engine-fixture.ts';
+import { admin, openTestRegistry } from '../registry-fixture.ts';
 import {
   type Answer,
   acceptance,
@@ -33,7 +33,7 @@ const client: WriteContext = { ...admin, fieldValidation: 'Warn' };
 
 /** Sends the cases of one series to a new registry, as dry runs. */
 export async function replay(seed: Seed, { verb, cases }: Series): Promise<readonly Difference[]> {
-  await using engine = await openEngine();
+  await using engine = await openTestRegistry();
   await engine.registry.create('namespaces', undefined, { metadata: { name: namespace } }, admin);
   const registry = engine.registry.typed;
   const whole = inNamespace(seed.object, namespace);

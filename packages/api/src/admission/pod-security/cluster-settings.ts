@@ -2,7 +2,7 @@ import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
 import type { PodSecurityMode } from './pod-security.ts';
 
 /** The namespace whose annotations hold the settings. The defaults do not apply to it. */
-export const podSecurityHome = 'kube-system';
+export const podSecuritySettingsNamespace = 'kube-system';
 
 /** Cluster-wide settings, equivalent to the PodSecurityConfiguration of Kubernetes. */
 export interface PodSecuritySettings {
@@ -13,7 +13,7 @@ export interface PodSecuritySettings {
   readonly exemptRuntimeClasses: readonly string[];
 }
 
-/** Reads the metadata of the namespace `podSecurityHome`. */
+/** Reads the metadata of the namespace `podSecuritySettingsNamespace`. */
 export function podSecuritySettings({ annotations = {} }: ObjectMeta): PodSecuritySettings {
   return {
     defaults: {

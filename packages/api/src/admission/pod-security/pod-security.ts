@@ -1,5 +1,5 @@
 import { annotationRules } from '../../annotation/annotation-table.ts';
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { baselineChecks } from './baseline-checks.ts';
 import type { CheckedPod, PodCheck } from './pod-check.ts';
 import { restrictedChecks } from './restricted-checks.ts';
@@ -71,7 +71,7 @@ export function podSecurityPolicy(
 }
 
 /** Validates the Pod Security labels of a namespace. */
-export function checkPodSecurityLabels(labels: Readonly<Record<string, string>>, errors: FaultList): void {
+export function checkPodSecurityLabels(labels: Readonly<Record<string, string>>, errors: FieldErrorList): void {
   for (const mode of modes) {
     const [level, version] = [labels[`${prefix}${mode}`], labels[`${prefix}${mode}-version`]];
     const place = `metadata.labels[${prefix}${mode}`;

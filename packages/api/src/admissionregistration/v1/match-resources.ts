@@ -1,6 +1,6 @@
 import { type LabelSelector, labelSelector } from '../../meta/v1/label-selector.ts';
 import { list, nested, text } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { type NamedRuleWithOperations, namedRuleWithOperations } from './rule.ts';
 

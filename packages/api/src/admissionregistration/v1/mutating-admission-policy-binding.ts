@@ -49,7 +49,7 @@ export const mutatingAdmissionPolicyBinding: Kind<MutatingAdmissionPolicyBinding
   message: mutatingAdmissionPolicyBindingMessage,
   verbs: allVerbs,
   subresources: [],
-  nameFault: checkDnsSubdomain,
+  nameError: checkDnsSubdomain,
   checkCreate: ({ spec }, errors) => {
     if (spec === undefined) errors.required('spec');
   },

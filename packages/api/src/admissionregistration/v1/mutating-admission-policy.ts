@@ -1,12 +1,12 @@
 import { checkMutations } from '../../admission/mutation-check.ts';
 import { checkPolicyExpressions } from '../../admission/policy-check.ts';
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, specDiffers } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, numberColumn, textColumn } from '../../kind/table-column.ts';
 import { required } from '../../schema/field.ts';
 import { list, nested, text } from '../../schema/field-builder.ts';
-import { atomicList, mergedBy } from '../../schema/field-facts.ts';
+import { atomicList, mergedBy } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { type MatchResources, matchResources } from './match-resources.ts';
@@ -100,7 +100,7 @@ const mutatingAdmissionPolicyMessage: Message<MutatingAdmissionPolicy> = message
   },
 });
 
-function checkSpec(spec: MutatingAdmissionPolicySpec, errors: FaultList): void {
+function checkSpec(spec: MutatingAdmissionPolicySpec, errors: FieldErrorList): void {
   const { matchConstraints, mutations = [], reinvocationPolicy } = spec;
   const rules = matchConstraints?.resourceRules ?? [];
   if (matchConstraints === undefined) errors.required('matchConstraints');
@@ -124,7 +124,7 @@ export const mutatingAdmissionPolicy: Kind<MutatingAdmissionPolicy> = kind({
   message: mutatingAdmissionPolicyMessage,
   verbs: allVerbs,
   subresources: [],
-  nameFault: checkDnsSubdomain,
+  nameError: checkDnsSubdomain,
   checkCreate: ({ spec }, errors) => {
     if (spec === undefined) errors.required('spec');
   },

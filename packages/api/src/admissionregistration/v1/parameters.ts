@@ -1,4 +1,4 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { orNone } from '../../kind/table-column.ts';
 import { type LabelSelector, labelSelector } from '../../meta/v1/label-selector.ts';
 import { nested, text } from '../../schema/field-builder.ts';
@@ -61,7 +61,7 @@ export const paramRef: Message<ParamRef> = message({
   check: checkParamRef,
 });
 
-function checkParamRef({ name = '', parameterNotFoundAction, selector }: ParamRef, errors: FaultList): void {
+function checkParamRef({ name = '', parameterNotFoundAction, selector }: ParamRef, errors: FieldErrorList): void {
   if ((name === '') === (selector === undefined)) errors.required('', 'one of name or selector must be specified');
   errors.invalidIf('name', name, checkPathSegment(name));
   if (parameterNotFoundAction === undefined) errors.required('parameterNotFoundAction');

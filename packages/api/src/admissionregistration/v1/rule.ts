@@ -1,7 +1,7 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { required } from '../../schema/field.ts';
 import { embedded, text, texts } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 
 /** Matches requests. `*` is a wildcard in every field. */
@@ -60,7 +60,7 @@ export const namedRuleWithOperations: Message<NamedRuleWithOperations> = message
   check: checkRule,
 });
 
-function checkRule(rule: RuleWithOperations, errors: FaultList): void {
+function checkRule(rule: RuleWithOperations, errors: FieldErrorList): void {
   for (const field of ['operations', 'apiGroups', 'apiVersions', 'resources'] as const) {
     const values = rule[field] ?? [];
     if (values.length === 0) errors.required(field);
@@ -71,7 +71,7 @@ function checkRule(rule: RuleWithOperations, errors: FaultList): void {
   checkResources(rule.resources ?? [], errors);
 }
 
-function checkResources(resources: readonly string[], errors: FaultList): void {
+function checkResources(resources: readonly string[], errors: FieldErrorList): void {
   const whole = resources.filter((resource) => !resource.includes('/'));
   const allBelow = resources.includes('*/*');
   for (const [index, resource] of resources.entries()) {

@@ -65,7 +65,7 @@ export const validatingAdmissionPolicyBinding: Kind<ValidatingAdmissionPolicyBin
   message: validatingAdmissionPolicyBindingMessage,
   verbs: allVerbs,
   subresources: [],
-  nameFault: checkDnsSubdomain,
+  nameError: checkDnsSubdomain,
   checkCreate: ({ spec }, errors) => {
     if (spec === undefined) errors.required('spec');
   },

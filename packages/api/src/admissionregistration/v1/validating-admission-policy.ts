@@ -1,12 +1,12 @@
 import { checkPolicyExpressions } from '../../admission/policy-check.ts';
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, numberColumn, textColumn } from '../../kind/table-column.ts';
 import { type Condition, condition } from '../../meta/v1/condition.ts';
 import { required } from '../../schema/field.ts';
 import { int64, list, nested, text } from '../../schema/field-builder.ts';
-import { atomicList, mergedBy } from '../../schema/field-facts.ts';
+import { atomicList, mergedBy } from '../../schema/field-options.ts';
 import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
@@ -153,7 +153,7 @@ const validatingAdmissionPolicyMessage: Message<ValidatingAdmissionPolicy> = mes
   },
 });
 
-function checkSpec(spec: ValidatingAdmissionPolicySpec, errors: FaultList): void {
+function checkSpec(spec: ValidatingAdmissionPolicySpec, errors: FieldErrorList): void {
   const { auditAnnotations = [], matchConstraints, validations = [] } = spec;
   if (matchConstraints === undefined) errors.required('matchConstraints');
   else if ((matchConstraints.resourceRules ?? []).length === 0) errors.required('matchConstraints.resourceRules');
@@ -174,7 +174,7 @@ export const validatingAdmissionPolicy: Kind<ValidatingAdmissionPolicy> = kind({
   message: validatingAdmissionPolicyMessage,
   verbs: allVerbs,
   subresources: [statusSubresource],
-  nameFault: checkDnsSubdomain,
+  nameError: checkDnsSubdomain,
   checkCreate: ({ spec }, errors) => {
     if (spec === undefined) errors.required('spec');
   },

@@ -2,7 +2,7 @@ import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, specDiffers } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, numberColumn } from '../../kind/table-column.ts';
 import { list } from '../../schema/field-builder.ts';
-import { mergedBy } from '../../schema/field-facts.ts';
+import { mergedBy } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { checkWebhookNames, type ValidatingWebhook, validatingWebhook } from './webhook.ts';
@@ -33,7 +33,7 @@ export const validatingWebhookConfiguration: Kind<ValidatingWebhookConfiguration
   message: validatingWebhookConfigurationMessage,
   verbs: allVerbs,
   subresources: [],
-  nameFault: checkDnsSubdomain,
+  nameError: checkDnsSubdomain,
   specChanged: specDiffers,
   columns: [
     nameColumn,

@@ -1,4 +1,4 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { required } from '../../schema/field.ts';
 import { bytes, int32, nested, text } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
@@ -53,7 +53,7 @@ export function clientConfigMessage(
 }
 
 /** Validates a client config with Kubernetes' messages. `errors` must point at the field that holds it. */
-export function checkClientConfig({ caBundle = '', service, url }: WebhookClientConfig, errors: FaultList): void {
+export function checkClientConfig({ caBundle = '', service, url }: WebhookClientConfig, errors: FieldErrorList): void {
   if ((url === undefined) === (service === undefined)) errors.required('', 'exactly one of url or service is required');
   else if (url !== undefined) checkUrl(url, errors);
   else if (service?.path !== undefined) {
@@ -66,7 +66,7 @@ export function checkClientConfig({ caBundle = '', service, url }: WebhookClient
 
 const form = '; desired format: https://host[/path]';
 
-function checkUrl(url: string, errors: FaultList): void {
+function checkUrl(url: string, errors: FieldErrorList): void {
   const [, scheme, user, host = '', , query, fragment] =
     /^([a-zA-Z][\w+.-]*):\/\/([^/?#@]*@)?([^/?#]*)([^?#]*)(\?[^#]*)?(#.*)?$/s.exec(url) ?? [];
   if (scheme?.toLowerCase() !== 'https') errors.invalid('url', url, `'https' is the only allowed URL scheme${form}`);

@@ -1,9 +1,9 @@
 import { checkMatchConditions } from '../../admission/condition-check.ts';
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type LabelSelector, labelSelector } from '../../meta/v1/label-selector.ts';
 import { required } from '../../schema/field.ts';
 import { int32, list, nested, text, texts } from '../../schema/field-builder.ts';
-import { atomicList, mergedBy } from '../../schema/field-facts.ts';
+import { atomicList, mergedBy } from '../../schema/field-options.ts';
 import { repeatedIndexes } from '../../schema/field-validation.ts';
 import { type FieldsOf, type Message, message } from '../../schema/message.ts';
 import { checkDns1035Label, checkDnsSubdomain } from '../../text/name-format.ts';
@@ -102,7 +102,7 @@ export const mutatingWebhook: Message<MutatingWebhook> = message({
   check: checkWebhook,
 });
 
-function checkWebhook(webhook: ValidatingWebhook, errors: FaultList): void {
+function checkWebhook(webhook: ValidatingWebhook, errors: FieldErrorList): void {
   const { admissionReviewVersions, matchConditions = [], name } = webhook;
   const error = checkDnsSubdomain(name);
   if (error !== undefined) errors.invalid('name', name, error);
@@ -122,7 +122,7 @@ function checkWebhook(webhook: ValidatingWebhook, errors: FaultList): void {
 }
 
 /** Webhook names must be unique within a configuration. */
-export function checkWebhookNames(webhooks: readonly ValidatingWebhook[], errors: FaultList): void {
+export function checkWebhookNames(webhooks: readonly ValidatingWebhook[], errors: FieldErrorList): void {
   const names = new Set<string>();
   for (const [index, { name }] of webhooks.entries()) {
     if (names.has(name)) errors.within('webhooks', () => errors.within(index, () => errors.duplicate('name', name)));

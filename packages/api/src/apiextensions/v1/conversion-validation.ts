@@ -1,11 +1,11 @@
 import { checkClientConfig } from '../../admissionregistration/v1/webhook-client-config.ts';
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import type { CustomResourceConversion } from './custom-resource-conversion.ts';
 
 /** The ConversionReview versions that Berth supports. */
 const reviewVersions: readonly string[] = ['v1', 'v1beta1'];
 
-export function checkConversion({ strategy, webhook }: CustomResourceConversion, errors: FaultList): void {
+export function checkConversion({ strategy, webhook }: CustomResourceConversion, errors: FieldErrorList): void {
   const { clientConfig, conversionReviewVersions = [] } = webhook ?? {};
   if (strategy === 'None') {
     const why = 'should not be set when strategy is not set to Webhook';

@@ -1,7 +1,7 @@
 import { clientConfigMessage, type WebhookClientConfig } from '../../admissionregistration/v1/webhook-client-config.ts';
 import { required } from '../../schema/field.ts';
 import { nested, text, texts } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 
 export interface WebhookConversion {

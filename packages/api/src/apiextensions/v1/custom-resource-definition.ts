@@ -3,7 +3,7 @@ import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../..
 import { createdColumn, nameColumn } from '../../kind/table-column.ts';
 import { filled, required } from '../../schema/field.ts';
 import { flag, list, nested, text, texts, time } from '../../schema/field-builder.ts';
-import { atomicList, mergedBy } from '../../schema/field-facts.ts';
+import { atomicList, mergedBy } from '../../schema/field-options.ts';
 import { type Draft, type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { type CustomResourceConversion, customResourceConversion } from './custom-resource-conversion.ts';
@@ -132,7 +132,7 @@ export const customResourceDefinition: Kind<CustomResourceDefinition> = kind({
   jsonOnly: true,
   verbs: allVerbs,
   subresources: [statusSubresource],
-  nameFault: checkDnsSubdomain,
+  nameError: checkDnsSubdomain,
   specChanged: specDiffers,
   fill({ spec }) {
     const { names } = spec ?? {};
@@ -148,7 +148,7 @@ export const customResourceDefinition: Kind<CustomResourceDefinition> = kind({
   checkCreate: checkDefinition,
   checkUpdate: checkDefinitionUpdate,
   checkStatusUpdate: checkDefinitionStatus,
-  ending: {
+  deletion: {
     keepsGeneration: true,
     // Hold the definition until it is marked as terminating: its custom resources must be deleted first.
     isHeld: ({ status }) => !isTerminating(status),

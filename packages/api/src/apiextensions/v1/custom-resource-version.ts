@@ -2,7 +2,7 @@ import type { CustomSchema } from '../../custom/custom-schema.ts';
 import { readSchema } from '../../custom/custom-schema.ts';
 import { filled, required } from '../../schema/field.ts';
 import { flag, int32, json, list, nested, readJson, text } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 
 export interface CustomResourceValidation {

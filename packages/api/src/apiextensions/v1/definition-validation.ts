@@ -1,5 +1,5 @@
 import { checkSchema } from '../../custom/schema-check.ts';
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { deepEqual } from '../../schema/deep-equal.ts';
 import { checkDns1035Label, checkDnsSubdomain } from '../../text/name-format.ts';
 import { checkConversion } from './conversion-validation.ts';
@@ -9,7 +9,7 @@ import { checkColumns, checkScale, checkSelectableFields } from './version-valid
 
 const approval = 'api-approved.kubernetes.io';
 
-export function checkDefinition({ metadata, spec, status }: CustomResourceDefinition, errors: FaultList): void {
+export function checkDefinition({ metadata, spec, status }: CustomResourceDefinition, errors: FieldErrorList): void {
   const { group, names } = spec;
   const wanted = `${names.plural}.${group}`;
   if (metadata.name !== wanted)
@@ -26,7 +26,7 @@ export function checkDefinition({ metadata, spec, status }: CustomResourceDefini
 export function checkDefinitionUpdate(
   definition: CustomResourceDefinition,
   old: CustomResourceDefinition,
-  errors: FaultList,
+  errors: FieldErrorList,
 ): void {
   const { spec, status } = definition;
   const isEstablished = old.status?.conditions?.some(({ type, status }) => type === 'Established' && status === 'True');
@@ -36,7 +36,7 @@ export function checkDefinitionUpdate(
     ['names', 'plural', spec.names.plural, old.spec.names.plural, true],
     ['names', 'kind', spec.names.kind, old.spec.names.kind, isEstablished],
   ] as const;
-  const before = errors.faults.length;
+  const before = errors.errors.length;
   errors.within('spec', () => {
     for (const [part, field, next, was, isFixed] of changes)
       if (next !== was && isFixed === true) {
@@ -45,7 +45,7 @@ export function checkDefinitionUpdate(
         else report();
       }
   });
-  if (errors.faults.length > before) return;
+  if (errors.errors.length > before) return;
   if (!deepEqual(spec, old.spec)) errors.within('spec', () => checkSpec(spec, old.spec.versions, errors));
   if (status !== undefined) errors.within('status', () => checkStoredVersions(spec, status.storedVersions, errors));
 }
@@ -53,7 +53,7 @@ export function checkDefinitionUpdate(
 export function checkDefinitionStatus(
   { spec, status }: CustomResourceDefinition,
   _old: unknown,
-  errors: FaultList,
+  errors: FieldErrorList,
 ): void {
   if (status !== undefined) errors.within('status', () => checkStoredVersions(spec, status.storedVersions, errors));
 }
@@ -62,7 +62,7 @@ export function checkDefinitionStatus(
 function checkStoredVersions(
   { versions }: CustomResourceDefinitionSpec,
   stored: readonly string[],
-  errors: FaultList,
+  errors: FieldErrorList,
 ): void {
   if (stored.length === 0) errors.invalid('storedVersions', stored, 'must have at least one stored version');
   for (const [index, name] of stored.entries())
@@ -74,7 +74,7 @@ function checkStoredVersions(
 function checkSpec(
   spec: CustomResourceDefinitionSpec,
   stored: readonly CustomResourceDefinitionVersion[],
-  errors: FaultList,
+  errors: FieldErrorList,
 ): void {
   const { conversion, group, scope, versions } = spec;
   if (group === '') errors.required('group');
@@ -113,7 +113,7 @@ function checkSpec(
   if (conversion !== undefined) errors.within('conversion', () => checkConversion(conversion, errors));
 }
 
-function checkNames({ names }: CustomResourceDefinitionSpec, errors: FaultList): void {
+function checkNames({ names }: CustomResourceDefinitionSpec, errors: FieldErrorList): void {
   const { kind, listKind = '', plural, shortNames = [], singular = '' } = names;
   errors.enter('names');
   const check = (field: string, value: string, text = value): void => {
@@ -143,7 +143,7 @@ function checkNames({ names }: CustomResourceDefinitionSpec, errors: FaultList):
 function checkVersions(
   versions: readonly CustomResourceDefinitionVersion[],
   stored: readonly CustomResourceDefinitionVersion[],
-  errors: FaultList,
+  errors: FieldErrorList,
 ): void {
   const isShared = (part: (version: CustomResourceDefinitionVersion) => unknown): boolean =>
     versions.every((version) => deepEqual(part(version), part(versions[0] as CustomResourceDefinitionVersion)));

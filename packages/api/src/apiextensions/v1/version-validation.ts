@@ -1,5 +1,5 @@
 import type { CustomSchema } from '../../custom/custom-schema.ts';
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type JsonPath, JsonPathError, parseJsonPath } from '../../json-path/json-path.ts';
 import type {
   CustomResourceColumnDefinition,
@@ -11,7 +11,7 @@ const columnTypes: readonly string[] = ['boolean', 'date', 'integer', 'number', 
 const columnFormats: readonly string[] = ['byte', 'date', 'date-time', 'double', 'float', 'int32', 'int64', 'password'];
 const selectableMax = 8;
 
-export function checkColumns(columns: readonly CustomResourceColumnDefinition[], errors: FaultList): void {
+export function checkColumns(columns: readonly CustomResourceColumnDefinition[], errors: FieldErrorList): void {
   for (const [index, { format = '', jsonPath, name, type }] of columns.entries())
     errors.within('additionalPrinterColumns', () =>
       errors.within(index, () => {
@@ -26,7 +26,7 @@ export function checkColumns(columns: readonly CustomResourceColumnDefinition[],
     );
 }
 
-export function checkScale(scale: CustomResourceSubresourceScale, errors: FaultList): void {
+export function checkScale(scale: CustomResourceSubresourceScale, errors: FieldErrorList): void {
   const { labelSelectorPath = '', specReplicasPath = '', statusReplicasPath = '' } = scale;
   const check = (field: string, path: string, roots: readonly string[]): void => {
     if (path === '') errors.required(field);
@@ -41,7 +41,7 @@ export function checkScale(scale: CustomResourceSubresourceScale, errors: FaultL
 export function checkSelectableFields(
   fields: readonly SelectableField[],
   schema: CustomSchema | undefined,
-  errors: FaultList,
+  errors: FieldErrorList,
 ): void {
   if (fields.length > selectableMax) errors.tooMany('selectableFields', fields.length, selectableMax);
   const seen = new Set<string>();
@@ -65,7 +65,7 @@ export function checkSelectableFields(
     );
 }
 
-function pathIn(field: string, text: string, errors: FaultList): JsonPath | undefined {
+function pathIn(field: string, text: string, errors: FieldErrorList): JsonPath | undefined {
   try {
     return parseJsonPath(text);
   } catch (error) {

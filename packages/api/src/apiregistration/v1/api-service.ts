@@ -1,10 +1,10 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, textColumn } from '../../kind/table-column.ts';
 import { required } from '../../schema/field.ts';
 import { bytes, flag, int32, list, nested, text, time } from '../../schema/field-builder.ts';
-import { mergedBy } from '../../schema/field-facts.ts';
+import { mergedBy } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 
@@ -104,7 +104,7 @@ const apiServiceMessage: Message<APIService> = message({
   },
 });
 
-function check({ metadata, spec }: APIService, errors: FaultList): void {
+function check({ metadata, spec }: APIService, errors: FieldErrorList): void {
   const { caBundle = '', group = '', insecureSkipTLSVerify, service, version = '' } = spec;
   const name = `${version}.${group}`;
   if (metadata.name !== name)
@@ -137,7 +137,7 @@ export const apiService: Kind<APIService> = kind({
   verbs: allVerbs,
   subresources: [statusSubresource],
   // The core group has an empty name, so its APIService is named `v1.`.
-  nameFault: (name) => (name === 'v1.' ? undefined : checkDnsSubdomain(name)),
+  nameError: (name) => (name === 'v1.' ? undefined : checkDnsSubdomain(name)),
   specChanged: specDiffers,
   checkCreate: check,
   checkUpdate: (object, _old, errors) => check(object, errors),

@@ -34,7 +34,7 @@ export const controllerRevision: Kind<ControllerRevision> = kind({
   message: controllerRevisionMessage,
   verbs: allVerbs,
   subresources: [],
-  nameFault: checkDnsSubdomain,
+  nameError: checkDnsSubdomain,
   checkCreate: ({ data }, errors) => {
     if (data === undefined) errors.required('data', 'data is mandatory');
   },

@@ -7,7 +7,7 @@ import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
 import { deepEqual } from '../../schema/deep-equal.ts';
 import { filled, required } from '../../schema/field.ts';
 import { int32, int64, intOrString, list, nested, text, time } from '../../schema/field-builder.ts';
-import { mergedBy } from '../../schema/field-facts.ts';
+import { mergedBy } from '../../schema/field-options.ts';
 import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
@@ -175,7 +175,7 @@ export const daemonSet: Kind<DaemonSet> = kind({
   message: daemonSetMessage,
   verbs: allVerbs,
   subresources: [statusSubresource],
-  nameFault: checkDnsSubdomain,
+  nameError: checkDnsSubdomain,
   prepareForCreate: (object) => {
     object.status = { ...noDaemons };
     const { metadata } = object;

@@ -5,7 +5,7 @@ import { ageColumn, nameColumn, numberColumn, textColumn } from '../../kind/tabl
 import { deepEqual } from '../../schema/deep-equal.ts';
 import { filled } from '../../schema/field.ts';
 import { int32, int64, list, nested, text, time } from '../../schema/field-builder.ts';
-import { mergedBy } from '../../schema/field-facts.ts';
+import { mergedBy } from '../../schema/field-options.ts';
 import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
@@ -91,7 +91,7 @@ export const deployment: Kind<Deployment> = kind({
   message: deploymentMessage,
   verbs: allVerbs,
   subresources: [statusSubresource, scaleSubresource],
-  nameFault: checkDnsSubdomain,
+  nameError: checkDnsSubdomain,
   prepareForCreate: (object) => {
     object.status = {};
   },
@@ -103,7 +103,7 @@ export const deployment: Kind<Deployment> = kind({
   },
   checkStatusUpdate: ({ status }, _old, errors) => checkReplicaCounts(status, ['updatedReplicas'], errors),
   checkClientStatus: checkCollisionCount,
-  warnOfCreate: warnOfPodNames,
+  warnOnCreate: warnOfPodNames,
   statusKeepsLabels: true,
   // Annotation changes also increment the generation, because the controller copies them to the ReplicaSets.
   specChanged: (object, old) =>

@@ -6,7 +6,7 @@ import { ageColumn, nameColumn, numberColumn } from '../../kind/table-column.ts'
 import { type LabelSelector, labelSelector } from '../../meta/v1/label-selector.ts';
 import { filled, required } from '../../schema/field.ts';
 import { int32, int64, list, nested, text, time } from '../../schema/field-builder.ts';
-import { mergedBy } from '../../schema/field-facts.ts';
+import { mergedBy } from '../../schema/field-options.ts';
 import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
@@ -106,13 +106,13 @@ export const replicaSet: Kind<ReplicaSet> = kind({
   message: replicaSetMessage,
   verbs: allVerbs,
   subresources: [statusSubresource, scaleSubresource],
-  nameFault: checkDnsSubdomain,
+  nameError: checkDnsSubdomain,
   prepareForCreate: (object) => {
     object.status = { replicas: 0 };
   },
   specChanged: specDiffers,
   checkClientStatus: ({ status }, _old, errors) => checkReplicaCounts(status, ['fullyLabeledReplicas'], errors),
-  warnOfCreate: warnOfPodNames,
+  warnOnCreate: warnOfPodNames,
   columns: [
     nameColumn,
     numberColumn('Desired', 'The desired number of pods.', ({ spec }) => spec.replicas ?? 0),

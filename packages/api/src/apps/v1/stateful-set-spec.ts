@@ -3,7 +3,7 @@ import { type PodTemplateSpec, podTemplateSpec } from '../../core/v1/pod-templat
 import { type LabelSelector, labelSelector } from '../../meta/v1/label-selector.ts';
 import { filled, required } from '../../schema/field.ts';
 import { int32, intOrString, list, nested, text } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { dnsLabel } from '../../schema/text-formats.ts';
 import { fillStatefulSetSpec, fillStatefulSetStrategy } from './workload-defaults.ts';

@@ -1,11 +1,11 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, scaleSubresource, specDiffers, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, textColumn } from '../../kind/table-column.ts';
 import { deepEqual } from '../../schema/deep-equal.ts';
 import { filled, required } from '../../schema/field.ts';
 import { int32, int64, list, nested, text, time } from '../../schema/field-builder.ts';
-import { mergedBy } from '../../schema/field-facts.ts';
+import { mergedBy } from '../../schema/field-options.ts';
 import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsLabel } from '../../text/name-format.ts';
@@ -94,7 +94,7 @@ export const statefulSet: Kind<StatefulSet> = kind({
   verbs: allVerbs,
   subresources: [statusSubresource, scaleSubresource],
   // The name is part of the host names of the pods.
-  nameFault: checkDnsLabel,
+  nameError: checkDnsLabel,
   prepareForCreate: (object) => {
     object.status = { replicas: 0, availableReplicas: 0 };
   },
@@ -131,7 +131,7 @@ const mutableFields = [
   'minReadySeconds',
 ] as const;
 
-function checkStatefulSetUpdate({ spec }: StatefulSet, { spec: before }: StatefulSet, errors: FaultList): void {
+function checkStatefulSetUpdate({ spec }: StatefulSet, { spec: before }: StatefulSet, errors: FieldErrorList): void {
   const fixed = (value: StatefulSetSpec): object =>
     Object.fromEntries(Object.entries(value).filter(([name]) => !(mutableFields as readonly string[]).includes(name)));
   if (!deepEqual(fixed(spec), fixed(before)))

@@ -1,4 +1,4 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 
 interface Counts {
   readonly replicas?: number;
@@ -14,7 +14,7 @@ interface WithCollisions {
 export function checkReplicaCounts<Name extends string>(
   status: (Counts & { readonly [Key in NoInfer<Name>]?: number }) | undefined,
   others: readonly Name[],
-  errors: FaultList,
+  errors: FieldErrorList,
 ): void {
   const { replicas = 0, readyReplicas = 0, availableReplicas = 0 } = status ?? {};
   for (const field of [...others, 'readyReplicas', 'availableReplicas'] as const) {
@@ -26,7 +26,7 @@ export function checkReplicaCounts<Name extends string>(
 }
 
 /** A lower count would bring back the hash that collided. */
-export function checkCollisionCount({ status }: WithCollisions, old: WithCollisions, errors: FaultList): void {
+export function checkCollisionCount({ status }: WithCollisions, old: WithCollisions, errors: FieldErrorList): void {
   const count = status?.collisionCount ?? 0;
   if (count < (old.status?.collisionCount ?? 0))
     errors.invalid('status.collisionCount', count, 'cannot be decremented');

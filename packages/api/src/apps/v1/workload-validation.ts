@@ -1,6 +1,6 @@
 import type { PodSpec } from '../../core/v1/pod-spec.ts';
 import type { PodTemplateSpec } from '../../core/v1/pod-template.ts';
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { isValidSelector, type LabelSelector } from '../../meta/v1/label-selector.ts';
 import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
 import { percentOf } from '../../quantity/int-or-string.ts';
@@ -11,12 +11,12 @@ import type { DeploymentSpec, DeploymentStrategy } from './deployment-spec.ts';
 import type { ReplicaSetSpec } from './replica-set.ts';
 import type { StatefulSetSpec, StatefulSetUpdateStrategy } from './stateful-set-spec.ts';
 
-export function checkReplicaSetSpec({ selector, template }: ReplicaSetSpec, errors: FaultList): void {
+export function checkReplicaSetSpec({ selector, template }: ReplicaSetSpec, errors: FieldErrorList): void {
   checkSelector(selector, template, errors);
   checkTemplate(template, errors);
 }
 
-export function checkDeploymentSpec(spec: DeploymentSpec, errors: FaultList): void {
+export function checkDeploymentSpec(spec: DeploymentSpec, errors: FieldErrorList): void {
   checkSelector(spec.selector, spec.template, errors);
   checkTemplate(spec.template, errors);
   const { progressDeadlineSeconds, minReadySeconds = 0 } = spec;
@@ -25,7 +25,7 @@ export function checkDeploymentSpec(spec: DeploymentSpec, errors: FaultList): vo
   }
 }
 
-export function checkDeploymentStrategy({ type, rollingUpdate }: DeploymentStrategy, errors: FaultList): void {
+export function checkDeploymentStrategy({ type, rollingUpdate }: DeploymentStrategy, errors: FieldErrorList): void {
   if (rollingUpdate === undefined) return;
   if (type === 'Recreate') {
     errors.forbidden('rollingUpdate', "may not be specified when strategy `type` is 'Recreate'");
@@ -39,12 +39,12 @@ export function checkDeploymentStrategy({ type, rollingUpdate }: DeploymentStrat
   }
 }
 
-export function checkDaemonSetSpec({ selector, template }: DaemonSetSpec, errors: FaultList): void {
+export function checkDaemonSetSpec({ selector, template }: DaemonSetSpec, errors: FieldErrorList): void {
   checkSelector(selector, template, errors);
   checkTemplate(template, errors);
 }
 
-export function checkDaemonSetStrategy({ type, rollingUpdate }: DaemonSetUpdateStrategy, errors: FaultList): void {
+export function checkDaemonSetStrategy({ type, rollingUpdate }: DaemonSetUpdateStrategy, errors: FieldErrorList): void {
   if (rollingUpdate === undefined || type !== 'RollingUpdate') return;
   const { maxSurge = 0, maxUnavailable = 0 } = rollingUpdate;
   checkCountOrPercentUpTo100('rollingUpdate.maxUnavailable', maxUnavailable, errors);
@@ -57,7 +57,7 @@ export function checkDaemonSetStrategy({ type, rollingUpdate }: DaemonSetUpdateS
 
 export function checkStatefulSetSpec(
   { selector, template, volumeClaimTemplates = [] }: StatefulSetSpec,
-  errors: FaultList,
+  errors: FieldErrorList,
 ): void {
   checkSelector(selector, template, errors);
   checkTemplate(template, errors);
@@ -67,7 +67,7 @@ export function checkStatefulSetSpec(
 const nameOf = ({ metadata }: { readonly metadata: ObjectMeta }): string | undefined => metadata.name;
 
 /** Containers can mount volume claim templates, although the pod template does not list them as volumes. */
-function findClaims(spec: PodSpec | undefined, claims: ReadonlySet<string | undefined>, errors: FaultList): void {
+function findClaims(spec: PodSpec | undefined, claims: ReadonlySet<string | undefined>, errors: FieldErrorList): void {
   for (const field of ['initContainers', 'containers'] as const)
     spec?.[field]?.forEach((container, index) => {
       for (const uses of ['volumeMounts', 'volumeDevices'] as const)
@@ -77,7 +77,10 @@ function findClaims(spec: PodSpec | undefined, claims: ReadonlySet<string | unde
     });
 }
 
-export function checkStatefulSetStrategy({ type, rollingUpdate }: StatefulSetUpdateStrategy, errors: FaultList): void {
+export function checkStatefulSetStrategy(
+  { type, rollingUpdate }: StatefulSetUpdateStrategy,
+  errors: FieldErrorList,
+): void {
   if (rollingUpdate === undefined) return;
   if (type === 'OnDelete')
     errors.invalid('rollingUpdate', rollingUpdate, "only allowed for updateStrategy 'RollingUpdate'");
@@ -89,7 +92,7 @@ export function checkStatefulSetStrategy({ type, rollingUpdate }: StatefulSetUpd
 function checkSelector(
   selector: LabelSelector | undefined,
   template: PodTemplateSpec | undefined,
-  errors: FaultList,
+  errors: FieldErrorList,
 ): void {
   if (selector !== undefined && !isValidSelector(selector)) errors.unfit('selector', 'invalid label selector');
   else if (selector !== undefined && labelSelectorTerms(selector).length === 0)
@@ -104,7 +107,7 @@ function checkSelector(
 export function checkTemplateLabels(
   selector: LabelSelector | undefined,
   template: PodTemplateSpec | undefined,
-  errors: FaultList,
+  errors: FieldErrorList,
 ): void {
   const labels = template?.metadata?.labels;
   if (selector === undefined || !matchesLabels(labelSelectorTerms(selector), labels))
@@ -112,7 +115,7 @@ export function checkTemplateLabels(
 }
 
 /** Pods of long-running workloads must always restart and cannot have a deadline. */
-export function checkTemplate(template: PodTemplateSpec | undefined, errors: FaultList): void {
+export function checkTemplate(template: PodTemplateSpec | undefined, errors: FieldErrorList): void {
   const spec = template?.spec;
   if (spec === undefined) return;
   if (spec.restartPolicy !== undefined && spec.restartPolicy !== 'Always') {
@@ -124,13 +127,17 @@ export function checkTemplate(template: PodTemplateSpec | undefined, errors: Fau
 }
 
 /** A number of pods, or a percentage up to 100. */
-export function checkCountOrPercentUpTo100(field: string, value: number | string | undefined, errors: FaultList): void {
+export function checkCountOrPercentUpTo100(
+  field: string,
+  value: number | string | undefined,
+  errors: FieldErrorList,
+): void {
   checkCountOrPercent(field, value, errors);
   if (typeof value === 'string' && (percentOf(value) ?? 0) > 100)
     errors.invalid(field, value, 'must not be greater than 100%');
 }
 
-function checkCountOrPercent(field: string, value: number | string | undefined, errors: FaultList): void {
+function checkCountOrPercent(field: string, value: number | string | undefined, errors: FieldErrorList): void {
   if (value === undefined) return;
   if (typeof value === 'number') {
     if (value < 0) errors.invalid(field, value, 'must be greater than or equal to 0');

@@ -40,7 +40,7 @@ export const selfSubjectReview: Kind<SelfSubjectReview> = kind({
   message: selfSubjectReviewMessage,
   verbs: ['create'],
   subresources: [],
-  nameFault: () => undefined,
+  nameError: () => undefined,
   columns: [],
   selectableFields: {},
 });

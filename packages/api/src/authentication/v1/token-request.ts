@@ -1,7 +1,7 @@
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { filled } from '../../schema/field.ts';
 import { int64, nested, text, texts, time } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 
 export interface BoundObjectReference {

@@ -2,7 +2,7 @@ import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { type Kind, kind } from '../../kind/kind.ts';
 import { required } from '../../schema/field.ts';
 import { flag, nested, text, texts } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { type UserInfo, userInfo } from './user-info.ts';
 
@@ -66,7 +66,7 @@ export const tokenReview: Kind<TokenReview> = kind({
   message: tokenReviewMessage,
   verbs: ['create'],
   subresources: [],
-  nameFault: () => undefined,
+  nameError: () => undefined,
   columns: [],
   selectableFields: {},
 });

@@ -1,4 +1,4 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { required } from '../../schema/field.ts';
 import { flag, nested, text } from '../../schema/field-builder.ts';
 import { type FieldsOf, type Message, message } from '../../schema/message.ts';
@@ -38,18 +38,18 @@ const nonResourceAttributes: Message<NonResourceAttributes> = message({
   fields: { path: text(1, 'The URL path.'), verb: text(2, 'The HTTP method in lowercase.') },
 });
 
-export interface AskedAttributes {
+export interface AccessAttributes {
   readonly resourceAttributes?: ResourceAttributes;
   readonly nonResourceAttributes?: NonResourceAttributes;
 }
 
 /** The first two fields of every access review spec. */
-export const accessFields: FieldsOf<AskedAttributes> = {
+export const accessFields: FieldsOf<AccessAttributes> = {
   resourceAttributes: nested(1, 'The action to check, for a resource request.', resourceAttributes),
   nonResourceAttributes: nested(2, 'The action to check, for a non-resource request.', nonResourceAttributes),
 };
 
-export function checkAccessAttributes(attributes: AskedAttributes, errors: FaultList): void {
+export function checkAccessAttributes(attributes: AccessAttributes, errors: FieldErrorList): void {
   const { nonResourceAttributes: path, resourceAttributes: resource } = attributes;
   if (resource !== undefined && path !== undefined)
     errors.invalid('nonResourceAttributes', path, 'cannot be specified in combination with resourceAttributes');

@@ -1,19 +1,19 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { type Kind, kind } from '../../kind/kind.ts';
 import { required } from '../../schema/field.ts';
 import { nested, text, textListMap, texts } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import {
-  type AskedAttributes,
+  type AccessAttributes,
   accessFields,
   accessReviewStatus,
   checkAccessAttributes,
   type SubjectAccessReviewStatus,
 } from './access-attributes.ts';
 
-export interface SubjectAccessReviewSpec extends AskedAttributes {
+export interface SubjectAccessReviewSpec extends AccessAttributes {
   readonly user?: string;
   readonly groups?: readonly string[];
   readonly extra?: Readonly<Record<string, readonly string[]>>;
@@ -37,11 +37,11 @@ const subjectAccessReviewSpec: Message<SubjectAccessReviewSpec> = message({
   },
 });
 
-const selfSubjectAccessReviewSpec: Message<AskedAttributes> = message({
+const selfSubjectAccessReviewSpec: Message<AccessAttributes> = message({
   name: 'authorization.v1.SelfSubjectAccessReviewSpec',
   description: 'The action to check for the requesting user.',
   fields: accessFields,
-  check: (spec: AskedAttributes, errors: FaultList) => checkAccessAttributes(spec, errors),
+  check: (spec: AccessAttributes, errors: FieldErrorList) => checkAccessAttributes(spec, errors),
 });
 
 export interface SubjectAccessReview extends ApiObject {
@@ -50,7 +50,7 @@ export interface SubjectAccessReview extends ApiObject {
 }
 
 export interface SelfSubjectAccessReview extends ApiObject {
-  readonly spec: AskedAttributes;
+  readonly spec: AccessAttributes;
   readonly status?: SubjectAccessReviewStatus;
 }
 
@@ -62,7 +62,7 @@ const common = {
   categories: [],
   verbs: ['create'],
   subresources: [],
-  nameFault: () => undefined,
+  nameError: () => undefined,
   columns: [],
   selectableFields: {},
 } as const;

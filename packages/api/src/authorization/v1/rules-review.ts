@@ -2,7 +2,7 @@ import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { type Kind, kind } from '../../kind/kind.ts';
 import { required } from '../../schema/field.ts';
 import { flag, list, nested, text, texts } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 
 export interface ResourceRule {
@@ -94,7 +94,7 @@ export const selfSubjectRulesReview: Kind<SelfSubjectRulesReview> = kind({
   }),
   verbs: ['create'],
   subresources: [],
-  nameFault: () => undefined,
+  nameError: () => undefined,
   columns: [],
   selectableFields: {},
 });

@@ -81,7 +81,7 @@ export const horizontalPodAutoscaler: Kind<HorizontalPodAutoscaler> = kind({
   message: horizontalPodAutoscalerMessage,
   verbs: allVerbs,
   subresources: [statusSubresource],
-  nameFault: checkDnsSubdomain,
+  nameError: checkDnsSubdomain,
   conversion: conversionBetween(preferred, toV1Autoscaler, fromV1Autoscaler),
   columns: [
     nameColumn,

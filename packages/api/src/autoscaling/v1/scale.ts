@@ -74,7 +74,7 @@ export const scaleResource: Kind<Scale> = kind({
   message: scaleMessage,
   verbs: [],
   subresources: [],
-  nameFault: () => undefined,
+  nameError: () => undefined,
   columns: [
     nameColumn,
     numberColumn('Desired', 'The desired number of replicas.', ({ spec }) => spec.replicas ?? 0),

@@ -1,5 +1,5 @@
 import { resourceNameError } from '../../core/v1/resource-validation.ts';
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { parseQuantity } from '../../quantity/quantity.ts';
 import type { Draft } from '../../schema/message.ts';
 import type { HorizontalPodAutoscaler, HorizontalPodAutoscalerSpec } from './horizontal-pod-autoscaler.ts';
@@ -16,7 +16,7 @@ export function fillAutoscaler(spec: Draft<HorizontalPodAutoscalerSpec>): void {
 
 export function checkAutoscaler(
   { maxReplicas, metrics = [], minReplicas = 1 }: HorizontalPodAutoscalerSpec,
-  errors: FaultList,
+  errors: FieldErrorList,
 ): void {
   if (maxReplicas < minReplicas)
     errors.invalid('maxReplicas', maxReplicas, 'must be greater than or equal to `minReplicas`');
@@ -32,7 +32,7 @@ export function checkAutoscaler(
 /** In the order in which Kubernetes validates them. */
 const sources = ['object', 'external', 'pods', 'resource', 'containerResource'] as const;
 
-export function checkMetric(metric: MetricSpec, errors: FaultList): void {
+export function checkMetric(metric: MetricSpec, errors: FieldErrorList): void {
   const present = sources.filter((name) => metric[name] !== undefined);
   const [first, ...others] = present;
   for (const name of others) errors.discard(name);
@@ -53,7 +53,7 @@ const targetFields = {
   containerResource: { fields: ['averageUtilization', 'averageValue'], both: false },
 } as const;
 
-function checkSource(metric: MetricSpec, source: (typeof sources)[number], errors: FaultList): void {
+function checkSource(metric: MetricSpec, source: (typeof sources)[number], errors: FieldErrorList): void {
   const { fields, both } = targetFields[source];
   const set = fields.filter((field) => metric[source]?.target[field] !== undefined);
   if (set.length === 0) errors.required(`target.${fields[0]}`, `must set ${fields.join(' or ')}`);
@@ -62,7 +62,7 @@ function checkSource(metric: MetricSpec, source: (typeof sources)[number], error
   if (name !== '') errors.invalidIf('name', name, resourceNameError(name));
 }
 
-export function checkMetricTarget(target: MetricTarget, errors: FaultList): void {
+export function checkMetricTarget(target: MetricTarget, errors: FieldErrorList): void {
   for (const field of ['value', 'averageValue'] as const)
     if (parseQuantity(target[field] ?? '1').nanos <= 0n) errors.invalid(field, target[field], 'must be positive');
 }

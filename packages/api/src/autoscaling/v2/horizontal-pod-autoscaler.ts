@@ -3,7 +3,7 @@ import { allVerbs, type Kind, kind, statusSubresource } from '../../kind/kind.ts
 import { ageColumn, nameColumn, numberColumn, textColumn } from '../../kind/table-column.ts';
 import { filled, required } from '../../schema/field.ts';
 import { int32, int64, list, nested, text, time } from '../../schema/field-builder.ts';
-import { atomicList, mergedBy } from '../../schema/field-facts.ts';
+import { atomicList, mergedBy } from '../../schema/field-options.ts';
 import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { unchecked } from '../../schema/unchecked.ts';
@@ -111,7 +111,7 @@ export const horizontalPodAutoscaler: Kind<HorizontalPodAutoscaler> = kind({
   message: horizontalPodAutoscalerMessage,
   verbs: allVerbs,
   subresources: [statusSubresource],
-  nameFault: checkDnsSubdomain,
+  nameError: checkDnsSubdomain,
   prepareForCreate: (object) => {
     object.status = { desiredReplicas: 0 };
   },

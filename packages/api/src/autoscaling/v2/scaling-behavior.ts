@@ -1,6 +1,6 @@
 import { required } from '../../schema/field.ts';
 import { int32, list, nested, quantity, text } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 
 export interface HPAScalingPolicy {

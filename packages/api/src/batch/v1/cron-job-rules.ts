@@ -1,12 +1,12 @@
-import type { FaultList } from '../../errors/fault-list.ts';
-import { cronScheduleFault } from '../../text/cron-schedule.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
+import { cronScheduleError } from '../../text/cron-schedule.ts';
 import type { CronJobSpec } from './cron-job.ts';
 
-export function checkCronJob({ schedule, timeZone }: CronJobSpec, errors: FaultList): void {
+export function checkCronJob({ schedule, timeZone }: CronJobSpec, errors: FieldErrorList): void {
   if (/(?:^|\s)(?:CRON_)?TZ=/.test(schedule))
     errors.invalid('schedule', schedule, 'cannot use TZ or CRON_TZ in schedule, use timeZone field instead');
   else {
-    const error = cronScheduleFault(schedule);
+    const error = cronScheduleError(schedule);
     if (error !== undefined) errors.invalid('schedule', schedule, error);
   }
   if (timeZone !== undefined && !isTimeZone(timeZone))

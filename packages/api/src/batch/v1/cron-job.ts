@@ -6,7 +6,7 @@ import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../..
 import { ageColumn, nameColumn, none, numberColumn, textColumn } from '../../kind/table-column.ts';
 import { required } from '../../schema/field.ts';
 import { flag, int32, int64, list, nested, text, time } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { formatAge } from '../../text/age.ts';
@@ -100,7 +100,7 @@ export const cronJob: Kind<CronJob> = kind({
   message: cronJobMessage,
   verbs: allVerbs,
   subresources: [statusSubresource],
-  nameFault: checkDnsSubdomain,
+  nameError: checkDnsSubdomain,
   prepareForCreate: (object) => {
     object.status = {};
   },
@@ -110,7 +110,7 @@ export const cronJob: Kind<CronJob> = kind({
     if (since !== undefined) metadata.annotations = { ...metadata.annotations, [scheduleSinceAnnotation]: since };
   },
   specChanged: specDiffers,
-  warnOfCreate: warnOfPodNames,
+  warnOnCreate: warnOfPodNames,
   checkCreate: ({ metadata: { name = '' } }, errors) => {
     if (name.length > nameLengthMax)
       errors.invalid('metadata.name', name, `must be no more than ${nameLengthMax} characters`);

@@ -1,7 +1,7 @@
 import { checkTemplateLabels } from '../../apps/v1/workload-validation.ts';
 import { withClaimDefaults } from '../../core/v1/pod-defaults.ts';
 import type { PodTemplateSpec } from '../../core/v1/pod-template.ts';
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { isValidSelector } from '../../meta/v1/label-selector.ts';
 import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
 import { deepEqual } from '../../schema/deep-equal.ts';
@@ -35,7 +35,7 @@ export function fillJob({ spec }: Draft<Job>): void {
 }
 
 /** Validation shared by Jobs and the Job templates of CronJobs. */
-export function checkJobSpec(spec: JobSpec, errors: FaultList): void {
+export function checkJobSpec(spec: JobSpec, errors: FieldErrorList): void {
   const restartPolicy = spec.template.spec?.restartPolicy;
   if (restartPolicy !== 'Never' && restartPolicy !== 'OnFailure')
     errors.unsupported('template.spec.restartPolicy', restartPolicy, ['OnFailure', 'Never']);
@@ -52,7 +52,7 @@ export function checkJobSpec(spec: JobSpec, errors: FaultList): void {
     if (spec[field] !== undefined) errors.invalid(field, spec[field], 'requires indexed completion mode');
 }
 
-function checkIndexes(spec: JobSpec, errors: FaultList): void {
+function checkIndexes(spec: JobSpec, errors: FieldErrorList): void {
   const { completions, maxFailedIndexes, backoffLimitPerIndex } = spec;
   if (completions === undefined) errors.required('completions', 'when completion mode is Indexed');
   else if (maxFailedIndexes !== undefined && maxFailedIndexes > completions)
@@ -89,7 +89,7 @@ export function takeTemplateLabels({ metadata, spec }: Draft<Job>): void {
 }
 
 /** The selector must select the pods of this Job, and a generated one no others. */
-export function checkJobSelector({ metadata, spec }: Job, errors: FaultList): void {
+export function checkJobSelector({ metadata, spec }: Job, errors: FieldErrorList): void {
   const { selector, template } = spec;
   if (selector === undefined) errors.required('spec.selector');
   else if (!isValidSelector(selector)) return;
@@ -106,7 +106,7 @@ export function checkJobSelector({ metadata, spec }: Job, errors: FaultList): vo
 }
 
 /** The pods of an indexed Job have the host names `NAME-INDEX`. */
-export function checkIndexedJobName({ metadata: { name = '' }, spec }: Job, errors: FaultList): void {
+export function checkIndexedJobName({ metadata: { name = '' }, spec }: Job, errors: FieldErrorList): void {
   const { completions = 0, completionMode } = spec;
   const hostname = `${name}-${completions - 1}`;
   if (completionMode === 'Indexed' && completions > 0 && checkDnsLabel(hostname) !== undefined)
@@ -126,7 +126,7 @@ const immutableFields = [
  * The completions of an indexed Job can change together with the parallelism. The scheduling fields can change while a
  * Job is suspended and has never started.
  */
-export function checkJobUpdate({ spec }: Job, { spec: before, status }: Job, errors: FaultList): void {
+export function checkJobUpdate({ spec }: Job, { spec: before, status }: Job, errors: FieldErrorList): void {
   const isElastic = spec.completionMode === 'Indexed' && spec.completions === spec.parallelism;
   if (spec.completions !== before.completions && !isElastic)
     errors.invalid('spec.completions', spec.completions, 'field is immutable');

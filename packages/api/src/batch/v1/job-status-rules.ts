@@ -1,9 +1,9 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import type { Job } from './job.ts';
 import { firstCommonIndex, type IndexRange, parseIndexRanges } from './job-indexes.ts';
 
 /** A status must be one that a Job can reach from the stored one. Other controllers write it for Jobs with `managedBy`. */
-export function checkJobStatus(job: Job, old: Job, errors: FaultList): void {
+export function checkJobStatus(job: Job, old: Job, errors: FieldErrorList): void {
   errors.within('status', () => {
     checkCounts(job, errors);
     checkIndexLists(job, errors);
@@ -16,7 +16,7 @@ function has({ status }: Job, type: string): boolean {
   return status?.conditions?.some((found) => found.type === type && found.status === 'True') === true;
 }
 
-function checkCounts({ status = {} }: Job, errors: FaultList): void {
+function checkCounts({ status = {} }: Job, errors: FieldErrorList): void {
   const { active = 0, ready = 0, uncountedTerminatedPods } = status;
   if (status.ready !== undefined && ready > active)
     errors.invalid('ready', ready, 'cannot set more ready pods than active');
@@ -30,7 +30,7 @@ function checkCounts({ status = {} }: Job, errors: FaultList): void {
     }
 }
 
-function checkIndexLists({ spec, status = {} }: Job, errors: FaultList): void {
+function checkIndexLists({ spec, status = {} }: Job, errors: FieldErrorList): void {
   const { completedIndexes, failedIndexes } = status;
   if (completedIndexes !== undefined && spec.completionMode !== 'Indexed')
     errors.invalid('completedIndexes', completedIndexes, 'requires indexed completion mode');
@@ -47,7 +47,7 @@ function checkIndexLists({ spec, status = {} }: Job, errors: FaultList): void {
     errors.invalid('failedIndexes', failedIndexes, `index ${common} is in completedIndexes too`);
 }
 
-function checkOutcome(job: Job, errors: FaultList): void {
+function checkOutcome(job: Job, errors: FieldErrorList): void {
   const { startTime, completionTime, uncountedTerminatedPods: { succeeded = [], failed = [] } = {} } = job.status ?? {};
   const [isComplete, isFailed] = [has(job, 'Complete'), has(job, 'Failed')];
   if ((isComplete || has(job, 'SuccessCriteriaMet')) && (isFailed || has(job, 'FailureTarget')))
@@ -71,7 +71,7 @@ function checkOutcome(job: Job, errors: FaultList): void {
   if (succeeded.length + failed.length > 0) errors.unfit('uncountedTerminatedPods', 'must be empty for a finished Job');
 }
 
-function checkProgress(job: Job, old: Job, errors: FaultList): void {
+function checkProgress(job: Job, old: Job, errors: FieldErrorList): void {
   const [{ spec, status = {} }, { status: before = {} }] = [job, old];
   for (const type of ['Complete', 'Failed', 'FailureTarget', 'SuccessCriteriaMet'])
     if (has(old, type) && !has(job, type))

@@ -126,7 +126,7 @@ export const job: Kind<Job> = kind({
   message: jobMessage,
   verbs: allVerbs,
   subresources: [statusSubresource],
-  nameFault: checkDnsSubdomain,
+  nameError: checkDnsSubdomain,
   fill: fillJob,
   prepareForCreate: (object) => {
     object.status = {};
@@ -138,7 +138,7 @@ export const job: Kind<Job> = kind({
   checkCreate: checkIndexedJobName,
   checkUpdate: checkJobUpdate,
   checkClientStatus: checkJobStatus,
-  warnOfCreate: warnOfPodNames,
+  warnOnCreate: warnOfPodNames,
   columns: [
     nameColumn,
     textColumn('Status', 'The state of the Job.', jobState),

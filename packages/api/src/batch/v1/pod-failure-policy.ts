@@ -1,7 +1,7 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { filled, required } from '../../schema/field.ts';
 import { integers, list, nested, text } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { qualifiedName } from '../../schema/text-formats.ts';
 import type { JobSpec } from './job-spec.ts';
@@ -73,7 +73,7 @@ export const podFailurePolicy: Message<PodFailurePolicy> = message({
   },
 });
 
-function checkFailureRule({ onExitCodes, onPodConditions = [] }: PodFailurePolicyRule, errors: FaultList): void {
+function checkFailureRule({ onExitCodes, onPodConditions = [] }: PodFailurePolicyRule, errors: FieldErrorList): void {
   if (onExitCodes !== undefined && onPodConditions.length > 0)
     errors.invalid('', '', 'specifying both OnExitCodes and OnPodConditions is not supported');
   else if (onExitCodes === undefined && onPodConditions.length === 0)
@@ -86,7 +86,7 @@ function checkFailureRule({ onExitCodes, onPodConditions = [] }: PodFailurePolic
 }
 
 /** The rules that relate the policy to the rest of the Job. */
-export function checkPodFailurePolicy(spec: JobSpec, errors: FaultList): void {
+export function checkPodFailurePolicy(spec: JobSpec, errors: FieldErrorList): void {
   if (spec.podFailurePolicy === undefined) return;
   const { restartPolicy, containers = [], initContainers = [] } = spec.template.spec ?? {};
   if (restartPolicy !== 'Never')

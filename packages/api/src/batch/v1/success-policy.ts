@@ -1,7 +1,7 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { required } from '../../schema/field.ts';
 import { int32, list, text } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { parseIndexRanges } from './job-indexes.ts';
 import type { JobSpec } from './job-spec.ts';
@@ -35,7 +35,7 @@ export const successPolicy: Message<SuccessPolicy> = message({
 });
 
 /** The rules must be reachable with the completions of the Job. */
-export function checkSuccessPolicy({ successPolicy: policy, completions }: JobSpec, errors: FaultList): void {
+export function checkSuccessPolicy({ successPolicy: policy, completions }: JobSpec, errors: FieldErrorList): void {
   if (completions === undefined) return;
   for (const [index, { succeededIndexes, succeededCount }] of (policy?.rules ?? []).entries())
     errors.within(`successPolicy.rules[${index}]`, () => {

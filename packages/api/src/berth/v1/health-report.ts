@@ -88,7 +88,7 @@ export const healthReport: Kind<HealthReport> = kind({
   subresources: [],
   jsonOnly: true,
   createdByUpdate: true,
-  nameFault: checkDnsSubdomain,
+  nameError: checkDnsSubdomain,
   columns: [
     nameColumn,
     textColumn('Subject', 'The object that was checked.', ({ spec }) => `${spec.subject.kind}/${spec.subject.name}`),

@@ -1,10 +1,10 @@
 import type { Overload } from '../functions/declaration.ts';
 import { clauseTypes, formatClauses } from '../functions/format-text.ts';
-import type { FunctionTable } from '../functions/function-directory.ts';
+import type { FunctionTable } from '../functions/function-table.ts';
 import { specialSignatures } from '../functions/operators.ts';
 import type { Call, Expression, Fold, ListItem, Literal, Select } from '../syntax/expression.ts';
-import { qualifiedName } from '../syntax/expression-reader.ts';
-import { ExpressionFault } from '../syntax/syntax-fault.ts';
+import { ExpressionError } from '../syntax/expression-error.ts';
+import { qualifiedName } from '../syntax/expression-parser.ts';
 import { typeNameOf } from '../value/cel-value.ts';
 import {
   boolType,
@@ -21,17 +21,17 @@ import {
 import { TypeBindings } from './type-bindings.ts';
 
 /** The declarations that an expression may reference. */
-export interface Vocabulary {
+export interface Declarations {
   readonly variables: Readonly<Record<string, CelType>>;
   readonly functions: FunctionTable;
   /** The object types that it can construct, by name: `JSONPatch{op: "add"}`. */
-  readonly objects?: (name: string) => MadeObject | undefined;
+  readonly objects?: (name: string) => ConstructibleType | undefined;
 }
 
-export interface MadeObject {
+export interface ConstructibleType {
   readonly type: CelType;
   /** The error if the field cannot have the given type. */
-  fieldFault(field: string, given: CelType): string | undefined;
+  fieldError(field: string, given: CelType): string | undefined;
 }
 
 export interface ResolvedCall {
@@ -55,14 +55,14 @@ export interface CheckedExpression {
   typeOf(part: Expression): CelType;
 }
 
-/** Throws an `ExpressionFault` for an undeclared reference or a type error. */
-export function checkExpression(text: string, expression: Expression, vocabulary: Vocabulary): CheckedExpression {
-  return new ExpressionCheck(text, vocabulary).whole(expression);
+/** Throws an `ExpressionError` for an undeclared reference or a type error. */
+export function checkExpression(text: string, expression: Expression, declarations: Declarations): CheckedExpression {
+  return new ExpressionCheck(text, declarations).whole(expression);
 }
 
 class ExpressionCheck {
   readonly #text: string;
-  readonly #vocabulary: Vocabulary;
+  readonly #declarations: Declarations;
   readonly #bindings = new TypeBindings();
   readonly #types = new Map<Expression, CelType>();
   readonly #calls = new Map<Expression, ResolvedCall>();
@@ -75,9 +75,9 @@ class ExpressionCheck {
   readonly #alike: (readonly Expression[])[] = [];
   #mixes = false;
 
-  constructor(text: string, vocabulary: Vocabulary) {
+  constructor(text: string, declarations: Declarations) {
     this.#text = text;
-    this.#vocabulary = vocabulary;
+    this.#declarations = declarations;
   }
 
   whole(expression: Expression): CheckedExpression {
@@ -141,10 +141,10 @@ class ExpressionCheck {
         return mapType(key ?? this.#bindings.variable(), item ?? this.#bindings.variable());
       }
       case 'object': {
-        const made = this.#vocabulary.objects?.(expression.name);
+        const made = this.#declarations.objects?.(expression.name);
         if (made === undefined) throw this.#undeclared(expression.name, expression.at);
         for (const { at, name, optional, value } of expression.fields) {
-          const error = made.fieldFault(name, this.#bindings.resolve(this.#entry(value, optional)));
+          const error = made.fieldError(name, this.#bindings.resolve(this.#entry(value, optional)));
           if (error !== undefined) throw this.#error(at, error);
         }
         return made.type;
@@ -159,7 +159,7 @@ class ExpressionCheck {
   #name(expression: Expression, name: string): CelType {
     const local = this.#locals.findLast(([known]) => known === name);
     if (local !== undefined) return local[1];
-    const variable = owned(this.#vocabulary.variables, name);
+    const variable = owned(this.#declarations.variables, name);
     if (variable !== undefined) {
       this.#uses.add(name);
       return variable;
@@ -173,7 +173,7 @@ class ExpressionCheck {
   #select(expression: Select): CelType {
     const name = qualifiedName(expression);
     const root = name?.split('.')[0] ?? '';
-    const dotted = name === undefined ? undefined : owned(this.#vocabulary.variables, name);
+    const dotted = name === undefined ? undefined : owned(this.#declarations.variables, name);
     if (name !== undefined && dotted !== undefined && !this.#locals.some(([known]) => known === root)) {
       this.#uses.add(name);
       this.#dotted.set(expression, name);
@@ -186,7 +186,7 @@ class ExpressionCheck {
   }
 
   #isVariable(name: string): boolean {
-    return this.#locals.some(([known]) => known === name) || Object.hasOwn(this.#vocabulary.variables, name);
+    return this.#locals.some(([known]) => known === name) || Object.hasOwn(this.#declarations.variables, name);
   }
 
   #fieldType(operand: CelType, field: string, at: number): CelType {
@@ -223,9 +223,9 @@ class ExpressionCheck {
     }
     // `sets.contains(…)` is a function with a dot in its name.
     const prefix = target === undefined ? undefined : qualifiedName(target);
-    const full = prefix === undefined ? undefined : this.#vocabulary.functions.get(`${prefix}.${name}`);
+    const full = prefix === undefined ? undefined : this.#declarations.functions.get(`${prefix}.${name}`);
     if (full !== undefined) return this.#overloads(call, `${prefix}.${name}`, full, parts);
-    const overloads = this.#vocabulary.functions.get(name);
+    const overloads = this.#declarations.functions.get(name);
     if (overloads === undefined) throw this.#undeclared(name, at);
     const wanted = overloads.filter(({ isMethod }) => isMethod === (target !== undefined));
     return this.#overloads(call, name, wanted, target === undefined ? parts : [target, ...parts]);
@@ -368,7 +368,7 @@ class ExpressionCheck {
     throw this.#mismatch(at, before, type);
   }
 
-  #mismatch(at: number, wanted: CelType, found: CelType): ExpressionFault {
+  #mismatch(at: number, wanted: CelType, found: CelType): ExpressionError {
     return this.#error(at, `expected type '${this.#formatted(wanted)}' but found '${this.#formatted(found)}'`);
   }
 
@@ -377,7 +377,7 @@ class ExpressionCheck {
     throw this.#error(at, `found no matching overload for '${name}' applied to '(${types})'`);
   }
 
-  #undeclared(name: string, at: number): ExpressionFault {
+  #undeclared(name: string, at: number): ExpressionError {
     return this.#error(at, `undeclared reference to '${name}' (in container '')`);
   }
 
@@ -385,8 +385,8 @@ class ExpressionCheck {
     return typeText(this.#bindings.resolve(type));
   }
 
-  #error(at: number, detail: string): ExpressionFault {
-    return new ExpressionFault(this.#text, at, detail);
+  #error(at: number, detail: string): ExpressionError {
+    return new ExpressionError(this.#text, at, detail);
   }
 }
 

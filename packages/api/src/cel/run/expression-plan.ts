@@ -4,7 +4,7 @@ import { conversionNames } from '../functions/conversions.ts';
 import type { Overload } from '../functions/declaration.ts';
 import { compiledPattern, patternNames } from '../functions/pattern-functions.ts';
 import type { Call, Expression, ListItem } from '../syntax/expression.ts';
-import { ExpressionFault } from '../syntax/syntax-fault.ts';
+import { ExpressionError } from '../syntax/expression-error.ts';
 import {
   type CelValue,
   Failure,
@@ -29,7 +29,7 @@ export interface Plan {
 }
 
 /**
- * Compiles a checked expression to closures and folds constants. Throws an `ExpressionFault` for an invalid constant.
+ * Compiles a checked expression to closures and folds constants. Throws an `ExpressionError` for an invalid constant.
  */
 export function planExpression(checked: CheckedExpression, variables: readonly string[]): Plan {
   const planner = new Planner(checked, variables);
@@ -207,8 +207,8 @@ class Planner {
     });
   }
 
-  #error(at: number, detail: string): ExpressionFault {
-    return new ExpressionFault(this.#checked.text, at, detail);
+  #error(at: number, detail: string): ExpressionError {
+    return new ExpressionError(this.#checked.text, at, detail);
   }
 }
 

@@ -1,4 +1,4 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import type { Int64 } from '../../schema/int64.ts';
 import type { DataType } from '../check/data-type.ts';
 import type { Program } from '../expression-program.ts';
@@ -26,8 +26,8 @@ const reasons: readonly string[] = [
  * Validates the rules (`x-kubernetes-validations`) of a new schema, relative to the current path of `faults`. The
  * schema itself must already be valid.
  */
-export function checkRuleDefinitions(schema: RuleSchema, faults: FaultList): void {
-  new DefinitionCheck(faults).whole(schema);
+export function checkRuleDefinitions(schema: RuleSchema, errors: FieldErrorList): void {
+  new DefinitionCheck(errors).whole(schema);
 }
 
 interface Place {
@@ -44,15 +44,15 @@ interface Place {
 }
 
 class DefinitionCheck {
-  readonly #faults: FaultList;
+  readonly #errors: FieldErrorList;
   #cost = 0;
   /** The cost of each rule. */
   readonly #costs = new Map<ValidationRule, number>();
   /** If the total is too high, the most expensive rules. */
   #blamed: ReadonlySet<ValidationRule> | undefined;
 
-  constructor(faults: FaultList) {
-    this.#faults = faults;
+  constructor(errors: FieldErrorList) {
+    this.#errors = errors;
   }
 
   whole(schema: RuleSchema): void {
@@ -64,7 +64,7 @@ class DefinitionCheck {
     this.#blamed = new Set(costliest.slice(0, blamedMax).map(([rule]) => rule));
     this.#visit(root);
     const what = 'x-kubernetes-validations estimated rule cost total for entire OpenAPIv3 schema';
-    this.#faults.forbidden('', costText(what, this.#cost, estimatedRulesCostMax));
+    this.#errors.forbidden('', costText(what, this.#cost, estimatedRulesCostMax));
   }
 
   #visit(place: Place): void {
@@ -73,8 +73,8 @@ class DefinitionCheck {
     const isRuled = place.isRuled || rules.length > 0;
     const data = isRuled ? (place.data ?? schemaType(schema, place.isRoot)) : undefined;
     for (const [index, rule] of rules.entries())
-      this.#faults.within('x-kubernetes-validations', () =>
-        this.#faults.within(index, () => this.#rule(rule, place, data)),
+      this.#errors.within('x-kubernetes-validations', () =>
+        this.#errors.within(index, () => this.#rule(rule, place, data)),
       );
     const inner = (part: RuleSchema, known: DataType | undefined, count: Int64 | undefined): Place => ({
       schema: part,
@@ -87,27 +87,27 @@ class DefinitionCheck {
     // Beside `additionalProperties: true`, Kubernetes counts each field like the values of a map.
     const fieldCount = schema.type === 'object' && schema.additionalProperties === true ? schema.maxProperties : 1;
     for (const [name, part] of Object.entries(schema.properties ?? {}))
-      this.#faults.within('properties', () =>
-        this.#faults.within(`[${name}]`, () =>
+      this.#errors.within('properties', () =>
+        this.#errors.within(`[${name}]`, () =>
           this.#visit(inner(part, data?.fields?.get(expressionName(name) ?? '')?.data, fieldCount)),
         ),
       );
     const values = valueSchema(schema);
     if (values !== undefined)
-      this.#faults.within('additionalProperties', () =>
+      this.#errors.within('additionalProperties', () =>
         this.#visit(inner(values, data?.element, schema.maxProperties)),
       );
     const { items } = schema;
     if (items === undefined) return;
     const isKeyed = schema['x-kubernetes-list-type'] === 'map';
     const item = inner(items, data?.element, schema.maxItems);
-    this.#faults.within('items', () => this.#visit(isKeyed ? item : { ...item, uncorrelated: true }));
+    this.#errors.within('items', () => this.#visit(isKeyed ? item : { ...item, uncorrelated: true }));
   }
 
   #rule(rule: ValidationRule, place: Place, data: DataType | undefined): void {
     if (this.#blamed !== undefined) {
       if (this.#blamed.has(rule))
-        this.#faults.forbidden(
+        this.#errors.forbidden(
           'rule',
           'contributed to estimated rule cost total exceeding cost limit for entire OpenAPIv3 schema',
         );
@@ -115,7 +115,7 @@ class DefinitionCheck {
     }
     if (this.#isMalformed(rule, place.schema)) return;
     if (data === undefined) {
-      this.#faults.invalid(
+      this.#errors.invalid(
         'rule',
         rule.rule,
         'the schema does not specify a type for this value, so a rule cannot access it',
@@ -123,32 +123,32 @@ class DefinitionCheck {
       return;
     }
     const { isTransition, message, program } = ruleProgram(rule, place.schema, data);
-    if ('error' in program) this.#faults.invalid('rule', rule.rule, program.error);
+    if ('error' in program) this.#errors.invalid('rule', rule.rule, program.error);
     else this.#estimate(rule, 'rule', program, data, place.count);
     if (message !== undefined && 'error' in message)
-      this.#faults.invalid('messageExpression', rule.messageExpression, message.error);
+      this.#errors.invalid('messageExpression', rule.messageExpression, message.error);
     else if (message !== undefined) this.#estimate(rule, 'messageExpression', message, data, 1);
     if (isTransition && place.uncorrelated === true)
-      this.#faults.invalid('rule', rule.rule, 'oldSelf cannot be used on the uncorrelatable portion of the schema');
+      this.#errors.invalid('rule', rule.rule, 'oldSelf cannot be used on the uncorrelatable portion of the schema');
     if (!isTransition && !('error' in program) && rule.optionalOldSelf !== undefined)
-      this.#faults.invalid('optionalOldSelf', rule.optionalOldSelf, 'may not be set if oldSelf is not used in rule');
+      this.#errors.invalid('optionalOldSelf', rule.optionalOldSelf, 'may not be set if oldSelf is not used in rule');
   }
 
   #isMalformed(rule: ValidationRule, schema: RuleSchema): boolean {
-    const before = this.#faults.faults.length;
+    const before = this.#errors.errors.length;
     const { fieldPath, message, messageExpression, reason } = rule;
     const isLong = rule.rule.trim().includes('\n');
-    if (rule.rule.trim() === '') this.#faults.required('rule', 'rule is not specified');
-    else if (message?.trim() === '') this.#faults.invalid('message', message, 'must be non-empty if specified');
-    else if (message?.trim().includes('\n')) this.#faults.invalid('message', message, 'must not contain line breaks');
+    if (rule.rule.trim() === '') this.#errors.required('rule', 'rule is not specified');
+    else if (message?.trim() === '') this.#errors.invalid('message', message, 'must be non-empty if specified');
+    else if (message?.trim().includes('\n')) this.#errors.invalid('message', message, 'must not contain line breaks');
     else if (isLong && message === undefined)
-      this.#faults.required('message', 'message must be specified if rule contains line breaks');
+      this.#errors.required('message', 'message must be specified if rule contains line breaks');
     if (messageExpression !== undefined && messageExpression !== '' && messageExpression.trim() === '')
-      this.#faults.required('messageExpression', 'messageExpression must be non-empty if specified');
-    if (reason !== undefined && !reasons.includes(reason)) this.#faults.unsupported('reason', reason, reasons);
+      this.#errors.required('messageExpression', 'messageExpression must be non-empty if specified');
+    if (reason !== undefined && !reasons.includes(reason)) this.#errors.unsupported('reason', reason, reasons);
     if (fieldPath !== undefined && fieldPath !== '' && rulePath(fieldPath, schema) === undefined)
-      this.#faults.invalid('fieldPath', fieldPath, 'must be a valid path');
-    return this.#faults.faults.length > before;
+      this.#errors.invalid('fieldPath', fieldPath, 'must be a valid path');
+    return this.#errors.errors.length > before;
   }
 
   #estimate(
@@ -163,7 +163,7 @@ class DefinitionCheck {
     this.#cost += cost;
     this.#costs.set(rule, (this.#costs.get(rule) ?? 0) + cost);
     if (cost > estimatedRuleCostMax)
-      this.#faults.forbidden(field, costText(`estimated ${field} cost`, cost, estimatedRuleCostMax));
+      this.#errors.forbidden(field, costText(`estimated ${field} cost`, cost, estimatedRuleCostMax));
   }
 }
 

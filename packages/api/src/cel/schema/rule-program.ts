@@ -1,7 +1,7 @@
 import { optionalType } from '../check/cel-type.ts';
 import type { DataType } from '../check/data-type.ts';
 import { compileExpression, type Program } from '../expression-program.ts';
-import { ExpressionFault } from '../syntax/syntax-fault.ts';
+import { ExpressionError } from '../syntax/expression-error.ts';
 import { rulePath } from './rule-path.ts';
 import type { RuleSchema, ValidationRule } from './rule-schema.ts';
 
@@ -48,7 +48,7 @@ function compiled(
     const program = compile();
     return program.type.kind === kind ? program : { error: otherwise };
   } catch (error) {
-    if (!(error instanceof ExpressionFault)) throw error;
+    if (!(error instanceof ExpressionError)) throw error;
     return { error: `compilation failed: ${error.message}\n | ${text.split('\n')[0]}` };
   }
 }

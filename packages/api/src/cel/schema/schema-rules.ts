@@ -1,4 +1,4 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import type { DataType } from '../check/data-type.ts';
 import { expressionCostMax } from '../expression-program.ts';
 import { type CelValue, Failure, Optional } from '../value/cel-value.ts';
@@ -34,7 +34,7 @@ export interface RuleOutcome {
 /** The rules (`x-kubernetes-validations`) of one schema, compiled once. */
 export interface SchemaRules {
   /** Evaluates all rules on a value; `before` is its old value. */
-  check(value: unknown, before: unknown, faults: FaultList): RuleOutcome;
+  check(value: unknown, before: unknown, errors: FieldErrorList): RuleOutcome;
 }
 
 /** Undefined when there are none. `isRoot`: the schema is that of a whole object with its metadata. */
@@ -42,7 +42,7 @@ export function schemaRules(schema: RuleSchema, isRoot: boolean): SchemaRules | 
   const root = ruleNode(schema, schema, schemaType(schema, isRoot));
   return root === undefined
     ? undefined
-    : { check: (value, before, faults) => new RuleRun(faults, isRoot ? root : undefined).whole(root, value, before) };
+    : { check: (value, before, errors) => new RuleRun(errors, isRoot ? root : undefined).whole(root, value, before) };
 }
 
 /** `rules` is the schema that carries rules, `schema` the one that describes the value: they differ below `allOf`. */
@@ -77,16 +77,16 @@ function ruleNode(rules: RuleSchema, schema: RuleSchema, data: DataType | undefi
 type UnchangedCheck = () => boolean;
 
 class RuleRun {
-  readonly #faults: FaultList;
+  readonly #errors: FieldErrorList;
   /** The root node, if the schema describes a whole object. */
   readonly #top: RuleNode | undefined;
   readonly #warnings: string[] = [];
   /** The remaining cost budget. A negative value stops the evaluation. */
   #left = rulesCostMax;
 
-  constructor(faults: FaultList, top: RuleNode | undefined) {
+  constructor(errors: FieldErrorList, top: RuleNode | undefined) {
     this.#top = top;
-    this.#faults = faults;
+    this.#errors = errors;
   }
 
   whole(root: RuleNode, value: unknown, before: unknown): RuleOutcome {
@@ -109,8 +109,8 @@ class RuleRun {
         const was: unknown = Object.hasOwn(old, name) ? (old as Readonly<Record<string, unknown>>)[name] : undefined;
         const step = node.properties.has(name) ? name : `[${name}]`;
         if (node === this.#top && typeFields.includes(name))
-          this.#faults.within(step, () => this.#visit(inner, part, undefined, () => false));
-        else this.#faults.within(step, () => this.#visit(inner, part, was, isSame));
+          this.#errors.within(step, () => this.#visit(inner, part, undefined, () => false));
+        else this.#errors.within(step, () => this.#visit(inner, part, was, isSame));
       }
     }
   }
@@ -125,7 +125,7 @@ class RuleRun {
     if (items === undefined) return;
     const earlier = earlierItems(schema, before);
     for (const [index, item] of value.entries())
-      this.#faults.within(index, () => this.#visit(items, item, earlier(item), isSame));
+      this.#errors.within(index, () => this.#visit(items, item, earlier(item), isSame));
   }
 
   #rules(node: RuleNode, value: unknown, before: unknown, isSame: UnchangedCheck): void {
@@ -149,7 +149,7 @@ class RuleRun {
   ): void {
     const type = schema.type ?? '';
     if ('error' in program) {
-      this.#faults.invalid('', type, `rule compile error: ${program.error}`);
+      this.#errors.invalid('', type, `rule compile error: ${program.error}`);
       return;
     }
     const name = (rule.message ?? rule.rule).trim();
@@ -158,7 +158,7 @@ class RuleRun {
     if (outcome.value instanceof Failure) {
       const { message: why } = outcome.value;
       if (outcome.cost > expressionCostMax) {
-        this.#faults.invalid(
+        this.#errors.invalid(
           '',
           type,
           `'${why}': no further validation rules will be run due to call cost exceeds limit for rule: ${name}`,
@@ -169,7 +169,7 @@ class RuleRun {
       const detail = why.startsWith('no such overload')
         ? `'${why}': call arguments did not match a supported operator, function or macro signature for rule: ${name}`
         : `${why} evaluating rule: ${name}`;
-      this.#faults.invalid('', type, detail);
+      this.#errors.invalid('', type, detail);
       return;
     }
     const made = message === undefined || 'error' in message ? undefined : this.#made(message.run(variables), type);
@@ -193,28 +193,28 @@ class RuleRun {
       return true;
     }
     const detail = 'validation failed due to running out of cost budget, no further validation rules will be run';
-    this.#faults.invalid('', type, detail);
+    this.#errors.invalid('', type, detail);
     this.#left = -1;
     return false;
   }
 
   #report(reason: string | undefined, path: readonly string[], value: unknown, detail: string): void {
     const [last = '', ...outer] = path.toReversed();
-    for (const step of outer.toReversed()) this.#faults.enter(step);
+    for (const step of outer.toReversed()) this.#errors.enter(step);
     switch (reason) {
       case 'FieldValueForbidden':
-        this.#faults.forbidden(last, detail);
+        this.#errors.forbidden(last, detail);
         break;
       case 'FieldValueRequired':
-        this.#faults.required(last, detail);
+        this.#errors.required(last, detail);
         break;
       case 'FieldValueDuplicate':
-        this.#faults.duplicate(last, value);
+        this.#errors.duplicate(last, value);
         break;
       default:
-        if (typeof value === 'object') this.#faults.unfit(last, detail);
-        else this.#faults.invalid(last, value, detail);
+        if (typeof value === 'object') this.#errors.unfit(last, detail);
+        else this.#errors.invalid(last, value, detail);
     }
-    for (const _ of outer) this.#faults.leave();
+    for (const _ of outer) this.#errors.leave();
   }
 }

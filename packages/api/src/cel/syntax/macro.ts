@@ -1,5 +1,5 @@
 import type { Expression, FoldKind } from './expression.ts';
-import type { ExpressionFault } from './syntax-fault.ts';
+import type { ExpressionError } from './expression-error.ts';
 
 interface Macro {
   readonly fold: FoldKind;
@@ -37,7 +37,7 @@ export function foldFrom(
   name: string,
   parts: readonly Expression[],
   at: number,
-  error: (at: number, detail: string) => ExpressionFault,
+  error: (at: number, detail: string) => ExpressionError,
 ): Expression {
   const macro = macros[`${name}/${parts.length}`];
   const body = parts.at(-1);

@@ -1,4 +1,4 @@
-import type { ExpressionFault } from './syntax-fault.ts';
+import type { ExpressionError } from './expression-error.ts';
 
 export interface QuotedForm {
   /** Backslashes are literal. */
@@ -6,7 +6,7 @@ export interface QuotedForm {
   readonly isBytes: boolean;
   /** The offset of the literal, including its prefix. */
   readonly start: number;
-  error(at: number, detail: string): ExpressionFault;
+  error(at: number, detail: string): ExpressionError;
 }
 
 const escapes: Readonly<Record<string, string>> = {

@@ -1,7 +1,7 @@
 import { Uint } from '../value/cel-value.ts';
 import type { Literal } from './expression.ts';
+import { ExpressionError } from './expression-error.ts';
 import { readQuoted } from './quoted-text.ts';
-import { ExpressionFault } from './syntax-fault.ts';
 
 export type Token =
   | { readonly kind: 'literal'; readonly at: number; readonly value: Literal }
@@ -44,8 +44,8 @@ export class TokenReader {
     throw this.error(at, `Syntax error: token recognition error at: '${[...this.text.slice(at, at + 2)][0]}'`);
   }
 
-  error(at: number, detail: string): ExpressionFault {
-    return new ExpressionFault(this.text, at, detail);
+  error(at: number, detail: string): ExpressionError {
+    return new ExpressionError(this.text, at, detail);
   }
 
   #match(pattern: RegExp): RegExpExecArray | undefined {

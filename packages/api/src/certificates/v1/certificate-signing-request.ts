@@ -1,10 +1,10 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, none, orNone, textColumn } from '../../kind/table-column.ts';
 import { filled, required } from '../../schema/field.ts';
 import { bytes, int32, list, nested, text, textListMap, texts, time } from '../../schema/field-builder.ts';
-import { atomicList, mergedBy } from '../../schema/field-facts.ts';
+import { atomicList, mergedBy } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkPathSegment } from '../../text/name-format.ts';
 
@@ -101,7 +101,7 @@ export function decisionsOf({ status }: CertificateSigningRequest): readonly Cer
   return (status?.conditions ?? []).filter(({ type }) => decisions.has(type));
 }
 
-function checkStatus(next: CertificateSigningRequest, old: CertificateSigningRequest, errors: FaultList): void {
+function checkStatus(next: CertificateSigningRequest, old: CertificateSigningRequest, errors: FieldErrorList): void {
   const made = decisionsOf(next).map(({ type }) => type);
   const { conditions } = next.status;
   for (const { type } of decisionsOf(old))
@@ -127,7 +127,7 @@ export const certificateSigningRequest: Kind<CertificateSigningRequest> = kind({
   message: certificateSigningRequestMessage,
   verbs: allVerbs,
   subresources: [statusSubresource, { name: 'approval', verbs: ['get', 'patch', 'update'] }],
-  nameFault: checkPathSegment,
+  nameError: checkPathSegment,
   prepareForCreate: (object) => {
     object.status = {};
   },

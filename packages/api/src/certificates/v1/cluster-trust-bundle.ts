@@ -1,4 +1,4 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind } from '../../kind/kind.ts';
 import { nameColumn, orNone, textColumn } from '../../kind/table-column.ts';
@@ -25,7 +25,7 @@ const clusterTrustBundleSpec: Message<ClusterTrustBundleSpec> = message({
 });
 
 /** Checks only the PEM structure. The server validates the certificates themselves during admission. */
-function checkTrustBundle(bundle: string, errors: FaultList): void {
+function checkTrustBundle(bundle: string, errors: FieldErrorList): void {
   const blocks = pemBlocks(bundle);
   const seen = new Map<string, number>();
   if (blocks.length === 0) errors.unfit('trustBundle', 'at least one trust anchor must be provided');
@@ -56,7 +56,7 @@ function namePrefix(signer: string): string {
   return `${signer.replaceAll('/', ':')}:`;
 }
 
-function checkName({ metadata: { name = '' }, spec }: ClusterTrustBundle, errors: FaultList): void {
+function checkName({ metadata: { name = '' }, spec }: ClusterTrustBundle, errors: FieldErrorList): void {
   const { signerName: signer } = spec;
   const prefix = signer === undefined ? '' : namePrefix(signer);
   let error: string | undefined;
@@ -80,7 +80,7 @@ export const clusterTrustBundle: Kind<ClusterTrustBundle> = kind({
   message: clusterTrustBundleMessage,
   verbs: allVerbs,
   subresources: [],
-  nameFault: checkPathSegment,
+  nameError: checkPathSegment,
   checkCreate: checkName,
   columns: [
     nameColumn,

@@ -1,4 +1,4 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, statusSubresource } from '../../kind/kind.ts';
 import { nameColumn, textColumn } from '../../kind/table-column.ts';
@@ -6,7 +6,7 @@ import { type Condition, condition } from '../../meta/v1/condition.ts';
 import { deepEqual } from '../../schema/deep-equal.ts';
 import { filled, required } from '../../schema/field.ts';
 import { bytes, int32, list, nested, text, textMap, time } from '../../schema/field-builder.ts';
-import { mergedBy } from '../../schema/field-facts.ts';
+import { mergedBy } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { dnsSubdomain } from '../../schema/text-formats.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
@@ -97,12 +97,12 @@ const podCertificateRequestMessage: Message<PodCertificateRequest> = message({
 const finalConditions = ['Issued', 'Denied', 'Failed'];
 
 /** Returns the type of the request's final condition, or undefined while it is pending. */
-export function podCertificateAnswer({ status }: Pick<PodCertificateRequest, 'status'>): string | undefined {
+export function podCertificateOutcome({ status }: Pick<PodCertificateRequest, 'status'>): string | undefined {
   return status?.conditions?.find((each) => finalConditions.includes(each.type) && each.status === 'True')?.type;
 }
 
 /** A request gets one final condition. The server separately checks the status against the certificate's contents. */
-function checkStatus(next: PodCertificateRequest, old: PodCertificateRequest, errors: FaultList): void {
+function checkStatus(next: PodCertificateRequest, old: PodCertificateRequest, errors: FieldErrorList): void {
   const { conditions = [], ...rest } = next.status;
   for (const [index, { status, type }] of conditions.entries()) {
     const place = `status.conditions[${index}]`;
@@ -116,8 +116,8 @@ function checkStatus(next: PodCertificateRequest, old: PodCertificateRequest, er
       );
   }
   const hasChanged = !deepEqual(next.status, old.status ?? {});
-  const outcome = podCertificateAnswer(next);
-  if (podCertificateAnswer(old) !== undefined) {
+  const outcome = podCertificateOutcome(next);
+  if (podCertificateOutcome(old) !== undefined) {
     if (hasChanged) errors.unfit('status', 'immutable after PodCertificateRequest is issued, denied, or failed');
   } else if (outcome === undefined) {
     if (hasChanged)
@@ -142,7 +142,7 @@ export const podCertificateRequest: Kind<PodCertificateRequest> = kind({
   message: podCertificateRequestMessage,
   verbs: allVerbs,
   subresources: [statusSubresource],
-  nameFault: checkDnsSubdomain,
+  nameError: checkDnsSubdomain,
   prepareForCreate: (object) => {
     object.status = {};
   },
@@ -153,7 +153,7 @@ export const podCertificateRequest: Kind<PodCertificateRequest> = kind({
     textColumn('ServiceAccountName', 'The ServiceAccount of the pod.', ({ spec }) => spec.serviceAccountName),
     textColumn('NodeName', 'The node of the pod.', ({ spec }) => spec.nodeName),
     textColumn('SignerName', 'The name of the requested signer.', ({ spec }) => spec.signerName),
-    textColumn('State', 'The state of the request.', (request) => podCertificateAnswer(request) ?? 'Pending'),
+    textColumn('State', 'The state of the request.', (request) => podCertificateOutcome(request) ?? 'Pending'),
   ],
   selectableFields: {
     'spec.signerName': ({ spec }) => spec.signerName,

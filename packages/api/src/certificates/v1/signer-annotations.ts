@@ -1,4 +1,4 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { checkQualifiedName } from '../../text/name-format.ts';
 
 const annotationBytesMax = 256 * 1024;
@@ -10,7 +10,7 @@ const annotationBytesMax = 256 * 1024;
 export function checkSignerAnnotations(
   field: string,
   annotations: Readonly<Record<string, string>>,
-  errors: FaultList,
+  errors: FieldErrorList,
 ): void {
   let length = 0;
   for (const [key, value] of Object.entries(annotations)) {

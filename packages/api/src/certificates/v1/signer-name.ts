@@ -1,4 +1,4 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import type { TextFormat } from '../../schema/value-type.ts';
 import { checkDnsLabel, checkDnsSubdomain } from '../../text/name-format.ts';
 
@@ -38,7 +38,7 @@ export function certificateSecondsMax(signer: string): number {
 }
 
 /** Validates the validity period that a pod requests. */
-export function checkCertificateLifetime(signer: string, seconds: number, errors: FaultList): void {
+export function checkCertificateLifetime(signer: string, seconds: number, errors: FieldErrorList): void {
   const max = certificateSecondsMax(signer);
   if (seconds < hourSeconds)
     errors.invalid('maxExpirationSeconds', seconds, `if provided, maxExpirationSeconds must be >= ${hourSeconds}`);

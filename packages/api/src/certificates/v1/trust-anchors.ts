@@ -5,7 +5,7 @@ import { pemBlocks, pemText } from '../../text/pem-blocks.ts';
 import type { ClusterTrustBundle } from './cluster-trust-bundle.ts';
 
 /** Whether a projected volume selects this bundle. */
-export function takesBundle(
+export function selectsBundle(
   { labelSelector, name, signerName }: ClusterTrustBundleProjection,
   { metadata, spec }: ClusterTrustBundle,
 ): boolean {

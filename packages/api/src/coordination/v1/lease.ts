@@ -27,11 +27,11 @@ const leaseSpec: Message<LeaseSpec> = message({
     leaseTransitions: int32(5, 'The number of times that the holder has changed.', { keepZero: true, min: 0 }),
     strategy: text(6, 'The strategy for coordinated leader election.', {
       keepZero: true,
-      refused: 'coordinated leader election is not served by Berth yet',
+      unsupported: 'coordinated leader election is not served by Berth yet',
     }),
     preferredHolder: text(7, 'The candidate that should take over the lease.', {
       keepZero: true,
-      refused: 'coordinated leader election is not served by Berth yet',
+      unsupported: 'coordinated leader election is not served by Berth yet',
     }),
   },
 });
@@ -62,7 +62,7 @@ export const lease: Kind<Lease> = kind({
   verbs: allVerbs,
   subresources: [],
   createdByUpdate: true,
-  nameFault: checkDnsSubdomain,
+  nameError: checkDnsSubdomain,
   columns: [
     nameColumn,
     textColumn('Holder', 'The identity of the current holder.', ({ spec }) => spec.holderIdentity ?? ''),

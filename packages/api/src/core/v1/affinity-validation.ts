@@ -1,10 +1,10 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { checkDnsLabel, checkDnsSubdomain, checkLabelValue, checkQualifiedName } from '../../text/name-format.ts';
 import type { NodeSelector, NodeSelectorRequirement, NodeSelectorTerm } from './node-affinity.ts';
 import type { PodAffinityTerm } from './pod-affinity.ts';
 import type { TopologySpreadConstraint } from './topology-spread.ts';
 
-export function checkNodeSelectorTerm(term: NodeSelectorTerm, errors: FaultList): void {
+export function checkNodeSelectorTerm(term: NodeSelectorTerm, errors: FieldErrorList): void {
   term.matchExpressions?.forEach((requirement, index) => {
     errors.within(`matchExpressions[${index}]`, () => checkLabelRequirement(requirement, errors));
   });
@@ -13,7 +13,7 @@ export function checkNodeSelectorTerm(term: NodeSelectorTerm, errors: FaultList)
   });
 }
 
-function checkLabelRequirement({ key, operator, values = [] }: NodeSelectorRequirement, errors: FaultList): void {
+function checkLabelRequirement({ key, operator, values = [] }: NodeSelectorRequirement, errors: FieldErrorList): void {
   switch (operator) {
     case 'In':
     case 'NotIn':
@@ -38,7 +38,7 @@ function checkLabelRequirement({ key, operator, values = [] }: NodeSelectorRequi
 }
 
 /** An invalid label value is an error in a required term. A preferred term with such a value just never matches. */
-export function checkNodeSelector({ nodeSelectorTerms }: NodeSelector, errors: FaultList): void {
+export function checkNodeSelector({ nodeSelectorTerms }: NodeSelector, errors: FieldErrorList): void {
   for (const [term, { matchExpressions = [] }] of nodeSelectorTerms.entries())
     for (const [at, { operator, values = [] }] of matchExpressions.entries()) {
       if (operator === 'Gt' || operator === 'Lt') continue;
@@ -51,7 +51,7 @@ export function checkNodeSelector({ nodeSelectorTerms }: NodeSelector, errors: F
     }
 }
 
-function checkFieldRequirement({ key, operator, values = [] }: NodeSelectorRequirement, errors: FaultList): void {
+function checkFieldRequirement({ key, operator, values = [] }: NodeSelectorRequirement, errors: FieldErrorList): void {
   if (operator !== 'In' && operator !== 'NotIn') errors.invalid('operator', operator, 'not a valid selector operator');
   else if (values.length !== 1) {
     errors.required('values', "must be only one value when `operator` is 'In' or 'NotIn' for node field selector");
@@ -63,7 +63,7 @@ function checkFieldRequirement({ key, operator, values = [] }: NodeSelectorRequi
   });
 }
 
-export function checkPodAffinityTerm(term: PodAffinityTerm, errors: FaultList): void {
+export function checkPodAffinityTerm(term: PodAffinityTerm, errors: FieldErrorList): void {
   checkKey('topologyKey', term.topologyKey, errors);
   term.namespaces?.forEach((namespace, index) => {
     const error = checkDnsLabel(namespace);
@@ -82,7 +82,7 @@ export function checkPodAffinityTerm(term: PodAffinityTerm, errors: FaultList): 
   }
 }
 
-export function checkTopologySpreadConstraint(constraint: TopologySpreadConstraint, errors: FaultList): void {
+export function checkTopologySpreadConstraint(constraint: TopologySpreadConstraint, errors: FieldErrorList): void {
   const { maxSkew, minDomains, whenUnsatisfiable } = constraint;
   if (maxSkew !== undefined && maxSkew <= 0) errors.invalid('maxSkew', maxSkew, 'must be greater than zero');
 
@@ -103,7 +103,7 @@ function checkLabelKeys(
   field: string,
   keys: readonly string[] | undefined,
   selector: object | undefined,
-  errors: FaultList,
+  errors: FieldErrorList,
 ): void {
   if (keys === undefined || keys.length === 0) return;
   if (selector === undefined) errors.forbidden(field, 'must not be specified when labelSelector is not set');
@@ -112,7 +112,7 @@ function checkLabelKeys(
   });
 }
 
-function checkKey(field: string, key: string | undefined, errors: FaultList): void {
+function checkKey(field: string, key: string | undefined, errors: FieldErrorList): void {
   const error = key === undefined || key === '' ? undefined : checkQualifiedName(key);
   if (error !== undefined) errors.invalid(field, key, error);
 }

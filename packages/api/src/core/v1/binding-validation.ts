@@ -1,7 +1,7 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import type { Binding } from './binding.ts';
 
-export function checkBinding({ target }: Binding, errors: FaultList): void {
+export function checkBinding({ target }: Binding, errors: FieldErrorList): void {
   if (target === undefined) return;
   if (target.kind !== undefined && target.kind !== 'Node')
     errors.unsupported('target.kind', target.kind, ['Node', '<empty>']);

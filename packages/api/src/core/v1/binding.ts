@@ -33,7 +33,7 @@ export const bindingResource: Kind<Binding> = kind({
   message: bindingMessage,
   verbs: ['create'],
   subresources: [],
-  nameFault: () => undefined,
+  nameError: () => undefined,
   columns: [],
   selectableFields: {},
 });

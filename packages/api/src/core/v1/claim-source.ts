@@ -1,4 +1,4 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import type { PersistentVolumeClaimSpec, TypedObjectReference } from './volume-claim.ts';
 
@@ -19,7 +19,10 @@ export function withoutUnknownSource(spec: PersistentVolumeClaimSpec): Persisten
   return type === '/PersistentVolumeClaim' || type === 'snapshot.storage.k8s.io/VolumeSnapshot' ? spec : rest;
 }
 
-export function checkClaimSource({ dataSource, dataSourceRef }: PersistentVolumeClaimSpec, errors: FaultList): void {
+export function checkClaimSource(
+  { dataSource, dataSourceRef }: PersistentVolumeClaimSpec,
+  errors: FieldErrorList,
+): void {
   for (const [field, source] of Object.entries({ dataSource, dataSourceRef })) {
     if (source !== undefined && (source.apiGroup ?? '') === '' && source.kind !== 'PersistentVolumeClaim')
       errors.invalid(

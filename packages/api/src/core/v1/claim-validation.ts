@@ -1,4 +1,4 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import type { ApiObject } from '../../kind/api-object.ts';
 import { compareQuantities, parseQuantity } from '../../quantity/quantity.ts';
 import { deepEqual } from '../../schema/deep-equal.ts';
@@ -24,7 +24,7 @@ export function checkAccessAndClass(
     accessModes: modes = [],
     storageClassName = '',
   }: Pick<PersistentVolumeClaimSpec, 'accessModes' | 'storageClassName'>,
-  errors: FaultList,
+  errors: FieldErrorList,
 ): void {
   if (modes.length === 0) errors.required('spec.accessModes', 'at least 1 access mode is required');
   for (const [index, mode] of modes.entries())
@@ -35,12 +35,12 @@ export function checkAccessAndClass(
     errors.invalidIf('spec.storageClassName', storageClassName, checkDnsSubdomain(storageClassName));
 }
 
-export function checkStorageSize(field: string, size: string | undefined, errors: FaultList): void {
+export function checkStorageSize(field: string, size: string | undefined, errors: FieldErrorList): void {
   if (size === undefined) errors.required(field);
   else if (parseQuantity(size).nanos <= 0n) errors.invalid(field, size, 'must be greater than zero');
 }
 
-export function checkClaimSpec(spec: PersistentVolumeClaimSpec, errors: FaultList): void {
+export function checkClaimSpec(spec: PersistentVolumeClaimSpec, errors: FieldErrorList): void {
   checkAccessAndClass(spec, errors);
   checkStorageSize('spec.resources[storage]', spec.resources?.requests?.['storage'], errors);
   checkClaimSource(spec, errors);
@@ -52,7 +52,7 @@ export function checkClaimSpec(spec: PersistentVolumeClaimSpec, errors: FaultLis
 export function checkClaimUpdate(
   { metadata, spec = {} }: PersistentVolumeClaim,
   old: PersistentVolumeClaim,
-  errors: FaultList,
+  errors: FieldErrorList,
 ): void {
   checkClaimSpec(spec, errors);
   const { spec: before = {}, status } = old;
@@ -91,7 +91,7 @@ const resizeStates = [
 export function checkClaimStatus(
   { status = {} }: PersistentVolumeClaim,
   _old: PersistentVolumeClaim,
-  errors: FaultList,
+  errors: FieldErrorList,
 ): void {
   for (const field of ['capacity', 'allocatedResources'] as const)
     checkNonNegative(status[field], (name) => `status.${field}[${name}]`, errors);

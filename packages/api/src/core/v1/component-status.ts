@@ -3,7 +3,7 @@ import { type Kind, kind } from '../../kind/kind.ts';
 import { nameColumn, textColumn } from '../../kind/table-column.ts';
 import { required } from '../../schema/field.ts';
 import { list, text } from '../../schema/field-builder.ts';
-import { mergedBy } from '../../schema/field-facts.ts';
+import { mergedBy } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 
 interface ComponentCondition {
@@ -50,7 +50,7 @@ export const componentStatus: Kind<ComponentStatus> = kind({
   message: componentStatusMessage,
   verbs: ['get', 'list'],
   subresources: [],
-  nameFault: () => undefined,
+  nameError: () => undefined,
   deprecated: 'v1 ComponentStatus is deprecated in v1.19+',
   columns: [
     nameColumn,

@@ -1,8 +1,8 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import type { ConfigMap } from './config-map.ts';
 import { checkDataKeys, checkDataSize } from './data-validation.ts';
 
-export function checkConfigMap({ data, binaryData }: ConfigMap, errors: FaultList): void {
+export function checkConfigMap({ data, binaryData }: ConfigMap, errors: FieldErrorList): void {
   checkDataKeys('data', data, errors);
   checkDataKeys('binaryData', binaryData, errors);
   for (const key of Object.keys(data ?? {})) {

@@ -37,7 +37,7 @@ export const configMap: Kind<ConfigMap> = kind({
   message: configMapMessage,
   verbs: allVerbs,
   subresources: [],
-  nameFault: checkDnsSubdomain,
+  nameError: checkDnsSubdomain,
   prepareForUpdate: (object, old) => keepStoredEncoding(object.binaryData, old.binaryData),
   checkUpdate: (next, old, errors) => checkImmutableData(next, old, ['data', 'binaryData'], errors),
   columns: [

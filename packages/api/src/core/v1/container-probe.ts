@@ -1,6 +1,6 @@
 import { required } from '../../schema/field.ts';
 import { embedded, int32, int64, intOrString, list, nested, text, texts } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkProbe } from './probe-validation.ts';

@@ -1,6 +1,6 @@
 import { required } from '../../schema/field.ts';
 import { list, quantityMap, text } from '../../schema/field-builder.ts';
-import { notServed } from '../../schema/field-facts.ts';
+import { notSupported } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { warnOfResources } from './pod-warnings.ts';
 import { checkResources } from './resource-validation.ts';
@@ -34,7 +34,7 @@ export const resourceRequirements: Message<ResourceRequirements> = message({
     claims: list(3, 'The resource claims that the container uses.', resourceClaim, {
       listType: 'map',
       mapKeys: ['name'],
-      refused: notServed('resource claims'),
+      unsupported: notSupported('resource claims'),
     }),
   },
 

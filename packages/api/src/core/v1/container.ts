@@ -1,6 +1,6 @@
 import { required } from '../../schema/field.ts';
 import { flag, int32, list, nested, text, texts } from '../../schema/field-builder.ts';
-import { atomicList, mergedBy } from '../../schema/field-facts.ts';
+import { atomicList, mergedBy } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { dnsLabel, ipAddress, portName } from '../../schema/text-formats.ts';
 import { fillContainer } from './container-defaults.ts';

@@ -1,4 +1,4 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { base64Length, canonicalBase64 } from '../../schema/base64.ts';
 import { deepEqual } from '../../schema/deep-equal.ts';
 import { utf8Length } from '../../schema/field-validation.ts';
@@ -9,14 +9,14 @@ const dataBytesMax = 1024 * 1024;
 
 type Data = Readonly<Record<string, string>> | undefined;
 
-export function checkDataKeys(field: string, data: Data, errors: FaultList): void {
+export function checkDataKeys(field: string, data: Data, errors: FieldErrorList): void {
   for (const key of Object.keys(data ?? {})) {
     const error = checkDataKey(key);
     if (error !== undefined) errors.invalid(`${field}[${key}]`, key, error);
   }
 }
 
-export function checkDataSize(texts: Data, base64Texts: Data, errors: FaultList, field: string): void {
+export function checkDataSize(texts: Data, base64Texts: Data, errors: FieldErrorList, field: string): void {
   let bytes = 0;
   for (const text of Object.values(texts ?? {})) bytes += utf8Length(text);
   for (const text of Object.values(base64Texts ?? {})) bytes += base64Length(text);
@@ -28,7 +28,7 @@ export function checkImmutableData<T extends { readonly immutable?: boolean }>(
   next: T,
   old: T,
   fields: readonly (keyof T & string)[],
-  errors: FaultList,
+  errors: FieldErrorList,
 ): void {
   if (old.immutable !== true) return;
   if (next.immutable !== true) errors.forbidden('immutable', 'field is immutable when `immutable` is set');

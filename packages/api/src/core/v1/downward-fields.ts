@@ -1,4 +1,4 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { checkQualifiedName } from '../../text/name-format.ts';
 import type { ObjectFieldSelector, ResourceFieldSelector } from './environment.ts';
 
@@ -44,7 +44,7 @@ export function checkFieldPath(
   field: string,
   { apiVersion, fieldPath }: ObjectFieldSelector,
   supported: readonly string[],
-  errors: FaultList,
+  errors: FieldErrorList,
 ): void {
   if (apiVersion !== undefined && apiVersion !== 'v1') errors.unsupported(`${field}.apiVersion`, apiVersion, ['v1']);
   if (fieldPath === undefined || fieldPath === '') return;
@@ -62,7 +62,7 @@ export function checkFieldPath(
 export function checkResourceField(
   field: string,
   { resource, divisor, containerName }: ResourceFieldSelector,
-  errors: FaultList,
+  errors: FieldErrorList,
   { containerNeeded }: { readonly containerNeeded: boolean } = { containerNeeded: false },
 ): void {
   if (containerNeeded && (containerName === undefined || containerName === ''))

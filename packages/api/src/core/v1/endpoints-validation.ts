@@ -1,8 +1,8 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { checkEndpointAddress } from '../../text/endpoint-address.ts';
 import type { EndpointSubset } from './endpoints.ts';
 
-export function checkEndpointSubset(subset: EndpointSubset, errors: FaultList): void {
+export function checkEndpointSubset(subset: EndpointSubset, errors: FieldErrorList): void {
   const { addresses = [], notReadyAddresses = [], ports = [] } = subset;
   if (addresses.length === 0 && notReadyAddresses.length === 0) {
     errors.required('', 'must specify `addresses` or `notReadyAddresses`');

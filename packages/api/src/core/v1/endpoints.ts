@@ -3,7 +3,7 @@ import { allVerbs, type Kind, kind } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, none, textColumn } from '../../kind/table-column.ts';
 import { required } from '../../schema/field.ts';
 import { int32, list, nested, text } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { dnsLabel, dnsSubdomain, ipAddress, qualifiedName } from '../../schema/text-formats.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
@@ -107,7 +107,7 @@ export const endpoints: Kind<Endpoints> = kind({
   subresources: [],
   createdByUpdate: true,
   deprecated: 'v1 Endpoints is deprecated in v1.33+; use discovery.k8s.io/v1 EndpointSlice',
-  nameFault: checkDnsSubdomain,
+  nameError: checkDnsSubdomain,
   columns: [nameColumn, textColumn('Endpoints', 'Addresses and ports that are ready.', endpointsText), ageColumn],
   selectableFields: {},
 });

@@ -1,16 +1,16 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { checkEnvironmentName } from '../../text/name-format.ts';
 import { checkFieldPath, checkResourceField, environmentFieldPaths } from './downward-fields.ts';
 import type { EnvFromSource, EnvVar, EnvVarSource } from './environment.ts';
 import { checkKeyReference, checkNamedSource } from './reference-validation.ts';
 
-export function checkEnvVar(variable: EnvVar, errors: FaultList): void {
-  const nameFault = variable.name === undefined ? undefined : checkEnvironmentName(variable.name);
-  if (nameFault !== undefined && variable.name !== '') errors.invalid('name', variable.name, nameFault);
+export function checkEnvVar(variable: EnvVar, errors: FieldErrorList): void {
+  const nameError = variable.name === undefined ? undefined : checkEnvironmentName(variable.name);
+  if (nameError !== undefined && variable.name !== '') errors.invalid('name', variable.name, nameError);
   if (variable.valueFrom !== undefined) checkValueFrom(variable, variable.valueFrom, errors);
 }
 
-function checkValueFrom(variable: EnvVar, source: EnvVarSource, errors: FaultList): void {
+function checkValueFrom(variable: EnvVar, source: EnvVarSource, errors: FieldErrorList): void {
   const { fieldRef, resourceFieldRef, configMapKeyRef, secretKeyRef } = source;
   const given = [fieldRef, resourceFieldRef, configMapKeyRef, secretKeyRef].filter(
     (entry) => entry !== undefined,
@@ -31,7 +31,7 @@ function checkValueFrom(variable: EnvVar, source: EnvVarSource, errors: FaultLis
   });
 }
 
-export function checkEnvFromSource(source: EnvFromSource, errors: FaultList): void {
+export function checkEnvFromSource(source: EnvFromSource, errors: FieldErrorList): void {
   const { configMapRef, secretRef } = source;
   if (configMapRef === undefined && secretRef === undefined) {
     errors.invalid('', '', 'must specify one of: `configMapRef` or `secretRef`');

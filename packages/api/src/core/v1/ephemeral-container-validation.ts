@@ -1,4 +1,4 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import type { SpecPart } from '../../kind/kind.ts';
 import { deepEqual } from '../../schema/deep-equal.ts';
 import type { Pod } from './pod.ts';
@@ -41,7 +41,7 @@ export const ephemeralContainersPart: SpecPart<Pod> = {
   },
 };
 
-function checkUnused(container: object, path: string, errors: FaultList): void {
+function checkUnused(container: object, path: string, errors: FieldErrorList): void {
   for (const name of forbidden) {
     const value = (container as Readonly<Record<string, unknown>>)[name];
     if (value !== undefined && !deepEqual(value, {}))

@@ -1,4 +1,4 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { utf8Length } from '../../schema/field-validation.ts';
 import { checkQualifiedName } from '../../text/name-format.ts';
 import type { Event } from './event.ts';
@@ -7,7 +7,7 @@ import type { Event } from './event.ts';
  * An event must be in the namespace of its object, or in `default` if the object is cluster-scoped. An event with
  * `eventTime` follows the rules of `events.k8s.io`: its namespace can differ, and more fields are required.
  */
-export function checkEvent(event: Event, errors: FaultList): void {
+export function checkEvent(event: Event, errors: FieldErrorList): void {
   const [objectNamespace, eventNamespace] = [event.involvedObject.namespace ?? '', event.metadata.namespace ?? ''];
   const hasEventTime = event.eventTime !== undefined;
   const isValidNamespace =

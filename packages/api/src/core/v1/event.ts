@@ -89,7 +89,7 @@ export const event: Kind<Event> = kind({
   verbs: allVerbs,
   subresources: [],
   createdByUpdate: true,
-  nameFault: checkPathSegment,
+  nameError: checkPathSegment,
   columns: eventColumns,
   selectableFields: {
     'involvedObject.kind': ({ involvedObject }) => involvedObject.kind,

@@ -1,11 +1,11 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind } from '../../kind/kind.ts';
 import { createdColumn, nameColumn } from '../../kind/table-column.ts';
 import { parseQuantity } from '../../quantity/quantity.ts';
 import { filled, required } from '../../schema/field.ts';
 import { list, nested, quantityMap, text } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import { type Draft, type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain, checkQualifiedName } from '../../text/name-format.ts';
 import { quotaNameError } from './quota-rules.ts';
@@ -76,7 +76,7 @@ const orders = [
   ['default', 'max', 'default'],
 ] as const;
 
-function checkLimits(item: LimitRangeItem, errors: FaultList): void {
+function checkLimits(item: LimitRangeItem, errors: FieldErrorList): void {
   const { type, min, max } = item;
   const isOfPods = type === 'Pod' || type === 'Container';
   if (!isOfPods && type !== 'PersistentVolumeClaim')
@@ -106,7 +106,7 @@ function checkLimits(item: LimitRangeItem, errors: FaultList): void {
   for (const name of names) checkAmounts(item, name, errors);
 }
 
-function checkAmounts(item: LimitRangeItem, name: string, errors: FaultList): void {
+function checkAmounts(item: LimitRangeItem, name: string, errors: FieldErrorList): void {
   const textOf = (field: (typeof bounds)[number]): string | undefined => item[field]?.[name];
   const nanosOf = (field: (typeof bounds)[number]): number => {
     const amount = textOf(field);
@@ -144,7 +144,7 @@ export const limitRange: Kind<LimitRange> = kind({
   verbs: allVerbs,
   createdByUpdate: true,
   subresources: [],
-  nameFault: checkDnsSubdomain,
+  nameError: checkDnsSubdomain,
   prepareForCreate: ({ metadata }) => {
     // As in Kubernetes, a LimitRange without a name gets a generated one.
     if (metadata.uid !== undefined) metadata.name ??= metadata.uid;

@@ -1,11 +1,11 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, textColumn } from '../../kind/table-column.ts';
 import { checkFinalizerDomains } from '../../meta/v1/object-meta-validation.ts';
 import { filled } from '../../schema/field.ts';
 import { list, nested, text, texts, time } from '../../schema/field-builder.ts';
-import { atomicList, mergedBy } from '../../schema/field-facts.ts';
+import { atomicList, mergedBy } from '../../schema/field-options.ts';
 import { type Draft, type Message, message } from '../../schema/message.ts';
 import { qualifiedName } from '../../schema/text-formats.ts';
 import { checkDnsLabel } from '../../text/name-format.ts';
@@ -95,7 +95,7 @@ function prepareNamespace(namespace: Draft<Namespace>): void {
   if (!finalizers.includes(namespaceFinalizer)) namespace.spec.finalizers = [...finalizers, namespaceFinalizer];
 }
 
-function checkPhase({ metadata, status }: Namespace, _old: Namespace, errors: FaultList): void {
+function checkPhase({ metadata, status }: Namespace, _old: Namespace, errors: FieldErrorList): void {
   const isTerminating = status?.phase === 'Terminating';
   if (metadata.deletionTimestamp === undefined && isTerminating) {
     errors.invalid('status.phase', status.phase, "may only be 'Active' if `deletionTimestamp` is empty");
@@ -117,7 +117,7 @@ export const namespace: Kind<Namespace> = kind({
   message: namespaceMessage,
   verbs: allVerbs.filter((verb) => verb !== 'deletecollection'),
   subresources: [statusSubresource, { name: 'finalize', verbs: ['update'] }],
-  nameFault: checkDnsLabel,
+  nameError: checkDnsLabel,
   prepareForCreate: prepareNamespace,
   prepareForUpdate: (object, old) => {
     setNameLabel(object);
@@ -125,7 +125,7 @@ export const namespace: Kind<Namespace> = kind({
   },
   checkStatusUpdate: checkPhase,
   // Deletion only marks a namespace as terminating, which blocks new objects. It is removed once it is empty.
-  ending: {
+  deletion: {
     mark: (object) => {
       object.status = { ...object.status, phase: 'Terminating' };
     },

@@ -1,6 +1,6 @@
 import { required } from '../../schema/field.ts';
 import { int32, list, nested, text, texts } from '../../schema/field-builder.ts';
-import { atomicList, schedulingWeight } from '../../schema/field-facts.ts';
+import { atomicList, schedulingWeight } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkNodeSelector, checkNodeSelectorTerm } from './affinity-validation.ts';
 import { warnOfNodeSelectorTerm } from './pod-warnings.ts';

@@ -1,6 +1,6 @@
 import { filled, required } from '../../schema/field.ts';
 import { flag, int32, int64, list, nested, quantityMap, text, texts, time } from '../../schema/field-builder.ts';
-import { atomicList, mergedBy } from '../../schema/field-facts.ts';
+import { atomicList, mergedBy } from '../../schema/field-options.ts';
 import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { fillNodeStatus } from './node-defaults.ts';

@@ -1,4 +1,4 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { repeatedIndexes } from '../../schema/field-validation.ts';
 import type { WarningList } from '../../schema/field-warnings.ts';
 import { checkCidr } from '../../text/ip-address.ts';
@@ -6,7 +6,7 @@ import { ambiguityOfCidr } from '../../text/ip-number.ts';
 import type { Node, NodeSpec } from './node.ts';
 import { checkNonNegative } from './resource-validation.ts';
 
-export function checkNodeSpec({ taints = [], podCIDRs = [] }: NodeSpec, errors: FaultList): void {
+export function checkNodeSpec({ taints = [], podCIDRs = [] }: NodeSpec, errors: FieldErrorList): void {
   const seen = new Set<string>();
   taints.forEach(({ key, effect }, index) => {
     const taint = `${key}:${effect}`;
@@ -24,7 +24,7 @@ export function warnOfNodeSpec({ externalID, podCIDRs = [] }: NodeSpec, warnings
   for (const [index, range] of podCIDRs.entries()) warnings.addIf(`podCIDRs[${index}]`, ambiguityOfCidr(range));
 }
 
-export function checkNodeStatus({ status = {} }: Node, _old: Node, errors: FaultList): void {
+export function checkNodeStatus({ status = {} }: Node, _old: Node, errors: FieldErrorList): void {
   for (const field of ['capacity', 'allocatable'] as const)
     checkNonNegative(status[field], (name) => `status.${field}.${name}`, errors);
   const { addresses = [] } = status;

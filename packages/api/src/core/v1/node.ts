@@ -1,10 +1,10 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, proxySubresource, statusSubresource } from '../../kind/kind.ts';
 import { deepEqual } from '../../schema/deep-equal.ts';
 import { filled } from '../../schema/field.ts';
 import { flag, list, nested, text, texts } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { addressText } from '../../schema/text-formats.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
@@ -34,7 +34,7 @@ const nodeSpec: Message<NodeSpec> = message({
     unschedulable: flag(4, 'Whether the node is cordoned, so that no new pods are scheduled on it.'),
     taints: list(5, 'Taints that repel pods without a matching toleration.', taint, atomicList),
     configSource: nested(6, 'Deprecated and unused.', nodeConfigSource, {
-      refused: 'configuring nodes through the API is not served by Berth yet',
+      unsupported: 'configuring nodes through the API is not served by Berth yet',
     }),
     podCIDRs: texts(7, 'All IP ranges for pods on this node. The first equals podCIDR.', {
       listType: 'set',
@@ -63,7 +63,7 @@ const nodeMessage: Message<Node> = message({
 });
 
 /** A node's pod CIDR cannot change once it is assigned, because its pods have addresses from it. */
-function checkUpdate({ spec }: Node, old: Node, errors: FaultList): void {
+function checkUpdate({ spec }: Node, old: Node, errors: FieldErrorList): void {
   const given = old.spec.podCIDRs ?? [];
   if (given.length > 0 && !deepEqual(spec.podCIDRs ?? [], given)) {
     errors.forbidden('spec.podCIDRs', 'node updates may not change podCIDR except from "" to valid');
@@ -87,7 +87,7 @@ export const node: Kind<Node> = kind({
   message: nodeMessage,
   verbs: allVerbs,
   subresources: [statusSubresource, proxySubresource('NodeProxyOptions')],
-  nameFault: checkDnsSubdomain,
+  nameError: checkDnsSubdomain,
   prepareForUpdate: ({ spec }, old) => {
     if (spec.podCIDR === undefined && old.spec.podCIDR !== undefined) spec.podCIDR = old.spec.podCIDR;
     if (spec.podCIDRs === undefined && old.spec.podCIDRs !== undefined) spec.podCIDRs = [...old.spec.podCIDRs];

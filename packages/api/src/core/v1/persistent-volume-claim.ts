@@ -3,7 +3,7 @@ import { allVerbs, type Kind, kind, statusSubresource } from '../../kind/kind.ts
 import { ageColumn, nameColumn, textColumn, wide } from '../../kind/table-column.ts';
 import { filled } from '../../schema/field.ts';
 import { list, nested, quantityMap, text, textMap, texts, time } from '../../schema/field-builder.ts';
-import { atomicList, mergedBy } from '../../schema/field-facts.ts';
+import { atomicList, mergedBy } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { namedStorageClass } from '../../storage/v1/class-choice.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
@@ -110,8 +110,8 @@ export const persistentVolumeClaim: Kind<PersistentVolumeClaim> = kind({
   message: persistentVolumeClaimMessage,
   verbs: allVerbs,
   subresources: [statusSubresource],
-  deletionShowsObject: true,
-  nameFault: checkDnsSubdomain,
+  deleteReturnsObject: true,
+  nameError: checkDnsSubdomain,
   prepareForCreate: (object) => {
     object.status = { phase: 'Pending' };
     object.metadata.finalizers = withFinalizer(claimFinalizer, object.metadata.finalizers);
@@ -124,7 +124,7 @@ export const persistentVolumeClaim: Kind<PersistentVolumeClaim> = kind({
     });
   },
   fill: fillClaim,
-  warnOfCreate(claim, warnings) {
+  warnOnCreate(claim, warnings) {
     const { spec = {} } = claim;
     warnOfClassAnnotation(claim, warnings);
     if (withoutUnknownSource(spec) !== spec)

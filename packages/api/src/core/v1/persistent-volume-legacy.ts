@@ -1,6 +1,6 @@
 import { required } from '../../schema/field.ts';
 import { flag, nested, text, textMap, texts } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { type ObjectReference, objectReference } from './object-reference.ts';
 import { type SecretReference, secretReference } from './secret-reference.ts';

@@ -1,8 +1,8 @@
 import { required } from '../../schema/field.ts';
 import { flag, int32, nested, text, textMap, texts } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
-import { driverName, pathWithoutStepUp } from '../../schema/text-formats.ts';
+import { driverName, pathWithoutBacksteps } from '../../schema/text-formats.ts';
 import { checkDnsLabel, checkDnsSubdomain } from '../../text/name-format.ts';
 import { type SecretReference, secretReference } from './secret-reference.ts';
 
@@ -15,7 +15,7 @@ export const localVolumeSource: Message<LocalVolumeSource> = message({
   name: 'core.v1.LocalVolumeSource',
   description: 'A directory or disk on one node.',
   fields: {
-    path: required(text(1, 'The path of the directory or disk on the node.', { format: pathWithoutStepUp })),
+    path: required(text(1, 'The path of the directory or disk on the node.', { format: pathWithoutBacksteps })),
     fsType: text(2, 'The file system type, if the path is a block device.', { keepZero: true }),
   },
 });

@@ -1,6 +1,6 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { embedded, nested, quantityMap, text, texts } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import type { WarningList } from '../../schema/field-warnings.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { firstAlternative } from '../../schema/one-of.ts';
@@ -178,7 +178,7 @@ const sourceOrder = (
   'vsphereVolume photonPersistentDisk portworxVolume azureDisk scaleIO local storageos csi'
 ).split(' ') as readonly (keyof PersistentVolumeSource)[];
 
-function checkSource(source: PersistentVolumeSource, errors: FaultList): void {
+function checkSource(source: PersistentVolumeSource, errors: FieldErrorList): void {
   if (firstAlternative(source, sourceOrder, 'may not specify more than 1 volume type', errors) === undefined)
     errors.required('', 'must specify a volume type');
 }

@@ -1,4 +1,4 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, textColumn, wide } from '../../kind/table-column.ts';
@@ -72,8 +72,8 @@ export const persistentVolume: Kind<PersistentVolume> = kind({
   message: persistentVolumeMessage,
   verbs: allVerbs,
   subresources: [statusSubresource],
-  deletionShowsObject: true,
-  nameFault: checkDnsSubdomain,
+  deleteReturnsObject: true,
+  nameError: checkDnsSubdomain,
   prepareForCreate: (object) => {
     object.status = given({ phase: 'Pending', lastPhaseTransitionTime: object.metadata.creationTimestamp });
     object.metadata.finalizers = withFinalizer(volumeFinalizer, object.metadata.finalizers);
@@ -128,7 +128,7 @@ export const persistentVolume: Kind<PersistentVolume> = kind({
   selectableFields: {},
 });
 
-function checkPersistentVolume({ spec = {} }: PersistentVolume, errors: FaultList): void {
+function checkPersistentVolume({ spec = {} }: PersistentVolume, errors: FieldErrorList): void {
   checkAccessAndClass(spec, errors);
   const { storage, ...others } = spec.capacity ?? {};
   checkStorageSize(storage === undefined ? 'spec.capacity' : 'spec.capacity[storage]', storage, errors);

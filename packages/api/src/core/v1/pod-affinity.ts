@@ -1,7 +1,7 @@
 import { type LabelSelector, labelSelector } from '../../meta/v1/label-selector.ts';
 import { required } from '../../schema/field.ts';
 import { int32, list, nested, text, texts } from '../../schema/field-builder.ts';
-import { atomicList, schedulingWeight } from '../../schema/field-facts.ts';
+import { atomicList, schedulingWeight } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkPodAffinityTerm } from './affinity-validation.ts';
 import { type NodeAffinity, nodeAffinity } from './node-affinity.ts';

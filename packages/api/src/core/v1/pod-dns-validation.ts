@@ -1,4 +1,4 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import type { PodSpec } from './pod-spec.ts';
 
@@ -7,7 +7,7 @@ const nameserversMax = 3;
 const searchesMax = 32;
 const searchCharactersMax = 2048;
 
-export function checkDns({ dnsPolicy, dnsConfig }: PodSpec, errors: FaultList): void {
+export function checkDns({ dnsPolicy, dnsConfig }: PodSpec, errors: FieldErrorList): void {
   const nameservers = dnsConfig?.nameservers ?? [];
   if (dnsPolicy === 'None' && nameservers.length === 0) {
     errors.required(
@@ -24,7 +24,7 @@ export function checkDns({ dnsPolicy, dnsConfig }: PodSpec, errors: FaultList): 
   });
 }
 
-function checkSearches(searches: readonly string[], errors: FaultList): void {
+function checkSearches(searches: readonly string[], errors: FieldErrorList): void {
   if (searches.length > searchesMax) {
     errors.invalid('dnsConfig.searches', searches, `must not have more than ${searchesMax} search paths`);
   }

@@ -1,6 +1,6 @@
 import { required } from '../../schema/field.ts';
 import { list, text, texts } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { dnsSubdomain, ipAddress } from '../../schema/text-formats.ts';
 

@@ -94,7 +94,7 @@ function projectionsOf({ volumes = [] }: PodSpec): readonly VolumeProjection[] {
 }
 
 /** Whether a change to this object can affect the pod's files, because the pod names it or may select it. */
-export function mayConcern(pod: Pod, reference: ConfigReference): boolean {
+export function mayAffectPod(pod: Pod, reference: ConfigReference): boolean {
   const { kind, name, namespace } = reference;
   if (namespace !== '' && pod.metadata.namespace !== namespace) return false;
   if (kind === 'PodCertificateRequest') return wantsCertificate(pod);

@@ -1,4 +1,4 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import type { SpecPart } from '../../kind/kind.ts';
 import { deepEqual } from '../../schema/deep-equal.ts';
 import type { Container } from './container.ts';
@@ -39,13 +39,13 @@ function canResize({ status }: Pod): boolean {
   return !runs || status?.observedGeneration !== undefined;
 }
 
-function checkContainer(now: Container, before: Container, field: string, errors: FaultList): void {
+function checkContainer(now: Container, before: Container, field: string, errors: FieldErrorList): void {
   if (field === 'initContainers' && now.restartPolicy !== 'Always')
     errors.forbidden('resources', 'resources of non-sidecar init containers are immutable');
   else checkSize(now.resources, before.resources, errors);
 }
 
-function checkSize(now: ResourceRequirements = {}, before: ResourceRequirements = {}, errors: FaultList): void {
+function checkSize(now: ResourceRequirements = {}, before: ResourceRequirements = {}, errors: FieldErrorList): void {
   for (const part of ['requests', 'limits'] as const) {
     const [next = {}, old = {}] = [now[part], before[part]];
     if (Object.keys(old).some((name) => next[name] === undefined))

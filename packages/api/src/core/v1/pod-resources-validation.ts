@@ -1,4 +1,4 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { compareQuantities, formatQuantity, parseQuantity } from '../../quantity/quantity.ts';
 import type { Draft } from '../../schema/message.ts';
 import { podAmounts, printed } from './pod-amounts.ts';
@@ -22,7 +22,7 @@ export function fillPodResources(spec: Draft<PodSpec>): void {
 }
 
 /** Containers share the pod-level resources: their total requests and each of their limits must fit within them. */
-export function checkPodResources(spec: PodSpec, errors: FaultList): void {
+export function checkPodResources(spec: PodSpec, errors: FieldErrorList): void {
   const { resources, containers = [] } = spec;
   if (resources === undefined) return;
   for (const part of ['limits', 'requests'] as const)

@@ -39,7 +39,7 @@ export function withSizes(spec: PodSpec, { containers, whole }: PodSizes): PodSp
 }
 
 /** The resources currently applied to the pod according to its status. Values not reported yet come from the spec. */
-export function sizesInForce({ spec, status = {} }: Pod): PodSizes {
+export function appliedSizes({ spec, status = {} }: Pod): PodSizes {
   const { containers, whole } = podSizes(spec);
   const reported = Object.entries(containers).map(([name, resources]) => [
     name,

@@ -1,7 +1,7 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { checkLabels } from '../../meta/v1/object-meta-validation.ts';
-import { notServed } from '../../schema/field-facts.ts';
-import { checkNoStepUp } from '../../text/relative-path.ts';
+import { notSupported } from '../../schema/field-options.ts';
+import { checkNoBacksteps } from '../../text/relative-path.ts';
 import type { Container } from './container.ts';
 import { checkDns } from './pod-dns-validation.ts';
 import { checkPodResources } from './pod-resources-validation.ts';
@@ -9,7 +9,7 @@ import type { PodSpec } from './pod-spec.ts';
 import { checkOverhead } from './resource-validation.ts';
 
 /** Pod-level validation, shared by pods and templates. */
-export function checkPodSpec(spec: PodSpec, errors: FaultList): void {
+export function checkPodSpec(spec: PodSpec, errors: FieldErrorList): void {
   checkContainerNames(spec, errors);
   checkInitContainers(spec.initContainers ?? [], errors);
   const volumes = new Set(spec.volumes?.map(({ name }) => name));
@@ -36,10 +36,10 @@ export function checkPodSpec(spec: PodSpec, errors: FaultList): void {
       errors.forbidden(`containers[${index}].restartPolicy`, 'may not be set for non-init containers');
     }
   });
-  if (spec.os?.name === 'windows') errors.forbidden('os.name', notServed('Windows nodes'));
+  if (spec.os?.name === 'windows') errors.forbidden('os.name', notSupported('Windows nodes'));
 }
 
-function checkContainerNames({ initContainers = [], containers = [] }: PodSpec, errors: FaultList): void {
+function checkContainerNames({ initContainers = [], containers = [] }: PodSpec, errors: FieldErrorList): void {
   const names = new Set<string>();
   const lists = [['initContainers', initContainers] as const, ['containers', containers] as const];
   for (const [field, list] of lists) {
@@ -51,7 +51,7 @@ function checkContainerNames({ initContainers = [], containers = [] }: PodSpec, 
 }
 
 /** Only sidecars can have probes and hooks: other init containers run to completion. */
-function checkInitContainers(containers: readonly Container[], errors: FaultList): void {
+function checkInitContainers(containers: readonly Container[], errors: FieldErrorList): void {
   containers.forEach((container, index) => {
     if (container.restartPolicy === 'Always') return;
     for (const field of ['lifecycle', 'livenessProbe', 'readinessProbe', 'startupProbe'] as const) {
@@ -63,7 +63,7 @@ function checkInitContainers(containers: readonly Container[], errors: FaultList
   });
 }
 
-function checkMounts({ volumeMounts = [] }: Container, volumes: ReadonlySet<string>, errors: FaultList): void {
+function checkMounts({ volumeMounts = [] }: Container, volumes: ReadonlySet<string>, errors: FieldErrorList): void {
   const paths = new Set<string>();
   volumeMounts.forEach(({ name, mountPath }, index) => {
     if (name !== undefined && name !== '' && !volumes.has(name)) {
@@ -74,7 +74,11 @@ function checkMounts({ volumeMounts = [] }: Container, volumes: ReadonlySet<stri
   });
 }
 
-function checkDevices({ volumeDevices = [], volumeMounts = [] }: Container, spec: PodSpec, errors: FaultList): void {
+function checkDevices(
+  { volumeDevices = [], volumeMounts = [] }: Container,
+  spec: PodSpec,
+  errors: FieldErrorList,
+): void {
   volumeDevices.forEach(({ name = '', devicePath = '' }, index) => {
     if (name === '' || devicePath === '') return;
     errors.within(`volumeDevices[${index}]`, () => {
@@ -94,7 +98,7 @@ function checkDevices({ volumeDevices = [], volumeMounts = [] }: Container, spec
         errors.invalid('name', name, 'must not already exist in volumeMounts');
       if (volumeMounts.some(({ mountPath }) => mountPath === devicePath))
         errors.invalid('devicePath', devicePath, 'must not already exist as a path in volumeMounts');
-      const stepUp = checkNoStepUp(devicePath);
+      const stepUp = checkNoBacksteps(devicePath);
       if (stepUp !== undefined) errors.invalid('devicePath', devicePath, stepUp);
     });
   });
@@ -104,7 +108,7 @@ function checkDevices({ volumeDevices = [], volumeMounts = [] }: Container, spec
 function checkSleepActions(
   { lifecycle }: Container,
   { terminationGracePeriodSeconds: grace = 0 }: PodSpec,
-  errors: FaultList,
+  errors: FieldErrorList,
 ): void {
   for (const hook of ['postStart', 'preStop'] as const) {
     const seconds = lifecycle?.[hook]?.sleep?.seconds;
@@ -114,7 +118,7 @@ function checkSleepActions(
   }
 }
 
-function checkResizePolicy({ resizePolicy = [] }: Container, { restartPolicy }: PodSpec, errors: FaultList): void {
+function checkResizePolicy({ resizePolicy = [] }: Container, { restartPolicy }: PodSpec, errors: FieldErrorList): void {
   const seen = new Set<string>();
   resizePolicy.forEach(({ resourceName, restartPolicy: wanted }, index) => {
     if (seen.has(resourceName)) errors.duplicate(`resizePolicy[${index}]`, resourceName);
@@ -128,7 +132,7 @@ function checkResizePolicy({ resizePolicy = [] }: Container, { restartPolicy }: 
   });
 }
 
-function checkHostPorts(spec: PodSpec, list: 'containers' | 'initContainers', errors: FaultList): void {
+function checkHostPorts(spec: PodSpec, list: 'containers' | 'initContainers', errors: FieldErrorList): void {
   const { [list]: containers = [], hostNetwork } = spec;
   const taken = new Set<string>();
   containers.forEach(({ ports = [] }, index) => {
@@ -147,16 +151,16 @@ function checkHostPorts(spec: PodSpec, list: 'containers' | 'initContainers', er
   });
 }
 
-function checkHostNamespaces(spec: PodSpec, errors: FaultList): void {
+function checkHostNamespaces(spec: PodSpec, errors: FieldErrorList): void {
   if (spec.shareProcessNamespace === true && spec.hostPID === true) {
     errors.invalid('shareProcessNamespace', true, 'ShareProcessNamespace and HostPID cannot both be enabled');
   }
   checkHostSysctls(spec, errors);
-  if (spec.hostUsers === false) errors.forbidden('hostUsers', notServed('user namespaces'));
+  if (spec.hostUsers === false) errors.forbidden('hostUsers', notSupported('user namespaces'));
 }
 
 /** In a host namespace, a sysctl would affect the whole node. */
-function checkHostSysctls({ securityContext, hostNetwork, hostIPC }: PodSpec, errors: FaultList): void {
+function checkHostSysctls({ securityContext, hostNetwork, hostIPC }: PodSpec, errors: FieldErrorList): void {
   securityContext?.sysctls?.forEach(({ name }, index) => {
     const [isShared, flag] = /^net[./]/.test(name) ? [hostNetwork, 'hostNetwork'] : [hostIPC, 'hostIPC'];
     if (isShared === true)
@@ -164,7 +168,7 @@ function checkHostSysctls({ securityContext, hostNetwork, hostIPC }: PodSpec, er
   });
 }
 
-function checkSpread({ topologySpreadConstraints = [] }: PodSpec, errors: FaultList): void {
+function checkSpread({ topologySpreadConstraints = [] }: PodSpec, errors: FieldErrorList): void {
   const seen = new Map<string, number>();
   topologySpreadConstraints.forEach(({ topologyKey, whenUnsatisfiable }, index) => {
     const pair = `{${topologyKey}, ${whenUnsatisfiable}}`;

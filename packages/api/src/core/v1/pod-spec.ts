@@ -1,6 +1,6 @@
 import { required } from '../../schema/field.ts';
 import { flag, int32, int64, list, nested, quantityMap, text, textMap } from '../../schema/field-builder.ts';
-import { atomicList, mergedBy, notServed } from '../../schema/field-facts.ts';
+import { atomicList, mergedBy, notSupported } from '../../schema/field-options.ts';
 import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { dnsLabel, dnsSubdomain, qualifiedName } from '../../schema/text-formats.ts';
@@ -217,7 +217,7 @@ export const podSpec: Message<PodSpec> = message({
     resourceClaims: list(39, 'The ResourceClaims that the pod needs.', podResourceClaim, {
       ...mergedBy('name'),
       patchStrategy: 'merge,retainKeys',
-      refused: notServed('resource claims'),
+      unsupported: notSupported('resource claims'),
     }),
     resources: nested(40, 'Pod-level requests and limits, shared by all containers.', resourceRequirements),
   },

@@ -1,6 +1,6 @@
 import { filled, required } from '../../schema/field.ts';
 import { int64, list, nested, quantityMap, text, time } from '../../schema/field-builder.ts';
-import { atomicList, mergedBy } from '../../schema/field-facts.ts';
+import { atomicList, mergedBy } from '../../schema/field-options.ts';
 import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { addressText, dnsSubdomain, ipAddress, qualifiedName } from '../../schema/text-formats.ts';

@@ -31,8 +31,8 @@ export const podTemplate: Kind<PodTemplate> = kind({
   message: podTemplateMessage,
   verbs: allVerbs,
   subresources: [],
-  deletionShowsObject: true,
-  nameFault: checkDnsSubdomain,
+  deleteReturnsObject: true,
+  nameError: checkDnsSubdomain,
   specChanged: specDiffers,
   columns: [
     nameColumn,

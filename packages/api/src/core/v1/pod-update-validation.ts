@@ -1,4 +1,4 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { deepEqual } from '../../schema/deep-equal.ts';
 import type { Container } from './container.ts';
 import type { Pod } from './pod.ts';
@@ -11,7 +11,7 @@ const rule =
   '`spec.terminationGracePeriodSeconds` (allow it to be set to 1 if it was previously negative)';
 
 /** Most of a pod's spec is immutable. Binding and status changes use their own subresources. */
-export function checkPodUpdate({ spec }: Pod, { spec: old }: Pod, errors: FaultList): void {
+export function checkPodUpdate({ spec }: Pod, { spec: old }: Pod, errors: FieldErrorList): void {
   const resized = (['containers', 'initContainers'] as const).find(
     (field) => spec[field]?.length !== old[field]?.length,
   );
@@ -53,7 +53,7 @@ function immutablePart(spec: PodSpec, field: string, { isGated }: { readonly isG
 }
 
 /** While a pod has scheduling gates, its set of eligible nodes can be narrowed but not widened. */
-function checkNarrowedPlacement(spec: PodSpec, old: PodSpec, errors: FaultList): void {
+function checkNarrowedPlacement(spec: PodSpec, old: PodSpec, errors: FieldErrorList): void {
   if (Object.entries(old.nodeSelector ?? {}).some(([key, value]) => spec.nodeSelector?.[key] !== value))
     errors.invalid('spec.nodeSelector', spec.nodeSelector, 'only additions to spec.nodeSelector are allowed');
   const [terms = [], before = []] = [spec, old].map(
@@ -73,14 +73,14 @@ function checkNarrowedPlacement(spec: PodSpec, old: PodSpec, errors: FaultList):
   }
 }
 
-function checkDeadline(next: number | undefined, old: number | undefined, errors: FaultList): void {
+function checkDeadline(next: number | undefined, old: number | undefined, errors: FieldErrorList): void {
   if (old === undefined || next === old) return;
   const field = 'spec.activeDeadlineSeconds';
   if (next === undefined) errors.invalid(field, null, 'must not update from a positive integer to nil value');
   else if (next > old) errors.invalid(field, next, `must be less than or equal to previous value (${old})`);
 }
 
-function checkTolerations(next: readonly Toleration[], old: readonly Toleration[], errors: FaultList): void {
+function checkTolerations(next: readonly Toleration[], old: readonly Toleration[], errors: FieldErrorList): void {
   const withoutTime = ({ effect, key, operator, value }: Toleration) => JSON.stringify([key, operator, value, effect]);
   const kept = new Set(next.map(withoutTime));
   if (old.some((before) => !kept.has(withoutTime(before)))) {
@@ -88,7 +88,7 @@ function checkTolerations(next: readonly Toleration[], old: readonly Toleration[
   }
 }
 
-function checkGates({ schedulingGates = [] }: PodSpec, old: PodSpec, errors: FaultList): void {
+function checkGates({ schedulingGates = [] }: PodSpec, old: PodSpec, errors: FieldErrorList): void {
   const before = new Set((old.schedulingGates ?? []).map(({ name }) => name));
   for (const [index, { name }] of schedulingGates.entries()) {
     if (!before.has(name)) {

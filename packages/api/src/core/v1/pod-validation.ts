@@ -1,11 +1,11 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { isIpv4 } from '../../text/ip-address.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import type { Pod } from './pod.ts';
 import type { Volume } from './volume.ts';
 
 /** Validation for pods but not for templates, which can contain placeholders and have no name. */
-export function checkPod(pod: Pod, errors: FaultList): void {
+export function checkPod(pod: Pod, errors: FieldErrorList): void {
   for (const field of ['initContainers', 'containers'] as const)
     pod.spec[field]?.forEach(({ image = '' }, index) => {
       if (image !== image.trim())
@@ -29,7 +29,7 @@ export function checkPod(pod: Pod, errors: FaultList): void {
   }
 }
 
-export function checkNewPod({ spec }: Pod, errors: FaultList): void {
+export function checkNewPod({ spec }: Pod, errors: FieldErrorList): void {
   // Ephemeral containers can only be added to existing pods.
   if (spec.ephemeralContainers !== undefined) errors.forbidden('spec.ephemeralContainers', 'cannot be set on create');
   if (spec.nodeName !== undefined && spec.schedulingGates !== undefined)
@@ -40,7 +40,7 @@ export function checkNewPod({ spec }: Pod, errors: FaultList): void {
       errors.required(`spec.volumes[${index}].image.reference`);
 }
 
-export function checkPodAddresses({ status = {} }: Pod, _old: Pod, errors: FaultList): void {
+export function checkPodAddresses({ status = {} }: Pod, _old: Pod, errors: FieldErrorList): void {
   const first = status.hostIPs?.[0]?.ip;
   if (first !== undefined && first !== status.hostIP)
     errors.invalid('status.hostIPs[0].ip', first, 'must be equal to `hostIP`');

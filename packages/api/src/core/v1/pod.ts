@@ -62,8 +62,8 @@ export const pod: Kind<Pod> = kind({
     { name: 'binding', verbs: ['create'], body: { group: '', version: 'v1', kind: 'Binding' } },
     { name: 'eviction', verbs: ['create'], body: { group: 'policy', version: 'v1', kind: 'Eviction' } },
   ],
-  deletionShowsObject: true,
-  nameFault: checkDnsSubdomain,
+  deleteReturnsObject: true,
+  nameError: checkDnsSubdomain,
   fill: fillPod,
   prepareForCreate: (object) => {
     mergeLabelKeys(object);
@@ -75,7 +75,7 @@ export const pod: Kind<Pod> = kind({
   },
   specChanged: specDiffers,
   checkCreate: checkNewPod,
-  warnOfCreate: warnOfPodNames,
+  warnOnCreate: warnOfPodNames,
   completedStatus: ({ status }, old) =>
     status?.qosClass === undefined ? { ...status, ...given({ qosClass: old.status?.qosClass }) } : status,
   checkClientStatus: checkPodAddresses,
@@ -86,7 +86,7 @@ export const pod: Kind<Pod> = kind({
       errors.invalid('status.qosClass', status?.qosClass, 'field is immutable');
     }
   },
-  ending: {
+  deletion: {
     graceSeconds,
     mark: (object, { disruption, now }) => {
       if (disruption === undefined) return;

@@ -1,4 +1,4 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { firstAlternative } from '../../schema/one-of.ts';
 import { checkPortName } from '../../text/name-format.ts';
 import type { Lifecycle, LifecycleHandler } from './container-lifecycle.ts';
@@ -6,7 +6,7 @@ import type { HTTPGetAction, Probe, ProbeHandler } from './container-probe.ts';
 
 const headerName = /^[-A-Za-z0-9]+$/;
 
-export function checkProbe(probe: Probe, errors: FaultList): void {
+export function checkProbe(probe: Probe, errors: FieldErrorList): void {
   checkHandler(probe, errors);
   const grace = probe.terminationGracePeriodSeconds;
   if (grace !== undefined && grace <= 0) {
@@ -14,7 +14,7 @@ export function checkProbe(probe: Probe, errors: FaultList): void {
   }
 }
 
-export function checkLifecycle(lifecycle: Lifecycle, errors: FaultList): void {
+export function checkLifecycle(lifecycle: Lifecycle, errors: FieldErrorList): void {
   for (const name of ['postStart', 'preStop'] as const) {
     const handler = lifecycle[name];
     if (handler === undefined) continue;
@@ -25,7 +25,7 @@ export function checkLifecycle(lifecycle: Lifecycle, errors: FaultList): void {
 }
 
 /** A port by number or by name. */
-export function checkPortReference(field: string, port: number | string | undefined, errors: FaultList): void {
+export function checkPortReference(field: string, port: number | string | undefined, errors: FieldErrorList): void {
   if (typeof port === 'number') {
     if (port < 1 || port > 65535) errors.invalid(field, port, 'must be between 1 and 65535, inclusive');
   } else if (port !== undefined) {
@@ -36,7 +36,7 @@ export function checkPortReference(field: string, port: number | string | undefi
 
 const actions = ['exec', 'httpGet', 'tcpSocket', 'grpc', 'sleep'] as const;
 
-function checkHandler(handler: ProbeHandler | LifecycleHandler, errors: FaultList): void {
+function checkHandler(handler: ProbeHandler | LifecycleHandler, errors: FieldErrorList): void {
   if (handler.exec !== undefined && (handler.exec.command ?? []).length === 0) errors.required('exec.command');
   if (handler.tcpSocket !== undefined) checkPortReference('tcpSocket.port', handler.tcpSocket.port, errors);
   if (handler.httpGet !== undefined) checkHttpGet(handler.httpGet, errors);
@@ -44,7 +44,7 @@ function checkHandler(handler: ProbeHandler | LifecycleHandler, errors: FaultLis
     errors.required('', 'must specify a handler type');
 }
 
-function checkHttpGet(action: HTTPGetAction, errors: FaultList): void {
+function checkHttpGet(action: HTTPGetAction, errors: FieldErrorList): void {
   checkPortReference('httpGet.port', action.port, errors);
   action.httpHeaders?.forEach(({ name }, index) => {
     if (name === undefined || name === '' || headerName.test(name)) return;

@@ -1,4 +1,4 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { checkQualifiedName } from '../../text/name-format.ts';
 import type { ResourceQuotaSpec, ScopedResourceSelectorRequirement } from './resource-quota.ts';
 import { checkNonNegative, isExtended, isFractional } from './resource-validation.ts';
@@ -52,7 +52,7 @@ export function quotaNameError(name: string): string | undefined {
 export function checkQuotaAmounts(
   field: string,
   amounts: Readonly<Record<string, string>> = {},
-  errors: FaultList,
+  errors: FieldErrorList,
 ): void {
   checkNonNegative(amounts, (name) => `${field}[${name}]`, errors);
   for (const [name, amount] of Object.entries(amounts)) {
@@ -68,7 +68,7 @@ export function checkQuotaAmounts(
 }
 
 /** Rejects a quota that would not limit what it appears to limit. */
-export function checkQuotaSpec(spec: ResourceQuotaSpec, errors: FaultList): void {
+export function checkQuotaSpec(spec: ResourceQuotaSpec, errors: FieldErrorList): void {
   const { hard = {}, scopeSelector: { matchExpressions = [] } = {}, scopes = [] } = spec;
   const names = Object.keys(hard);
   checkQuotaAmounts('hard', hard, errors);
@@ -90,7 +90,7 @@ export function checkQuotaSpec(spec: ResourceQuotaSpec, errors: FaultList): void
 
 function checkOperator(
   { operator, scopeName, values = [] }: ScopedResourceSelectorRequirement,
-  errors: FaultList,
+  errors: FieldErrorList,
 ): void {
   const compares = operator === 'In' || operator === 'NotIn';
   const rule = scopeRules.get(scopeName);

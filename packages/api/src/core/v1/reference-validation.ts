@@ -1,14 +1,14 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { checkDataKey, checkDnsSubdomain } from '../../text/name-format.ts';
 import type { LocalObjectReference } from './object-reference.ts';
 
 /** A reference must name its object. */
-export function checkReference(field: string, reference: LocalObjectReference, errors: FaultList): void {
+export function checkReference(field: string, reference: LocalObjectReference, errors: FieldErrorList): void {
   if (reference.name === undefined || reference.name === '') errors.required(`${field}.name`);
 }
 
 /** A source of environment variables must also have a valid object name. */
-export function checkNamedSource(field: string, reference: LocalObjectReference, errors: FaultList): void {
+export function checkNamedSource(field: string, reference: LocalObjectReference, errors: FieldErrorList): void {
   checkReference(field, reference, errors);
   if (reference.name !== undefined)
     errors.invalidIf(`${field}.name`, reference.name, checkDnsSubdomain(reference.name));
@@ -18,7 +18,7 @@ export function checkNamedSource(field: string, reference: LocalObjectReference,
 export function checkKeyReference(
   field: string,
   reference: LocalObjectReference & { readonly key: string },
-  errors: FaultList,
+  errors: FieldErrorList,
 ): void {
   checkNamedSource(field, reference, errors);
   const error = reference.key === undefined || reference.key === '' ? undefined : checkDataKey(reference.key);

@@ -6,7 +6,7 @@ import { allVerbs, type Kind, kind, scaleSubresource, specDiffers, statusSubreso
 import { ageColumn, nameColumn, numberColumn } from '../../kind/table-column.ts';
 import { filled, required } from '../../schema/field.ts';
 import { int32, int64, list, nested, text, textMap, time } from '../../schema/field-builder.ts';
-import { mergedBy } from '../../schema/field-facts.ts';
+import { mergedBy } from '../../schema/field-options.ts';
 import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
@@ -107,7 +107,7 @@ export const replicationController: Kind<ReplicationController> = kind({
   message: replicationControllerMessage,
   verbs: allVerbs,
   subresources: [statusSubresource, scaleSubresource],
-  nameFault: checkDnsSubdomain,
+  nameError: checkDnsSubdomain,
   fill: (object) => {
     const labels = object.spec.template?.metadata?.labels ?? {};
     if (Object.keys(object.spec.selector ?? {}).length === 0) object.spec.selector = { ...labels };
@@ -118,7 +118,7 @@ export const replicationController: Kind<ReplicationController> = kind({
   },
   specChanged: specDiffers,
   checkClientStatus: ({ status }, _old, errors) => checkReplicaCounts(status, ['fullyLabeledReplicas'], errors),
-  warnOfCreate: warnOfPodNames,
+  warnOnCreate: warnOfPodNames,
   columns: [
     nameColumn,
     numberColumn('Desired', 'The desired number of pods.', ({ spec }) => spec.replicas ?? 0),

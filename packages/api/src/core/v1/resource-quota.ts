@@ -3,7 +3,7 @@ import { allVerbs, type Kind, kind, statusSubresource } from '../../kind/kind.ts
 import { ageColumn, nameColumn, textColumn } from '../../kind/table-column.ts';
 import { required } from '../../schema/field.ts';
 import { list, nested, quantityMap, text, texts } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { checkQuotaAmounts, checkQuotaSpec } from './quota-rules.ts';
@@ -96,8 +96,8 @@ export const resourceQuota: Kind<ResourceQuota> = kind({
   message: resourceQuotaMessage,
   verbs: allVerbs,
   subresources: [statusSubresource],
-  deletionShowsObject: true,
-  nameFault: checkDnsSubdomain,
+  deleteReturnsObject: true,
+  nameError: checkDnsSubdomain,
   prepareForCreate: (object) => {
     object.status = {};
   },

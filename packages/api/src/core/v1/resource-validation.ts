@@ -1,7 +1,7 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { compareQuantities, isNegative, parseQuantity } from '../../quantity/quantity.ts';
-import { notServed } from '../../schema/field-facts.ts';
-import { asksForSomething } from '../../schema/request-of-field.ts';
+import { notSupported } from '../../schema/field-options.ts';
+import { isNonEmpty } from '../../schema/non-empty.ts';
 import { checkQualifiedName } from '../../text/name-format.ts';
 import type { ResourceRequirements } from './container-resources.ts';
 
@@ -10,7 +10,7 @@ type Amounts = Readonly<Record<string, string>>;
 
 const hugePages = 'hugepages-';
 
-export function checkResources({ limits = {}, requests = {} }: ResourceRequirements, errors: FaultList): void {
+export function checkResources({ limits = {}, requests = {} }: ResourceRequirements, errors: FieldErrorList): void {
   for (const [name, text] of Object.entries(limits)) checkAmount(`limits[${name}]`, name, text, errors);
   for (const [name, text] of Object.entries(requests)) {
     checkAmount(`requests[${name}]`, name, text, errors);
@@ -21,15 +21,15 @@ export function checkResources({ limits = {}, requests = {} }: ResourceRequireme
 }
 
 /** Validates the pod overhead. */
-export function checkOverhead(field: string, amounts: Amounts = {}, errors: FaultList): void {
+export function checkOverhead(field: string, amounts: Amounts = {}, errors: FieldErrorList): void {
   for (const [name, text] of Object.entries(amounts)) checkAmount(`${field}[${name}]`, name, text, errors);
 }
 
-function checkAmount(field: string, name: string, text: string, errors: FaultList): void {
-  const nameFault = resourceNameError(name);
+function checkAmount(field: string, name: string, text: string, errors: FieldErrorList): void {
+  const nameError = resourceNameError(name);
   if (name.startsWith(hugePages)) {
-    if (asksForSomething(text)) errors.forbidden(field, notServed('huge pages'));
-  } else if (nameFault !== undefined) errors.invalid(field, name, nameFault);
+    if (isNonEmpty(text)) errors.forbidden(field, notSupported('huge pages'));
+  } else if (nameError !== undefined) errors.invalid(field, name, nameError);
   if (text.startsWith('-') && isNegative(parseQuantity(text))) {
     errors.invalid(field, text, 'must be greater than or equal to 0');
   }
@@ -50,7 +50,11 @@ export function resourceNameError(name: string): string | undefined {
 }
 
 /** Validates that no quantity in a resource list is negative. */
-export function checkNonNegative(amounts: Amounts = {}, fieldOf: (name: string) => string, errors: FaultList): void {
+export function checkNonNegative(
+  amounts: Amounts = {},
+  fieldOf: (name: string) => string,
+  errors: FieldErrorList,
+): void {
   for (const [name, amount] of Object.entries(amounts))
     if (isNegative(parseQuantity(amount))) errors.invalid(fieldOf(name), amount, 'must be greater than or equal to 0');
 }
@@ -64,7 +68,7 @@ export function isExtended(name: string): boolean {
   return name.includes('/') && !name.includes('kubernetes.io/');
 }
 
-function checkAgainstLimit(name: string, request: string, limit: string, errors: FaultList): void {
+function checkAgainstLimit(name: string, request: string, limit: string, errors: FieldErrorList): void {
   if (request === limit) return;
   const order = compareQuantities(parseQuantity(request), parseQuantity(limit));
   if (isExtended(name) && order !== 0)

@@ -1,4 +1,4 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { base64Decode } from '../../schema/base64.ts';
 import type { WarningList } from '../../schema/field-warnings.ts';
 import { pemBlocks } from '../../text/pem-blocks.ts';
@@ -14,7 +14,7 @@ const neededKeys: Readonly<Record<string, readonly string[]>> = {
 };
 const serviceAccountName = 'kubernetes.io/service-account.name';
 
-export function checkSecret(secret: Secret, errors: FaultList): void {
+export function checkSecret(secret: Secret, errors: FieldErrorList): void {
   const { data, type = '' } = secret;
   checkDataKeys('data', data, errors);
   checkDataSize(undefined, data, errors, 'data');
@@ -35,7 +35,7 @@ export function checkSecret(secret: Secret, errors: FaultList): void {
   }
 }
 
-function checkJson(data: Secret['data'], key: string, errors: FaultList): void {
+function checkJson(data: Secret['data'], key: string, errors: FieldErrorList): void {
   const text = data?.[key];
   if (text === undefined) return;
   try {

@@ -42,7 +42,7 @@ export const secret: Kind<Secret> = kind({
   message: secretMessage,
   verbs: allVerbs,
   subresources: [],
-  nameFault: checkDnsSubdomain,
+  nameError: checkDnsSubdomain,
   prepareForUpdate: (object, old) => keepStoredEncoding(object.data, old.data),
   checkUpdate: (next, old, errors) => checkImmutableData(next, old, ['data'], errors),
   columns: [

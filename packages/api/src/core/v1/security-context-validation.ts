@@ -1,7 +1,7 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import type { AppArmorProfile, PodSecurityContext, SeccompProfile, SecurityContext } from './security-context.ts';
 
-export function checkSeccompProfile(profile: SeccompProfile, errors: FaultList): void {
+export function checkSeccompProfile(profile: SeccompProfile, errors: FieldErrorList): void {
   checkLocalProfile(profile, errors);
   if (profile.type !== 'Localhost') return;
   const { localhostProfile: path } = profile;
@@ -10,7 +10,7 @@ export function checkSeccompProfile(profile: SeccompProfile, errors: FaultList):
   else if (path.split('/').includes('..')) errors.invalid('localhostProfile', path, "must not contain '..'");
 }
 
-export function checkAppArmorProfile(profile: AppArmorProfile, errors: FaultList): void {
+export function checkAppArmorProfile(profile: AppArmorProfile, errors: FieldErrorList): void {
   checkLocalProfile(profile, errors);
   if (profile.type !== 'Localhost') return;
   const { localhostProfile: name = '' } = profile;
@@ -23,7 +23,7 @@ export function checkAppArmorProfile(profile: AppArmorProfile, errors: FaultList
 const namespacedSysctl = /^(?:net\.|kernel\.(?:shm|msg|sem)|fs\.mqueue\.)/;
 const sysctlName = /^(?:[a-z0-9](?:[-_a-z0-9]*[a-z0-9])?[./])*[a-z0-9](?:[-_a-z0-9]*[a-z0-9])?$/;
 
-export function checkPodSecurityContext(context: PodSecurityContext, errors: FaultList): void {
+export function checkPodSecurityContext(context: PodSecurityContext, errors: FieldErrorList): void {
   if (context.supplementalGroupsPolicy === 'Strict') {
     errors.forbidden('supplementalGroupsPolicy', 'the policy Strict is not served by Berth yet');
   }
@@ -32,7 +32,7 @@ export function checkPodSecurityContext(context: PodSecurityContext, errors: Fau
   });
 }
 
-function checkSysctlName(field: string, name: string, errors: FaultList): void {
+function checkSysctlName(field: string, name: string, errors: FieldErrorList): void {
   if (name === '') return;
   if (name.length > 253 || !sysctlName.test(name)) {
     errors.invalid(field, name, "must consist of lower case alphanumeric characters, '-', '_', '.' or '/'");
@@ -42,7 +42,7 @@ function checkSysctlName(field: string, name: string, errors: FaultList): void {
   }
 }
 
-export function checkSecurityContext(context: SecurityContext, errors: FaultList): void {
+export function checkSecurityContext(context: SecurityContext, errors: FieldErrorList): void {
   if (context.procMount === 'Unmasked') errors.forbidden('procMount', 'the mount Unmasked is not served by Berth yet');
   if (context.allowPrivilegeEscalation !== false) return;
   if (context.privileged === true) {
@@ -55,7 +55,7 @@ export function checkSecurityContext(context: SecurityContext, errors: FaultList
   }
 }
 
-function checkLocalProfile(profile: SeccompProfile | AppArmorProfile, errors: FaultList): void {
+function checkLocalProfile(profile: SeccompProfile | AppArmorProfile, errors: FieldErrorList): void {
   if (profile.type !== 'Localhost' && profile.localhostProfile !== undefined) {
     errors.invalid('localhostProfile', profile.localhostProfile, 'can only be set when type is Localhost');
   }

@@ -1,6 +1,6 @@
 import { required } from '../../schema/field.ts';
 import { flag, int64, integers, list, nested, text, texts } from '../../schema/field-builder.ts';
-import { atomicList, idMax, notServed } from '../../schema/field-facts.ts';
+import { atomicList, idMax, notSupported } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import {
   checkAppArmorProfile,
@@ -149,7 +149,7 @@ export const podSecurityContext: Message<PodSecurityContext> = message({
       unique: 'name',
     }),
     windowsOptions: nested(8, 'Settings for Windows.', windowsSecurityContextOptions, {
-      refused: notServed('Windows nodes'),
+      unsupported: notSupported('Windows nodes'),
     }),
     fsGroupChangePolicy: text(9, 'When to change the ownership of a volume to fsGroup.', {
       keepZero: true,
@@ -164,7 +164,7 @@ export const podSecurityContext: Message<PodSecurityContext> = message({
     seLinuxChangePolicy: text(13, 'How volumes are labelled.', {
       keepZero: true,
       values: ['MountOption', 'Recursive'],
-      unheeded: 'is not supported yet and has no effect: volumes are not relabelled',
+      noEffect: 'is not supported yet and has no effect: volumes are not relabelled',
     }),
   },
   check: checkPodSecurityContext,
@@ -205,7 +205,7 @@ export const securityContext: Message<SecurityContext> = message({
     runAsGroup: int64(8, 'The primary group ID of the container processes.', { keepZero: true, min: 0, max: idMax }),
     procMount: text(9, 'How /proc is masked.', { keepZero: true, values: ['Default', 'Unmasked'] }),
     windowsOptions: nested(10, 'Settings for Windows.', windowsSecurityContextOptions, {
-      refused: notServed('Windows nodes'),
+      unsupported: notSupported('Windows nodes'),
     }),
     seccompProfile: nested(11, 'The seccomp profile, which restricts system calls.', seccompProfile),
     appArmorProfile: nested(12, 'AppArmor profile.', appArmorProfile),

@@ -2,7 +2,7 @@ import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, numberColumn } from '../../kind/table-column.ts';
 import { flag, given, list } from '../../schema/field-builder.ts';
-import { atomicList, mergedBy } from '../../schema/field-facts.ts';
+import { atomicList, mergedBy } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import {
@@ -48,8 +48,8 @@ export const serviceAccount: Kind<ServiceAccount> = kind({
   subresources: [
     { name: 'token', verbs: ['create'], body: { group: 'authentication.k8s.io', version: 'v1', kind: 'TokenRequest' } },
   ],
-  deletionShowsObject: true,
-  nameFault: checkDnsSubdomain,
+  deleteReturnsObject: true,
+  nameError: checkDnsSubdomain,
   fill(account) {
     // Only the names of the Secrets are kept.
     if (account.secrets !== undefined) account.secrets = account.secrets.map(({ name }) => given({ name }));

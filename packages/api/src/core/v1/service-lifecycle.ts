@@ -1,4 +1,4 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { deepEqual } from '../../schema/deep-equal.ts';
 import type { Draft } from '../../schema/message.ts';
 import type { Service } from './service.ts';
@@ -49,7 +49,7 @@ function followClusterIp(spec: Draft<ServiceSpec>, old: ServiceSpec): void {
   else if (spec.clusterIPs !== undefined) spec.clusterIPs = [spec.clusterIP, ...spec.clusterIPs.slice(1)];
 }
 
-export function checkServiceUpdate({ spec }: Service, { spec: old }: Service, errors: FaultList): void {
+export function checkServiceUpdate({ spec }: Service, { spec: old }: Service, errors: FieldErrorList): void {
   const fixed = needsClusterIp(spec) && needsClusterIp(old) && old.clusterIP !== undefined;
   if (fixed && spec.clusterIP !== old.clusterIP) {
     errors.invalid('spec.clusterIPs[0]', spec.clusterIPs ?? [], 'may not change once set');

@@ -1,7 +1,7 @@
 import { type Condition, condition } from '../../meta/v1/condition.ts';
 import { filled } from '../../schema/field.ts';
 import { int32, list, nested, text } from '../../schema/field-builder.ts';
-import { atomicList, mergedBy } from '../../schema/field-facts.ts';
+import { atomicList, mergedBy } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { hostName, ipAddress } from '../../schema/text-formats.ts';
 import { unchecked } from '../../schema/unchecked.ts';

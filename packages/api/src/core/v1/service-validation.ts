@@ -1,6 +1,6 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { checkLabels } from '../../meta/v1/object-meta-validation.ts';
-import { notServed } from '../../schema/field-facts.ts';
+import { notSupported } from '../../schema/field-options.ts';
 import type { WarningList } from '../../schema/field-warnings.ts';
 import { checkEndpointAddress } from '../../text/endpoint-address.ts';
 import { checkCidr, isIpAddress, withoutLeadingZeros } from '../../text/ip-address.ts';
@@ -11,11 +11,11 @@ import type { Service } from './service.ts';
 import { isExternallyAccessible, needsHealthCheckPort } from './service-defaults.ts';
 import type { ServicePort, ServiceSpec } from './service-spec.ts';
 
-export function checkServicePort({ targetPort }: ServicePort, errors: FaultList): void {
+export function checkServicePort({ targetPort }: ServicePort, errors: FieldErrorList): void {
   checkPortReference('targetPort', targetPort, errors);
 }
 
-export function checkServiceSpec(spec: ServiceSpec, errors: FaultList): void {
+export function checkServiceSpec(spec: ServiceSpec, errors: FieldErrorList): void {
   checkLabels('selector', spec.selector, errors);
   checkPorts(spec, errors);
   if (spec.type !== 'ExternalName') checkAddresses(spec, errors);
@@ -25,7 +25,7 @@ export function checkServiceSpec(spec: ServiceSpec, errors: FaultList): void {
   if (spec.type === 'ExternalName') checkExternalName(spec, errors);
 }
 
-function checkPorts({ ports = [], type, clusterIP }: ServiceSpec, errors: FaultList): void {
+function checkPorts({ ports = [], type, clusterIP }: ServiceSpec, errors: FieldErrorList): void {
   if (ports.length === 0 && clusterIP !== 'None' && type !== 'ExternalName') errors.required('ports');
   const names = new Set<string>();
   const places = new Set<string>();
@@ -47,7 +47,7 @@ function checkPorts({ ports = [], type, clusterIP }: ServiceSpec, errors: FaultL
   });
 }
 
-function checkAddresses(spec: ServiceSpec, errors: FaultList): void {
+function checkAddresses(spec: ServiceSpec, errors: FieldErrorList): void {
   const { clusterIP, clusterIPs = [], type, ipFamilies = [], ipFamilyPolicy } = spec;
   if (clusterIP === 'None' && (type === 'NodePort' || type === 'LoadBalancer')) {
     errors.invalid('clusterIPs[0]', 'None', `may not be set to 'None' for ${type} services`);
@@ -59,21 +59,21 @@ function checkAddresses(spec: ServiceSpec, errors: FaultList): void {
   if (clusterIPs.length > 0 && clusterIPs[0] !== clusterIP) {
     errors.invalid('clusterIPs', clusterIPs, 'first value must match `clusterIP`');
   }
-  if (clusterIPs.length > 1) errors.forbidden('clusterIPs', notServed('services with two address families'));
+  if (clusterIPs.length > 1) errors.forbidden('clusterIPs', notSupported('services with two address families'));
   if (ipFamilyPolicy === 'RequireDualStack')
-    errors.forbidden('ipFamilyPolicy', notServed('services with two address families'));
-  if (ipFamilies.includes('IPv6')) errors.forbidden('ipFamilies', notServed('services with IPv6 addresses'));
+    errors.forbidden('ipFamilyPolicy', notSupported('services with two address families'));
+  if (ipFamilies.includes('IPv6')) errors.forbidden('ipFamilies', notSupported('services with IPv6 addresses'));
   else if (ipFamilies[1] === 'IPv4') errors.duplicate('ipFamilies[1]', 'IPv4');
 }
 
-function checkExternalAddresses({ externalIPs = [] }: ServiceSpec, errors: FaultList): void {
+function checkExternalAddresses({ externalIPs = [] }: ServiceSpec, errors: FieldErrorList): void {
   externalIPs.forEach((ip, index) => {
     const error = checkEndpointAddress(ip);
     if (error !== undefined) errors.invalid(`externalIPs[${index}]`, ip, error);
   });
 }
 
-function checkTrafficPolicies(spec: ServiceSpec, errors: FaultList): void {
+function checkTrafficPolicies(spec: ServiceSpec, errors: FieldErrorList): void {
   const { type, externalTrafficPolicy, healthCheckNodePort, allocateLoadBalancerNodePorts, loadBalancerClass } = spec;
   if (healthCheckNodePort !== undefined && !needsHealthCheckPort(spec))
     errors.invalid(
@@ -112,7 +112,10 @@ const topologyAnnotation = 'service.kubernetes.io/topology-mode';
 const oldTopologyAnnotation = 'service.kubernetes.io/topology-aware-hints';
 const rangesAnnotation = 'service.beta.kubernetes.io/load-balancer-source-ranges';
 
-export function checkServiceAnnotations({ metadata: { annotations = {} }, spec }: Service, errors: FaultList): void {
+export function checkServiceAnnotations(
+  { metadata: { annotations = {} }, spec }: Service,
+  errors: FieldErrorList,
+): void {
   const { [topologyAnnotation]: mode, [oldTopologyAnnotation]: oldMode, [rangesAnnotation]: ranges } = annotations;
   if (mode !== undefined && oldMode !== undefined && mode !== oldMode)
     errors.invalid(
@@ -127,12 +130,12 @@ export function checkServiceAnnotations({ metadata: { annotations = {} }, spec }
     for (const range of ranges.split(',')) errors.invalidIf(field, range, checkCidr(withoutLeadingZeros(range.trim())));
 }
 
-export function checkServiceStatus({ spec, status }: Service, _old: Service, errors: FaultList): void {
+export function checkServiceStatus({ spec, status }: Service, _old: Service, errors: FieldErrorList): void {
   if (spec.type !== 'LoadBalancer' && status?.loadBalancer?.ingress !== undefined)
     errors.forbidden('status.loadBalancer.ingress', "may only be used when `spec.type` is 'LoadBalancer'");
 }
 
-function checkSourceRanges({ type, loadBalancerSourceRanges: ranges = [] }: ServiceSpec, errors: FaultList): void {
+function checkSourceRanges({ type, loadBalancerSourceRanges: ranges = [] }: ServiceSpec, errors: FieldErrorList): void {
   if (ranges.length > 0 && type !== 'LoadBalancer') {
     errors.forbidden('loadBalancerSourceRanges', "may only be used when `type` is 'LoadBalancer'");
   }
@@ -143,7 +146,7 @@ function checkSourceRanges({ type, loadBalancerSourceRanges: ranges = [] }: Serv
   });
 }
 
-function checkExternalName(spec: ServiceSpec, errors: FaultList): void {
+function checkExternalName(spec: ServiceSpec, errors: FieldErrorList): void {
   const { externalName, clusterIP, clusterIPs = [] } = spec;
   for (const field of ['ipFamilies', 'ipFamilyPolicy'] as const) {
     errors.discard(field);

@@ -1,8 +1,8 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { checkLabelValue } from '../../text/name-format.ts';
 import type { Toleration } from './taint.ts';
 
-export function checkToleration(toleration: Toleration, errors: FaultList): void {
+export function checkToleration(toleration: Toleration, errors: FieldErrorList): void {
   const { key, operator = 'Equal', value, effect, tolerationSeconds } = toleration;
   if ((key === undefined || key === '') && operator !== 'Exists') {
     const rule = 'operator must be Exists when `key` is empty, which means "match all values and all keys"';

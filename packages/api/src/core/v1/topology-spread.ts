@@ -1,7 +1,7 @@
 import { type LabelSelector, labelSelector } from '../../meta/v1/label-selector.ts';
 import { required } from '../../schema/field.ts';
 import { int32, nested, text, texts } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkTopologySpreadConstraint } from './affinity-validation.ts';
 import { warnOfTopology } from './pod-warnings.ts';

@@ -1,6 +1,6 @@
 import { checkSignerAnnotations } from '../../certificates/v1/signer-annotations.ts';
 import { checkCertificateLifetime, signerName } from '../../certificates/v1/signer-name.ts';
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type LabelSelector, labelSelector } from '../../meta/v1/label-selector.ts';
 import { required } from '../../schema/field.ts';
 import { flag, int32, nested, text, textMap } from '../../schema/field-builder.ts';
@@ -35,7 +35,7 @@ export const clusterTrustBundleProjection: Message<ClusterTrustBundleProjection>
   check: checkBundleChoice,
 });
 
-function checkBundleChoice(wanted: ClusterTrustBundleProjection, errors: FaultList): void {
+function checkBundleChoice(wanted: ClusterTrustBundleProjection, errors: FieldErrorList): void {
   const { name, signerName: signer, labelSelector: selector } = wanted;
   if (name === undefined && signer === undefined) errors.required('', 'either name or signerName must be specified');
   if (name === undefined) return;

@@ -2,7 +2,7 @@ import { type LabelSelector, labelSelector } from '../../meta/v1/label-selector.
 import { type ObjectMeta, objectMeta } from '../../meta/v1/object-meta.ts';
 import { required } from '../../schema/field.ts';
 import { flag, nested, quantityMap, text, texts } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { warnOfResources } from './pod-warnings.ts';
 

@@ -1,6 +1,6 @@
 import { required } from '../../schema/field.ts';
 import { embedded, flag, int32, list, nested, text } from '../../schema/field-builder.ts';
-import { atomicList, permissionBits } from '../../schema/field-facts.ts';
+import { atomicList, permissionBits } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import {
   type ObjectFieldSelector,

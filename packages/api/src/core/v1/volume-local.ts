@@ -1,9 +1,9 @@
 import { isNegative, parseQuantity } from '../../quantity/quantity.ts';
 import { required } from '../../schema/field.ts';
 import { quantity, text } from '../../schema/field-builder.ts';
-import { notServed } from '../../schema/field-facts.ts';
+import { notSupported } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
-import { pathWithoutStepUp } from '../../schema/text-formats.ts';
+import { pathWithoutBacksteps } from '../../schema/text-formats.ts';
 
 export interface HostPathVolumeSource {
   readonly path: string;
@@ -14,7 +14,7 @@ export const hostPathVolumeSource: Message<HostPathVolumeSource> = message({
   name: 'core.v1.HostPathVolumeSource',
   description: 'A file or directory on the node.',
   fields: {
-    path: required(text(1, 'Path on the node.', { format: pathWithoutStepUp })),
+    path: required(text(1, 'Path on the node.', { format: pathWithoutBacksteps })),
     type: text(2, 'The required type of the path, and whether to create it. Empty skips the check.', {
       keepZero: true,
       default: '',
@@ -37,7 +37,7 @@ export const emptyDirVolumeSource: Message<EmptyDirVolumeSource> = message({
     sizeLimit: quantity(2, 'The maximum size of the volume.'),
   },
   check({ medium = '', sizeLimit = '0' }, errors) {
-    if (medium.startsWith('HugePages')) errors.forbidden('medium', notServed('huge pages'));
+    if (medium.startsWith('HugePages')) errors.forbidden('medium', notSupported('huge pages'));
     if (isNegative(parseQuantity(sizeLimit)))
       errors.invalid('sizeLimit', sizeLimit, 'must be greater than or equal to 0');
   },

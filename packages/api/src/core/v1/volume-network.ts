@@ -1,6 +1,6 @@
 import { required } from '../../schema/field.ts';
 import { flag, int32, nested, text, textMap, texts } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { absolutePath } from '../../schema/text-formats.ts';
 import { type LocalObjectReference, localObjectReference } from './object-reference.ts';

@@ -1,4 +1,4 @@
-import { volumeFolder } from '../../storage/v1/folder-volume.ts';
+import { localVolumeLocation } from '../../storage/v1/local-volume.ts';
 import type { PersistentVolume } from './persistent-volume.ts';
 import type { ConfigReference } from './pod-references.ts';
 
@@ -10,7 +10,7 @@ export function attachmentName(volume: string, node: string): string {
 /** The other objects that a node needs in order to mount a volume. */
 export function volumeReferences(volume: PersistentVolume, node: string): readonly ConfigReference[] {
   const { csi } = volume.spec ?? {};
-  if (csi === undefined || volumeFolder(volume) !== undefined) return [];
+  if (csi === undefined || localVolumeLocation(volume) !== undefined) return [];
   const secrets = [csi.nodeStageSecretRef, csi.nodePublishSecretRef, csi.nodeExpandSecretRef].flatMap(
     (secret): readonly ConfigReference[] =>
       secret?.name === undefined ? [] : [{ kind: 'Secret', namespace: secret.namespace ?? '', name: secret.name }],

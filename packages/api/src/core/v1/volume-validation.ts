@@ -1,4 +1,4 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { given } from '../../schema/field-builder.ts';
 import type { WarningList } from '../../schema/field-warnings.ts';
 import { firstAlternative } from '../../schema/one-of.ts';
@@ -26,7 +26,7 @@ const sourceOrder = [
   'ephemeral',
 ];
 
-export function checkVolume(volume: Volume, errors: FaultList): void {
+export function checkVolume(volume: Volume, errors: FieldErrorList): void {
   checkSource(volume, errors);
   const sources = Object.keys(volume).filter((name) => name !== 'name');
   if (sources.length === 0) errors.required('', 'must specify a volume type');
@@ -52,7 +52,7 @@ export function warnOfVolume(volume: Volume, warnings: WarningList): void {
   }
 }
 
-function checkSource(source: VolumeSource, errors: FaultList): void {
+function checkSource(source: VolumeSource, errors: FieldErrorList): void {
   const { csi, secret, configMap, downwardAPI, projected, ephemeral } = source;
   if (csi?.nodePublishSecretRef !== undefined)
     checkReference('csi.nodePublishSecretRef', csi.nodePublishSecretRef, errors);
@@ -72,18 +72,18 @@ function checkSource(source: VolumeSource, errors: FaultList): void {
   else errors.within('ephemeral.volumeClaimTemplate', () => checkClaimSpec(volumeClaimTemplate.spec, errors));
 }
 
-function checkItems(items: readonly KeyToPath[] | undefined, errors: FaultList): void {
+function checkItems(items: readonly KeyToPath[] | undefined, errors: FieldErrorList): void {
   items?.forEach(({ path }, index) => {
     checkFilePath(`items[${index}].path`, path, errors);
   });
 }
 
-function checkFilePath(field: string, path: string | undefined, errors: FaultList): void {
+function checkFilePath(field: string, path: string | undefined, errors: FieldErrorList): void {
   const error = path === undefined || path === '' ? undefined : checkVolumeFilePath(path);
   if (error !== undefined) errors.invalid(field, path, error);
 }
 
-function checkDownwardFiles(items: readonly DownwardAPIVolumeFile[] | undefined, errors: FaultList): void {
+function checkDownwardFiles(items: readonly DownwardAPIVolumeFile[] | undefined, errors: FieldErrorList): void {
   items?.forEach(({ path, fieldRef, resourceFieldRef }, index) => {
     errors.within('items', () => {
       errors.within(index, () => {
@@ -104,7 +104,7 @@ function checkDownwardFiles(items: readonly DownwardAPIVolumeFile[] | undefined,
   });
 }
 
-function checkProjected({ sources = [] }: ProjectedVolumeSource, errors: FaultList): void {
+function checkProjected({ sources = [] }: ProjectedVolumeSource, errors: FieldErrorList): void {
   const paths = new Set<string>();
   for (const [index, source] of sources.entries()) {
     errors.within(`sources[${index}]`, () => checkProjection(source, errors));
@@ -117,7 +117,7 @@ function checkProjected({ sources = [] }: ProjectedVolumeSource, errors: FaultLi
   }
 }
 
-function checkProjection(source: VolumeProjection, errors: FaultList): void {
+function checkProjection(source: VolumeProjection, errors: FieldErrorList): void {
   const { secret, configMap, downwardAPI, serviceAccountToken, clusterTrustBundle, podCertificate } = source;
   if (Object.keys(source).length > 1) errors.forbidden('', 'may not specify more than 1 volume type per source');
   for (const [name, projection] of Object.entries({ secret, configMap })) {
@@ -147,7 +147,7 @@ function projectedPaths(source: VolumeProjection): readonly string[] {
   return podCertificate === undefined ? paths : [...paths, ...certificatePaths(podCertificate)];
 }
 
-export function checkVolumeMount(mount: VolumeMount, errors: FaultList): void {
+export function checkVolumeMount(mount: VolumeMount, errors: FieldErrorList): void {
   const error = mount.subPath === undefined ? undefined : checkRelativePath(mount.subPath);
   if (error !== undefined) errors.invalid('subPath', mount.subPath, error);
   const exprError = mount.subPathExpr === undefined ? undefined : checkRelativePath(mount.subPathExpr);

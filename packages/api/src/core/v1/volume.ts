@@ -1,6 +1,6 @@
 import { required } from '../../schema/field.ts';
 import { embedded, nested, text } from '../../schema/field-builder.ts';
-import { notServed } from '../../schema/field-facts.ts';
+import { notSupported } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { dnsLabel } from '../../schema/text-formats.ts';
 import {
@@ -115,50 +115,58 @@ const volumeSource: Message<VolumeSource> = message({
     hostPath: nested(1, 'A file or directory on the node.', hostPathVolumeSource),
     emptyDir: nested(2, 'A temporary directory that is deleted with the pod.', emptyDirVolumeSource),
     gcePersistentDisk: nested(3, 'A Google Compute Engine persistent disk.', gcePersistentDiskVolumeSource, {
-      refused: notServed('cloud volumes'),
+      unsupported: notSupported('cloud volumes'),
     }),
     awsElasticBlockStore: nested(4, 'An AWS Elastic Block Store volume.', awsElasticBlockStoreVolumeSource, {
-      refused: notServed('cloud volumes'),
+      unsupported: notSupported('cloud volumes'),
     }),
-    gitRepo: nested(5, 'A clone of a git repository.', gitRepoVolumeSource, { refused: notServed('gitRepo volumes') }),
+    gitRepo: nested(5, 'A clone of a git repository.', gitRepoVolumeSource, {
+      unsupported: notSupported('gitRepo volumes'),
+    }),
     secret: nested(6, 'Keys of a Secret as files.', secretVolumeSource),
     nfs: nested(7, 'A directory exported by an NFS server.', nfsVolumeSource),
-    iscsi: nested(8, 'An iSCSI disk.', iscsiVolumeSource, { refused: notServed('network volumes') }),
-    glusterfs: nested(9, 'A Gluster volume.', glusterfsVolumeSource, { refused: notServed('network volumes') }),
+    iscsi: nested(8, 'An iSCSI disk.', iscsiVolumeSource, { unsupported: notSupported('network volumes') }),
+    glusterfs: nested(9, 'A Gluster volume.', glusterfsVolumeSource, { unsupported: notSupported('network volumes') }),
     persistentVolumeClaim: nested(
       10,
       'The volume that is bound to a PersistentVolumeClaim.',
       persistentVolumeClaimVolumeSource,
     ),
-    rbd: nested(11, 'A Ceph RBD block device.', rbdVolumeSource, { refused: notServed('network volumes') }),
+    rbd: nested(11, 'A Ceph RBD block device.', rbdVolumeSource, { unsupported: notSupported('network volumes') }),
     flexVolume: nested(12, 'A volume provided by a FlexVolume driver.', flexVolumeSource, {
-      refused: notServed('flex volumes'),
+      unsupported: notSupported('flex volumes'),
     }),
-    cinder: nested(13, 'An OpenStack Cinder volume.', cinderVolumeSource, { refused: notServed('cloud volumes') }),
+    cinder: nested(13, 'An OpenStack Cinder volume.', cinderVolumeSource, {
+      unsupported: notSupported('cloud volumes'),
+    }),
     cephfs: nested(14, 'A directory in a CephFS file system.', cephFSVolumeSource, {
-      refused: notServed('network volumes'),
+      unsupported: notSupported('network volumes'),
     }),
-    flocker: nested(15, 'A Flocker dataset.', flockerVolumeSource, { refused: notServed('network volumes') }),
+    flocker: nested(15, 'A Flocker dataset.', flockerVolumeSource, { unsupported: notSupported('network volumes') }),
     downwardAPI: nested(16, 'Information about the pod as files.', downwardAPIVolumeSource),
-    fc: nested(17, 'A Fibre Channel disk.', fcVolumeSource, { refused: notServed('network volumes') }),
+    fc: nested(17, 'A Fibre Channel disk.', fcVolumeSource, { unsupported: notSupported('network volumes') }),
     azureFile: nested(18, 'An Azure Files share.', azureFileVolumeSource, {
-      refused: notServed('cloud volumes'),
+      unsupported: notSupported('cloud volumes'),
     }),
     configMap: nested(19, 'Keys of a ConfigMap as files.', configMapVolumeSource),
     vsphereVolume: nested(20, 'A vSphere virtual disk.', vsphereVirtualDiskVolumeSource, {
-      refused: notServed('cloud volumes'),
+      unsupported: notSupported('cloud volumes'),
     }),
-    quobyte: nested(21, 'A Quobyte volume.', quobyteVolumeSource, { refused: notServed('network volumes') }),
+    quobyte: nested(21, 'A Quobyte volume.', quobyteVolumeSource, { unsupported: notSupported('network volumes') }),
     azureDisk: nested(22, 'An Azure data disk.', azureDiskVolumeSource, {
-      refused: notServed('cloud volumes'),
+      unsupported: notSupported('cloud volumes'),
     }),
     photonPersistentDisk: nested(23, 'A Photon Controller persistent disk.', photonPersistentDiskVolumeSource, {
-      refused: notServed('cloud volumes'),
+      unsupported: notSupported('cloud volumes'),
     }),
-    portworxVolume: nested(24, 'A Portworx volume.', portworxVolumeSource, { refused: notServed('network volumes') }),
-    scaleIO: nested(25, 'A ScaleIO volume.', scaleIOVolumeSource, { refused: notServed('network volumes') }),
+    portworxVolume: nested(24, 'A Portworx volume.', portworxVolumeSource, {
+      unsupported: notSupported('network volumes'),
+    }),
+    scaleIO: nested(25, 'A ScaleIO volume.', scaleIOVolumeSource, { unsupported: notSupported('network volumes') }),
     projected: nested(26, 'Combines several sources in one directory.', projectedVolumeSource),
-    storageos: nested(27, 'A StorageOS volume.', storageOSVolumeSource, { refused: notServed('network volumes') }),
+    storageos: nested(27, 'A StorageOS volume.', storageOSVolumeSource, {
+      unsupported: notSupported('network volumes'),
+    }),
     csi: nested(28, 'An ephemeral volume provided by a CSI driver.', csiVolumeSource),
     ephemeral: nested(29, 'A volume whose claim is created and deleted with the pod.', ephemeralVolumeSource),
     image: nested(30, 'The contents of a container image, mounted read-only.', imageVolumeSource),

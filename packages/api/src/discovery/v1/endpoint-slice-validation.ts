@@ -1,4 +1,4 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { checkEndpointAddress } from '../../text/endpoint-address.ts';
 import { checkIpAddress, isIpAddress, isIpv4, isIpv6 } from '../../text/ip-address.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
@@ -6,7 +6,7 @@ import type { EndpointSlice } from './endpoint-slice.ts';
 
 export function checkEndpointSlice(
   { endpoints = [], ports = [], addressType }: EndpointSlice,
-  errors: FaultList,
+  errors: FieldErrorList,
 ): void {
   endpoints.forEach(({ addresses = [] }, index) => {
     addresses.forEach((address, addressIndex) => {

@@ -3,7 +3,7 @@ import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, specDiffers } from '../../kind/kind.ts';
 import { filled, required } from '../../schema/field.ts';
 import { flag, int32, list, nested, text, textMap, texts } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { addressText, dnsLabel, dnsSubdomain, labelValue, qualifiedName } from '../../schema/text-formats.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
@@ -170,7 +170,7 @@ export const endpointSlice: Kind<EndpointSlice> = kind({
   message: endpointSliceMessage,
   verbs: allVerbs,
   subresources: [],
-  nameFault: checkDnsSubdomain,
+  nameError: checkDnsSubdomain,
   specChanged: specDiffers,
   columns: endpointSliceColumns,
   selectableFields: {},

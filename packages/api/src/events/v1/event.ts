@@ -6,7 +6,7 @@ import {
   eventSource,
 } from '../../core/v1/event.ts';
 import { type ObjectReference, objectReference } from '../../core/v1/object-reference.ts';
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind } from '../../kind/kind.ts';
 import { conversionBetween } from '../../kind/kind-conversion.ts';
@@ -15,7 +15,7 @@ import { deepEqual } from '../../schema/deep-equal.ts';
 import { required } from '../../schema/field.ts';
 import { given, int32, microTime, nested, text, time } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
-import { asksForSomething } from '../../schema/request-of-field.ts';
+import { isNonEmpty } from '../../schema/non-empty.ts';
 import { checkDnsSubdomain, checkQualifiedName } from '../../text/name-format.ts';
 
 export interface EventSeries {
@@ -79,7 +79,7 @@ const legacyFields = {
 } as const;
 
 /** Stricter than core/v1, where most of these fields are optional. */
-function checkCreate(event: Event, errors: FaultList): void {
+function checkCreate(event: Event, errors: FieldErrorList): void {
   const {
     metadata: { name },
     reportingController,
@@ -96,12 +96,11 @@ function checkCreate(event: Event, errors: FaultList): void {
     const value = event[field as keyof typeof legacyFields];
     if (value !== undefined) errors.invalid(path, value, `${field} needs to be unset`);
   }
-  if (asksForSomething(deprecatedSource))
-    errors.invalid('source', deprecatedSource, 'deprecatedSource needs to be unset');
+  if (isNonEmpty(deprecatedSource)) errors.invalid('source', deprecatedSource, 'deprecatedSource needs to be unset');
 }
 
 /** Only the series and the metadata of an event can change. */
-function checkUpdate(event: Event, old: Event, errors: FaultList): void {
+function checkUpdate(event: Event, old: Event, errors: FieldErrorList): void {
   const [{ metadata: _, series: _series, ...next }, before] = [toCoreEvent(event), toCoreEvent(old)];
   for (const field of Object.keys({ ...next, ...before }) as (keyof typeof next | 'metadata' | 'series')[]) {
     if (field === 'metadata' || field === 'series' || deepEqual(next[field], before[field])) continue;
@@ -129,7 +128,7 @@ export const event: Kind<Event> = kind({
   verbs: allVerbs,
   subresources: [],
   createdByUpdate: true,
-  nameFault: checkDnsSubdomain,
+  nameError: checkDnsSubdomain,
   conversion: conversionBetween(coreEvent, fromCoreEvent, toCoreEvent),
   checkCreate,
   checkUpdate,

@@ -1,12 +1,12 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { required } from '../../schema/field.ts';
 import { flag, list, texts } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
-import type { ListFacts } from '../../schema/value-type.ts';
+import type { ListFieldOptions } from '../../schema/value-type.ts';
 import { type FlowSubject, flowSubject } from './flow-subject.ts';
 
-const set: ListFacts = { listType: 'set' };
+const set: ListFieldOptions = { listType: 'set' };
 
 interface ResourceRule {
   readonly verbs: readonly string[];
@@ -71,7 +71,7 @@ export const flowRule: Message<FlowRule> = message({
   },
 });
 
-function checkWildcardAlone(field: string, values: readonly string[], errors: FaultList): void {
+function checkWildcardAlone(field: string, values: readonly string[], errors: FieldErrorList): void {
   if (values.length > 1 && values.includes('*'))
     errors.invalid(field, values, "if '*' is present, must not specify other values");
 }

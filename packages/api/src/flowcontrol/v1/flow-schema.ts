@@ -3,7 +3,7 @@ import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../..
 import { ageColumn, nameColumn, numberColumn, textColumn } from '../../kind/table-column.ts';
 import { required } from '../../schema/field.ts';
 import { int32, list, nested, text } from '../../schema/field-builder.ts';
-import { atomicList, mergedBy } from '../../schema/field-facts.ts';
+import { atomicList, mergedBy } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { checkMandatorySpec, defaultFlowSchemas } from '../default-flows.ts';
@@ -98,7 +98,7 @@ export const flowSchema: Kind<FlowSchema> = kind({
   message: flowSchemaMessage,
   verbs: allVerbs,
   subresources: [statusSubresource],
-  nameFault: checkDnsSubdomain,
+  nameError: checkDnsSubdomain,
   checkCreate: (object, errors) => {
     if (object.spec === undefined) errors.required('spec');
     else checkMandatorySpec(object, defaultFlowSchemas, errors);

@@ -1,4 +1,4 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { required } from '../../schema/field.ts';
 import { nested, text } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
@@ -56,7 +56,7 @@ export const flowSubject: Message<FlowSubject> = message({
   check: checkSubject,
 });
 
-function checkSubject(subject: FlowSubject, errors: FaultList): void {
+function checkSubject(subject: FlowSubject, errors: FieldErrorList): void {
   for (const [kind, member] of Object.entries(memberOfKind)) {
     if (subject.kind === kind && subject[member] === undefined)
       errors.required(member, `${member} is required when subject kind is '${kind}'`);

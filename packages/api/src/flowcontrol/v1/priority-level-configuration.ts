@@ -1,10 +1,10 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, textColumn } from '../../kind/table-column.ts';
 import { required } from '../../schema/field.ts';
 import { int32, list, nested, text } from '../../schema/field-builder.ts';
-import { mergedBy } from '../../schema/field-facts.ts';
+import { mergedBy } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { checkMandatorySpec, defaultPriorityLevels } from '../default-flows.ts';
@@ -120,7 +120,7 @@ const priorityLevelConfigurationSpec: Message<PriorityLevelConfigurationSpec> = 
   check: checkLevel,
 });
 
-function checkLevel({ exempt, limited, type }: PriorityLevelConfigurationSpec, errors: FaultList): void {
+function checkLevel({ exempt, limited, type }: PriorityLevelConfigurationSpec, errors: FieldErrorList): void {
   if (type === 'Limited' && limited === undefined) errors.required('limited', 'must not be empty when type is Limited');
   if (type === 'Limited' && exempt !== undefined) errors.forbidden('exempt', 'must be nil if the type is Limited');
   if (type === 'Exempt' && limited !== undefined) errors.forbidden('limited', 'must be nil if the type is not Limited');
@@ -171,7 +171,7 @@ export const priorityLevelConfiguration: Kind<PriorityLevelConfiguration> = kind
   message: priorityLevelConfigurationMessage,
   verbs: allVerbs,
   subresources: [statusSubresource],
-  nameFault: checkDnsSubdomain,
+  nameError: checkDnsSubdomain,
   checkCreate: (object, errors) => {
     if (object.spec === undefined) errors.required('spec');
     else checkMandatorySpec(object, defaultPriorityLevels, errors);

@@ -1,4 +1,4 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { filled, required } from '../../schema/field.ts';
 import { int64, text, time } from '../../schema/field-builder.ts';
 import type { Int64 } from '../../schema/int64.ts';
@@ -29,7 +29,7 @@ export const condition: Message<Condition> = message({
 });
 
 /** Validates conditions that clients write, beyond the rules of their individual fields. */
-export function checkConditions(conditions: readonly Condition[] = [], errors: FaultList): void {
+export function checkConditions(conditions: readonly Condition[] = [], errors: FieldErrorList): void {
   const types = new Set<string>();
   for (const [index, { type, reason, lastTransitionTime }] of conditions.entries())
     errors.within(`status.conditions[${index}]`, () => {

@@ -1,6 +1,6 @@
 import { typeFields } from '../../kind/api-object.ts';
 import { flag, int64, nested, text, texts } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 
@@ -56,7 +56,7 @@ export const deleteOptionsMessage: Message<DeleteOptions> = message({
     }),
     ignoreStoreReadErrorWithClusterBreakingPotential: flag(6, 'In Kubernetes, deletes an unreadable object.', {
       keepZero: true,
-      refused: 'deleting unreadable objects is not served by Berth yet',
+      unsupported: 'deleting unreadable objects is not served by Berth yet',
     }),
   },
 });

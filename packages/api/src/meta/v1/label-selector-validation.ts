@@ -1,13 +1,13 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { checkLabelValue, checkQualifiedName } from '../../text/name-format.ts';
 import type { LabelSelector, LabelSelectorRequirement } from './label-selector.ts';
 import { checkLabels } from './object-meta-validation.ts';
 
-export function checkLabelSelector(selector: LabelSelector, errors: FaultList): void {
+export function checkLabelSelector(selector: LabelSelector, errors: FieldErrorList): void {
   checkLabels('matchLabels', selector.matchLabels, errors);
 }
 
-export function checkLabelSelectorRequirement(requirement: LabelSelectorRequirement, errors: FaultList): void {
+export function checkLabelSelectorRequirement(requirement: LabelSelectorRequirement, errors: FieldErrorList): void {
   const { key, operator, values = [] } = requirement;
   const wantsValues = operator === 'In' || operator === 'NotIn';
   if (wantsValues && values.length === 0) {

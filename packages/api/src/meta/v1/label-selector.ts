@@ -1,7 +1,7 @@
-import { FaultList } from '../../errors/fault-list.ts';
+import { FieldErrorList } from '../../errors/field-error-list.ts';
 import { required } from '../../schema/field.ts';
 import { list, text, textMap, texts } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import { validateFields } from '../../schema/field-validation.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkLabelSelector, checkLabelSelectorRequirement } from './label-selector-validation.ts';
@@ -44,7 +44,7 @@ export const labelSelector: Message<LabelSelector> = message({
 
 /** Whether the selector passes validation. */
 export function isValidSelector(selector: LabelSelector): boolean {
-  const errors = new FaultList();
+  const errors = new FieldErrorList();
   validateFields(labelSelector, selector, errors);
-  return errors.faults.length === 0;
+  return errors.errors.length === 0;
 }

@@ -1,4 +1,4 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { utf8Length } from '../../schema/field-validation.ts';
 import { checkLabelValue, checkQualifiedName } from '../../text/name-format.ts';
 import type { ObjectMeta, OwnerReference } from './object-meta.ts';
@@ -16,13 +16,13 @@ const plainFinalizers: ReadonlySet<string> = new Set([
 const eventVersions: ReadonlySet<string> = new Set(['v1', 'events.k8s.io/v1', 'events.k8s.io/v1beta1']);
 
 /** Validates labels, annotations, owners and finalizers. Each kind validates its own names. */
-export function checkObjectMeta(meta: ObjectMeta, errors: FaultList): void {
+export function checkObjectMeta(meta: ObjectMeta, errors: FieldErrorList): void {
   checkCustomMeta(meta, errors);
   checkFinalizerDomains(meta.finalizers, errors);
 }
 
 /** Finalizers of built-in kinds need a domain, except those of Kubernetes itself. */
-export function checkFinalizerDomains(finalizers: readonly string[] = [], errors: FaultList): void {
+export function checkFinalizerDomains(finalizers: readonly string[] = [], errors: FieldErrorList): void {
   for (const [index, finalizer] of finalizers.entries())
     if (!finalizer.includes('/') && !plainFinalizers.has(finalizer))
       errors.invalid(
@@ -33,7 +33,7 @@ export function checkFinalizerDomains(finalizers: readonly string[] = [], errors
 }
 
 /** The same for custom resources, whose finalizers may have any qualified name. */
-export function checkCustomMeta(meta: ObjectMeta, errors: FaultList): void {
+export function checkCustomMeta(meta: ObjectMeta, errors: FieldErrorList): void {
   checkLabels('labels', meta.labels, errors);
   checkAnnotations(meta.annotations, errors);
   checkOwners(meta.ownerReferences, errors);
@@ -46,7 +46,7 @@ export function checkCustomMeta(meta: ObjectMeta, errors: FaultList): void {
 }
 
 /** Validates a map of labels, whether in metadata or in a selector. */
-export function checkLabels(field: string, labels: ObjectMeta['labels'], errors: FaultList): void {
+export function checkLabels(field: string, labels: ObjectMeta['labels'], errors: FieldErrorList): void {
   if (labels === undefined) return;
   for (const [key, value] of Object.entries(labels)) {
     const keyError = checkQualifiedName(key);
@@ -56,7 +56,7 @@ export function checkLabels(field: string, labels: ObjectMeta['labels'], errors:
   }
 }
 
-function checkAnnotations(annotations: ObjectMeta['annotations'], errors: FaultList): void {
+function checkAnnotations(annotations: ObjectMeta['annotations'], errors: FieldErrorList): void {
   if (annotations === undefined) return;
   let bytes = 0;
   for (const [key, value] of Object.entries(annotations)) {
@@ -67,7 +67,7 @@ function checkAnnotations(annotations: ObjectMeta['annotations'], errors: FaultL
   if (bytes > annotationsBytesMax) errors.tooLong('annotations', annotationsBytesMax);
 }
 
-function checkOwners(owners: readonly OwnerReference[] | undefined, errors: FaultList): void {
+function checkOwners(owners: readonly OwnerReference[] | undefined, errors: FieldErrorList): void {
   for (const [index, owner] of (owners ?? []).entries())
     if (owner.kind === 'Event' && eventVersions.has(owner.apiVersion))
       errors.invalid(`ownerReferences[${index}]`, owner.kind, `${owner.kind} is disallowed from being an owner`);

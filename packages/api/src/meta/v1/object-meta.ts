@@ -1,6 +1,6 @@
 import { required } from '../../schema/field.ts';
 import { flag, int64, json, list, text, textMap, texts, time } from '../../schema/field-builder.ts';
-import { atomicList, mergedBy } from '../../schema/field-facts.ts';
+import { atomicList, mergedBy } from '../../schema/field-options.ts';
 import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkCustomMeta, checkObjectMeta } from './object-meta-validation.ts';

@@ -1,6 +1,6 @@
 import { typeFields } from '../../kind/api-object.ts';
 import { int32, list, nested, text } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { type ListMeta, listMeta } from './list-meta.ts';
 

@@ -36,7 +36,7 @@ export const nodeMetrics: Kind<NodeMetrics> = kind({
   message: nodeMetricsMessage,
   verbs: ['get', 'list'],
   subresources: [],
-  nameFault: checkDnsSubdomain,
+  nameError: checkDnsSubdomain,
   columns: [
     nameColumn,
     textColumn('CPU', 'CPU usage.', ({ usage }) => usage['cpu'] ?? ''),

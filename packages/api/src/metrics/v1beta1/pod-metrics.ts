@@ -52,7 +52,7 @@ export const podMetrics: Kind<PodMetrics> = kind({
   message: podMetricsMessage,
   verbs: ['get', 'list'],
   subresources: [],
-  nameFault: checkDnsSubdomain,
+  nameError: checkDnsSubdomain,
   columns: [
     nameColumn,
     textColumn('CPU', 'CPU usage per container.', ({ containers }) => usageText(containers, 'cpu')),

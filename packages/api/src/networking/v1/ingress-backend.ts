@@ -1,5 +1,5 @@
 import { type TypedLocalObjectReference, typedLocalObjectReference } from '../../core/v1/volume-claim.ts';
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { required } from '../../schema/field.ts';
 import { int32, nested, text } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
@@ -54,14 +54,14 @@ export const ingressBackend: Message<IngressBackend> = message({
   check: checkBackend,
 });
 
-function checkPort({ name = '', number = 0 }: ServiceBackendPort, errors: FaultList): void {
+function checkPort({ name = '', number = 0 }: ServiceBackendPort, errors: FieldErrorList): void {
   if (name !== '' && number !== 0) {
     errors.discard('');
     errors.invalid('', { name, number }, 'cannot set both port name & port number');
   } else if (name === '' && number === 0) errors.required('', 'port name or number is required');
 }
 
-function checkBackend({ resource, service }: IngressBackend, errors: FaultList): void {
+function checkBackend({ resource, service }: IngressBackend, errors: FieldErrorList): void {
   if (resource !== undefined && service !== undefined) {
     errors.discard('');
     errors.invalid('', '', 'cannot set both resource and service backends');
@@ -70,7 +70,7 @@ function checkBackend({ resource, service }: IngressBackend, errors: FaultList):
 }
 
 /** A controller builds a URL from the three parts, so each must be a valid path segment. */
-export function checkTypedReference({ apiGroup, kind, name }: TypedLocalObjectReference, errors: FaultList): void {
+export function checkTypedReference({ apiGroup, kind, name }: TypedLocalObjectReference, errors: FieldErrorList): void {
   if (apiGroup !== undefined) errors.invalidIf('apiGroup', apiGroup, checkDnsSubdomain(apiGroup));
   errors.invalidIf('kind', kind, checkPathSegment(kind));
   errors.invalidIf('name', name, checkPathSegment(name));

@@ -86,7 +86,7 @@ export const ingressClass: Kind<IngressClass> = kind({
   message: ingressClassMessage,
   verbs: allVerbs,
   subresources: [],
-  nameFault: checkDnsSubdomain,
+  nameError: checkDnsSubdomain,
   specChanged: specDiffers,
   columns: [
     nameColumn,

@@ -1,10 +1,10 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, orNone, textColumn } from '../../kind/table-column.ts';
 import { filled, required } from '../../schema/field.ts';
 import { embedded, int32, list, nested, text, texts } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { dnsSubdomain, hostName, ipAddress } from '../../schema/text-formats.ts';
 import type { TextFormat } from '../../schema/value-type.ts';
@@ -186,7 +186,7 @@ const ingressMessage: Message<Ingress> = message({
   },
 });
 
-function checkPath({ path = '', pathType }: HTTPIngressPath, errors: FaultList): void {
+function checkPath({ path = '', pathType }: HTTPIngressPath, errors: FieldErrorList): void {
   const isCompared = pathType === 'Exact' || pathType === 'Prefix';
   if (!isCompared && (pathType !== 'ImplementationSpecific' || path === '')) return;
   if (!path.startsWith('/')) errors.invalid('path', path, 'must be an absolute path');
@@ -194,7 +194,7 @@ function checkPath({ path = '', pathType }: HTTPIngressPath, errors: FaultList):
   if (unclear !== null) errors.invalid('path', path, `must not contain '${unclear[0]}'`);
 }
 
-function checkIngress({ defaultBackend, rules = [] }: IngressSpec, errors: FaultList): void {
+function checkIngress({ defaultBackend, rules = [] }: IngressSpec, errors: FieldErrorList): void {
   if (defaultBackend === undefined && rules.length === 0)
     errors.invalid('', '', 'either `defaultBackend` or `rules` must be specified');
 }
@@ -211,7 +211,7 @@ export const ingress: Kind<Ingress> = kind({
   message: ingressMessage,
   verbs: allVerbs,
   subresources: [statusSubresource],
-  nameFault: checkDnsSubdomain,
+  nameError: checkDnsSubdomain,
   prepareForCreate: (object) => {
     object.status = { loadBalancer: {} };
   },
@@ -225,7 +225,7 @@ export const ingress: Kind<Ingress> = kind({
         'must match `ingressClassName` when both are specified',
       );
   },
-  warnOfCreate({ metadata, spec }, warnings) {
+  warnOnCreate({ metadata, spec }, warnings) {
     if (metadata.annotations?.[ingressClassAnnotation] !== undefined && spec?.ingressClassName === undefined)
       warnings.say(`annotation "${ingressClassAnnotation}" is deprecated, please use 'spec.ingressClassName' instead`);
   },

@@ -63,8 +63,8 @@ export const ipAddressKind: Kind<IPAddress> = kind({
   message: ipAddressMessage,
   verbs: allVerbs,
   subresources: [],
-  nameFault: checkIpAddress,
-  unheeded: 'the IPAddresses of Services are managed automatically, and others do not reserve an address',
+  nameError: checkIpAddress,
+  noEffect: 'the IPAddresses of Services are managed automatically, and others do not reserve an address',
   columns: [
     nameColumn,
     textColumn('ParentRef', 'The object that the address is allocated to.', ({ spec }) => {

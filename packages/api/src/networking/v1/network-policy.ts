@@ -1,12 +1,12 @@
 import { checkPortReference } from '../../core/v1/probe-validation.ts';
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, specDiffers } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, orNone, textColumn } from '../../kind/table-column.ts';
 import { type LabelSelector, labelSelector } from '../../meta/v1/label-selector.ts';
 import { filled, required } from '../../schema/field.ts';
 import { int32, intOrString, list, nested, text, texts } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import { type Draft, type Message, message } from '../../schema/message.ts';
 import { cidr } from '../../schema/text-formats.ts';
 import { printLabelRequirements } from '../../selector/label-requirement.ts';
@@ -131,14 +131,14 @@ const networkPolicyMessage: Message<NetworkPolicy> = message({
   },
 });
 
-function checkPort({ port, endPort }: NetworkPolicyPort, errors: FaultList): void {
+function checkPort({ port, endPort }: NetworkPolicyPort, errors: FieldErrorList): void {
   checkPortReference('port', port, errors);
   if (endPort === undefined) return;
   if (typeof port !== 'number') errors.invalid('endPort', endPort, 'may only be specified when `port` is a number');
   else if (endPort < port) errors.invalid('endPort', endPort, 'must be greater than or equal to `port`');
 }
 
-function checkIpBlock({ cidr: range, except = [] }: IPBlock, errors: FaultList): void {
+function checkIpBlock({ cidr: range, except = [] }: IPBlock, errors: FieldErrorList): void {
   const outer = parseNetwork(range);
   if (outer === undefined) return;
   const hostBits = BigInt(outer.bits - outer.prefix);
@@ -151,7 +151,7 @@ function checkIpBlock({ cidr: range, except = [] }: IPBlock, errors: FaultList):
   }
 }
 
-function checkPeer({ ipBlock, namespaceSelector, podSelector }: NetworkPolicyPeer, errors: FaultList): void {
+function checkPeer({ ipBlock, namespaceSelector, podSelector }: NetworkPolicyPeer, errors: FieldErrorList): void {
   const selects = podSelector !== undefined || namespaceSelector !== undefined;
   if (!selects && ipBlock === undefined) errors.required('', 'must specify a peer');
   if (selects && ipBlock !== undefined) errors.forbidden('', 'may not specify both ipBlock and another peer');
@@ -174,8 +174,8 @@ export const networkPolicy: Kind<NetworkPolicy> = kind({
   message: networkPolicyMessage,
   verbs: allVerbs,
   subresources: [],
-  nameFault: checkDnsSubdomain,
-  unheeded: 'network policies are not enforced yet',
+  nameError: checkDnsSubdomain,
+  noEffect: 'network policies are not enforced yet',
   specChanged: specDiffers,
   columns: [
     nameColumn,

@@ -3,7 +3,7 @@ import { allVerbs, type Kind, kind, statusSubresource } from '../../kind/kind.ts
 import { ageColumn, nameColumn, textColumn } from '../../kind/table-column.ts';
 import { type Condition, condition } from '../../meta/v1/condition.ts';
 import { list, nested, texts } from '../../schema/field-builder.ts';
-import { atomicList, mergedBy } from '../../schema/field-facts.ts';
+import { atomicList, mergedBy } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { cidr } from '../../schema/text-formats.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
@@ -64,8 +64,8 @@ export const serviceCidr: Kind<ServiceCIDR> = kind({
   message: serviceCIDRMessage,
   verbs: allVerbs,
   subresources: [statusSubresource],
-  nameFault: checkDnsSubdomain,
-  unheeded: "Services get addresses only from the cluster's initial range, the ServiceCIDR named kubernetes",
+  nameError: checkDnsSubdomain,
+  noEffect: "Services get addresses only from the cluster's initial range, the ServiceCIDR named kubernetes",
   prepareForCreate: (object) => {
     object.status = {};
   },

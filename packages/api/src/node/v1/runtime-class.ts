@@ -6,7 +6,7 @@ import { ageColumn, nameColumn, textColumn } from '../../kind/table-column.ts';
 import { checkLabels } from '../../meta/v1/object-meta-validation.ts';
 import { required } from '../../schema/field.ts';
 import { list, nested, quantityMap, text, textMap } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import { repeatedIndexes } from '../../schema/field-validation.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { dnsLabel } from '../../schema/text-formats.ts';
@@ -74,7 +74,7 @@ export const runtimeClass: Kind<RuntimeClass> = kind({
   verbs: allVerbs,
   createdByUpdate: true,
   subresources: [],
-  nameFault: checkDnsSubdomain,
+  nameError: checkDnsSubdomain,
   columns: [
     nameColumn,
     textColumn('Handler', 'The name of the runtime on the nodes.', ({ handler }) => handler),

@@ -1,5 +1,5 @@
 import { checkCountOrPercentUpTo100 } from '../../apps/v1/workload-validation.ts';
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, numberColumn, textColumn } from '../../kind/table-column.ts';
@@ -7,7 +7,7 @@ import { type Condition, checkConditions, condition } from '../../meta/v1/condit
 import { type LabelSelector, labelSelector } from '../../meta/v1/label-selector.ts';
 import { filled } from '../../schema/field.ts';
 import { int32, int64, intOrString, list, nested, text, timeMap } from '../../schema/field-builder.ts';
-import { mergedBy } from '../../schema/field-facts.ts';
+import { mergedBy } from '../../schema/field-options.ts';
 import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkPathSegment } from '../../text/name-format.ts';
@@ -85,7 +85,7 @@ const podDisruptionBudgetMessage: Message<PodDisruptionBudget> = message({
   },
 });
 
-function checkBudget({ maxUnavailable, minAvailable }: PodDisruptionBudgetSpec, errors: FaultList): void {
+function checkBudget({ maxUnavailable, minAvailable }: PodDisruptionBudgetSpec, errors: FieldErrorList): void {
   if (maxUnavailable !== undefined && minAvailable !== undefined)
     errors.invalid('', { minAvailable, maxUnavailable }, 'minAvailable and maxUnavailable cannot be both set');
   checkCountOrPercentUpTo100('minAvailable', minAvailable, errors);
@@ -104,7 +104,7 @@ export const podDisruptionBudget: Kind<PodDisruptionBudget> = kind({
   message: podDisruptionBudgetMessage,
   verbs: allVerbs,
   subresources: [statusSubresource],
-  nameFault: checkPathSegment,
+  nameError: checkPathSegment,
 
   checkClientStatus: ({ status }, _old, errors) => checkConditions(status?.conditions, errors),
   prepareForCreate: (object) => {

@@ -1,9 +1,9 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind } from '../../kind/kind.ts';
 import { required } from '../../schema/field.ts';
 import { list, nested } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkPathSegment } from '../../text/name-format.ts';
 import { bindingColumns } from './binding-columns.ts';
@@ -26,7 +26,7 @@ const clusterRoleBindingMessage: Message<ClusterRoleBinding> = message({
 });
 
 /** ServiceAccount subjects need a namespace, because a ClusterRoleBinding has none to default to. */
-function checkAccounts({ subjects = [] }: ClusterRoleBinding, errors: FaultList): void {
+function checkAccounts({ subjects = [] }: ClusterRoleBinding, errors: FieldErrorList): void {
   for (const [at, { kind, namespace = '' }] of subjects.entries())
     if (kind === 'ServiceAccount' && namespace === '')
       errors.within('subjects', () => errors.within(at, () => errors.required('namespace')));
@@ -45,7 +45,7 @@ export const clusterRoleBinding: Kind<ClusterRoleBinding> = kind({
   verbs: allVerbs,
   createdByUpdate: true,
   subresources: [],
-  nameFault: checkPathSegment,
+  nameError: checkPathSegment,
   checkCreate: ({ roleRef }, errors) => {
     if (roleRef.kind === 'Role') errors.unsupported('roleRef.kind', roleRef.kind, ['ClusterRole']);
   },

@@ -3,7 +3,7 @@ import { allVerbs, type Kind, kind } from '../../kind/kind.ts';
 import { createdColumn, nameColumn } from '../../kind/table-column.ts';
 import { isValidSelector, type LabelSelector, labelSelector } from '../../meta/v1/label-selector.ts';
 import { list, nested } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkPathSegment } from '../../text/name-format.ts';
 import { type PolicyRule, policyRule } from './policy-rule.ts';
@@ -63,7 +63,7 @@ export const clusterRole: Kind<ClusterRole> = kind({
   verbs: allVerbs,
   createdByUpdate: true,
   subresources: [],
-  nameFault: checkPathSegment,
+  nameError: checkPathSegment,
   columns: [nameColumn, createdColumn],
   selectableFields: {},
 });

@@ -1,7 +1,7 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { required } from '../../schema/field.ts';
 import { texts } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 
 export interface PolicyRule {
@@ -25,7 +25,7 @@ export const policyRule: Message<PolicyRule> = message({
   check: checkPolicyRule,
 });
 
-function checkPolicyRule(rule: PolicyRule, errors: FaultList): void {
+function checkPolicyRule(rule: PolicyRule, errors: FieldErrorList): void {
   const { apiGroups = [], nonResourceURLs = [], resourceNames = [], resources = [] } = rule;
   if (nonResourceURLs.length > 0) {
     if (apiGroups.length + resources.length + resourceNames.length > 0)

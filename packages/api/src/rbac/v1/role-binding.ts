@@ -2,7 +2,7 @@ import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind } from '../../kind/kind.ts';
 import { required } from '../../schema/field.ts';
 import { list, nested } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkPathSegment } from '../../text/name-format.ts';
 import { bindingColumns } from './binding-columns.ts';
@@ -36,7 +36,7 @@ export const roleBinding: Kind<RoleBinding> = kind({
   verbs: allVerbs,
   createdByUpdate: true,
   subresources: [],
-  nameFault: checkPathSegment,
+  nameError: checkPathSegment,
   columns: bindingColumns,
   selectableFields: {},
 });

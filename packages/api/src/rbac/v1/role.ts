@@ -1,9 +1,9 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind } from '../../kind/kind.ts';
 import { createdColumn, nameColumn } from '../../kind/table-column.ts';
 import { list } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkPathSegment } from '../../text/name-format.ts';
 import { type PolicyRule, policyRule } from './policy-rule.ts';
@@ -21,7 +21,7 @@ const roleMessage: Message<Role> = message({
   },
 });
 
-function checkNamespacedRules({ rules = [] }: Role, errors: FaultList): void {
+function checkNamespacedRules({ rules = [] }: Role, errors: FieldErrorList): void {
   for (const [index, { nonResourceURLs = [] }] of rules.entries())
     if (nonResourceURLs.length > 0)
       errors.invalid(
@@ -44,7 +44,7 @@ export const role: Kind<Role> = kind({
   verbs: allVerbs,
   createdByUpdate: true,
   subresources: [],
-  nameFault: checkPathSegment,
+  nameError: checkPathSegment,
   checkCreate: checkNamespacedRules,
   checkUpdate: (object, _old, errors) => checkNamespacedRules(object, errors),
   columns: [nameColumn, createdColumn],

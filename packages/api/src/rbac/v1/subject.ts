@@ -1,4 +1,4 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { required } from '../../schema/field.ts';
 import { text } from '../../schema/field-builder.ts';
 import { type Draft, type Message, message } from '../../schema/message.ts';
@@ -49,7 +49,7 @@ function fillSubject(subject: Draft<Subject>): void {
   if (subject.kind === 'User' || subject.kind === 'Group') subject.apiGroup ??= rbacGroup;
 }
 
-function checkSubject({ apiGroup = '', kind, name }: Subject, errors: FaultList): void {
+function checkSubject({ apiGroup = '', kind, name }: Subject, errors: FieldErrorList): void {
   if (kind !== 'ServiceAccount') {
     if ((kind === 'User' || kind === 'Group') && apiGroup !== rbacGroup)
       errors.unsupported('apiGroup', apiGroup, [rbacGroup]);

@@ -1,7 +1,7 @@
 import { type NodeSelector, nodeSelector } from '../../core/v1/node-affinity.ts';
 import { required } from '../../schema/field.ts';
 import { embedded, flag, list, nested, quantityMap, text, texts, time } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkConfiguration, type DeviceConfiguration, deviceConfiguration } from './device-configuration.ts';
 import { type DeviceToleration, deviceToleration } from './device-request.ts';

@@ -1,6 +1,6 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { embedded, list, text, texts } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkConfiguration, type DeviceConfiguration, deviceConfiguration } from './device-configuration.ts';
 import { type DeviceRequest, deviceRequest } from './device-request.ts';
@@ -30,7 +30,7 @@ const deviceConstraint: Message<DeviceConstraint> = message({
 });
 
 /** An attribute name must be prefixed with the driver's domain. */
-function checkAttribute(field: string, name: string, errors: FaultList): void {
+function checkAttribute(field: string, name: string, errors: FieldErrorList): void {
   if (!/^[a-z0-9.-]+\/[A-Za-z_][A-Za-z0-9_]{0,31}$/.test(name))
     errors.invalid(field, name, 'must be a domain and an identifier, separated by a slash, e.g. gpu.example.com/numa');
 }
@@ -86,7 +86,7 @@ function checkNames(
   field: string,
   entries: readonly { readonly requests?: readonly string[] }[],
   known: ReadonlySet<string>,
-  errors: FaultList,
+  errors: FieldErrorList,
 ): void {
   for (const [index, { requests = [] }] of entries.entries())
     for (const [place, name] of requests.entries())

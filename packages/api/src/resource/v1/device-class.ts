@@ -3,7 +3,7 @@ import { allVerbs, type Kind, kind, specDiffers } from '../../kind/kind.ts';
 import { ageColumn, nameColumn } from '../../kind/table-column.ts';
 import { filled } from '../../schema/field.ts';
 import { embedded, list, nested, text } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { qualifiedName } from '../../schema/text-formats.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
@@ -62,9 +62,9 @@ export const deviceClass: Kind<DeviceClass> = kind({
   message: deviceClassMessage,
   verbs: allVerbs,
   subresources: [],
-  deletionShowsObject: true,
-  nameFault: checkDnsSubdomain,
-  unheeded: 'dynamic resource allocation is not supported yet',
+  deleteReturnsObject: true,
+  nameError: checkDnsSubdomain,
+  noEffect: 'dynamic resource allocation is not supported yet',
   specChanged: specDiffers,
   columns: [nameColumn, ageColumn],
   selectableFields: {},

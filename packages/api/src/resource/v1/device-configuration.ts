@@ -1,4 +1,4 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { required } from '../../schema/field.ts';
 import { json, nested, text } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
@@ -31,6 +31,6 @@ export const deviceConfiguration: Message<DeviceConfiguration> = message({
 });
 
 /** A configuration entry must not be empty. */
-export function checkConfiguration({ opaque }: DeviceConfiguration, errors: FaultList): void {
+export function checkConfiguration({ opaque }: DeviceConfiguration, errors: FieldErrorList): void {
   if (opaque === undefined) errors.required('opaque');
 }

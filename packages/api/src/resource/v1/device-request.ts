@@ -1,7 +1,7 @@
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { required } from '../../schema/field.ts';
 import { flag, int64, list, nested, quantityMap, text } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { dnsLabel, dnsSubdomain, labelValue, qualifiedName } from '../../schema/text-formats.ts';
@@ -143,7 +143,7 @@ function fillCount(choice: { allocationMode?: string; count?: Int64 }): void {
   if ((choice.allocationMode ?? 'ExactCount') === 'ExactCount') choice.count ??= 1;
 }
 
-function checkCount({ allocationMode: mode, count = 0 }: DeviceChoice, errors: FaultList): void {
+function checkCount({ allocationMode: mode, count = 0 }: DeviceChoice, errors: FieldErrorList): void {
   if (mode === 'ExactCount' && count <= 0) errors.invalid('count', count, 'must be greater than zero');
   if (mode === 'All' && count !== 0)
     errors.invalid('count', count, "must not be specified when allocationMode is 'All'");

@@ -1,6 +1,6 @@
-import { readExpression } from '../../cel/syntax/expression-reader.ts';
-import { ExpressionFault } from '../../cel/syntax/syntax-fault.ts';
-import type { FaultList } from '../../errors/fault-list.ts';
+import { ExpressionError } from '../../cel/syntax/expression-error.ts';
+import { parseExpression } from '../../cel/syntax/expression-parser.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { required } from '../../schema/field.ts';
 import { nested, text } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
@@ -21,11 +21,11 @@ const celDeviceSelector: Message<CELDeviceSelector> = message({
 });
 
 /** Checks only the syntax: drivers define attributes that are unknown here. */
-function checkSyntax(expression: string, errors: FaultList): void {
+function checkSyntax(expression: string, errors: FieldErrorList): void {
   try {
-    readExpression(expression);
+    parseExpression(expression);
   } catch (error) {
-    if (!(error instanceof ExpressionFault)) throw error;
+    if (!(error instanceof ExpressionError)) throw error;
     errors.invalid('expression', expression, `compilation failed: ${error.message}`);
   }
 }

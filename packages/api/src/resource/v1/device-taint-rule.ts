@@ -4,7 +4,7 @@ import { ageColumn, nameColumn } from '../../kind/table-column.ts';
 import { type Condition, condition } from '../../meta/v1/condition.ts';
 import { filled, required } from '../../schema/field.ts';
 import { list, nested, text } from '../../schema/field-builder.ts';
-import { mergedBy } from '../../schema/field-facts.ts';
+import { mergedBy } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { dnsLabel, dnsSubdomain } from '../../schema/text-formats.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
@@ -83,9 +83,9 @@ export const deviceTaintRule: Kind<DeviceTaintRule> = kind({
   message: deviceTaintRuleMessage,
   verbs: allVerbs,
   subresources: [statusSubresource],
-  deletionShowsObject: true,
-  nameFault: checkDnsSubdomain,
-  unheeded: 'device taints are not enforced yet',
+  deleteReturnsObject: true,
+  nameError: checkDnsSubdomain,
+  noEffect: 'device taints are not enforced yet',
   prepareForCreate: (object) => {
     object.status = {};
   },

@@ -47,9 +47,9 @@ export const resourceClaimTemplate: Kind<ResourceClaimTemplate> = kind({
   message: resourceClaimTemplateMessage,
   verbs: allVerbs,
   subresources: [],
-  deletionShowsObject: true,
-  nameFault: checkDnsSubdomain,
-  unheeded: 'ResourceClaims are not created from templates yet',
+  deleteReturnsObject: true,
+  nameError: checkDnsSubdomain,
+  noEffect: 'ResourceClaims are not created from templates yet',
   columns: [nameColumn, ageColumn],
   selectableFields: {},
 });

@@ -4,7 +4,7 @@ import { ageColumn, nameColumn, textColumn } from '../../kind/table-column.ts';
 import { type Condition, condition } from '../../meta/v1/condition.ts';
 import { filled, required } from '../../schema/field.ts';
 import { json, list, nested, text, texts } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { type AllocationResult, allocationResult } from './allocation-result.ts';
@@ -131,9 +131,9 @@ export const resourceClaim: Kind<ResourceClaim> = kind({
   message: resourceClaimMessage,
   verbs: allVerbs,
   subresources: [statusSubresource],
-  deletionShowsObject: true,
-  nameFault: checkDnsSubdomain,
-  unheeded: 'the claim stays pending, because dynamic resource allocation is not supported yet',
+  deleteReturnsObject: true,
+  nameError: checkDnsSubdomain,
+  noEffect: 'the claim stays pending, because dynamic resource allocation is not supported yet',
   prepareForCreate: (object) => {
     object.status = {};
   },

@@ -1,11 +1,11 @@
 import { type NodeSelector, nodeSelector } from '../../core/v1/node-affinity.ts';
-import type { FaultList } from '../../errors/fault-list.ts';
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, specDiffers } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, textColumn } from '../../kind/table-column.ts';
 import { required } from '../../schema/field.ts';
 import { flag, int64, list, nested, text } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { dnsSubdomain } from '../../schema/text-formats.ts';
@@ -82,7 +82,7 @@ const resourceSliceSpec: Message<ResourceSliceSpec> = message({
 });
 
 /** A slice must specify which nodes can access its devices. */
-function checkNodeSelection(spec: ResourceSliceSpec, errors: FaultList): void {
+function checkNodeSelection(spec: ResourceSliceSpec, errors: FieldErrorList): void {
   const { allNodes, nodeName, nodeSelector: selector, perDeviceNodeSelection } = spec;
   const given = Object.entries({ nodeName, nodeSelector: selector, allNodes, perDeviceNodeSelection })
     .filter(([, value]) => value !== undefined && value !== false && value !== '')
@@ -117,9 +117,9 @@ export const resourceSlice: Kind<ResourceSlice> = kind({
   message: resourceSliceMessage,
   verbs: allVerbs,
   subresources: [],
-  deletionShowsObject: true,
-  nameFault: checkDnsSubdomain,
-  unheeded: 'dynamic resource allocation is not supported yet',
+  deleteReturnsObject: true,
+  nameError: checkDnsSubdomain,
+  noEffect: 'dynamic resource allocation is not supported yet',
   specChanged: specDiffers,
   columns: [
     nameColumn,

@@ -12,7 +12,7 @@ import {
   texts,
   time,
 } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { dnsLabel, labelValue, qualifiedName } from '../../schema/text-formats.ts';

@@ -51,7 +51,7 @@ export const priorityClass: Kind<PriorityClass> = kind({
   message: priorityClassMessage,
   verbs: allVerbs,
   subresources: [],
-  nameFault: checkDnsSubdomain,
+  nameError: checkDnsSubdomain,
   // The generation stays 1, because the value and the preemption policy are immutable.
   specChanged: () => false,
   checkCreate: ({ metadata: { name = '' }, value }, errors) => {

@@ -3,7 +3,7 @@ import { allVerbs, type Kind, kind, specDiffers } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, orNone, textColumn } from '../../kind/table-column.ts';
 import { filled, required } from '../../schema/field.ts';
 import { flag, int64, list, nested, text, texts } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
@@ -105,8 +105,8 @@ export const csiDriver: Kind<CSIDriver> = kind({
   message: csiDriverMessage,
   verbs: allVerbs,
   subresources: [],
-  deletionShowsObject: true,
-  nameFault: checkDnsSubdomain,
+  deleteReturnsObject: true,
+  nameError: checkDnsSubdomain,
   specChanged: specDiffers,
   prepareForCreate: ({ metadata }) => {
     // In Kubernetes, the generation is unset until the first change.

@@ -3,7 +3,7 @@ import { allVerbs, type Kind, kind } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, numberColumn } from '../../kind/table-column.ts';
 import { filled, required } from '../../schema/field.ts';
 import { int32, list, nested, text, texts } from '../../schema/field-builder.ts';
-import { atomicList, mergedBy } from '../../schema/field-facts.ts';
+import { atomicList, mergedBy } from '../../schema/field-options.ts';
 import { repeatedIndexes } from '../../schema/field-validation.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { driverName, qualifiedName } from '../../schema/text-formats.ts';
@@ -82,8 +82,8 @@ export const csiNode: Kind<CSINode> = kind({
   message: csiNodeMessage,
   verbs: allVerbs,
   subresources: [],
-  deletionShowsObject: true,
-  nameFault: checkDnsSubdomain,
+  deleteReturnsObject: true,
+  nameError: checkDnsSubdomain,
   columns: [
     nameColumn,
     numberColumn('Drivers', 'The number of drivers.', ({ spec }) => spec?.drivers.length ?? 0),

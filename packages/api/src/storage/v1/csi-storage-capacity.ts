@@ -41,7 +41,7 @@ export const csiStorageCapacity: Kind<CSIStorageCapacity> = kind({
   message: csiStorageCapacityMessage,
   verbs: allVerbs,
   subresources: [],
-  nameFault: checkDnsSubdomain,
+  nameError: checkDnsSubdomain,
   columns: [
     nameColumn,
     textColumn('StorageClassName', 'The name of the StorageClass.', (object) => object.storageClassName),

@@ -3,7 +3,7 @@ import { allVerbs, type Kind, kind } from '../../kind/kind.ts';
 import { ageColumn, type Column, nameColumn, textColumn } from '../../kind/table-column.ts';
 import { required } from '../../schema/field.ts';
 import { flag, list, text, textMap, texts } from '../../schema/field-builder.ts';
-import { atomicList } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import { repeatedIndexes } from '../../schema/field-validation.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { qualifiedName } from '../../schema/text-formats.ts';
@@ -111,8 +111,8 @@ export const storageClass: Kind<StorageClass> = kind({
   message: storageClassMessage,
   verbs: allVerbs,
   subresources: [],
-  deletionShowsObject: true,
-  nameFault: checkDnsSubdomain,
+  deleteReturnsObject: true,
+  nameError: checkDnsSubdomain,
   columns: [
     storageNameColumn,
     textColumn('Provisioner', 'The provisioner that creates the volumes.', ({ provisioner }) => provisioner),

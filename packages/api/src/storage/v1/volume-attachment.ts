@@ -104,8 +104,8 @@ export const volumeAttachment: Kind<VolumeAttachment> = kind({
   message: volumeAttachmentMessage,
   verbs: allVerbs,
   subresources: [statusSubresource],
-  deletionShowsObject: true,
-  nameFault: checkDnsSubdomain,
+  deleteReturnsObject: true,
+  nameError: checkDnsSubdomain,
   prepareForCreate: (object) => {
     object.status = { attached: false };
   },

@@ -33,9 +33,9 @@ export const volumeAttributesClass: Kind<VolumeAttributesClass> = kind({
   message: volumeAttributesClassMessage,
   verbs: allVerbs,
   subresources: [],
-  deletionShowsObject: true,
-  nameFault: checkDnsSubdomain,
-  unheeded: 'modifying volume attributes is not supported yet',
+  deleteReturnsObject: true,
+  nameError: checkDnsSubdomain,
+  noEffect: 'modifying volume attributes is not supported yet',
   columns: [
     nameColumn,
     textColumn('DriverName', 'The CSI driver that the attributes apply to.', ({ driverName }) => driverName),

@@ -4,7 +4,7 @@ import { ageColumn, nameColumn, textColumn } from '../../kind/table-column.ts';
 import { type Condition, condition } from '../../meta/v1/condition.ts';
 import { filled, required } from '../../schema/field.ts';
 import { list, nested, text } from '../../schema/field-builder.ts';
-import { mergedBy } from '../../schema/field-facts.ts';
+import { mergedBy } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 
@@ -88,7 +88,7 @@ export const storageVersionMigration: Kind<StorageVersionMigration> = kind({
   message: migrationMessage,
   verbs: allVerbs,
   subresources: [statusSubresource],
-  nameFault: checkDnsSubdomain,
+  nameError: checkDnsSubdomain,
   specChanged: specDiffers,
   prepareForCreate(migration) {
     migration.status = {};

@@ -26,9 +26,9 @@ export const programVariable = 'BERTH_PROGRAM';
 const idle = ['/bin/sh', '-c', 'while sleep 86400; do :; done'];
 
 /** All containers that use the same engine share one cluster for each `BERTH_DEV_DIR`. */
-export function nameOf(devFolder: string): string {
-  if (devFolder === defaultDevDirectory) return defaultName;
-  return `${defaultName}-${createHash('sha256').update(devFolder).digest('hex').slice(0, 8)}`;
+export function nameOf(devDirectory: string): string {
+  if (devDirectory === defaultDevDirectory) return defaultName;
+  return `${defaultName}-${createHash('sha256').update(devDirectory).digest('hex').slice(0, 8)}`;
 }
 
 /** A sibling container with the host privileges that a local cluster needs, and a volume with the cluster's data. */

@@ -16,7 +16,7 @@ export interface CgroupTree {
   pathOf(host: string): string;
   make(host: string): void;
   /** Files to which a process writes its pid to enter the host's `sys` group. */
-  entrances(host: string): readonly string[];
+  procsFiles(host: string): readonly string[];
   /** Does nothing for a host without a subtree. */
   freeze(host: string, frozen: boolean): void;
   /** The PIDs of all processes in the subtree, as seen from this PID namespace. */
@@ -43,7 +43,7 @@ function legacyTree(root: string, tree: string): CgroupTree {
       }
       if (controllers.includes('cpu')) weigh(group('cpu'));
     },
-    entrances: (host) => controllers.map((controller) => join(group(controller, host, 'sys'), 'cgroup.procs')),
+    procsFiles: (host) => controllers.map((controller) => join(group(controller, host, 'sys'), 'cgroup.procs')),
     freeze(host, frozen) {
       writeIfThere(join(group('freezer', host), 'freezer.state'), frozen ? 'FROZEN' : 'THAWED');
     },
@@ -63,7 +63,7 @@ function unifiedTree(root: string, tree: string): CgroupTree {
       mkdirSync(group(host, 'sys'), { recursive: true });
       for (const parent of [root, group(), group(host)]) delegateControllers(parent);
     },
-    entrances: (host) => [join(group(host, 'sys'), 'cgroup.procs')],
+    procsFiles: (host) => [join(group(host, 'sys'), 'cgroup.procs')],
     freeze(host, frozen) {
       writeIfThere(join(group(host), 'cgroup.freeze'), frozen ? '1' : '0');
     },

@@ -147,7 +147,7 @@ export async function applyLinkRules(
     '',
   ].join('\n');
   // Use a file, because a child's stdin is a socket, which nft cannot read.
-  const file = join(footprintOf(plan).runFolder, 'links.nft');
+  const file = join(footprintOf(plan).runDirectory, 'links.nft');
   await writeFile(file, table);
   await inFabric(plan, 'nft', '-f', file);
 }

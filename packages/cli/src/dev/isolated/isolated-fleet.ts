@@ -24,7 +24,7 @@ interface FabricState {
 
 /** Each host has its own namespaces, Docker Engine and disk. Data centers are bridges connected by a router. */
 export function isolatedFleet(plan: ClusterPlan, directory: DevDirectory, world: World): Fleet {
-  const { controlGroup, diskFolder: diskRoot, runFolder: runRoot } = footprintOf(plan);
+  const { controlGroup, diskDirectory: diskRoot, runDirectory: runRoot } = footprintOf(plan);
   const cgroups = cgroupTree(controlGroup);
   const directoriesOf = (host: HostPlan): HostDirectories => ({
     run: join(runRoot, host.name),
@@ -66,7 +66,7 @@ export function isolatedFleet(plan: ClusterPlan, directory: DevDirectory, world:
     },
     launch: (host, args) =>
       launchOn(
-        { host, init: initPid(directoriesOf(host)), entrances: cgroups.entrances(host.name), directory, world },
+        { host, init: initPid(directoriesOf(host)), procsFiles: cgroups.procsFiles(host.name), directory, world },
         args,
       ),
     engineSocket: () => '/run/host/docker.sock',
@@ -127,15 +127,15 @@ function networksOf(plan: ClusterPlan, state: FabricState): ReadonlyMap<number, 
 }
 
 /** Records the owning cluster in the runtime directory. */
-function claimRunDirectory(runFolder: string, owner: string): void {
-  const present = runDirectoryOwner(runFolder);
+function claimRunDirectory(runDirectory: string, owner: string): void {
+  const present = runDirectoryOwner(runDirectory);
   if (present !== undefined && present !== owner) {
     throw new Error(
-      `the isolated local cluster in ${present} already uses ${runFolder}: remove it first (BERTH_DEV_DIR=${present} berth dev down)`,
+      `the isolated local cluster in ${present} already uses ${runDirectory}: remove it first (BERTH_DEV_DIR=${present} berth dev down)`,
     );
   }
-  mkdirSync(runFolder, { recursive: true, mode: 0o755 });
-  writeFileSync(join(runFolder, 'owner'), owner);
+  mkdirSync(runDirectory, { recursive: true, mode: 0o755 });
+  writeFileSync(join(runDirectory, 'owner'), owner);
 }
 
 interface HostLaunch {
@@ -143,7 +143,7 @@ interface HostLaunch {
   /** The host's first process; undefined when it is down. */
   readonly init: number | undefined;
   /** Files to which a process writes its pid to enter the host's control group. */
-  readonly entrances: readonly string[];
+  readonly procsFiles: readonly string[];
   readonly directory: DevDirectory;
   readonly world: World;
 }
@@ -153,7 +153,7 @@ const enterGroups = 'while [ "$1" != -- ]; do echo $$ > "$1"; shift; done; shift
 
 /** Starts the process in the host's cgroup and namespaces. The returned PID is as seen from this namespace. */
 async function launchOn(
-  { entrances, directory, host, init, world }: HostLaunch,
+  { procsFiles, directory, host, init, world }: HostLaunch,
   args: readonly string[],
 ): Promise<LaunchedProcess> {
   if (init === undefined) throw new Error(`${host.name} is down: start it with \`berth dev start ${host.name}\``);
@@ -161,7 +161,7 @@ async function launchOn(
   const namespaces = ['--target', String(init), '--net', '--mount', '--pid', '--uts', '--ipc'];
   const entering = launch({
     program: 'bash',
-    args: ['-c', enterGroups, 'enter', ...entrances, '--', 'nsenter', ...namespaces, '--', berthProgram, ...args],
+    args: ['-c', enterGroups, 'enter', ...procsFiles, '--', 'nsenter', ...namespaces, '--', berthProgram, ...args],
     logFile,
   });
   const awaited = {

@@ -73,7 +73,7 @@ function logTails(directories: HostDirectories): string {
 function startInit(plan: ClusterPlan, host: HostPlan, directories: HostDirectories, cgroups: CgroupTree): number {
   const log = openSync(join(directories.run, 'init.log'), 'a');
   try {
-    const enter = cgroups.entrances(host.name).map((file) => `echo $$ > ${file}`);
+    const enter = cgroups.procsFiles(host.name).map((file) => `echo $$ > ${file}`);
     const init = [
       `exec nsenter --net=/run/netns/${namespaceOf(plan, host.name)} -- unshare --mount --pid --uts --ipc --fork --kill-child`,
       `bash '${initScript}' '${host.name}' '${directories.run}' '${directories.disk}' ${host.role === 'node' ? 'yes' : 'no'} '${cgroups.pathOf(host.name)}'`,

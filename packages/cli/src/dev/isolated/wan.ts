@@ -21,20 +21,20 @@ interface WanProcesses {
 /** Routes all cross-site traffic through the emulator, or reloads the delays of a running emulator. */
 export async function startWan(
   plan: ClusterPlan,
-  runFolder: string,
+  runDirectory: string,
   logFile: string,
   delays: WanDelays,
   world: World,
 ): Promise<void> {
-  const configFile = join(runFolder, 'wan.json');
+  const configFile = join(runDirectory, 'wan.json');
   writeFileSync(`${configFile}.next`, JSON.stringify(delays));
   renameSync(`${configFile}.next`, configFile);
-  const running = runningWan(runFolder);
+  const running = runningWan(runDirectory);
   if (running !== undefined) {
     signal(running.emulator, 'SIGHUP');
     return;
   }
-  const portFile = join(runFolder, 'wan.port');
+  const portFile = join(runDirectory, 'wan.port');
   writeFileSync(portFile, '');
   const enter = ['--net=/run/netns/'.concat(fabricNamespace(plan)), '--'];
   const emulator = launch({
@@ -56,7 +56,7 @@ export async function startWan(
     ],
     logFile,
   });
-  writeFileSync(join(runFolder, 'wan.pids'), JSON.stringify({ emulator, carrier } satisfies WanProcesses));
+  writeFileSync(join(runDirectory, 'wan.pids'), JSON.stringify({ emulator, carrier } satisfies WanProcesses));
   await waitFor(
     world,
     { what: 'the TUN device appears', timeoutMs: 5_000, processes: [{ launched: carrier, logFile }] },
@@ -85,8 +85,8 @@ export async function startWan(
   }
 }
 
-export async function stopWan(plan: ClusterPlan, runFolder: string, world: World): Promise<void> {
-  const processes = startedWan(runFolder);
+export async function stopWan(plan: ClusterPlan, runDirectory: string, world: World): Promise<void> {
+  const processes = startedWan(runDirectory);
   if (processes === undefined) return;
   for (let site = 1; site <= plan.dataCenters; site++) {
     for (const priority of ['90', '100']) {
@@ -95,15 +95,15 @@ export async function stopWan(plan: ClusterPlan, runFolder: string, world: World
   }
   await terminate(processes.carrier, stopGraceMs, world);
   await terminate(processes.emulator, stopGraceMs, world);
-  rmSync(join(runFolder, 'wan.pids'), { force: true });
+  rmSync(join(runDirectory, 'wan.pids'), { force: true });
 }
 
-function runningWan(runFolder: string): WanProcesses | undefined {
-  const processes = startedWan(runFolder);
+function runningWan(runDirectory: string): WanProcesses | undefined {
+  const processes = startedWan(runDirectory);
   return processes !== undefined && isAlive(processes.emulator) && isAlive(processes.carrier) ? processes : undefined;
 }
 
-function startedWan(runFolder: string): WanProcesses | undefined {
-  const file = join(runFolder, 'wan.pids');
+function startedWan(runDirectory: string): WanProcesses | undefined {
+  const file = join(runDirectory, 'wan.pids');
   return existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as WanProcesses) : undefined;
 }

@@ -1,9 +1,9 @@
 import { methodNotAllowed, routeNotFound, serviceUnavailable } from '@berth/api';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import { confirmConnection } from '../../http/connection-request.ts';
+import { admitConnection } from '../../http/connection-request.ts';
+import type { HandlerDependencies } from '../../http/handler-dependencies.ts';
 import { takeNodeStream } from '../../http/request-shares.ts';
 import { stateOf } from '../../http/request-state.ts';
-import type { HandlerDependencies } from '../../http/server-parts.ts';
 import { upgradeOf } from '../../http/upgrade.ts';
 import { clientPresence } from '../client-presence.ts';
 import { nodeImageRoutes } from '../node-image-routes.ts';
@@ -11,7 +11,7 @@ import { rewriteLinks } from './link-rewriting.ts';
 import { isolatingHeaders } from './page-isolation.ts';
 import { exchange, unverified } from './proxy-exchange.ts';
 import { type ProxyTarget, proxyTarget } from './proxy-target.ts';
-import { relayResponse } from './relayed-answer.ts';
+import { relayResponse } from './relayed-response.ts';
 import { connectToTarget } from './target-connection.ts';
 
 const method = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'];
@@ -44,7 +44,7 @@ async function proxy(server: HandlerDependencies, request: FastifyRequest, reply
   }
   const target = proxyTarget({ path, server });
   if (requester !== undefined)
-    await confirmConnection({ server, path, requester }, { kind: proxyOptions[path.plural] ?? '', path: rest });
+    await admitConnection({ server, path, requester }, { kind: proxyOptions[path.plural] ?? '', path: rest });
   const upgrade = upgradeOf(request.raw);
   using _share = target.route.kind === 'node' ? takeNodeStream({ request, server }, target.route.nodeName) : undefined;
   using presence = clientPresence({ reply, server });

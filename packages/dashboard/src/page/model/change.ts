@@ -1,22 +1,22 @@
-import type { ToldChange } from '@berth/api';
+import type { ChangeRecord } from '@berth/api';
 
 export interface ChangeList {
   readonly oldest?: { readonly revision: number; readonly time: string };
   readonly before?: number;
-  readonly items: readonly ToldChange[];
+  readonly items: readonly ChangeRecord[];
 }
 
 export interface CauseList {
   readonly origin:
     | { readonly kind: 'person' | 'timer' | 'server' | 'forgotten'; readonly message?: undefined }
     | { readonly kind: 'fault'; readonly message: string };
-  readonly items: readonly ToldChange[];
+  readonly items: readonly ChangeRecord[];
 }
 
 /** A change and the changes that it caused, in chronological order. */
 export interface ChangeGroup {
-  readonly change: ToldChange;
-  readonly followed: readonly ToldChange[];
+  readonly change: ChangeRecord;
+  readonly followed: readonly ChangeRecord[];
 }
 
 /** Changes to one object within this interval are grouped, such as creation, scheduling and start. */
@@ -27,11 +27,11 @@ const togetherMs = 60_000;
  * by a node or the scheduler belongs to the previous change to the same object. So a group starts with a user's change,
  * a failure or a timer.
  */
-export function groupByCause(changes: readonly ToldChange[]): readonly ChangeGroup[] {
-  const beginnings = new Map<ToldChange, ToldChange>();
-  const atRevision = new Map<number, ToldChange>();
-  const lastOf = new Map<string, ToldChange>();
-  const followed = new Map<ToldChange, ToldChange[]>();
+export function groupByCause(changes: readonly ChangeRecord[]): readonly ChangeGroup[] {
+  const beginnings = new Map<ChangeRecord, ChangeRecord>();
+  const atRevision = new Map<number, ChangeRecord>();
+  const lastOf = new Map<string, ChangeRecord>();
+  const followed = new Map<ChangeRecord, ChangeRecord[]>();
   for (const change of changes.toReversed()) {
     const { apiVersion, kind, name = '', namespace = '' } = change.object;
     const key = `${apiVersion} ${kind} ${namespace}/${name}`;
@@ -47,10 +47,10 @@ export function groupByCause(changes: readonly ToldChange[]): readonly ChangeGro
 }
 
 function causeOf(
-  change: ToldChange,
-  atRevision: ReadonlyMap<number, ToldChange>,
-  before: ToldChange | undefined,
-): ToldChange | undefined {
+  change: ChangeRecord,
+  atRevision: ReadonlyMap<number, ChangeRecord>,
+  before: ChangeRecord | undefined,
+): ChangeRecord | undefined {
   if (change.by.kind === 'user') return undefined;
   if (change.follows !== undefined) return atRevision.get(change.follows);
   if (before === undefined || Date.parse(change.time) - Date.parse(before.time) > togetherMs) return undefined;

@@ -1,13 +1,13 @@
-import { beginsRemoval, type ToldChange } from '@berth/api';
+import { type ChangeRecord, requestsDeletion } from '@berth/api';
 import type { ReactElement } from 'react';
 import { FieldChanges } from '../shell/field-changes.tsx';
 
 const reportedMax = 3;
 
 /** Who did what to which object. */
-export function ChangeSentence({ change }: { readonly change: ToldChange }): ReactElement {
+export function ChangeSentence({ change }: { readonly change: ChangeRecord }): ReactElement {
   const { by, moreFields, object, time, type } = change;
-  const isRemoval = beginsRemoval(change);
+  const isRemoval = requestsDeletion(change);
   const fields = isRemoval ? [] : change.fields;
   // Show all fields of a user's change, but only the first few of an automatic one.
   const shown = by.kind === 'user' ? fields : fields.slice(0, reportedMax);
@@ -43,7 +43,7 @@ export function withClockTimes(text: string): string {
 }
 
 /** `jane`, `the deployment controller`, `node node-1`. */
-function writerText({ client, kind, name }: ToldChange['by']): string {
+function writerText({ client, kind, name }: ChangeRecord['by']): string {
   if (kind === 'user')
     return client === undefined || client === 'unknown' ? (name ?? 'unknown user') : `${name} (${client})`;
   if (kind === 'controller') return `the ${name} controller`;

@@ -1,4 +1,4 @@
-import type { ToldChange } from '@berth/api';
+import type { ChangeRecord } from '@berth/api';
 import { type ReactElement, useMemo, useState } from 'react';
 import { type ChangeGroup, groupByCause } from '../model/change.ts';
 import { Empty, Loading } from '../shell/notice.tsx';
@@ -73,7 +73,7 @@ function GroupEntry({ routing, group }: { readonly group: ChangeGroup; readonly 
 }
 
 /** Rendered only when expanded, because a rollout has hundreds of changes. */
-function Followed({ changes }: { readonly changes: readonly ToldChange[] }): ReactElement {
+function Followed({ changes }: { readonly changes: readonly ChangeRecord[] }): ReactElement {
   const [isOpen, setOpen] = useState(false);
   return (
     <details onToggle={(event) => setOpen(event.currentTarget.open)}>
@@ -91,6 +91,6 @@ function Followed({ changes }: { readonly changes: readonly ToldChange[] }): Rea
   );
 }
 
-function keyOf({ object, revision }: ToldChange): string {
+function keyOf({ object, revision }: ChangeRecord): string {
   return `${revision} ${object.kind} ${object.namespace} ${object.name}`;
 }

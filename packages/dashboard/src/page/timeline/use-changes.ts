@@ -1,4 +1,4 @@
-import type { ToldChange } from '@berth/api';
+import type { ChangeRecord } from '@berth/api';
 import { useCallback, useEffect, useState } from 'react';
 import { apiRequest } from '../cluster/api-request.ts';
 import { useViewing } from '../cluster/viewing.ts';
@@ -11,7 +11,7 @@ const everyMs = 2_000;
 const newestMax = 500;
 
 export interface Changes {
-  readonly items: readonly ToldChange[];
+  readonly items: readonly ChangeRecord[];
   readonly state: 'loading' | 'current';
   readonly problem: string | undefined;
   /** Loads older changes; undefined at the start of the retained history. */
@@ -19,7 +19,7 @@ export interface Changes {
 }
 
 interface Known {
-  readonly items: readonly ToldChange[];
+  readonly items: readonly ChangeRecord[];
   readonly before: number | undefined;
   readonly isRead: boolean;
 }

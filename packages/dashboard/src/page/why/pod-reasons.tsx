@@ -1,4 +1,4 @@
-import type { Pod, Stored, ToldChange } from '@berth/api';
+import type { ChangeRecord, Pod, Stored } from '@berth/api';
 import type { ReactElement } from 'react';
 import { pathOfObject } from '../cluster/actions.ts';
 import { useApiQuery } from '../cluster/use-api-query.ts';
@@ -62,8 +62,8 @@ function Causes({ pod }: { readonly pod: Stored<Pod> }): ReactElement | null {
 }
 
 /** Collapses consecutive changes by the same writer to the same object into the latest one. */
-function withoutRepeats(items: readonly ToldChange[]): readonly ToldChange[] {
-  const isSame = (one: ToldChange, other: ToldChange | undefined): boolean =>
+function withoutRepeats(items: readonly ChangeRecord[]): readonly ChangeRecord[] {
+  const isSame = (one: ChangeRecord, other: ChangeRecord | undefined): boolean =>
     one.object.kind === other?.object.kind && one.object.name === other.object.name && one.by.name === other.by.name;
   return items.filter((change, place) => !isSame(change, items[place - 1]));
 }

@@ -1,4 +1,4 @@
-import { formatAge, type HealthAnswer, type HealthProblem, subjectText } from '@berth/api';
+import { formatAge, type HealthProblem, type HealthResponse, subjectText } from '@berth/api';
 import { type ReactElement, useMemo } from 'react';
 import { useApiQuery } from '../cluster/use-api-query.ts';
 import { useClock, useObjects, useViewing } from '../cluster/viewing.ts';
@@ -19,7 +19,7 @@ export function WhyView({ routing }: { readonly routing: Routing }): ReactElemen
   const pods = useObjects('pods');
   const { moment, namespace: scope } = useViewing();
   const query = scope === undefined ? '' : `?namespace=${encodeURIComponent(scope)}`;
-  const health = useApiQuery<HealthAnswer>(moment.kind === 'past' ? undefined : `/berth/v1/health${query}`, {
+  const health = useApiQuery<HealthResponse>(moment.kind === 'past' ? undefined : `/berth/v1/health${query}`, {
     everyMs,
   });
   const problems = useMemo(

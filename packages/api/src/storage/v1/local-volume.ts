@@ -1,0 +1,22 @@
+import type { PersistentVolume } from '../../core/v1/persistent-volume.ts';
+
+/** The provisioner and driver name for local volumes, which are directories in the data directory of a node's agent. */
+export const localVolumeDriver = 'folder.berth.dev';
+/** Blocks the deletion of a PersistentVolume until the agent has removed its directory. */
+export const localVolumeFinalizer = 'folder.berth.dev/data';
+/** Set once the directory has been created. From then on, a missing directory means data loss and is not recreated. */
+export const directoryCreatedAnnotation = 'folder.berth.dev/made';
+
+/** The location of a local volume. */
+export interface LocalVolumeLocation {
+  readonly nodeName: string;
+  /** The name of the directory in `<data-dir>/volumes`. */
+  readonly folder: string;
+}
+
+/** Undefined for volumes of other drivers. */
+export function localVolumeLocation({ spec }: PersistentVolume): LocalVolumeLocation | undefined {
+  const { driver, volumeAttributes, volumeHandle } = spec?.csi ?? {};
+  if (driver !== localVolumeDriver || volumeHandle === undefined) return undefined;
+  return { nodeName: volumeAttributes?.['node'] ?? '', folder: volumeHandle };
+}

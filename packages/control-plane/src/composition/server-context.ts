@@ -1,0 +1,123 @@
+import type { MemberAddress } from '@berth/store';
+import { realWorld, type World } from '@berth/world';
+import type { DestinationStream, Logger } from 'pino';
+import type { Registry as MetricsRegistry } from 'prom-client';
+import { hostAndPort } from '../cluster/server-list.ts';
+import { type MachineResources, machineResources } from '../health/machine-resources.ts';
+import { openLog } from '../logging/log.ts';
+import { type LoopMetrics, loopMetrics } from '../loops/loop-metrics.ts';
+import { createMetrics } from '../metrics/process-metrics.ts';
+import { ClusterTrust } from '../security/cluster-trust.ts';
+import { serverNames } from '../security/join-service.ts';
+import { isNotYetValid, openServerCertificate, type ServerCertificate } from '../security/server-certificate.ts';
+import type { ServerOptions } from '../server-options.ts';
+import { commonServerNames } from './cluster-directory.ts';
+import { openDataDirectory, pkiDirectory, type ServerDataDirectory } from './server-data-directory.ts';
+import { serverJoining } from './server-joining.ts';
+import type { OpenServerStore } from './server-store.ts';
+
+/** What a test or the simulation replaces. */
+export interface ServerEnvironment {
+  readonly world?: World;
+  readonly resources?: MachineResources;
+  readonly logDestination?: DestinationStream;
+  readonly openStore?: OpenServerStore;
+}
+
+/** A server's addresses, before it has a member id. */
+export type OwnAddresses = Omit<MemberAddress, 'memberId'>;
+
+/** The dependencies that all parts of a server share. */
+export interface ServerContext {
+  readonly options: ServerOptions;
+  readonly world: World;
+  readonly resources: MachineResources;
+  readonly log: Logger;
+  readonly metrics: MetricsRegistry;
+  readonly loopMetrics: LoopMetrics;
+  readonly dataDirectory: ServerDataDirectory;
+  readonly trust: ClusterTrust;
+  readonly addresses: OwnAddresses;
+  readonly certificate: ServerCertificate;
+}
+
+/**
+ * Creates the server's identity at the first start, by bootstrapping or joining a cluster, and loads it at later
+ * starts.
+ */
+export async function openServerContext(
+  options: ServerOptions,
+  environment: ServerEnvironment,
+  starting: AsyncDisposableStack,
+): Promise<ServerContext> {
+  const { world = realWorld, resources = machineResources, logDestination: destination } = environment;
+  const { dataDir, logLevel, name, settings } = options;
+  const log = openLog({ level: logLevel, serverName: name, ...(destination === undefined ? {} : { destination }) });
+  const addresses = ownAddresses(options);
+  const ownNames = [options.advertiseAddress, ...options.tlsNames];
+  const join =
+    options.join === undefined
+      ? undefined
+      : serverJoining({ ...options.join, dataDir, addresses, alternativeNames: ownNames, world, log });
+  const dataDirectory = await openDataDirectory({
+    world,
+    dataDir,
+    name,
+    settings,
+    join,
+    log,
+    markerFile: options.markerFile,
+    hasExternalStore: options.store.kind === 'etcd',
+  });
+  const trust = await ClusterTrust.open(world, pkiDirectory(dataDir), dataDirectory.authority);
+  log.info({ origin: dataDirectory.origin, caHash: trust.servingCa.hash }, 'identity opened');
+  if (isNotYetValid(trust.servingCa.certificate, world.clock.wallMs()))
+    log.error(
+      'the CA certificate is not valid yet, so clients will not trust this server: check the clock of this machine',
+    );
+  const certificate = starting.use(
+    await openServerCertificate({
+      world,
+      directory: pkiDirectory(dataDir),
+      get authority() {
+        return trust.servingCa;
+      },
+      identity: { kind: 'server', name },
+      alternativeNames: serverNames(name, ownNames, commonServerNames(dataDirectory.settings)),
+      report({ kind, detail }) {
+        if (kind === 'renewed') log.info({ detail }, 'certificate renewed');
+        else if (kind === 'repaired') log.warn({ detail }, 'a damaged file was replaced');
+        else log.error({ err: detail }, 'failed to renew the certificate');
+      },
+    }),
+  );
+  starting.use(trust.onChange(() => certificate.follow()));
+  const metrics = createMetrics(world);
+  return {
+    options,
+    world,
+    resources,
+    log,
+    metrics,
+    loopMetrics: loopMetrics(metrics),
+    dataDirectory,
+    trust,
+    addresses,
+    certificate,
+  };
+}
+
+function ownAddresses({
+  advertiseAddress: host,
+  gatewayListen,
+  listen,
+  name,
+  peerListen,
+}: ServerOptions): OwnAddresses {
+  return {
+    name,
+    apiAddress: hostAndPort(host, listen.port),
+    gatewayAddress: hostAndPort(host, gatewayListen.port),
+    peerAddress: hostAndPort(host, peerListen.port),
+  };
+}

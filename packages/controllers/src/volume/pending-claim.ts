@@ -1,0 +1,103 @@
+import {
+  formatTime,
+  localVolumeDriver,
+  type PersistentVolumeClaim,
+  type PersistentVolumeClaimCondition,
+  type Pod,
+  resources,
+  type StorageClass,
+  type Stored,
+} from '@berth/api';
+import { findCondition, withCondition } from '../conditions.ts';
+import type { EventDraft, Now, Write } from '../controller.ts';
+import { localProvisioningError } from './local-provisioning.ts';
+import { boundCondition } from './volume-binding.ts';
+import { classOf } from './volume-matching.ts';
+
+const { persistentVolumeClaims } = resources;
+
+/** A class with this provisioner has only manually created volumes. */
+const noProvisioner = 'kubernetes.io/no-provisioner';
+/** These annotations tell an external provisioner to handle the claim. */
+const provisionerAnnotations = [
+  'volume.kubernetes.io/storage-provisioner',
+  'volume.beta.kubernetes.io/storage-provisioner',
+];
+
+/** The node for which the provisioner should create the volume. */
+const nodeAnnotation = 'volume.kubernetes.io/selected-node';
+
+type PendingReason = Pick<EventDraft, 'type' | 'reason' | 'message'>;
+
+/** Why a claim without `volumeName` is still pending, and what would help. */
+export function pendingReasonOf(
+  claim: Stored<PersistentVolumeClaim>,
+  storageClass: Stored<StorageClass> | undefined,
+): PendingReason {
+  const name = classOf(claim);
+  const none = 'no persistent volumes available for this claim';
+  if (name === '') return { type: 'Normal', reason: 'FailedBinding', message: `${none} and no storage class is set` };
+  const failed = (message: string): PendingReason => ({ type: 'Warning', reason: 'ProvisioningFailed', message });
+  if (storageClass === undefined) return failed(`storageclass.storage.k8s.io "${name}" not found`);
+  const { provisioner, volumeBindingMode } = storageClass;
+  const error = provisioner === localVolumeDriver ? localProvisioningError(storageClass, claim) : undefined;
+  if (error !== undefined) return failed(error);
+  if (volumeBindingMode === 'WaitForFirstConsumer') {
+    const message = 'waiting for first consumer to be created before binding';
+    return { type: 'Normal', reason: 'WaitForFirstConsumer', message };
+  }
+  if (provisioner === noProvisioner)
+    return {
+      type: 'Normal',
+      reason: 'FailedBinding',
+      message: `${none}, and storage class ${name} does not provision volumes`,
+    };
+  const message =
+    `Waiting for a volume to be created either by the external provisioner '${provisioner}' or manually by the system administrator. ` +
+    'If volume creation is delayed, please verify that the provisioner is running and correctly registered.';
+  return { type: 'Normal', reason: 'ExternalProvisioning', message };
+}
+
+/** Records the reason in the claim's status, and once as an event. */
+export function waiting(
+  claim: Stored<PersistentVolumeClaim>,
+  pending: PendingReason,
+  { wallMs }: Now,
+): readonly Write[] {
+  const { message, reason } = pending;
+  const before = findCondition(claim.status?.conditions, boundCondition);
+  if (before?.reason === reason && before.message === message) return [];
+  const lastTransitionTime = formatTime(wallMs);
+  const condition = { type: boundCondition, status: 'False', reason, message, lastTransitionTime };
+  const conditions = withCondition<PersistentVolumeClaimCondition>(claim.status?.conditions, condition);
+  const object = { ...claim, status: { ...claim.status, phase: 'Pending', conditions } };
+  const { resource } = persistentVolumeClaims;
+  return [{ kind: 'updateStatus', resource, object, event: { about: claim, ...pending } }];
+}
+
+/** Whether an external provisioner creates the volumes of this class. */
+export function isProvisionedExternally({ provisioner }: StorageClass): boolean {
+  return provisioner !== localVolumeDriver && provisioner !== noProvisioner;
+}
+
+/**
+ * The claim with the annotations that an external provisioner needs. Undefined if no update is needed. With
+ * `WaitForFirstConsumer`, the volume is provisioned for the node of `user`.
+ */
+export function forProvisioner(
+  claim: Stored<PersistentVolumeClaim>,
+  storageClass: StorageClass,
+  user: Stored<Pod> | undefined,
+): Stored<PersistentVolumeClaim> | undefined {
+  const { metadata } = claim;
+  const { annotations } = metadata;
+  const { provisioner, volumeBindingMode } = storageClass;
+  const isDelayed = volumeBindingMode === 'WaitForFirstConsumer';
+  if (!isProvisionedExternally(storageClass) || (isDelayed && user === undefined)) return undefined;
+  const required = {
+    ...Object.fromEntries(provisionerAnnotations.map((name) => [name, provisioner])),
+    ...(isDelayed ? { [nodeAnnotation]: user?.spec.nodeName ?? '' } : {}),
+  };
+  if (Object.entries(required).every(([name, value]) => annotations?.[name] === value)) return undefined;
+  return { ...claim, metadata: { ...metadata, annotations: { ...annotations, ...required } } };
+}

@@ -1,6 +1,0 @@
-import type { Random } from './random.ts';
-
-/** A delay between `leastMs` and twice that, so that clients that failed together do not retry together. */
-export function spreadPauseMs(random: Random, leastMs: number): number {
-  return leastMs + random.integer(Math.ceil(leastMs));
-}
