@@ -13,5 +13,7 @@ export function problemTarget({ pod, subject }: HealthProblem): Pick<Route, 'cho
   if (kind === 'Node') return { view: 'fleet', chosen: ['node', name] };
   if (kind === 'Zone') return { view: 'fleet', chosen: [] };
   const isWorkload = ['Deployment', 'StatefulSet', 'DaemonSet'].includes(kind);
-  return isWorkload ? { view: 'applications', chosen: [kind, namespace, name] } : { view: 'why', chosen: [] };
+  return isWorkload
+    ? { view: 'applications', chosen: [`${kind.toLowerCase()}s`, namespace, name] }
+    : { view: 'why', chosen: [] };
 }
