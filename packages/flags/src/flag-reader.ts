@@ -14,6 +14,14 @@ export interface Flag {
   readonly help: string;
 }
 
+/** Inclusive bounds. The default `min` is 1. */
+export interface IntegerRange {
+  readonly min?: number;
+  readonly max?: number;
+  /** Explains the range in the error message. */
+  readonly note?: string;
+}
+
 /** Flags by name, without the leading dashes. */
 export type FlagTable = Readonly<Record<string, Flag>>;
 
@@ -96,8 +104,7 @@ export class Flags<Table extends FlagTable = FlagTable> {
     });
   }
 
-  /** A whole number from `min` to `max`, inclusive. `note` explains the range in the error. */
-  integer(name: keyof Table & string, { min = 1, max = 9_999_999, note = '' } = {}): number | undefined {
+  integer(name: keyof Table & string, { min = 1, max = 9_999_999, note = '' }: IntegerRange = {}): number | undefined {
     return this.#parsed(name, `be a whole number from ${min} to ${max}${note === '' ? '' : ` (${note})`}`, (text) =>
       /^\d+$/.test(text) && Number(text) >= min && Number(text) <= max ? Number(text) : undefined,
     );
