@@ -7,27 +7,27 @@ export {
   type Append,
   type AppendAccepted,
   type AppendRejected,
-  type CampaignNow,
   type Channel,
   channelOf,
   type Forward,
-  type ForwardRefused,
+  type ForwardRejected,
   type Heartbeat,
-  type HeartbeatAnswer,
+  type HeartbeatResponse,
   type Message,
   type MessageKind,
   type NewerTerm,
-  type PreVoteAnswer,
   type PreVoteRequest,
-  type ProposalRefusal,
-  type ReadAnswer,
+  type PreVoteResponse,
+  type ProposalRejection,
   type ReadRequest,
+  type ReadResponse,
   type Removed,
   type SnapshotChunk,
   type SnapshotOffer,
   type SnapshotProgress,
-  type VoteAnswer,
+  type TimeoutNow,
   type VoteRequest,
+  type VoteResponse,
 } from './contract/message.ts';
 export type { CampaignCause, Notice, NoticeKind, StepDownCause } from './contract/notice.ts';
 export { type RaftOptions, type RequiredOptions, raftOptions } from './contract/options.ts';
@@ -48,8 +48,8 @@ export {
   type Member,
 } from './membership/configuration.ts';
 export { decodeConfiguration, encodeConfiguration } from './membership/configuration-codec.ts';
-export { checkHandshake, type Handshake, type HandshakeRefusal } from './membership/handshake.ts';
-export type { ChangeRefusal, MembershipChange } from './membership/membership-change.ts';
+export { checkHandshake, type Handshake, type HandshakeRejection } from './membership/handshake.ts';
+export type { ChangeRejection, MembershipChange } from './membership/membership-change.ts';
 export {
   type Entry,
   type EntryKind,
@@ -58,7 +58,7 @@ export {
   type Origin,
   type Proposal,
   type ProposalId,
-} from './vocabulary/entry.ts';
+} from './types/entry.ts';
 export {
   type Checksum,
   entryFrameHeaderBytes,
@@ -68,10 +68,10 @@ export {
   frameEntry,
   type ParsedFrame,
   parseEntryFrame,
-} from './vocabulary/entry-frame.ts';
-export { type HardState, initialHardState, quarantined } from './vocabulary/hard-state.ts';
-export { BrokenInvariant } from './vocabulary/invariant.ts';
-export { beforeLog, indexAfter, type LogIndex, logIndex } from './vocabulary/log-index.ts';
-export { type MemberId, memberId } from './vocabulary/member-id.ts';
-export { foundingBase, type LogBase, type SnapshotMeta } from './vocabulary/snapshot.ts';
-export { noTerm, type Term, term } from './vocabulary/term.ts';
+} from './types/entry-frame.ts';
+export { type HardState, initialHardState, quarantined } from './types/hard-state.ts';
+export { BrokenInvariant } from './types/invariant.ts';
+export { beforeLog, indexAfter, type LogIndex, logIndex } from './types/log-index.ts';
+export { type MemberId, memberId } from './types/member-id.ts';
+export { foundingBase, type LogBase, type SnapshotMeta } from './types/snapshot.ts';
+export { noTerm, type Term, term } from './types/term.ts';

@@ -42,7 +42,7 @@ function ticksToCampaign(state: RaftState): number {
   }
 }
 
-test('the table of role changes is the one of the design', () => {
+test('the role transitions are the documented ones', () => {
   expect(roleTransitions).toEqual({
     follower: ['follower', 'pre-candidate', 'candidate'],
     'pre-candidate': ['follower', 'pre-candidate', 'candidate'],
@@ -51,12 +51,12 @@ test('the table of role changes is the one of the design', () => {
   });
 });
 
-test('rule 7: election timeouts are drawn anew each time, from [T, 2T)', () => {
+test('rule 7: election timeouts are randomized each time, within [T, 2T)', () => {
   const waits: number[] = [];
   const state = start(7);
   for (let i = 0; i < 200; i++) {
     waits.push(ticksToCampaign(state));
-    for (const from of [2, 3]) refusePreVote(state, from);
+    for (const from of [2, 3]) rejectPreVote(state, from);
   }
   expect(Math.min(...waits)).toBeGreaterThanOrEqual(20);
   expect(Math.max(...waits)).toBeLessThan(40);
@@ -64,10 +64,10 @@ test('rule 7: election timeouts are drawn anew each time, from [T, 2T)', () => {
   expect(new Set(Array.from({ length: 20 }, (_, seed) => ticksToCampaign(start(seed)))).size).toBeGreaterThan(5);
 });
 
-function refusePreVote(state: RaftState, from: number): void {
+function rejectPreVote(state: RaftState, from: number): void {
   const envelope = { from: memberId(from), to: memberId(1), incarnation: 1, term: inspect(state).term };
-  const candidacy = term(envelope.term + 1);
-  step(state, { kind: 'message', message: { kind: 'pre-vote-answer', ...envelope, candidacy, granted: false } });
+  const candidateTerm = term(envelope.term + 1);
+  step(state, { kind: 'message', message: { kind: 'pre-vote-response', ...envelope, candidateTerm, granted: false } });
 }
 
 test('equal states and events give equal effects', () => {
@@ -76,12 +76,12 @@ test('equal states and events give equal effects', () => {
     ...Array.from({ length: 45 }, (): Event => ({ kind: 'tick', elapsedTicks: 1 })),
     {
       kind: 'message',
-      message: { kind: 'pre-vote-answer', ...vote, term: term(0), candidacy: term(1), granted: true },
+      message: { kind: 'pre-vote-response', ...vote, term: term(0), candidateTerm: term(1), granted: true },
     },
     { kind: 'persisted', seq: 1 },
-    { kind: 'message', message: { kind: 'vote-answer', ...vote, granted: true } },
+    { kind: 'message', message: { kind: 'vote-response', ...vote, granted: true } },
     { kind: 'propose', proposals: [{ session: 1, sequence: 1, ackedBelow: 1, payload: new Uint8Array(9) }] },
-    { kind: 'read', id: 3, elapsedTicks: 0 },
+    { kind: 'read', id: 3 },
   ];
   const run = () => {
     const state = start(5);
@@ -95,7 +95,7 @@ test.each<[string, Partial<StoredState>, string]>([
   ['applied before the log begins', { base: { ...fresh.base, index: logIndex(5) } }, 'applied index 0 lies before'],
   ['applied beyond the log', { applied: logIndex(3) }, "applied index 3 lies beyond the log's end 0"],
   [
-    'a log younger than the hard state',
+    'a log with a higher term than the hard state',
     { base: { ...fresh.base, term: term(4) } },
     'the log ends in term 4, the hard state is of 0',
   ],
@@ -103,7 +103,7 @@ test.each<[string, Partial<StoredState>, string]>([
   expect(() => start(1, { ...fresh, ...broken })).toThrow(message);
 });
 
-test('a joiner with an empty configuration waits to be found', () => {
+test('a joining member with an empty configuration waits to be contacted', () => {
   const base = foundingBase(emptyConfiguration);
   const state = start(1, { ...fresh, base, log: new LogSummarizer(base).summary() });
   for (let i = 0; i < 500; i++) expect(step(state, { kind: 'tick', elapsedTicks: 1 }).effects).toEqual([]);
@@ -111,10 +111,9 @@ test('a joiner with an empty configuration waits to be found', () => {
 
 test.each([
   [{ electionTicks: 5 }, 'option electionTicks must be at least 3 heartbeats (6), got 5'],
-  [{ maxAppendBytes: 0 }, 'option maxAppendBytes must be a whole number >= 1, got 0'],
-  [{ heartbeatTicks: 1.5 }, 'option heartbeatTicks must be a whole number >= 1, got 1.5'],
-  [{ leaseReads: { driftPercent: 60 } }, 'option leaseReads.driftPercent must be in [0, 50), got 60'],
-])('options %j are refused by name', (given, message) => {
+  [{ maxAppendBytes: 0 }, 'option maxAppendBytes must be an integer >= 1, got 0'],
+  [{ heartbeatTicks: 1.5 }, 'option heartbeatTicks must be an integer >= 1, got 1.5'],
+])('options %j are rejected by name', (given, message) => {
   expect(() => raftOptions({ id: memberId(1), incarnation: 1, seed: 1, checksum: testChecksum, ...given })).toThrow(
     message,
   );

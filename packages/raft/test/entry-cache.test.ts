@@ -3,8 +3,8 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
 import { EntryCache } from '../src/log/entry-cache.ts';
-import type { Entry } from '../src/vocabulary/entry.ts';
-import { logIndex } from '../src/vocabulary/log-index.ts';
+import type { Entry } from '../src/types/entry.ts';
+import { logIndex } from '../src/types/log-index.ts';
 
 test('the memory of evicted entries can be collected at once', async () => {
   const cache = new EntryCache();

@@ -122,7 +122,7 @@ test('rule 24: an index is durable when the write that last touched it is finish
           const grow = action.kind === 'order' ? action.grow : 0;
           const seq = queue.nextSeq;
           for (let i = 0; i < grow; i++) writers.push(seq);
-          queue.order(logIndex(writers.length));
+          queue.submit(logIndex(writers.length));
           truncated = false;
         } else {
           done = Math.min(queue.nextSeq - 1, done + action.count);
@@ -140,7 +140,7 @@ test('rule 24: an index is durable when the write that last touched it is finish
 test.each([
   ['a gap', [entry(1, 1), entry(3, 1)], 'entry 3 follows entry 1'],
   ['a falling term', [entry(1, 3), entry(2, 2)], 'entry 2 has term 2, the one before has 3'],
-])('rule 56: a stored log with %s is found out', (_what, entries, fault) => {
+])('rule 56: a stored log with %s is detected', (_what, entries, fault) => {
   const summarizer = new LogSummarizer(foundingBase(emptyConfiguration));
   const faults = entries.map((item) => summarizer.add(item));
   expect(faults).toEqual([undefined, fault]);

@@ -17,7 +17,7 @@ function member(id: number, preferred = false): Member {
   return { id: memberId(id), directory: `dir-${id}`, address: `host-${id}`, preferred };
 }
 
-function founded(voters: number, learners: number): Configuration {
+function initial(voters: number, learners: number): Configuration {
   const members = Array.from({ length: voters + learners }, (_, i) => member(i + 1));
   return foundingConfiguration(members.slice(0, voters), members.slice(voters));
 }
@@ -30,7 +30,7 @@ function changed(configuration: Configuration, ...changes: MembershipChange[]): 
 
 const id = (value: number) => memberId(value);
 
-/** Who votes after the change is complete, worked out with plain sets. */
+/** The voters after the change is complete, computed with plain sets. */
 function naiveVoters(configuration: Configuration, changes: readonly MembershipChange[]): number[] {
   const voters = new Set<number>(configuration.voters);
   for (const change of changes) {
@@ -48,7 +48,7 @@ const anyChange: fc.Arbitrary<MembershipChange> = fc.oneof(
 );
 
 test('one voter more or less changes in one step, more of them jointly', () => {
-  const three = founded(3, 2);
+  const three = initial(3, 2);
   expect(isJoint(changed(three, { kind: 'promote', id: id(4) }))).toBe(false);
   expect(isJoint(changed(three, { kind: 'remove', id: id(3) }))).toBe(false);
   const joint = changed(three, { kind: 'promote', id: id(4) }, { kind: 'remove', id: id(3) });
@@ -56,46 +56,46 @@ test('one voter more or less changes in one step, more of them jointly', () => {
   expect(leaveJoint(joint)).toMatchObject({ voters: [1, 2, 4], outgoing: [], learners: [5] });
 });
 
-test('a voter that is demoted jointly votes until the change is left, and learns afterwards', () => {
-  const joint = changed(founded(3, 0), { kind: 'demote', id: id(2) }, { kind: 'demote', id: id(3) });
+test('a voter that is demoted in a joint change votes until the change is left, and is a learner afterwards', () => {
+  const joint = changed(initial(3, 0), { kind: 'demote', id: id(2) }, { kind: 'demote', id: id(3) });
   expect(joint).toMatchObject({ voters: [1], outgoing: [1, 2, 3], learners: [], learnersNext: [2, 3] });
   expect(leaveJoint(joint)).toMatchObject({ voters: [1], outgoing: [], learners: [2, 3], learnersNext: [] });
 });
 
 test('a removed voter stays on record until the joint change is left', () => {
-  const joint = changed(founded(3, 1), { kind: 'promote', id: id(4) }, { kind: 'remove', id: id(1) });
+  const joint = changed(initial(3, 1), { kind: 'promote', id: id(4) }, { kind: 'remove', id: id(1) });
   expect(joint.members.map((record) => record.id)).toEqual([1, 2, 3, 4]);
   expect(leaveJoint(joint).members.map((record) => record.id)).toEqual([2, 3, 4]);
 });
 
-test('rule 44: an id is never given away twice, also not after its member was removed', () => {
-  const removed = changed(founded(3, 0), { kind: 'remove', id: id(3) });
+test('rule 44: an id is never reused, even after its member was removed', () => {
+  const removed = changed(initial(3, 0), { kind: 'remove', id: id(3) });
   const again = changeConfiguration(removed, [{ kind: 'add-learner', member: { ...member(3), directory: 'new' } }]);
-  expect(again).toEqual({ ok: false, message: 'member id 3 was given away before, the next free one is 4' });
-  const otherId = changeConfiguration(founded(3, 0), [
+  expect(again).toEqual({ ok: false, message: 'member id 3 was already used, the next free one is 4' });
+  const otherId = changeConfiguration(initial(3, 0), [
     { kind: 'add-learner', member: { ...member(4), directory: 'dir-2' } },
   ]);
   expect(otherId).toEqual({ ok: false, message: 'data directory dir-2 already belongs to member 2' });
 });
 
 test.each<[string, MembershipChange[], string]>([
-  ['nothing', [], 'no change was named'],
+  ['nothing', [], 'no change was specified'],
   ['an unknown member', [{ kind: 'remove', id: id(9) }], 'member 9 is not in the cluster'],
-  ['a voter again', [{ kind: 'promote', id: id(1) }], 'member 1 is a voter already'],
-  ['a learner again', [{ kind: 'demote', id: id(4) }], 'member 4 is a learner already'],
+  ['a voter again', [{ kind: 'promote', id: id(1) }], 'member 1 is already a voter'],
+  ['a learner again', [{ kind: 'demote', id: id(4) }], 'member 4 is already a learner'],
   [
     'one member twice',
     [
       { kind: 'demote', id: id(1) },
       { kind: 'remove', id: id(1) },
     ],
-    'member 1 is named by two changes',
+    'member 1 appears in two changes',
   ],
-])('changing %s is refused', (_what, changes, message) => {
-  expect(changeConfiguration(founded(3, 1), changes)).toEqual({ ok: false, message });
+])('changing %s is rejected', (_what, changes, message) => {
+  expect(changeConfiguration(initial(3, 1), changes)).toEqual({ ok: false, message });
 });
 
-test('whatever is changed, the old and the new majority always share a voter on the way', () => {
+test('the old and the new majority always share a voter during any change', () => {
   fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 5 }),
@@ -104,7 +104,7 @@ test('whatever is changed, the old and the new majority always share a voter on 
       fc.array(fc.boolean(), { minLength: 14, maxLength: 14 }),
       fc.array(fc.boolean(), { minLength: 14, maxLength: 14 }),
       (voters, learners, changes, first, second) => {
-        const before = founded(voters, learners);
+        const before = initial(voters, learners);
         const result = changeConfiguration(before, changes);
         if (!result.ok) return;
         const steps = isJoint(result.configuration)
@@ -123,15 +123,15 @@ test('whatever is changed, the old and the new majority always share a voter on 
   );
 });
 
-test('a configuration survives its bytes, and equal ones have equal bytes', () => {
+test('a configuration survives encoding, and equal ones have equal bytes', () => {
   fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 5 }),
       fc.integer({ min: 0, max: 3 }),
       fc.array(anyChange, { maxLength: 5 }),
       (voters, learners, changes) => {
-        const result = changeConfiguration(founded(voters, learners), changes);
-        const configuration = result.ok ? result.configuration : founded(voters, learners);
+        const result = changeConfiguration(initial(voters, learners), changes);
+        const configuration = result.ok ? result.configuration : initial(voters, learners);
         const bytes = encodeConfiguration(configuration);
         expect(decodeConfiguration(bytes)).toEqual(configuration);
         expect(encodeConfiguration(structuredClone(configuration))).toEqual(bytes);
@@ -140,15 +140,15 @@ test('a configuration survives its bytes, and equal ones have equal bytes', () =
   );
 });
 
-test('bytes that break the rules of a configuration are none', () => {
-  const sound = founded(3, 1);
+test('bytes that violate the rules of a configuration are rejected', () => {
+  const valid = initial(3, 1);
   const broken: Configuration[] = [
-    { ...sound, voters: [id(2), id(1), id(3)] },
-    { ...sound, voters: [id(1), id(1), id(3)] },
-    { ...sound, learners: [id(1)] },
-    { ...sound, learnersNext: [id(2)] },
-    { ...sound, voters: [id(1), id(9)] },
-    { ...sound, nextMemberId: 2 },
+    { ...valid, voters: [id(2), id(1), id(3)] },
+    { ...valid, voters: [id(1), id(1), id(3)] },
+    { ...valid, learners: [id(1)] },
+    { ...valid, learnersNext: [id(2)] },
+    { ...valid, voters: [id(1), id(9)] },
+    { ...valid, nextMemberId: 2 },
   ];
   for (const configuration of broken) expect(decodeConfiguration(encodeConfiguration(configuration))).toBeUndefined();
 });

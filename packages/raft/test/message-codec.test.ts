@@ -21,14 +21,14 @@ import {
 } from '../src/index.ts';
 import { testChecksum } from './harness/scenario-member.ts';
 
-const whole = fc.oneof(fc.nat({ max: 300 }), fc.maxSafeNat());
-const index = whole.map(logIndex);
-const terms = whole.map(term);
+const integer = fc.oneof(fc.nat({ max: 300 }), fc.maxSafeNat());
+const index = integer.map(logIndex);
+const terms = integer.map(term);
 const bytes = fc.uint8Array({ maxLength: 60 });
 const envelope = {
   from: fc.integer({ min: 1, max: 1e12 }).map(memberId),
   to: fc.integer({ min: 1, max: 1e12 }).map(memberId),
-  incarnation: whole,
+  incarnation: integer,
 };
 const configuration = foundingConfiguration([
   { id: memberId(1), directory: 'a', address: 'first:6445', preferred: true },
@@ -67,51 +67,57 @@ const append: fc.Arbitrary<Message> = fc
     };
   });
 
-const standing = { quarantined: fc.boolean() };
-const id = fc.record({ session: whole, sequence: whole });
+const followerStatus = { quarantined: fc.boolean() };
+const id = fc.record({ session: integer, sequence: integer });
 const reason = fc.constantFrom('no-leader', 'not-leader', 'busy', 'too-large', 'disk-full', 'transferring' as const);
 
 /** Every kind of message with any content. */
 const message: fc.Arbitrary<Message> = fc.oneof(
   append,
   record('pre-vote-request', { lastIndex: index, lastTerm: terms }),
-  record('pre-vote-answer', { candidacy: terms, granted: fc.boolean() }),
+  record('pre-vote-response', { candidateTerm: terms, granted: fc.boolean() }),
   record('vote-request', { lastIndex: index, lastTerm: terms, transfer: fc.boolean() }),
-  record('vote-answer', { granted: fc.boolean() }),
-  record('append-accepted', { matchIndex: index, lastIndex: index, ...standing }),
-  record('append-rejected', { rejectedIndex: index, hintIndex: index, hintTerm: terms, lastIndex: index, ...standing }),
+  record('vote-response', { granted: fc.boolean() }),
+  record('append-accepted', { matchIndex: index, lastIndex: index, ...followerStatus }),
+  record('append-rejected', {
+    rejectedIndex: index,
+    hintIndex: index,
+    hintTerm: terms,
+    lastIndex: index,
+    ...followerStatus,
+  }),
   record('commit-notice', { commit: index }),
-  record('heartbeat', { commit: index, round: whole, lostPromise: fc.boolean() }),
-  record('heartbeat-answer', {
-    round: whole,
+  record('heartbeat', { commit: index, round: integer, lostPromise: fc.boolean() }),
+  record('heartbeat-response', {
+    round: integer,
     supportedFeatureLevel: fc.nat(1000),
     diskLow: fc.boolean(),
-    ...standing,
+    ...followerStatus,
   }),
-  record('snapshot-offer', { snapshot: fc.record({ snapshotId: whole, base }) }),
+  record('snapshot-offer', { snapshot: fc.record({ snapshotId: integer, base }) }),
   record('snapshot-chunk', {
-    snapshotId: whole,
-    offset: whole,
+    snapshotId: integer,
+    offset: integer,
     data: bytes,
     checksum: fc.nat(2 ** 32 - 1),
     last: fc.boolean(),
   }),
   record('snapshot-progress', {
-    snapshotId: whole,
+    snapshotId: integer,
     status: fc.constantFrom('continue', 'installed', 'unneeded'),
-    nextOffset: whole,
+    nextOffset: integer,
     matchIndex: index,
-    ...standing,
+    ...followerStatus,
   }),
-  record('read-request', { token: whole }),
-  record('read-answer', { token: whole, requester: whole, index: fc.option(index, { nil: undefined }) }),
+  record('read-request', { token: integer }),
+  record('read-response', { token: integer, requester: integer, index: fc.option(index, { nil: undefined }) }),
   record('forward', {
-    proposals: fc.array(fc.record({ session: whole, sequence: whole, ackedBelow: whole, payload: bytes }), {
+    proposals: fc.array(fc.record({ session: integer, sequence: integer, ackedBelow: integer, payload: bytes }), {
       maxLength: 4,
     }),
   }),
-  record('forward-refused', { ids: fc.array(id, { maxLength: 4 }), reason }),
-  record('campaign-now', {}),
+  record('forward-rejected', { ids: fc.array(id, { maxLength: 4 }), reason }),
+  record('timeout-now', {}),
   record('newer-term', {}),
   record('removed', { configurationIndex: index }),
 );
@@ -122,7 +128,7 @@ function record(kind: Message['kind'], fields: Record<string, fc.Arbitrary<unkno
     .map((content) => ({ kind, ...content }) as unknown as Message);
 }
 
-test('every message survives its wire form, which is the same in pieces', () => {
+test('every message survives encoding, and its pieces equal its bytes', () => {
   fc.assert(
     fc.property(message, (sent) => {
       const encoded = encodeMessage(sent);
@@ -133,7 +139,7 @@ test('every message survives its wire form, which is the same in pieces', () => 
   );
 });
 
-test('a message that is cut off or has something behind it is refused', () => {
+test('a truncated message or one with trailing bytes is rejected', () => {
   fc.assert(
     fc.property(message, fc.nat(), (sent, at) => {
       const encoded = encodeMessage(sent);
@@ -143,7 +149,7 @@ test('a message that is cut off or has something behind it is refused', () => {
   );
 });
 
-test('any bytes at all are decoded or refused, never more', () => {
+test('arbitrary bytes are decoded or rejected, and never throw', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (noise) => {
       const decoded = decodeMessage(noise, testChecksum);
@@ -154,7 +160,7 @@ test('any bytes at all are decoded or refused, never more', () => {
   );
 });
 
-test('a flipped bit in a sound message gives another sound message or a fault, and never a changed entry', () => {
+test('a flipped bit in a valid message gives another valid message or an error, and never a changed entry', () => {
   fc.assert(
     fc.property(message, fc.nat(), fc.nat({ max: 7 }), (sent, at, bit) => {
       const encoded = encodeMessage(sent).slice();
@@ -168,7 +174,7 @@ test('a flipped bit in a sound message gives another sound message or a fault, a
   );
 });
 
-test('entries of an append must follow each other, in terms that never fall', () => {
+test('entries of an append must be consecutive, with terms that never decrease', () => {
   const entry = (at: number, inTerm: number) =>
     frameEntry({ index: logIndex(at), term: term(inTerm), kind: 2 }, noOrigin, new Uint8Array(3), testChecksum);
   const send = (...entries: Entry[]) =>
@@ -187,14 +193,14 @@ test('entries of an append must follow each other, in terms that never fall', ()
       testChecksum,
     );
   expect(send(entry(5, 2), entry(6, 5)).ok).toBe(true);
-  expect(send(entry(6, 2))).toEqual({ ok: false, fault: 'entry 6 stands where 5 belongs' });
+  expect(send(entry(6, 2))).toEqual({ ok: false, fault: 'expected entry 5, got entry 6' });
   expect(send(entry(5, 3), entry(6, 2)).ok).toBe(false);
   expect(send(entry(5, 6)).ok).toBe(false);
 });
 
-test('a frame gives back place, origin and payload, and notices any flipped bit', () => {
+test('a frame returns its position, origin and payload, and detects any flipped bit', () => {
   fc.assert(
-    fc.property(bytes, whole, whole, fc.nat(), fc.nat({ max: 7 }), (payload, session, sequence, at, bit) => {
+    fc.property(bytes, integer, integer, fc.nat(), fc.nat({ max: 7 }), (payload, session, sequence, at, bit) => {
       const place = { index: logIndex(9), term: term(4), kind: 2 };
       const { frame } = frameEntry(place, { session, sequence, ackedBelow: 3 }, payload, testChecksum);
       const parsed = parseEntryFrame(frame, 0, testChecksum);
@@ -209,7 +215,7 @@ test('a frame gives back place, origin and payload, and notices any flipped bit'
   );
 });
 
-test('a log base survives its bytes', () => {
+test('a log base survives encoding', () => {
   fc.assert(
     fc.property(base, (sent) => {
       expect(decodeBase(encodeBase(sent))).toEqual(sent);

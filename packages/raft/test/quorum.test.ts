@@ -19,7 +19,7 @@ function configuration(voters: readonly number[], outgoing: readonly number[]): 
   };
 }
 
-/** The definition, word by word: the highest value that more than half of the voters have reached. */
+/** The literal definition: the highest value that more than half of the voters have reached. */
 function naiveValue(voters: readonly number[], reached: readonly number[]): number {
   let best = 0;
   for (let candidate = 0; candidate <= 12; candidate++) {

@@ -15,14 +15,14 @@ export interface RuleProof {
 
 /** One per rule of packages/raft/rules.md, whose last column is written from this table. */
 export const ruleProofs: Readonly<Record<number, RuleProof>> = {
-  1: { scenarios: ['vote-durable', 'vote-durable-kept'], search: ['persist before you speak', 'one vote per term'] },
+  1: { scenarios: ['vote-durable', 'vote-durable-kept'], search: ['persist before sending', 'one vote per term'] },
   2: { scenarios: ['own-vote-durable', 'own-vote-counted-late'], search: ['one vote per term'] },
   3: { scenarios: ['vote-kept-in-term'], search: ['one vote per term'] },
   4: { scenarios: ['higher-term', 'election-behind-in-terms'] },
   5: { scenarios: ['log-comparison'], search: ['leader completeness'] },
   6: { scenarios: ['election-timer'] },
   7: {
-    tests: [['raft/test/core.test.ts', 'rule 7: election timeouts are drawn anew each time']],
+    tests: [['raft/test/core.test.ts', 'rule 7: election timeouts are randomized each time']],
     search: ['elects in time'],
   },
   8: { scenarios: ['pre-vote-changes-nothing'] },
@@ -30,9 +30,9 @@ export const ruleProofs: Readonly<Record<number, RuleProof>> = {
   10: { scenarios: ['check-quorum', 'check-quorum-graph', 'check-quorum-one-way-link'], search: ['elects in time'] },
   11: { scenarios: ['one-way-partitions'], search: ['elects in time'] },
   12: { scenarios: ['learner-answers-votes'] },
-  13: { scenarios: ['only-voters-campaign', 'removal-needs-its-victim'] },
+  13: { scenarios: ['only-voters-campaign', 'removed-leader-completes-change'] },
   14: {
-    scenarios: ['transfer', 'transfer-refused', 'transfer-target-crashes', 'transfer-aborted'],
+    scenarios: ['transfer', 'transfer-rejected', 'transfer-target-crashes', 'transfer-aborted'],
     search: ['leader completeness', 'commits in time'],
   },
   15: { scenarios: ['figure-8'] },
@@ -40,8 +40,8 @@ export const ruleProofs: Readonly<Record<number, RuleProof>> = {
   17: { scenarios: ['delayed-append'], search: ['match is durable'] },
   18: { scenarios: ['commit-within-message'] },
   19: { scenarios: ['committed-truncation'], search: ['core assertion'] },
-  20: { scenarios: ['ack-when-durable'], search: ['persist before you speak'] },
-  21: { scenarios: ['leader-counts-durable'], search: ['a quorum of durable copies'] },
+  20: { scenarios: ['ack-when-durable'], search: ['persist before sending'] },
+  21: { scenarios: ['leader-counts-durable'], search: ['durable on a quorum'] },
   22: { scenarios: ['stale-rejection'], search: ['match is durable'] },
   23: { scenarios: ['old-acknowledgements', 'incarnations'], search: ['match is durable'] },
   24: {
@@ -49,8 +49,8 @@ export const ruleProofs: Readonly<Record<number, RuleProof>> = {
     tests: [['raft/test/log.test.ts', 'rule 24: an index is durable when the write that last touched it is finished']],
     search: ['log matching'],
   },
-  25: { plans: ['state and place are one write, whenever everything loses power'], search: ['equal states'] },
-  26: { scenarios: ['single-voter'], search: ['a quorum of durable copies'] },
+  25: { plans: ['state and applied index stay consistent when all members lose power'], search: ['equal states'] },
+  26: { scenarios: ['single-voter'], search: ['durable on a quorum'] },
   27: { plans: ['wall clocks that jump by years change nothing but data'], search: ['equal states'] },
   28: {
     tests: [
@@ -65,23 +65,23 @@ export const ruleProofs: Readonly<Record<number, RuleProof>> = {
   31: { scenarios: ['read-needs-own-term'], search: ['linearizable'] },
   32: {
     scenarios: ['read-rounds'],
-    plans: ['a leader that others have replaced serves no old state'],
+    plans: ['a deposed leader serves no stale read'],
     search: ['linearizable'],
   },
   33: { scenarios: ['reads-count-voters', 'read-batching'] },
-  34: { plans: ['a follower that applies slowly serves no old state'], search: ['linearizable'] },
+  34: { plans: ['a follower that applies slowly serves no stale read'], search: ['linearizable'] },
   35: { scenarios: ['reads-fail-on-step-down'] },
   36: {
-    scenarios: ['leases', 'lease-revoked', 'lease-outlives-terms'],
-    plans: ['no lease outlives a pause of its holder'],
+    scenarios: ['check-quorum'],
+    plans: ['a paused leader serves no stale read'],
     search: ['linearizable'],
   },
-  37: { scenarios: ['configuration-fallback'], search: ['a quorum of durable copies'] },
+  37: { scenarios: ['configuration-fallback'], search: ['durable on a quorum'] },
   38: {
     scenarios: ['one-change-at-a-time'],
-    search: ['one change at a time', 'no change before the own term commits'],
+    search: ['one change at a time', 'no change before a commit in the term'],
   },
-  39: { scenarios: ['joint-majorities'], search: ['a quorum of durable copies'] },
+  39: { scenarios: ['joint-majorities'], search: ['durable on a quorum'] },
   40: { scenarios: ['joint-leader-dies'], search: ['converges'] },
   41: { scenarios: ['promotion', 'promotion-would-lose-quorum'], search: ['commits in time'] },
   42: {
@@ -89,7 +89,7 @@ export const ruleProofs: Readonly<Record<number, RuleProof>> = {
     tests: [
       [
         'store/test/embedded/leader-removal.test.ts',
-        'rule 42: a leader removes itself, hears that it is done, and nobody waits for an election',
+        'rule 42: a leader removes itself, gets the confirmation, and no election timeout is needed',
       ],
     ],
     search: ['elects in time'],
@@ -99,17 +99,17 @@ export const ruleProofs: Readonly<Record<number, RuleProof>> = {
     tests: [
       [
         'store/test/embedded/membership.test.ts',
-        'a learner that was away while it was removed learns of it from the others, once',
+        'a learner that was removed while it was down learns of it from its peers, once',
       ],
     ],
-    search: ['removed members do not disturb'],
+    search: ['removed members do not disrupt'],
   },
   44: {
     tests: [
-      ['raft/test/handshake.test.ts', 'rule 44: a process %s is refused and told what to do'],
-      ['store/test/embedded/membership.test.ts', 'rule 44: a wiped directory is refused under its old id'],
+      ['raft/test/handshake.test.ts', 'rule 44: a process %s is rejected with instructions'],
+      ['store/test/embedded/membership.test.ts', 'rule 44: a wiped directory is rejected under its old id'],
     ],
-    plans: ['a wiped member is refused under its old id'],
+    plans: ['a wiped member is rejected under its old id'],
     search: ['an id belongs to one directory'],
   },
   45: {
@@ -121,9 +121,9 @@ export const ruleProofs: Readonly<Record<number, RuleProof>> = {
     tests: [
       [
         'store/test/snapshot/snapshot-tools.test.ts',
-        'rule 46: recover makes a cluster of one from a survivor, and says so',
+        'rule 46: recover makes a single-member cluster from a survivor, and records it',
       ],
-      ['store/test/embedded/membership.test.ts', 'refuses a removal that would lose the quorum, and says so'],
+      ['store/test/embedded/membership.test.ts', 'rejects a removal that would lose the quorum, and explains why'],
     ],
   },
   47: { scenarios: ['snapshot'] },
@@ -145,24 +145,24 @@ export const ruleProofs: Readonly<Record<number, RuleProof>> = {
   52: { scenarios: ['snapshot', 'snapshot-limits'] },
   53: {
     scenarios: ['compaction', 'compaction-bytes'],
-    tests: [['store/test/consensus/log-storage.test.ts', 'a log that was shortened begins behind its base']],
+    tests: [['store/test/consensus/log-storage.test.ts', 'a compacted log starts after its base']],
   },
   54: {
     tests: [
       [
         'store/test/embedded/disk-full.test.ts',
-        'rule 54: a failed write ends the process, and nothing acknowledged is missing afterwards',
+        'rule 54: a failed write terminates the process, and nothing acknowledged is missing afterwards',
       ],
     ],
-    plans: ['a write error ends the process, and nothing acknowledged is lost'],
-    search: ['a quorum of durable copies'],
+    plans: ['a write error terminates the process, and nothing acknowledged is lost'],
+    search: ['durable on a quorum'],
   },
   55: {
     scenarios: ['disk-low'],
     tests: [
       [
         'store/test/embedded/disk-full.test.ts',
-        'rule 55: a full disk refuses writes, accepts deletions and recovers when space returns',
+        'rule 55: a full disk rejects writes, accepts deletions and recovers when space returns',
       ],
     ],
   },
@@ -171,32 +171,30 @@ export const ruleProofs: Readonly<Record<number, RuleProof>> = {
       ['raft/test/core.test.ts', 'rule 56: a core does not start on %s'],
       ['store/test/consensus/log-storage.test.ts', 'rule 56: every single corruption starts in a named state'],
     ],
-    search: ['lost promises neither vote nor count'],
+    search: ['quarantine after data loss'],
   },
   57: {
     scenarios: ['quarantine'],
     tests: [
       ['store/test/consensus/log-storage.test.ts', 'rule 57: a torn tail is discarded, a damaged entry quarantines'],
     ],
-    plans: ['a member that finds acknowledged records damaged keeps silent until it is healed'],
-    search: ['lost promises neither vote nor count'],
+    plans: ['a member with corrupt acknowledged records stays quarantined until it has recovered'],
+    search: ['quarantine after data loss'],
   },
   58: {
     scenarios: ['hung-disk'],
-    plans: ['a leader whose disk hangs gives up its office'],
-    search: ['a hung disk leads nobody'],
+    plans: ['a leader whose disk hangs steps down'],
+    search: ['no leader with a hung disk'],
   },
   59: {
     tests: [['store/test/consensus/log-storage.test.ts', 'rule 59: a directory is opened by one process at a time']],
   },
   60: {
-    plans: ['clients that hear nothing repeat themselves, and every command is done once'],
+    plans: ['clients retry after timeouts, and every command is applied once'],
     search: ['once per session and sequence'],
   },
   61: {
-    tests: [
-      ['store/test/state/session-table.test.ts', 'a session that nobody opened, or that was evicted, is expired'],
-    ],
+    tests: [['store/test/state/session-table.test.ts', 'an unknown or evicted session is expired']],
     plans: ['sessions survive snapshots, restarts and new leaders'],
     search: ['once per session and sequence'],
   },
@@ -204,20 +202,22 @@ export const ruleProofs: Readonly<Record<number, RuleProof>> = {
     tests: [
       [
         'store/test/state/state-machine.test.ts',
-        'a command that is in the log twice is applied once and answered the same',
+        'a command that is in the log twice is applied once and gets the same result',
       ],
     ],
-    plans: ['clients that hear nothing repeat themselves, and every command is done once'],
+    plans: ['clients retry after timeouts, and every command is applied once'],
     search: ['linearizable'],
   },
   63: { scenarios: ['forwarding'] },
   64: {
     tests: [
-      ['store/test/state/state-machine.test.ts', 'a fenced write is applied only in the reign it was decided in'],
+      ['store/test/state/state-machine.test.ts', 'a fenced write is applied only in the term in which it was decided'],
     ],
-    plans: ['what was decided under an old leader is not done under a new one'],
+    plans: ['a write fenced by an old term is rejected under a new leader'],
   },
-  65: { tests: [['store/test/embedded/replication.test.ts', 'rule 65: a fence of an ended leadership is refused']] },
+  65: {
+    tests: [['store/test/embedded/replication.test.ts', 'rule 65: a fence of an ended leadership term is rejected']],
+  },
   66: { plans: ['wall clocks that jump by years change nothing but data'], search: ['equal states'] },
   67: {
     tests: [['controllers/test/event-expiry.test.ts', 'events go an hour after they last happened']],
@@ -227,6 +227,6 @@ export const ruleProofs: Readonly<Record<number, RuleProof>> = {
   69: { scenarios: ['flow-control'] },
   70: {
     scenarios: ['unknown-entry', 'feature-level', 'feature-level-snapshot'],
-    search: ['apply only what is understood'],
+    search: ['apply only supported feature levels'],
   },
 };

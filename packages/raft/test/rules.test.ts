@@ -5,7 +5,7 @@ import { type RuleProof, ruleProofs } from './rule-proofs.ts';
 
 const packages = join(import.meta.dirname, '../..');
 const page = join(packages, 'raft/rules.md');
-/** Set REWRITE_RULES=1 to write the last column of the page anew, and review the difference. */
+/** Set REWRITE_RULES=1 to regenerate the last column of the page, and review the difference. */
 const rewrite = process.env['REWRITE_RULES'] === '1';
 const scenarios = globSync('scenarios/*.txt', { cwd: import.meta.dirname }).map((path) => basename(path, '.txt'));
 const simulation = globSync('simulation/src/**/*.ts', { cwd: packages }).map(readBelowPackages).join('\n');
@@ -26,7 +26,7 @@ test.each(Object.entries(ruleProofs))('rule %s is tested where the table says', 
   for (const invariant of proof.search ?? []) expect(simulation).toContain(`'${invariant}'`);
 });
 
-test('every scenario stands for a rule, or says what else it is about', () => {
+test('every scenario belongs to a rule or is listed here', () => {
   const cited = Object.values(ruleProofs).flatMap((proof) => proof.scenarios ?? []);
   expect(scenarios.filter((name) => !cited.includes(name)).sort()).toEqual([
     'commit-notices',
@@ -36,7 +36,7 @@ test('every scenario stands for a rule, or says what else it is about', () => {
   ]);
 });
 
-test('the page of the rules says where each is tested', () => {
+test('the rules page lists where each rule is tested', () => {
   const text = readFileSync(page, 'utf8');
   const written = withProofs(text);
   if (rewrite) writeFileSync(page, written);

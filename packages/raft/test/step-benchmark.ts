@@ -17,7 +17,7 @@ import { testMember } from './harness/scenario-cluster.ts';
 /** Steps per second of the core, all events counted, on the traffic of a busy cluster of three. The floor is that of the budget table. */
 const floorPerSecond = 200_000;
 
-class Trio {
+class ThreeMemberCluster {
   readonly states = new Map<number, RaftState>();
   steps = 0;
   readonly #queue: { readonly to: number; readonly event: Event }[] = [];
@@ -39,7 +39,7 @@ class Trio {
     while (inspect(this.states.get(1) as RaftState).role !== 'leader') this.feed(1, { kind: 'tick', elapsedTicks: 1 });
   }
 
-  /** Delivers the event and everything that follows from it; disks and state machines answer at once. */
+  /** Delivers the event and all that follow from it. Disks and state machines respond immediately. */
   feed(to: number, event: Event): void {
     this.#queue.push({ to, event });
     for (let next = this.#queue.shift(); next !== undefined; next = this.#queue.shift())
@@ -64,19 +64,19 @@ class Trio {
 }
 
 // Run as `node packages/raft/test/step-benchmark.ts`; exit code 1 below the floor.
-const trio = new Trio();
+const cluster = new ThreeMemberCluster();
 const payload = new Uint8Array(256);
 let sequence = 0;
 let best = 0;
 for (let round = 0; round < 20; round++) {
-  const stepsBefore = trio.steps;
+  const stepsBefore = cluster.steps;
   const startedAt = performance.now();
   for (let i = 0; i < 5000; i++) {
     sequence++;
-    trio.feed(1, { kind: 'propose', proposals: [{ session: 1, sequence, ackedBelow: sequence, payload }] });
+    cluster.feed(1, { kind: 'propose', proposals: [{ session: 1, sequence, ackedBelow: sequence, payload }] });
   }
-  best = Math.max(best, ((trio.steps - stepsBefore) / (performance.now() - startedAt)) * 1000);
+  best = Math.max(best, ((cluster.steps - stepsBefore) / (performance.now() - startedAt)) * 1000);
 }
-const perProposal = (trio.steps / sequence).toFixed(1);
+const perProposal = (cluster.steps / sequence).toFixed(1);
 process.stdout.write(`${Math.round(best)} steps/s at best, ${perProposal} steps per proposal of 256 bytes\n`);
 process.exitCode = best < floorPerSecond ? 1 : 0;

@@ -27,8 +27,8 @@ const faults: Readonly<Record<FaultKind, true>> = {
 };
 
 /**
- * What every notice of the core is counted as. A new kind of notice does not compile before somebody has said which situations it stands for. Empty:
- * only a faulty peer brings it about.
+ * The probes of each notice kind. A new kind does not compile until its probes are listed. An empty list means that
+ * only a faulty peer causes it.
  */
 const noticed: Readonly<Record<NoticeKind, readonly string[]>> = {
   'campaign-started': ['pre-vote-started', 'campaign-timeout', 'campaign-transfer', 'campaign-while-joint'],
@@ -56,7 +56,6 @@ const noticed: Readonly<Record<NoticeKind, readonly string[]>> = {
     'pre-vote-refused-old-term',
     'pre-vote-refused-quarantined',
     'pre-vote-refused-hung-disk',
-    'pre-vote-refused-restarted',
   ],
   truncated: ['truncated-one', 'truncated-many'],
   'peer-state': ['peer-probe', 'peer-replicate', 'peer-snapshot'],
@@ -77,50 +76,49 @@ const noticed: Readonly<Record<NoticeKind, readonly string[]>> = {
   'transfer-started': ['transfer-started'],
   'learner-caught-up': ['learner-caught-up'],
   'reads-confirmed': ['read-confirmed', 'reads-confirmed-in-batch'],
-  'lease-read': ['lease-read'],
   removed: ['removed'],
   'feature-level': ['feature-level'],
   halted: ['halted'],
   'bad-message': [],
 };
 
-/** Seen by the shells, the state machine and the network. */
+/** Probes of the drivers, the state machine and the network. */
 const elsewhere = [
   'change-appended',
-  'change-refused',
+  'change-rejected',
   'crash-after-promise',
   'damage-found',
-  'duplicate-answered-again',
-  'expired-session-refused',
-  'fenced-write-refused',
+  'duplicate-deduplicated',
+  'expired-session-rejected',
+  'fenced-write-rejected',
   'group-commit',
-  'handshake-refused',
+  'handshake-rejected',
   'joint-in-force',
   'partial-snapshot-kept',
-  'record-rotted',
-  'second-change-refused',
+  'record-corrupted',
+  'second-change-rejected',
   'snapshot-damaged',
   'tail-lost',
   'torn-tail-discarded',
   'write-error-aborts',
 ];
 
-/** May come up, and need not. */
-const rare = ['second-change-appended', 'vote-refused-hung-disk', 'vote-refused-restarted', 'bad-message'];
+/** Probes that may be hit but are not required. */
+const rare = ['second-change-appended', 'vote-refused-hung-disk', 'bad-message'];
 
-/** Every named situation that a long search must come through. */
+/** All probes that a long search must hit. */
 const expectedProbes: readonly string[] = [
   ...Object.keys(faults).map((kind) => `fault-${kind}`),
   ...Object.values(noticed).flat(),
   ...elsewhere,
 ].sort();
 
-/** Which of them were not met. */
+/** The expected probes that were not hit. */
 export function neverReached(probes: Probes): string[] {
   return expectedProbes.filter((name) => probes.count(name) === 0);
 }
 
-/** Situations that were counted under a name that is not in the list, so that nobody would miss them. */
+/** Probes that were hit but are not listed, so that no search would notice their absence. */
 export function unknownProbes(probes: Probes): string[] {
   return probes.all.map(([name]) => name).filter((name) => !expectedProbes.includes(name) && !rare.includes(name));
 }

@@ -1,23 +1,23 @@
 import { parseArgs } from 'node:util';
 import { runHours } from './commands/hours-command.ts';
-import { print, tell } from './commands/output.ts';
+import { print, printProgress } from './commands/output.ts';
 import { runDirected, runSearch } from './commands/scripted-command.ts';
 import { runSeed } from './commands/seed-command.ts';
 import { runShrink } from './commands/shrink-command.ts';
 import { runMutants } from './mutants/mutant-run.ts';
 
 const usage = `usage: npm run sim -- OPTION
-  --seed N          run one seed twice: what happened, and the trace hash that both runs must leave
+  --seed N          run one seed twice, print what happened, and check that both trace hashes are equal
   --hours H         search on all cores until H hours are simulated (--from N: first seed, default 1)
-  --shrink SEED     make a failing seed as simple as it can be; the plan goes to standard output
+  --shrink SEED     minimize the plan of a failing seed; the plan goes to standard output
   --directed        run the directed plans
-  --search SEEDS    run so many seeds in one thread, up to the first failure (--from N)
+  --search SEEDS    run this many seeds in one thread, up to the first failure (--from N)
 
 usage: npm run sim:mutants -- [OPTION]
-  --only M5,M7      plant these bugs only
-  --hours H         simulated hours that the search may take for a bug (default 24)
+  --only M5,M7      run only these mutants
+  --hours H         simulated hours that the search may take per mutant (default 24)
 
-Exit codes: 0 everything held (all bugs were caught), 1 something failed (a bug was not caught), 2 not understood.`;
+Exit codes: 0 success (all mutants were caught), 1 failure (a mutant was not caught), 2 usage error.`;
 
 /** Length of the safety phase of every drawn plan. */
 const safetyMs = 60_000;
@@ -34,13 +34,13 @@ async function main(): Promise<number> {
     return 0;
   }
   if (positionals[0] === 'mutants') return runMutants({ only: values.only?.split(','), hours: hours ?? 24, print });
-  if (positionals.length > 0) throw new UsageError(`there is no command ${positionals[0]}`);
+  if (positionals.length > 0) throw new UsageError(`unknown command ${positionals[0]}`);
   if (values.seed !== undefined) return runSeed(wholeNumber('--seed', values.seed), safetyMs);
   if (hours !== undefined) return runHours(hours, from);
   if (values.shrink !== undefined) return runShrink(wholeNumber('--shrink', values.shrink), safetyMs);
   if (values.directed === true) return runDirected();
   if (values.search !== undefined) return runSearch(wholeNumber('--search', values.search), from, safetyMs);
-  throw new UsageError('nothing was asked for');
+  throw new UsageError('no option was given');
 }
 
 function parse() {
@@ -64,7 +64,7 @@ function parse() {
 }
 
 function wholeNumber(option: string, text: string): number {
-  if (!/^\d{1,15}$/.test(text)) throw new UsageError(`${option} must be a whole number, got "${text}"`);
+  if (!/^\d{1,15}$/.test(text)) throw new UsageError(`${option} must be a non-negative integer, got "${text}"`);
   return Number(text);
 }
 
@@ -78,6 +78,6 @@ try {
   process.exitCode = await main();
 } catch (error) {
   if (!(error instanceof UsageError)) throw error;
-  tell(`${error.message}\n\n${usage}`);
+  printProgress(`${error.message}\n\n${usage}`);
   process.exitCode = 2;
 }

@@ -1,4 +1,4 @@
-/** Named situations and how often a simulation has met them: coverage by situation instead of by line. */
+/** Counts how often a simulation reaches named situations (probes): coverage by situation instead of by line. */
 export class Probes {
   readonly #counts = new Map<string, number>();
 

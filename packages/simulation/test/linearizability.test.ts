@@ -1,5 +1,13 @@
 import { expect, test } from 'vitest';
-import { type Call, checkKey, Dice, faultByRevisions, History, type Operation, type Outcome } from '../src/index.ts';
+import {
+  type Call,
+  checkKey,
+  faultByRevisions,
+  History,
+  type Operation,
+  type Outcome,
+  SeededRandom,
+} from '../src/index.ts';
 
 const budget = 200_000;
 
@@ -54,7 +62,7 @@ test.each<[string, string[]]>([
 });
 
 test.each<[string, string[]]>([
-  ['a read of what nobody wrote', ['1 0-1 r 5']],
+  ['a read of a value that was never written', ['1 0-1 r 5']],
   ['a lost write', ['1 0-1 w5 ok', '1 2-3 r -']],
   ['a stale read', ['1 0-1 w5 ok', '1 2-3 w6 ok', '2 4-5 r 5']],
   ['going back in time', ['1 0-9 w5 ok', '2 1-2 r 5', '3 3-4 r -']],
@@ -74,7 +82,7 @@ test.each<[string, string[]]>([
   expect(verdict.kind).toBe('not-linearizable');
 });
 
-test('what is wrong is shown as the shortest history that already is', () => {
+test('a violation is reported as the shortest prefix that contains it', () => {
   const verdict = checkKey(history(['1 0-1 w5 ok', '2 2-3 r -', '1 4-5 w6 ok', '1 6-7 r 6']), budget);
   expect(verdict).toEqual({
     kind: 'not-linearizable',
@@ -82,25 +90,25 @@ test('what is wrong is shown as the shortest history that already is', () => {
   });
 });
 
-test('a search that runs out of steps says that it does not know', () => {
+test('a search that runs out of steps is undecided', () => {
   const lines = Array.from({ length: 14 }, (_, i) => `${i} 0-100 w${i} ok`);
   expect(checkKey(history([...lines, '20 101-102 r nobody']), 50).kind).toBe('undecided');
 });
 
 /** A history of a perfect register: every operation takes effect at one moment between its call and its return. */
-function perfectHistory(dice: Dice): Operation[] {
+function perfectHistory(random: SeededRandom): Operation[] {
   const made = new History();
-  const count = dice.between(5, 25);
+  const count = random.between(5, 25);
   const moments = Array.from({ length: count }, (_, i) => ({
     at: (i + 1) * 10,
-    early: dice.between(0, 30),
-    late: dice.between(0, 30),
+    early: random.between(0, 30),
+    late: random.between(0, 30),
   }));
   let revision = 0;
   let value: string | undefined;
   let modRevision = 0;
   moments.forEach(({ at, early, late }, i) => {
-    const call: Call = dice.chance(0.5) ? { kind: 'read' } : { kind: 'put', value: `v${i}` };
+    const call: Call = random.chance(0.5) ? { kind: 'read' } : { kind: 'put', value: `v${i}` };
     const operation = made.invoke(i, 'k', call, at - early);
     operation.returnedUs = at + late;
     if (call.kind === 'put') {
@@ -114,22 +122,22 @@ function perfectHistory(dice: Dice): Operation[] {
 }
 
 test('histories of a perfect register pass both checks', () => {
-  const dice = new Dice(1, 'histories');
+  const random = new SeededRandom(1, 'histories');
   for (let i = 0; i < 2_000; i++) {
-    const operations = perfectHistory(dice);
+    const operations = perfectHistory(random);
     expect(faultByRevisions(operations)).toBeUndefined();
     expect(checkKey(operations, budget).kind).toBe('linearizable');
   }
 });
 
-test('of histories in which one read was given an older result that can be told apart, 99 in 100 are found', () => {
-  const dice = new Dice(2, 'histories');
+test('at least 99 in 100 histories with one distinguishable stale read are detected', () => {
+  const random = new SeededRandom(2, 'histories');
   let planted = 0;
   let foundByRevision = 0;
   let foundByValue = 0;
   for (let i = 0; i < 10_000; i++) {
-    const operations = perfectHistory(dice).map((operation) => ({ ...operation }));
-    if (!plantStaleRead(operations)) continue;
+    const operations = perfectHistory(random).map((operation) => ({ ...operation }));
+    if (!injectStaleRead(operations)) continue;
     planted++;
     if (faultByRevisions(operations) !== undefined) foundByRevision++;
     if (checkKey(operations, budget).kind === 'not-linearizable') foundByValue++;
@@ -140,7 +148,7 @@ test('of histories in which one read was given an older result that can be told 
 });
 
 /** Gives a read the result of an earlier one although a write began and ended in between; false when the history has no such place. */
-function plantStaleRead(operations: Operation[]): boolean {
+function injectStaleRead(operations: Operation[]): boolean {
   for (const late of operations) {
     if (late.outcome?.kind !== 'seen') continue;
     for (const early of operations) {
@@ -164,7 +172,11 @@ function plantStaleRead(operations: Operation[]): boolean {
 test.each<[string, (operations: Operation[]) => void, string]>([
   ['two writes with one revision', (operations) => setRevision(operations, 1, 1), 'two writes have one revision'],
   ['a value with another revision', (operations) => setSeen(operations, 'x0', 2), 'sees x0, but revision 2 wrote x1'],
-  ['a value nobody wrote', (operations) => setSeen(operations, 'ghost', 3), 'sees ghost, which nobody wrote'],
+  [
+    'a value that was never written',
+    (operations) => setSeen(operations, 'ghost', 3),
+    'sees ghost, which was never written',
+  ],
 ])('the check by revisions finds %s', (_what, spoil, message) => {
   const made = new History();
   for (let i = 0; i < 2; i++) {

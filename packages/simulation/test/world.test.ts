@@ -1,21 +1,21 @@
 import { expect, test } from 'vitest';
-import { Dice, EventQueue, TraceHash } from '../src/index.ts';
+import { EventQueue, SeededRandom, TraceHash } from '../src/index.ts';
 
-test('equal seeds and streams roll equal dice, others do not', () => {
+test('equal seeds and streams give equal random numbers, and others do not', () => {
   const roll = (seed: number, stream: string) => {
-    const dice = new Dice(seed, stream);
-    return Array.from({ length: 20 }, () => dice.uint32());
+    const random = new SeededRandom(seed, stream);
+    return Array.from({ length: 20 }, () => random.uint32());
   };
   expect(roll(7, 'network')).toEqual(roll(7, 'network'));
   expect(roll(7, 'network')).not.toEqual(roll(8, 'network'));
   expect(roll(7, 'network')).not.toEqual(roll(7, 'disk'));
 });
 
-test('dice stay in their bounds and reach them', () => {
-  const dice = new Dice(3, 'bounds');
-  const rolls = Array.from({ length: 2_000 }, () => dice.between(2, 5));
+test('random numbers stay within their bounds and reach them', () => {
+  const random = new SeededRandom(3, 'bounds');
+  const rolls = Array.from({ length: 2_000 }, () => random.between(2, 5));
   expect(new Set(rolls)).toEqual(new Set([2, 3, 4, 5]));
-  const spread = Array.from({ length: 2_000 }, () => dice.magnitude(0.1, 1_000));
+  const spread = Array.from({ length: 2_000 }, () => random.logUniform(0.1, 1_000));
   expect(Math.min(...spread)).toBeGreaterThanOrEqual(0.1);
   expect(Math.max(...spread)).toBeLessThanOrEqual(1_000);
   expect(spread.filter((value) => value < 10).length).toBeGreaterThan(800);

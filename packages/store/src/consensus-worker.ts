@@ -6,46 +6,46 @@ import type { CoreOptions, FromCore, ToCore } from './link/core-messages.ts';
 import { widenFlowWindows } from './transport/flow-windows.ts';
 import { OpenSockets } from './transport/open-sockets.ts';
 
-// The thread of the consensus core: never parses an object nor waits for the edge.
+// The consensus thread. It never parses API objects and never waits for the main thread.
 if (parentPort === null) throw new Error('the consensus core runs in a worker thread');
 const port = parentPort;
-const tell = (message: FromCore, transfer: readonly ArrayBuffer[] = []): void =>
+const post = (message: FromCore, transfer: readonly ArrayBuffer[] = []): void =>
   port.postMessage(message, [...transfer]);
 
 scheduleCompileCacheFlush();
 const sockets = new OpenSockets();
 widenFlowWindows();
-let shell: ConsensusShell | undefined;
+let driver: ConsensusShell | undefined;
 let stateOpened: (found: StateFound) => void = () => undefined;
 
 port.on('message', (message: ToCore) => {
   if (message.kind === 'state-opened') stateOpened(message.found);
   else if (message.kind === 'stop') void stop();
-  else shell?.receive(message);
+  else driver?.receive(message);
 });
 
 function openState(stateFolder: string): Promise<StateFound> {
   const { promise, resolve } = Promise.withResolvers<StateFound>();
   stateOpened = resolve;
-  tell({ kind: 'open-state', stateFolder });
+  post({ kind: 'open-state', stateFolder });
   return promise;
 }
 
 async function stop(): Promise<void> {
-  await shell?.stop();
-  tell({ kind: 'stopped' });
+  await driver?.stop();
+  post({ kind: 'stopped' });
   await end();
 }
 
-/** Timers of libraries would keep the thread for a while; without sockets it can be ended at once. */
+/** Library timers would keep the thread alive for a while. Once its sockets are closed, it can exit immediately. */
 async function end(): Promise<void> {
   await sockets.close();
   setImmediate(() => process.exit());
 }
 
 try {
-  shell = await ConsensusShell.start(realWorld, workerData as CoreOptions, tell, openState);
+  driver = await ConsensusShell.start(realWorld, workerData as CoreOptions, post, openState);
 } catch (error) {
-  tell({ kind: 'refused', message: messageOf(error) });
+  post({ kind: 'refused', message: messageOf(error) });
   await end();
 }

@@ -3,7 +3,7 @@ import type { KeyRange } from './store.ts';
 /** Sorts after every key: keys end at U+007F. Only legal as the end of a range. */
 const afterLastKey = '\u0080';
 
-/** A range with both ends, as the index wants it. */
+/** A range with both bounds, as the index requires. */
 export interface BoundedRange {
   readonly from: string;
   readonly to: string;

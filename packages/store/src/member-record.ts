@@ -1,7 +1,7 @@
 import type { Configuration, Member } from '@berth/raft';
 import type { MemberAddress, StoreStatus } from './store.ts';
 
-/** What the replicated configuration says of a member beside its identity: the core carries it as an opaque text. */
+/** A member's name and addresses in the replicated configuration. The Raft core carries it as an opaque string. */
 export interface MemberRecord {
   /** The server's name, unique in the cluster. */
   readonly name: string;
@@ -9,7 +9,7 @@ export interface MemberRecord {
   readonly apiAddress: string;
   readonly gatewayAddress: string;
   readonly peerAddress: string;
-  /** False for a member that shall stay a learner: a copy for local reads, or one that was demoted. */
+  /** False for a permanent learner: a replica for local reads, or a demoted member. */
   readonly promote: boolean;
 }
 
@@ -18,7 +18,7 @@ export function encodeAddress(record: MemberRecord): string {
   return JSON.stringify({ name, apiAddress, gatewayAddress, peerAddress, promote });
 }
 
-/** Of a text that a member of this cluster wrote. */
+/** Does not validate: the string was written by a member of this cluster. */
 export function decodeAddress(address: string): MemberRecord {
   return JSON.parse(address) as MemberRecord;
 }

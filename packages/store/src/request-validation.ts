@@ -3,8 +3,7 @@ import type { KeyRange, Operation, RangeRequest, TxnRequest, WatchRequest } from
 import { StoreError } from './store-error.ts';
 
 /**
- * What one request may hold, the same for every engine: etcd's defaults (128 operations, 1.5 MiB), less what an engine adds for
- * its own bookkeeping.
+ * Request limits, the same for every engine: etcd's defaults (128 operations, 1.5 MiB) minus an engine's own overhead.
  */
 export const requestLimits: {
   readonly keyBytes: number;
@@ -43,7 +42,7 @@ export function checkTxn(request: TxnRequest): void {
 export function checkRange(request: RangeRequest): void {
   checkKeyRange('range', request);
   if (request.limit !== undefined && (!Number.isSafeInteger(request.limit) || request.limit < 0))
-    throw invalid(`range.limit must be a whole number >= 0, got ${request.limit}`);
+    throw invalid(`range.limit must be a non-negative integer, got ${request.limit}`);
 }
 
 export function checkWatch(request: WatchRequest): void {

@@ -6,7 +6,9 @@ export interface Retention {
 
 export const defaultRetention: Retention = { historyMs: 24 * 60 * 60 * 1000, historyBytes: 1024 ** 3 };
 
-/** After so much history a new era begins. With smaller ones values that change often are told as a whole too often. */
-export function eraBytesOf({ historyBytes }: Retention): number {
+/**
+ * The size of a history segment. With smaller segments, frequently changed values would be stored in full too often.
+ */
+export function segmentBytesOf({ historyBytes }: Retention): number {
   return historyBytes / 4;
 }

@@ -9,6 +9,6 @@ export type Revision = number & { readonly [revisionBrand]: true };
 /** Checks the range once; afterwards the type is trusted. */
 export function revision(value: number): Revision {
   if (!Number.isSafeInteger(value) || value < 0)
-    throw new RangeError(`a revision must be a whole number >= 0, got ${value}`);
+    throw new RangeError(`a revision must be a non-negative integer, got ${value}`);
   return value as Revision;
 }

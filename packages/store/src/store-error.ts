@@ -19,18 +19,18 @@ export interface StoreErrorFacts {
   readonly meaning: string;
 }
 
-/** Everything a store may refuse, closed. */
+/** The complete list of store errors. */
 export const storeErrors: Readonly<Record<StoreErrorCode, StoreErrorFacts>> = {
   unavailable: { outcome: 'not-applied', retry: true, meaning: 'no leader, or this server cannot reach one' },
-  timeout: { outcome: 'unknown', retry: true, meaning: 'no answer in time; the write may still be applied' },
-  busy: { outcome: 'not-applied', retry: true, meaning: 'too many writes are waiting' },
+  timeout: { outcome: 'unknown', retry: true, meaning: 'the request timed out; the write may still be applied' },
+  busy: { outcome: 'not-applied', retry: true, meaning: 'too many writes are pending' },
   'too-large': { outcome: 'not-applied', retry: false, meaning: 'the transaction is larger than the limit' },
   'disk-full': { outcome: 'not-applied', retry: true, meaning: 'the disk of a quorum is full' },
-  fenced: { outcome: 'not-applied', retry: false, meaning: 'decided under a leadership that has ended' },
-  compacted: { outcome: 'not-applied', retry: false, meaning: 'the revision is below the kept history' },
+  fenced: { outcome: 'not-applied', retry: false, meaning: 'the write is from a leadership term that has ended' },
+  compacted: { outcome: 'not-applied', retry: false, meaning: 'the revision has been compacted' },
   'future-revision': { outcome: 'not-applied', retry: true, meaning: 'the revision does not exist yet' },
   'not-yet': { outcome: 'not-applied', retry: true, meaning: 'this server has not applied the revision in time' },
-  invalid: { outcome: 'not-applied', retry: false, meaning: 'the request breaks the contract' },
+  invalid: { outcome: 'not-applied', retry: false, meaning: 'the request is invalid' },
   closed: { outcome: 'unknown', retry: false, meaning: 'the store is shutting down' },
 };
 

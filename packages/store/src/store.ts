@@ -10,22 +10,25 @@ import type { Revision } from './revision.ts';
  * written to after they were handed over.
  */
 export interface Store {
-  /** Random, made when the cluster is made; the same on all its members for ever. */
+  /** A random ID, generated when the cluster is created. It is the same on all members and never changes. */
   readonly clusterId: string;
   range(request: RangeRequest): Promise<RangeResponse>;
-  /** Atomic. Resolves once it is durable on a quorum **and** applied on this server: what follows here sees it. */
+  /** Atomic. Resolves once it is durable on a quorum **and** applied on this server, so later local reads see it. */
   txn(request: TxnRequest): Promise<TxnResponse>;
   /** Events arrive in revision order, gap-free, whole transactions at a time. */
   watch(request: WatchRequest, sink: WatchSink): Disposable;
-  /** Forgets history below `revision`; reads and watches from before answer `compacted`. */
+  /** Drops history below `revision`. Reads and watches of earlier revisions then fail with `compacted`. */
   compact(revision: Revision): Promise<void>;
-  /** What this server knows right now, without asking anybody. */
+  /** This server's local view, without contacting other members. */
   status(): StoreStatus;
-  /** Called at once with the present state and on every change. */
+  /** Calls the listener immediately with the current state, and on every change. */
   onLeadership(listener: (leadership: Leadership) => void): Disposable;
   /** The revision that was current when the proposer's clock showed `wallMs`, or undefined outside the kept history. */
   revisionAt(wallMs: number): Promise<Revision | undefined>;
-  /** What this server knows to have happened from `from` on, with times and causes; `compacted` and `future-revision` as with `range`. */
+  /**
+   * The locally known transactions from `from` on, with times and causes. Fails with `compacted` or `future-revision`
+   * like `range`.
+   */
   history(request: HistoryRequest): Promise<HistoryPage>;
   [Symbol.asyncDispose](): Promise<void>;
 }
@@ -49,7 +52,7 @@ export interface KeyValue {
 
 export interface HistoryRequest {
   readonly from: Revision;
-  /** At most this many transactions; a page may hold fewer, but one where there is one. Default: a page of 256. */
+  /** Maximum number of transactions. A page may hold fewer, but at least one if any exists. Default 256. */
   readonly limit?: number;
 }
 
@@ -65,7 +68,7 @@ export type Consistency =
   | { readonly kind: 'atLeast'; readonly revision: Revision };
 
 export interface RangeRequest extends KeyRange {
-  /** Exact state at this revision; `compacted` below the kept history, `future-revision` above the present. */
+  /** Reads the state at this revision. Fails with `compacted` if it is too old, `future-revision` if it is too new. */
   readonly revision?: Revision;
   /** At most this many; 0 or absent means all. */
   readonly limit?: number;
@@ -103,7 +106,7 @@ export interface TxnRequest {
   readonly compare: readonly Compare[];
   readonly success: readonly Operation[];
   readonly failure?: readonly Operation[];
-  /** The leadership under which this was decided: refused with `fenced` once another leader reigns. */
+  /** The leadership term in which the write was decided. It fails with `fenced` once that term has ended. */
   readonly fence?: Fence;
   /** Who or what caused it, e.g. `user:berth-admin` or `controller:deployment`; kept with the revision, at most 256 bytes. */
   readonly cause?: string;
@@ -135,7 +138,7 @@ export type StoreEvent =
     };
 
 export interface WatchRequest extends KeyRange {
-  /** First revision wanted; absent: what comes after the present state of this server. */
+  /** The first revision to deliver. Default: the one after this server's current revision. */
   readonly startRevision?: Revision;
   /** A `bookmark` at least this often while nothing happens; absent: none. */
   readonly bookmarkIntervalMs?: number;
@@ -156,7 +159,7 @@ export type WatchEnd =
   | { readonly kind: 'closed' }
   | { readonly kind: 'failed'; readonly error: Error };
 
-/** Names one reign of one leader; opaque to everyone but the engine that made it. */
+/** A fencing token that identifies one leadership term. Opaque outside the engine that issued it. */
 export interface Fence {
   readonly token: string;
 }
@@ -167,7 +170,7 @@ export type Leadership =
   /** `removed`: this server was removed from the cluster and will not know a leader again. */
   | { readonly kind: 'leaderless'; readonly reason: string; readonly removed?: true };
 
-/** Where the other processes of a member answer. Part of the replicated configuration. */
+/** The name and addresses of a member. Part of the replicated configuration. */
 export interface MemberAddress {
   readonly memberId: string;
   /** The server's name, unique in the cluster, e.g. `server-1`. */
@@ -184,6 +187,6 @@ export interface StoreStatus {
   /** Revisions within the kept history that a restore has skipped; absent when there are none. */
   readonly gaps?: readonly RevisionGap[];
   readonly leadership: Leadership;
-  /** Voters and learners of the configuration in force, with addresses. */
+  /** Voters and learners of the configuration in effect, with addresses. */
   readonly members: readonly (MemberAddress & { readonly role: 'voter' | 'learner' })[];
 }

@@ -12,7 +12,7 @@ cryptoProvider.set(webcrypto as unknown as Parameters<typeof cryptoProvider.set>
 const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 const hourMs = 60 * 60 * 1000;
 
-/** A throw-away certificate authority that signs certificates like those of a cluster. */
+/** A temporary CA that issues certificates like those of a cluster. */
 export class TestAuthority {
   readonly #keys: webcrypto.CryptoKeyPair;
   readonly #certificate: X509Certificate;

@@ -14,31 +14,34 @@ import './compile-cache.ts';
 import { freePort } from './free-port.ts';
 import { testFolder } from './test-folder.ts';
 
-/** Finer ticks than in production, but its election timeout: with a shorter one a busy disk causes elections that no test has asked for. */
+/**
+ * Finer ticks than in production, but the same election timeout: with a shorter one, a busy disk causes spurious
+ * elections.
+ */
 export const testTimings: CoreTimings = { tickMs: 20, heartbeatMs: 60, electionMs: 1000 };
 
-interface Seat {
+interface MemberSlot {
   readonly options: EmbeddedStoreOptions;
   store: EmbeddedStore | undefined;
 }
 
-/** Members of one cluster in this process, each with its own consensus thread, its own folder and real connections. */
+/** Members of one cluster in this process, each with its own consensus thread, directory and real connections. */
 export class EmbeddedCluster implements AsyncDisposable {
-  readonly folder: string;
+  readonly directory: string;
   readonly #authority: TestAuthority;
   readonly #overrides: Partial<EmbeddedStoreOptions>;
-  readonly #seats: Seat[] = [];
+  readonly #slots: MemberSlot[] = [];
 
-  private constructor(folder: string, authority: TestAuthority, overrides: Partial<EmbeddedStoreOptions>) {
-    this.folder = folder;
+  private constructor(directory: string, authority: TestAuthority, overrides: Partial<EmbeddedStoreOptions>) {
+    this.directory = directory;
     this.#authority = authority;
     this.#overrides = overrides;
   }
 
   /** A cluster of `size` voters with a leader. */
   static async start(size: number, overrides: Partial<EmbeddedStoreOptions> = {}): Promise<EmbeddedCluster> {
-    const folder = await testFolder('store');
-    const cluster = new EmbeddedCluster(folder, await TestAuthority.create(), overrides);
+    const directory = await testFolder('store');
+    const cluster = new EmbeddedCluster(directory, await TestAuthority.create(), overrides);
     await cluster.#found();
     for (let i = 1; i < size; i++) await cluster.join();
     await cluster.voters(size);
@@ -46,7 +49,7 @@ export class EmbeddedCluster implements AsyncDisposable {
   }
 
   get stores(): EmbeddedStore[] {
-    return this.#seats.flatMap(({ store }) => store ?? []);
+    return this.#slots.flatMap(({ store }) => store ?? []);
   }
 
   get authority(): TestAuthority {
@@ -54,19 +57,19 @@ export class EmbeddedCluster implements AsyncDisposable {
   }
 
   isRunning(index: number): boolean {
-    return this.#seats[index]?.store !== undefined;
+    return this.#slots[index]?.store !== undefined;
   }
 
   at(index: number): EmbeddedStore {
-    const store = this.#seats[index]?.store;
+    const store = this.#slots[index]?.store;
     if (store === undefined) throw new Error(`member ${index} is not running`);
     return store;
   }
 
   optionsOf(index: number): EmbeddedStoreOptions {
-    const seat = this.#seats[index];
-    if (seat === undefined) throw new Error(`there is no member ${index}`);
-    return seat.options;
+    const slot = this.#slots[index];
+    if (slot === undefined) throw new Error(`there is no member ${index}`);
+    return slot.options;
   }
 
   async join(promote = true): Promise<EmbeddedStore> {
@@ -75,20 +78,20 @@ export class EmbeddedCluster implements AsyncDisposable {
     const admission = await this.at(0).members.add({ ...options.member, directory, promote });
     const joined = { ...options, found: { kind: 'join', admission } as const };
     const store = await openEmbeddedStore(joined);
-    this.#seats.push({ options: joined, store });
+    this.#slots.push({ options: joined, store });
     return store;
   }
 
   async stop(index: number): Promise<void> {
     const store = this.at(index);
-    (this.#seats[index] as Seat).store = undefined;
+    (this.#slots[index] as MemberSlot).store = undefined;
     await store[Symbol.asyncDispose]();
   }
 
   async restart(index: number, overrides: Partial<EmbeddedStoreOptions> = {}): Promise<EmbeddedStore> {
-    const seat = this.#seats[index] as Seat;
-    const store = await openEmbeddedStore({ ...seat.options, ...overrides });
-    seat.store = store;
+    const slot = this.#slots[index] as MemberSlot;
+    const store = await openEmbeddedStore({ ...slot.options, ...overrides });
+    slot.store = store;
     return store;
   }
 
@@ -111,21 +114,21 @@ export class EmbeddedCluster implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.stores.map((store) => store[Symbol.asyncDispose]()));
-    await rm(this.folder, { recursive: true, force: true });
+    await rm(this.directory, { recursive: true, force: true });
   }
 
   async #found(): Promise<void> {
     const options: EmbeddedStoreOptions = { ...(await this.#options()), found: { kind: 'bootstrap' } };
-    this.#seats.push({ options, store: await openEmbeddedStore(options) });
+    this.#slots.push({ options, store: await openEmbeddedStore(options) });
     await leadershipOf(this.at(0), 'leader');
   }
 
   async #options(): Promise<EmbeddedStoreOptions> {
-    const name = `server-${this.#seats.length + 1}`;
+    const name = `server-${this.#slots.length + 1}`;
     const peerAddress = `127.0.0.1:${await freePort()}`;
     return {
       world: realWorld,
-      dataDirectory: join(this.folder, name),
+      dataDirectory: join(this.directory, name),
       member: { name, apiAddress: `${name}:6443`, gatewayAddress: `${name}:6444`, peerAddress },
       tls: await this.#authority.server(name),
       timings: testTimings,
@@ -146,7 +149,7 @@ export async function leadershipOf(store: EmbeddedStore, kind: Leadership['kind'
   return await promise;
 }
 
-/** Looks again and again; the test's own time limit ends it. */
+/** Polls until the condition holds or the test times out. */
 export async function until(holds: () => boolean): Promise<void> {
   while (!holds()) await realWorld.timers.sleep(10);
 }

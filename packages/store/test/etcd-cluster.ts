@@ -4,21 +4,21 @@ import { freePort } from './free-port.ts';
 
 export interface EtcdCluster extends AsyncDisposable {
   readonly members: readonly EtcdServer[];
-  /** The member keeps its client port, but hears of no other member and is heard by none. */
+  /** Partitions a member from its peers. Its client port stays reachable. */
   cutOff(index: number): void;
 }
 
-/** Members find each other through doors that a test can close. */
+/** Members reach each other through proxies that a test can block. */
 export async function startEtcdCluster(size: number): Promise<EtcdCluster> {
-  const doors = await Promise.all(Array.from({ length: size }, () => PeerDoor.open()));
-  const names = doors.map((_, index) => `member-${index}`);
-  const initialCluster = names.map((name, index) => `${name}=${doors[index]?.url}`).join(',');
+  const proxies = await Promise.all(Array.from({ length: size }, () => PeerProxy.open()));
+  const names = proxies.map((_, index) => `member-${index}`);
+  const initialCluster = names.map((name, index) => `${name}=${proxies[index]?.url}`).join(',');
   const members = await Promise.all(
-    doors.map((door, index) =>
+    proxies.map((proxy, index) =>
       startEtcdMember({
         name: names[index] ?? '',
-        peerPort: door.memberPort,
-        flags: { 'initial-advertise-peer-urls': door.url, 'initial-cluster': initialCluster },
+        peerPort: proxy.memberPort,
+        flags: { 'initial-advertise-peer-urls': proxy.url, 'initial-cluster': initialCluster },
       }),
     ),
   );
@@ -26,22 +26,22 @@ export async function startEtcdCluster(size: number): Promise<EtcdCluster> {
     members,
     cutOff(index) {
       const name = members[index]?.memberId ?? '';
-      for (const [at, door] of doors.entries()) door.refuse(at === index ? undefined : name);
+      for (const [at, proxy] of proxies.entries()) proxy.block(at === index ? undefined : name);
     },
     async [Symbol.asyncDispose]() {
       await Promise.all(members.map((member) => member[Symbol.asyncDispose]()));
-      for (const door of doors) door[Symbol.dispose]();
+      for (const proxy of proxies) proxy[Symbol.dispose]();
     },
   };
 }
 
-/** Passes connections on to one member. Whom they come from etcd says in the first lines of each. */
-class PeerDoor implements Disposable {
+/** Forwards peer connections to one member. etcd names the sender in the headers of each connection. */
+class PeerProxy implements Disposable {
   readonly url: string;
   readonly memberPort: number;
   readonly #server: Server;
   readonly #connections = new Map<Socket, string>();
-  #refuses: (from: string) => boolean = () => false;
+  #blocks: (from: string) => boolean = () => false;
 
   private constructor(port: number, memberPort: number) {
     this.url = `http://127.0.0.1:${port}`;
@@ -49,14 +49,14 @@ class PeerDoor implements Disposable {
     this.#server = createServer((socket) => this.#pass(socket)).listen(port, '127.0.0.1');
   }
 
-  static async open(): Promise<PeerDoor> {
-    return new PeerDoor(await freePort(), await freePort());
+  static async open(): Promise<PeerProxy> {
+    return new PeerProxy(await freePort(), await freePort());
   }
 
-  /** From now on; undefined refuses everybody. */
-  refuse(memberId: string | undefined): void {
-    this.#refuses = (from) => memberId === undefined || from === memberId;
-    for (const [socket, from] of this.#connections) if (this.#refuses(from)) socket.destroy();
+  /** Blocks connections from this member, or from all members if undefined. */
+  block(memberId: string | undefined): void {
+    this.#blocks = (from) => memberId === undefined || from === memberId;
+    for (const [socket, from] of this.#connections) if (this.#blocks(from)) socket.destroy();
   }
 
   [Symbol.dispose](): void {
@@ -80,7 +80,7 @@ class PeerDoor implements Disposable {
     socket.on('data', (data) => {
       const from = /^X-Server-From: (\w+)/im.exec(data.toString('latin1'))?.[1];
       if (from !== undefined) this.#connections.set(socket, from);
-      if (this.#refuses(this.#connections.get(socket) ?? '')) socket.destroy();
+      if (this.#blocks(this.#connections.get(socket) ?? '')) socket.destroy();
     });
     socket.pipe(member);
     member.pipe(socket);

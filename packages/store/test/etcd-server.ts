@@ -4,13 +4,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { freePort } from './free-port.ts';
 import { testFolder } from './test-folder.ts';
 
-/** Ends with whoever started it, also when that was killed: then the pipe is closed. */
+/** Kills etcd when the parent's pipe closes, even if the parent was killed. */
 const guard = 'etcd "$@" & read -r _; kill -9 $!';
 
 export interface EtcdServer extends AsyncDisposable {
   /** `host:port` for clients. */
   readonly endpoint: string;
-  /** As members call each other: hexadecimal. */
+  /** In hexadecimal, as in peer requests. */
   readonly memberId: string;
 }
 
@@ -21,7 +21,7 @@ export interface EtcdMemberOptions {
   readonly flags: Readonly<Record<string, string>>;
 }
 
-/** A one-member etcd on free loopback ports, with its data below the system's temporary folder. */
+/** A one-member etcd on free loopback ports, with its data in a temporary directory. */
 export async function startEtcd(flags: EtcdMemberOptions['flags'] = {}): Promise<EtcdServer> {
   const peerPort = await freePort();
   const peer = `http://127.0.0.1:${peerPort}`;
@@ -30,12 +30,12 @@ export async function startEtcd(flags: EtcdMemberOptions['flags'] = {}): Promise
 }
 
 export async function startEtcdMember({ name, peerPort, flags: given }: EtcdMemberOptions): Promise<EtcdServer> {
-  const folder = await testFolder('etcd');
+  const directory = await testFolder('etcd');
   const clientPort = await freePort();
   const client = `http://127.0.0.1:${clientPort}`;
   const settings = {
     name,
-    'data-dir': folder,
+    'data-dir': directory,
     'listen-client-urls': client,
     'advertise-client-urls': client,
     'listen-peer-urls': `http://127.0.0.1:${peerPort}`,
@@ -55,7 +55,7 @@ export async function startEtcdMember({ name, peerPort, flags: given }: EtcdMemb
         server.stdin?.end();
         await gone;
       }
-      await rm(folder, { recursive: true, force: true });
+      await rm(directory, { recursive: true, force: true });
     },
   };
 }
@@ -64,7 +64,7 @@ async function answering(client: string, server: ChildProcess): Promise<void> {
   for (;;) {
     if (server.exitCode === 127)
       throw new Error('there is no etcd on this machine, which these tests need (Debian: apt-get install etcd-server)');
-    if (server.exitCode !== null) throw new Error(`etcd ended with code ${server.exitCode}`);
+    if (server.exitCode !== null) throw new Error(`etcd exited with code ${server.exitCode}`);
     const healthy = await fetch(`${client}/health`).then(
       (answer) => answer.ok,
       () => false,

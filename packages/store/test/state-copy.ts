@@ -4,7 +4,7 @@ import { History } from '../src/embedded/history.ts';
 import { prefixRange } from '../src/index.ts';
 import { boundedRange } from '../src/key-range.ts';
 import type { Revision } from '../src/revision.ts';
-import type { ForgettingPort } from '../src/state/forgetting.ts';
+import type { PurgePort } from '../src/state/forgetting.ts';
 import { loadMachine } from '../src/state/load-machine.ts';
 import { StateDatabase } from '../src/state/state-database.ts';
 import type { KeyValue } from '../src/store.ts';
@@ -13,7 +13,7 @@ class Crash extends Error {}
 
 const everything = boundedRange(prefixRange('/'));
 
-/** A copy of a state on disk whose history is to be forgotten. */
+/** A copy of a state on disk whose history is to be purged. */
 export class StateCopy {
   database: StateDatabase;
   deletedBytes = 0;
@@ -29,9 +29,9 @@ export class StateCopy {
     return new StateCopy(path, await StateDatabase.open(path));
   }
 
-  /** Whether `forget` ended before the crash, which comes after so many of its writes. */
-  async forget(
-    forget: (port: ForgettingPort, from: number) => Promise<void>,
+  /** Returns whether the purge finished before the simulated crash, which happens after `crashAfter` writes. */
+  async purge(
+    purge: (port: PurgePort, from: number) => Promise<void>,
     crashAfter: number = Number.POSITIVE_INFINITY,
   ): Promise<boolean> {
     const { machine } = (await loadMachine(this.database)) ?? {};
@@ -50,7 +50,7 @@ export class StateCopy {
       },
     };
     try {
-      await forget(port, (await this.database.oldestHistory()) ?? machine.space.revision);
+      await purge(port, (await this.database.oldestHistory()) ?? machine.space.revision);
       return true;
     } catch (error) {
       if (error instanceof Crash) return false;
@@ -58,7 +58,7 @@ export class StateCopy {
     }
   }
 
-  /** As a start finds it. */
+  /** Checks the states after reopening the database. */
   async expectStates(at: readonly Revision[], expected: readonly (readonly KeyValue[])[]): Promise<void> {
     await this.database.close();
     this.database = await StateDatabase.open(this.#path);

@@ -18,10 +18,13 @@ export interface StateInUse {
   readonly writeKey: (round: number, key: number) => void;
 }
 
-/** `eraBytes`: see `HistoryEras`. */
-export async function openState(path: string, eraBytes?: number): Promise<StateInUse> {
+/** `segmentBytes`: see `HistorySegments`. */
+export async function openState(path: string, segmentBytes?: number): Promise<StateInUse> {
   const database = await StateDatabase.open(path);
-  const start = { ...freshStart(foundingBase(emptyConfiguration)), ...(eraBytes === undefined ? {} : { eraBytes }) };
+  const start = {
+    ...freshStart(foundingBase(emptyConfiguration)),
+    ...(segmentBytes === undefined ? {} : { segmentBytes }),
+  };
   const state = new AppliedState(realWorld.timers, 'cluster', new StateMachine(), database, start, (error) => {
     throw error;
   });
@@ -29,7 +32,7 @@ export async function openState(path: string, eraBytes?: number): Promise<StateI
   const writeKey = (round: number, key: number): void => {
     index += 1;
     const place = { index: logIndex(index), term: term(1), kind: entryKinds.command };
-    // What cannot be compressed keeps its place and size in the files.
+    // Incompressible values keep a predictable position and size in the files.
     const value = createHash('sha512').update(`${round} ${key}`).digest();
     const success = [{ kind: 'put', key: `/k${key}`, value }] as const;
     const command = { kind: 'txn', wallMs: index, fenceTerm: undefined, request: { compare: [], success } } as const;
@@ -43,7 +46,7 @@ export async function openState(path: string, eraBytes?: number): Promise<StateI
   return { state, write, writeKey };
 }
 
-/** Makes a closed state folder with settled values and history in tables. */
+/** Creates a closed state directory with settled values and history in tables. */
 export async function fillState(path: string): Promise<void> {
   const { state, write } = await openState(path);
   for (let round = 0; round < 4; round++) write(round);
@@ -53,7 +56,7 @@ export async function fillState(path: string): Promise<void> {
   await state.close();
 }
 
-/** What a server with this state folder sends to another one. */
+/** The snapshot that a server with this state directory sends to another one. */
 export async function sentFiles(path: string): Promise<{ readonly bytes: Buffer; readonly base: LogBase }> {
   const database = await StateDatabase.open(path);
   const source = await SnapshotSource.ofFiles(database);

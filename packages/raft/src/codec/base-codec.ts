@@ -1,18 +1,18 @@
 import { readConfiguration, writeConfiguration } from '../membership/configuration-codec.ts';
-import { logIndex } from '../vocabulary/log-index.ts';
-import type { LogBase } from '../vocabulary/snapshot.ts';
-import { term } from '../vocabulary/term.ts';
-import { WireFault, WireReader } from './wire-reader.ts';
+import { logIndex } from '../types/log-index.ts';
+import type { LogBase } from '../types/snapshot.ts';
+import { term } from '../types/term.ts';
+import { WireError, WireReader } from './wire-reader.ts';
 import { WireWriter } from './wire-writer.ts';
 
-/** A log base as bytes, for shells that store it. */
+/** Encodes a log base, for drivers that store it. */
 export function encodeBase(base: LogBase): Uint8Array {
   const writer = new WireWriter(128 + base.configuration.members.length * 128);
   writeBase(writer, base);
   return writer.finish();
 }
 
-/** Undefined when the bytes are no base. */
+/** Returns undefined if the bytes are not a valid base. */
 export function decodeBase(bytes: Uint8Array): LogBase | undefined {
   try {
     const reader = new WireReader(bytes);
@@ -20,25 +20,25 @@ export function decodeBase(bytes: Uint8Array): LogBase | undefined {
     reader.end();
     return base;
   } catch (error) {
-    if (error instanceof WireFault) return undefined;
+    if (error instanceof WireError) return undefined;
     throw error;
   }
 }
 
 export function writeBase(writer: WireWriter, base: LogBase): void {
-  writer.whole(base.index);
-  writer.whole(base.term);
-  writer.whole(base.configurationIndex);
+  writer.uint64(base.index);
+  writer.uint64(base.term);
+  writer.uint64(base.configurationIndex);
   writer.uint32(base.featureLevel);
   writeConfiguration(writer, base.configuration);
 }
 
-/** Throws a WireFault. */
+/** Throws a WireError. */
 export function readBase(reader: WireReader): LogBase {
-  const index = logIndex(reader.whole());
-  const baseTerm = term(reader.whole());
-  const configurationIndex = logIndex(reader.whole());
+  const index = logIndex(reader.uint64());
+  const baseTerm = term(reader.uint64());
+  const configurationIndex = logIndex(reader.uint64());
   const featureLevel = reader.uint32();
-  if (configurationIndex > index) throw new WireFault('a configuration cannot be younger than its base');
+  if (configurationIndex > index) throw new WireError('the configuration index is greater than the base index');
   return { index, term: baseTerm, configurationIndex, featureLevel, configuration: readConfiguration(reader) };
 }

@@ -1,4 +1,4 @@
-import type { MessageKind, ProposalRefusal, SnapshotProgress } from '../contract/message.ts';
+import type { MessageKind, ProposalRejection, SnapshotProgress } from '../contract/message.ts';
 
 /** First byte of every message. */
 export const messageLayoutVersion = 1;
@@ -6,22 +6,22 @@ export const messageLayoutVersion = 1;
 /** Second byte. Numbers are never reused. */
 export const messageCodes: Readonly<Record<MessageKind, number>> = {
   'pre-vote-request': 1,
-  'pre-vote-answer': 2,
+  'pre-vote-response': 2,
   'vote-request': 3,
-  'vote-answer': 4,
+  'vote-response': 4,
   append: 5,
   'append-accepted': 6,
   'append-rejected': 7,
   heartbeat: 8,
-  'heartbeat-answer': 9,
+  'heartbeat-response': 9,
   'snapshot-offer': 10,
   'snapshot-chunk': 11,
   'snapshot-progress': 12,
   'read-request': 13,
-  'read-answer': 14,
+  'read-response': 14,
   forward: 15,
-  'forward-refused': 16,
-  'campaign-now': 17,
+  'forward-rejected': 16,
+  'timeout-now': 17,
   'newer-term': 18,
   removed: 19,
   'commit-notice': 20,
@@ -33,7 +33,7 @@ export const statusCodes: Readonly<Record<SnapshotProgress['status'], number>> =
   unneeded: 3,
 };
 
-export const refusalCodes: Readonly<Record<ProposalRefusal, number>> = {
+export const rejectionCodes: Readonly<Record<ProposalRejection, number>> = {
   'no-leader': 1,
   'not-leader': 2,
   busy: 3,

@@ -1,12 +1,12 @@
 import type { Message, MessageKind } from '../contract/message.ts';
-import type { Entry, Proposal, ProposalId } from '../vocabulary/entry.ts';
-import { type Checksum, entryFrameOverheadBytes, parseEntryFrame } from '../vocabulary/entry-frame.ts';
-import { type LogIndex, logIndex } from '../vocabulary/log-index.ts';
-import { type MemberId, memberId } from '../vocabulary/member-id.ts';
-import { type Term, term } from '../vocabulary/term.ts';
+import type { Entry, Proposal, ProposalId } from '../types/entry.ts';
+import { type Checksum, entryFrameOverheadBytes, parseEntryFrame } from '../types/entry-frame.ts';
+import { type LogIndex, logIndex } from '../types/log-index.ts';
+import { type MemberId, memberId } from '../types/member-id.ts';
+import { type Term, term } from '../types/term.ts';
 import { readBase } from './base-codec.ts';
-import { keyOf, messageCodes, messageLayoutVersion, refusalCodes, statusCodes } from './message-codes.ts';
-import { WireFault, WireReader } from './wire-reader.ts';
+import { keyOf, messageCodes, messageLayoutVersion, rejectionCodes, statusCodes } from './message-codes.ts';
+import { WireError, WireReader } from './wire-reader.ts';
 
 /** Never throws, whatever the bytes. */
 export type DecodedMessage =
@@ -14,28 +14,29 @@ export type DecodedMessage =
   | { readonly ok: false; readonly fault: string };
 
 /**
- * Reads what `encodeMessage` wrote and verifies lengths, ranges, the order of entries and their checksums. Entries and chunks of the result are
- * views of `bytes`: hand over a buffer that nobody writes to any more and that is not a slice of a large pool.
+ * Decodes the output of `encodeMessage` and verifies lengths, ranges, entry order and checksums. Entries and chunks in
+ * the result are views of `bytes`, so the buffer must not be modified afterwards and should not be a slice of a large
+ * pool.
  */
 export function decodeMessage(bytes: Uint8Array, checksum: Checksum): DecodedMessage {
   try {
     const reader = new WireReader(bytes);
     const version = reader.byte();
-    if (version !== messageLayoutVersion) throw new WireFault(`unknown message layout ${version}`);
+    if (version !== messageLayoutVersion) throw new WireError(`unknown message layout ${version}`);
     const code = reader.byte();
     const kind = keyOf(messageCodes, code);
-    if (kind === undefined) throw new WireFault(`unknown message kind ${code}`);
+    if (kind === undefined) throw new WireError(`unknown message kind ${code}`);
     const envelope = {
       from: readMember(reader),
       to: readMember(reader),
-      incarnation: reader.whole(),
-      term: term(reader.whole()),
+      incarnation: reader.uint64(),
+      term: term(reader.uint64()),
     };
     const message = readers[kind](reader, envelope, { bytes, checksum });
     reader.end();
     return { ok: true, message };
   } catch (error) {
-    if (error instanceof WireFault) return { ok: false, fault: error.message };
+    if (error instanceof WireError) return { ok: false, fault: error.message };
     throw error;
   }
 }
@@ -67,10 +68,10 @@ const readers: Readers = {
     lastIndex: readIndex(reader),
     lastTerm: readTerm(reader),
   }),
-  'pre-vote-answer': (reader, envelope) => ({
-    kind: 'pre-vote-answer',
+  'pre-vote-response': (reader, envelope) => ({
+    kind: 'pre-vote-response',
     ...envelope,
-    candidacy: readTerm(reader),
+    candidateTerm: readTerm(reader),
     granted: reader.flag(),
   }),
   'vote-request': (reader, envelope) => ({
@@ -80,7 +81,7 @@ const readers: Readers = {
     lastTerm: readTerm(reader),
     transfer: reader.flag(),
   }),
-  'vote-answer': (reader, envelope) => ({ kind: 'vote-answer', ...envelope, granted: reader.flag() }),
+  'vote-response': (reader, envelope) => ({ kind: 'vote-response', ...envelope, granted: reader.flag() }),
   append: (reader, envelope, source) => {
     const previousIndex = readIndex(reader);
     const previousTerm = readTerm(reader);
@@ -109,27 +110,27 @@ const readers: Readers = {
     kind: 'heartbeat',
     ...envelope,
     commit: readIndex(reader),
-    round: reader.whole(),
+    round: reader.uint64(),
     lostPromise: reader.flag(),
   }),
-  'heartbeat-answer': (reader, envelope) => ({
-    kind: 'heartbeat-answer',
+  'heartbeat-response': (reader, envelope) => ({
+    kind: 'heartbeat-response',
     ...envelope,
     quarantined: reader.flag(),
-    round: reader.whole(),
+    round: reader.uint64(),
     supportedFeatureLevel: reader.uint32(),
     diskLow: reader.flag(),
   }),
   'snapshot-offer': (reader, envelope) => ({
     kind: 'snapshot-offer',
     ...envelope,
-    snapshot: { snapshotId: reader.whole(), base: readBase(reader) },
+    snapshot: { snapshotId: reader.uint64(), base: readBase(reader) },
   }),
   'snapshot-chunk': (reader, envelope) => ({
     kind: 'snapshot-chunk',
     ...envelope,
-    snapshotId: reader.whole(),
-    offset: reader.whole(),
+    snapshotId: reader.uint64(),
+    offset: reader.uint64(),
     checksum: reader.uint32(),
     last: reader.flag(),
     data: reader.blob(),
@@ -138,32 +139,32 @@ const readers: Readers = {
     kind: 'snapshot-progress',
     ...envelope,
     quarantined: reader.flag(),
-    snapshotId: reader.whole(),
+    snapshotId: reader.uint64(),
     status: readCode(reader, statusCodes, 'snapshot status'),
-    nextOffset: reader.whole(),
+    nextOffset: reader.uint64(),
     matchIndex: readIndex(reader),
   }),
-  'read-request': (reader, envelope) => ({ kind: 'read-request', ...envelope, token: reader.whole() }),
-  'read-answer': (reader, envelope) => {
-    const token = reader.whole();
-    const requester = reader.whole();
+  'read-request': (reader, envelope) => ({ kind: 'read-request', ...envelope, token: reader.uint64() }),
+  'read-response': (reader, envelope) => {
+    const token = reader.uint64();
+    const requester = reader.uint64();
     const confirmed = reader.flag();
     const index = readIndex(reader);
-    return { kind: 'read-answer', ...envelope, token, requester, index: confirmed ? index : undefined };
+    return { kind: 'read-response', ...envelope, token, requester, index: confirmed ? index : undefined };
   },
   forward: (reader, envelope) => ({ kind: 'forward', ...envelope, proposals: readProposals(reader) }),
-  'forward-refused': (reader, envelope) => ({
-    kind: 'forward-refused',
+  'forward-rejected': (reader, envelope) => ({
+    kind: 'forward-rejected',
     ...envelope,
-    reason: readCode(reader, refusalCodes, 'refusal'),
+    reason: readCode(reader, rejectionCodes, 'rejection'),
     ids: readProposalIds(reader),
   }),
-  'campaign-now': (_reader, envelope) => ({ kind: 'campaign-now', ...envelope }),
+  'timeout-now': (_reader, envelope) => ({ kind: 'timeout-now', ...envelope }),
   'newer-term': (_reader, envelope) => ({ kind: 'newer-term', ...envelope }),
   removed: (reader, envelope) => ({ kind: 'removed', ...envelope, configurationIndex: readIndex(reader) }),
 };
 
-/** Frames that follow each other in index, with terms that never fall and never exceed the leader's. */
+/** Reads frames with consecutive indexes, and terms that never decrease and never exceed the leader's. */
 function readEntries(
   reader: WireReader,
   source: Source,
@@ -176,13 +177,13 @@ function readEntries(
   let lastTerm = previousTerm;
   for (let i = 0; i < count; i++) {
     const parsed = parseEntryFrame(source.bytes, reader.position, source.checksum);
-    if (!parsed.ok) throw new WireFault(parsed.fault);
+    if (!parsed.ok) throw new WireError(parsed.fault);
     const { entry } = parsed;
     if (entry.index !== previousIndex + 1 + i) {
-      throw new WireFault(`entry ${entry.index} stands where ${previousIndex + 1 + i} belongs`);
+      throw new WireError(`expected entry ${previousIndex + 1 + i}, got entry ${entry.index}`);
     }
     if (entry.term < lastTerm || entry.term > leaderTerm) {
-      throw new WireFault(`entry ${entry.index} has term ${entry.term} after ${lastTerm}, sent in term ${leaderTerm}`);
+      throw new WireError(`entry ${entry.index} has term ${entry.term} after ${lastTerm}, sent in term ${leaderTerm}`);
     }
     lastTerm = entry.term;
     reader.skip(entry.frame.length);
@@ -196,9 +197,9 @@ function readProposals(reader: WireReader): Proposal[] {
   const proposals: Proposal[] = [];
   for (let i = 0; i < count; i++) {
     proposals.push({
-      session: reader.whole(),
-      sequence: reader.whole(),
-      ackedBelow: reader.whole(),
+      session: reader.uint64(),
+      sequence: reader.uint64(),
+      ackedBelow: reader.uint64(),
       payload: reader.blob(),
     });
   }
@@ -208,27 +209,27 @@ function readProposals(reader: WireReader): Proposal[] {
 function readProposalIds(reader: WireReader): ProposalId[] {
   const count = reader.count(16);
   const ids: ProposalId[] = [];
-  for (let i = 0; i < count; i++) ids.push({ session: reader.whole(), sequence: reader.whole() });
+  for (let i = 0; i < count; i++) ids.push({ session: reader.uint64(), sequence: reader.uint64() });
   return ids;
 }
 
 function readMember(reader: WireReader): MemberId {
-  const value = reader.whole();
-  if (value < 1) throw new WireFault('a member id starts at 1');
+  const value = reader.uint64();
+  if (value < 1) throw new WireError('a member id starts at 1');
   return memberId(value);
 }
 
 function readIndex(reader: WireReader): LogIndex {
-  return logIndex(reader.whole());
+  return logIndex(reader.uint64());
 }
 
 function readTerm(reader: WireReader): Term {
-  return term(reader.whole());
+  return term(reader.uint64());
 }
 
 function readCode<K extends string>(reader: WireReader, codes: Readonly<Record<K, number>>, what: string): K {
   const code = reader.byte();
   const key = keyOf(codes, code);
-  if (key === undefined) throw new WireFault(`unknown ${what} ${code}`);
+  if (key === undefined) throw new WireError(`unknown ${what} ${code}`);
   return key;
 }

@@ -1,6 +1,6 @@
-import type { Append, Forward, ForwardRefused, Message, MessageKind } from '../contract/message.ts';
+import type { Append, Forward, ForwardRejected, Message, MessageKind } from '../contract/message.ts';
 import { writeBase } from './base-codec.ts';
-import { messageCodes, messageLayoutVersion, refusalCodes, statusCodes } from './message-codes.ts';
+import { messageCodes, messageLayoutVersion, rejectionCodes, statusCodes } from './message-codes.ts';
 import { WireWriter } from './wire-writer.ts';
 
 /**
@@ -8,34 +8,34 @@ import { WireWriter } from './wire-writer.ts';
  * term in 8 bytes each; what follows depends on the kind. Numbers are big-endian.
  */
 export function encodeMessage(message: Message): Uint8Array {
-  const writer = beginning(message, capacity(message));
+  const writer = writeHeader(message, capacity(message));
   const write = writers[message.kind] as (writer: WireWriter, message: Message) => void;
   write(writer, message);
   return writer.finish();
 }
 
 /**
- * The same bytes in pieces, for who copies them one behind the other in any case: entries, which are most of what is sent, are the frames
- * as the log has them, and not copied here.
+ * The same bytes in pieces, for callers that concatenate them anyway. Entries, which are most of the traffic, are
+ * returned as the log's own frames without copying.
  */
 export function encodeInPieces(message: Message): readonly Uint8Array[] {
   if (message.kind !== 'append') return [encodeMessage(message)];
-  const writer = beginning(message, headBytes);
+  const writer = writeHeader(message, headBytes);
   writeAppendHead(writer, message);
   return [writer.finish(), ...message.entries.map(({ frame }) => frame)];
 }
 
-/** More than any message but its entries, proposals, data and configurations. */
+/** Upper bound of a message's size without its entries, proposals, data and configurations. */
 const headBytes = 128;
 
-function beginning(message: Message, capacityBytes: number): WireWriter {
+function writeHeader(message: Message, capacityBytes: number): WireWriter {
   const writer = new WireWriter(capacityBytes);
   writer.byte(messageLayoutVersion);
   writer.byte(messageCodes[message.kind]);
-  writer.whole(message.from);
-  writer.whole(message.to);
-  writer.whole(message.incarnation);
-  writer.whole(message.term);
+  writer.uint64(message.from);
+  writer.uint64(message.to);
+  writer.uint64(message.incarnation);
+  writer.uint64(message.term);
   return writer;
 }
 
@@ -43,74 +43,74 @@ type Writers = { readonly [K in MessageKind]: (writer: WireWriter, message: Extr
 
 const writers: Writers = {
   'pre-vote-request': (writer, message) => {
-    writer.whole(message.lastIndex);
-    writer.whole(message.lastTerm);
+    writer.uint64(message.lastIndex);
+    writer.uint64(message.lastTerm);
   },
-  'pre-vote-answer': (writer, message) => {
-    writer.whole(message.candidacy);
+  'pre-vote-response': (writer, message) => {
+    writer.uint64(message.candidateTerm);
     writer.flag(message.granted);
   },
   'vote-request': (writer, message) => {
-    writer.whole(message.lastIndex);
-    writer.whole(message.lastTerm);
+    writer.uint64(message.lastIndex);
+    writer.uint64(message.lastTerm);
     writer.flag(message.transfer);
   },
-  'vote-answer': (writer, message) => writer.flag(message.granted),
+  'vote-response': (writer, message) => writer.flag(message.granted),
   append: writeAppend,
   'append-accepted': (writer, message) => {
     writer.flag(message.quarantined);
-    writer.whole(message.matchIndex);
-    writer.whole(message.lastIndex);
+    writer.uint64(message.matchIndex);
+    writer.uint64(message.lastIndex);
   },
   'append-rejected': (writer, message) => {
     writer.flag(message.quarantined);
-    writer.whole(message.rejectedIndex);
-    writer.whole(message.hintIndex);
-    writer.whole(message.hintTerm);
-    writer.whole(message.lastIndex);
+    writer.uint64(message.rejectedIndex);
+    writer.uint64(message.hintIndex);
+    writer.uint64(message.hintTerm);
+    writer.uint64(message.lastIndex);
   },
-  'commit-notice': (writer, message) => writer.whole(message.commit),
+  'commit-notice': (writer, message) => writer.uint64(message.commit),
   heartbeat: (writer, message) => {
-    writer.whole(message.commit);
-    writer.whole(message.round);
+    writer.uint64(message.commit);
+    writer.uint64(message.round);
     writer.flag(message.lostPromise);
   },
-  'heartbeat-answer': (writer, message) => {
+  'heartbeat-response': (writer, message) => {
     writer.flag(message.quarantined);
-    writer.whole(message.round);
+    writer.uint64(message.round);
     writer.uint32(message.supportedFeatureLevel);
     writer.flag(message.diskLow);
   },
   'snapshot-offer': (writer, message) => {
-    writer.whole(message.snapshot.snapshotId);
+    writer.uint64(message.snapshot.snapshotId);
     writeBase(writer, message.snapshot.base);
   },
   'snapshot-chunk': (writer, message) => {
-    writer.whole(message.snapshotId);
-    writer.whole(message.offset);
+    writer.uint64(message.snapshotId);
+    writer.uint64(message.offset);
     writer.uint32(message.checksum);
     writer.flag(message.last);
     writer.blob(message.data);
   },
   'snapshot-progress': (writer, message) => {
     writer.flag(message.quarantined);
-    writer.whole(message.snapshotId);
+    writer.uint64(message.snapshotId);
     writer.byte(statusCodes[message.status]);
-    writer.whole(message.nextOffset);
-    writer.whole(message.matchIndex);
+    writer.uint64(message.nextOffset);
+    writer.uint64(message.matchIndex);
   },
-  'read-request': (writer, message) => writer.whole(message.token),
-  'read-answer': (writer, message) => {
-    writer.whole(message.token);
-    writer.whole(message.requester);
+  'read-request': (writer, message) => writer.uint64(message.token),
+  'read-response': (writer, message) => {
+    writer.uint64(message.token);
+    writer.uint64(message.requester);
     writer.flag(message.index !== undefined);
-    writer.whole(message.index ?? 0);
+    writer.uint64(message.index ?? 0);
   },
   forward: writeForward,
-  'forward-refused': writeForwardRefused,
-  'campaign-now': () => undefined,
+  'forward-rejected': writeForwardRejected,
+  'timeout-now': () => undefined,
   'newer-term': () => undefined,
-  removed: (writer, message) => writer.whole(message.configurationIndex),
+  removed: (writer, message) => writer.uint64(message.configurationIndex),
 };
 
 function writeAppend(writer: WireWriter, message: Append): void {
@@ -119,28 +119,28 @@ function writeAppend(writer: WireWriter, message: Append): void {
 }
 
 function writeAppendHead(writer: WireWriter, message: Append): void {
-  writer.whole(message.previousIndex);
-  writer.whole(message.previousTerm);
-  writer.whole(message.commit);
+  writer.uint64(message.previousIndex);
+  writer.uint64(message.previousTerm);
+  writer.uint64(message.commit);
   writer.uint32(message.entries.length);
 }
 
 function writeForward(writer: WireWriter, message: Forward): void {
   writer.uint32(message.proposals.length);
   for (const proposal of message.proposals) {
-    writer.whole(proposal.session);
-    writer.whole(proposal.sequence);
-    writer.whole(proposal.ackedBelow);
+    writer.uint64(proposal.session);
+    writer.uint64(proposal.sequence);
+    writer.uint64(proposal.ackedBelow);
     writer.blob(proposal.payload);
   }
 }
 
-function writeForwardRefused(writer: WireWriter, message: ForwardRefused): void {
-  writer.byte(refusalCodes[message.reason]);
+function writeForwardRejected(writer: WireWriter, message: ForwardRejected): void {
+  writer.byte(rejectionCodes[message.reason]);
   writer.uint32(message.ids.length);
   for (const id of message.ids) {
-    writer.whole(id.session);
-    writer.whole(id.sequence);
+    writer.uint64(id.session);
+    writer.uint64(id.sequence);
   }
 }
 

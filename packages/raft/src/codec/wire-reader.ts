@@ -1,10 +1,10 @@
 const twoPow32 = 0x1_0000_0000;
 const decoder = new TextDecoder('utf-8', { fatal: true });
 
-/** The bytes are not what they should be. Caught where a whole message or record is decoded; never leaves the package. */
-export class WireFault extends Error {}
+/** Malformed bytes. Caught where a whole message or record is decoded, so it never leaves the package. */
+export class WireError extends Error {}
 
-/** Reads what `WireWriter` wrote; throws a WireFault on anything cut short or out of range. */
+/** Reads what `WireWriter` wrote; throws a WireError on anything cut short or out of range. */
 export class WireReader {
   readonly #bytes: Uint8Array;
   readonly #view: DataView;
@@ -25,7 +25,7 @@ export class WireReader {
 
   flag(): boolean {
     const value = this.byte();
-    if (value > 1) throw new WireFault(`a flag is 0 or 1, got ${value}`);
+    if (value > 1) throw new WireError(`a flag is 0 or 1, got ${value}`);
     return value === 1;
   }
 
@@ -33,17 +33,17 @@ export class WireReader {
     return this.#view.getUint32(this.#advance(4));
   }
 
-  whole(): number {
+  uint64(): number {
     const at = this.#advance(8);
     const value = this.#view.getUint32(at) * twoPow32 + this.#view.getUint32(at + 4);
-    if (!Number.isSafeInteger(value)) throw new WireFault('a number is beyond 2^53');
+    if (!Number.isSafeInteger(value)) throw new WireError('a number is beyond 2^53');
     return value;
   }
 
-  wholes(): number[] {
+  uint64s(): number[] {
     const count = this.count(8);
     const values: number[] = [];
-    for (let i = 0; i < count; i++) values.push(this.whole());
+    for (let i = 0; i < count; i++) values.push(this.uint64());
     return values;
   }
 
@@ -59,7 +59,7 @@ export class WireReader {
     try {
       return decoder.decode(bytes);
     } catch {
-      throw new WireFault('a text is not UTF-8');
+      throw new WireError('a string is not valid UTF-8');
     }
   }
 
@@ -67,7 +67,7 @@ export class WireReader {
   count(leastBytes: number): number {
     const count = this.uint32();
     if (count * leastBytes > this.#bytes.length - this.#at)
-      throw new WireFault(`${count} elements do not fit the rest`);
+      throw new WireError(`${count} elements do not fit in the remaining bytes`);
     return count;
   }
 
@@ -77,13 +77,13 @@ export class WireReader {
 
   end(): void {
     const rest = this.#bytes.length - this.#at;
-    if (rest !== 0) throw new WireFault(`${rest} bytes too many`);
+    if (rest !== 0) throw new WireError(`${rest} unexpected trailing bytes`);
   }
 
   #advance(count: number): number {
     const at = this.#at;
     if (at + count > this.#bytes.length) {
-      throw new WireFault(`cut off: wants ${count} bytes at ${at}, has ${this.#bytes.length - at}`);
+      throw new WireError(`truncated: expected ${count} bytes at ${at}, got ${this.#bytes.length - at}`);
     }
     this.#at = at + count;
     return at;

@@ -27,20 +27,20 @@ export class WireWriter {
     this.#length += 4;
   }
 
-  /** A whole number below 2^53 in 8 bytes. */
-  whole(value: number): void {
+  /** A non-negative integer below 2^53, in 8 bytes. */
+  uint64(value: number): void {
     this.#reserve(8);
     this.#view.setUint32(this.#length, Math.floor(value / twoPow32));
     this.#view.setUint32(this.#length + 4, value % twoPow32);
     this.#length += 8;
   }
 
-  wholes(values: readonly number[]): void {
+  uint64s(values: readonly number[]): void {
     this.uint32(values.length);
-    for (const value of values) this.whole(value);
+    for (const value of values) this.uint64(value);
   }
 
-  /** With its length in 4 bytes before it. */
+  /** Prefixed with its length in 4 bytes. */
   blob(value: Uint8Array): void {
     this.uint32(value.length);
     this.raw(value);

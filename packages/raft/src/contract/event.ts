@@ -1,40 +1,41 @@
 import type { MembershipChange } from '../membership/membership-change.ts';
-import type { Entry, Proposal } from '../vocabulary/entry.ts';
-import type { LogIndex } from '../vocabulary/log-index.ts';
-import type { MemberId } from '../vocabulary/member-id.ts';
+import type { Entry, Proposal } from '../types/entry.ts';
+import type { LogIndex } from '../types/log-index.ts';
+import type { MemberId } from '../types/member-id.ts';
 import type { Message } from './message.ts';
 
-/** For whom entries are read back from the disk: a peer that lags, or the state machine. */
+/** The consumer of entries that are read from disk: a lagging peer, or the state machine. */
 export type EntryReader = MemberId | 'apply';
 
-/** Everything that can happen to a member. Events are delivered one at a time, to the end. */
+/** The inputs of a member. Each event is processed completely before the next one. */
 export type Event =
   /**
-   * Time passed. `elapsedTicks` is 1 in normal operation, more after a stall, counting all time on a clock that includes
-   * suspension. A shell that notices a gap of more than `stallTicks` lets waiting messages in first (two rounds of its event loop)
-   * and then delivers **one** such event: elections see one tick, everything that expires sees all of them.
+   * Time has passed. `elapsedTicks` is normally 1 and larger after a stall, measured on a clock that includes
+   * suspension. After a gap of more than `stallTicks`, the driver first delivers queued messages (two turns of its
+   * event loop) and then **one** tick event. Election timers count it as one tick; everything that expires counts all
+   * ticks.
    */
   | { readonly kind: 'tick'; readonly elapsedTicks: number }
-  /** From a peer, decoded and after its handshake was checked. May be late, doubled or out of order. */
+  /** A decoded message from a peer that passed the handshake. It may be late, duplicated or out of order. */
   | { readonly kind: 'message'; readonly message: Message }
   /** The persist effects up to and including `seq` are durable. */
   | { readonly kind: 'persisted'; readonly seq: number }
   /** The state machine has applied everything up to `index`. */
   | { readonly kind: 'applied'; readonly index: LogIndex }
-  /** The state machine's state is durable at least up to `index`: the log before may go. Answers `checkpoint`. */
+  /** Response to `checkpoint`: the state is durable at least up to `index`, so the log may be compacted up to there. */
   | { readonly kind: 'checkpointed'; readonly index: LogIndex }
-  /** Answers `read-entries`: consecutive, the first one as asked for, at least one. */
+  /** Response to `read-entries`: at least one entry, consecutive from the requested index. */
   | { readonly kind: 'entries-read'; readonly reader: EntryReader; readonly entries: readonly Entry[] }
-  /** Answers `open-snapshot`: the shell holds a readable snapshot of the state at `index` until `close-snapshot`. */
+  /** Response to `open-snapshot`: the driver holds a snapshot of the state at `index` until `close-snapshot`. */
   | {
       readonly kind: 'snapshot-opened';
       readonly to: MemberId;
       readonly snapshotId: number;
       readonly index: LogIndex;
     }
-  /** Answers `open-snapshot`: not now. The core asks again after an election timeout. */
+  /** Response to `open-snapshot`: none is available now. The core retries after an election timeout. */
   | { readonly kind: 'snapshot-unavailable'; readonly to: MemberId }
-  /** Answers `load-chunk`. */
+  /** Response to `load-chunk`. */
   | {
       readonly kind: 'chunk-loaded';
       readonly to: MemberId;
@@ -44,28 +45,27 @@ export type Event =
       readonly checksum: number;
       readonly last: boolean;
     }
-  /** Answers `store-chunk`: durable enough to resume from `nextOffset` (which stays at the old one when the checksum was wrong). */
-  | { readonly kind: 'chunk-stored'; readonly snapshotId: number; readonly nextOffset: number }
-  /** Answers `stage-snapshot`: complete, verified, durable in a side location. */
-  | { readonly kind: 'snapshot-staged'; readonly snapshotId: number }
-  /** Answers `stage-snapshot`: the whole does not verify; the partial copy is gone. */
-  | { readonly kind: 'snapshot-damaged'; readonly snapshotId: number }
-  /** Put these into the log, wherever the leader is. Batch what arrived together. */
-  | { readonly kind: 'propose'; readonly proposals: readonly Proposal[] }
   /**
-   * A linearizable read arrived here. `id` is the caller's, and may repeat; it only leads the answer back.
-   * `elapsedTicks`: whole ticks since the last `tick` event, normally 0; looked at by lease reads only.
+   * Response to `store-chunk`: the transfer can resume from `nextOffset`, which is unchanged after a checksum mismatch.
    */
-  | { readonly kind: 'read'; readonly id: number; readonly elapsedTicks: number }
+  | { readonly kind: 'chunk-stored'; readonly snapshotId: number; readonly nextOffset: number }
+  /** Response to `stage-snapshot`: it is complete, verified and durable in a staging location. */
+  | { readonly kind: 'snapshot-staged'; readonly snapshotId: number }
+  /** Response to `stage-snapshot`: verification failed, and the partial snapshot was deleted. */
+  | { readonly kind: 'snapshot-damaged'; readonly snapshotId: number }
+  /** Append these proposals, or forward them to the leader. Proposals that arrived together should be batched. */
+  | { readonly kind: 'propose'; readonly proposals: readonly Proposal[] }
+  /** A linearizable read. The caller chooses `id`, which only routes the response and need not be unique. */
+  | { readonly kind: 'read'; readonly id: number }
   /** Change the membership; only on the leader. Several changes in one event happen together (a joint change). */
   | { readonly kind: 'change-membership'; readonly id: number; readonly changes: readonly MembershipChange[] }
-  /** Hand the leadership over; only on the leader. */
+  /** Transfer leadership; only on the leader. */
   | { readonly kind: 'transfer'; readonly to: MemberId }
-  /** The transport lost the peer: a connection was refused or reset. A hint, never a proof. */
+  /** The connection to the peer was refused or reset. This is only a hint. */
   | { readonly kind: 'peer-down'; readonly peer: MemberId }
   /**
-   * Whether messages to the peer and their answers take so little time that it is worth waiting for an answer to send more at once. A hint: tell it now and
-   * then; until it is told a peer is taken for far.
+   * Whether the peer's round-trip time is so short that waiting for a response, to send larger batches, pays off. This
+   * is a hint that the driver sends periodically. Peers count as far by default.
    */
   | { readonly kind: 'peer-near'; readonly peer: MemberId; readonly near: boolean }
   /** Free space went below, or came back above, the reserve (rule 55). */

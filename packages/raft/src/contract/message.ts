@@ -1,36 +1,39 @@
-import type { Entry, Proposal, ProposalId } from '../vocabulary/entry.ts';
-import type { LogIndex } from '../vocabulary/log-index.ts';
-import type { MemberId } from '../vocabulary/member-id.ts';
-import type { SnapshotMeta } from '../vocabulary/snapshot.ts';
-import type { Term } from '../vocabulary/term.ts';
+import type { Entry, Proposal, ProposalId } from '../types/entry.ts';
+import type { LogIndex } from '../types/log-index.ts';
+import type { MemberId } from '../types/member-id.ts';
+import type { SnapshotMeta } from '../types/snapshot.ts';
+import type { Term } from '../types/term.ts';
 
-/** On every message. */
+/** The fields of every message. */
 interface Envelope {
   readonly from: MemberId;
   readonly to: MemberId;
-  /** Of the sender's process: a message of an earlier incarnation than one already heard from is dropped (rule 23). */
+  /**
+   * The sender's process incarnation. Messages from an incarnation older than the latest known one are dropped (rule
+   * 23).
+   */
   readonly incarnation: number;
   /** The sender's term, also on pre-vote requests (which ask about the term after it). */
   readonly term: Term;
 }
 
-/** What every answer of a follower says about itself. */
-interface Standing {
-  /** It may have forgotten promises: nothing it says counts for a quorum. */
+/** The status that a follower includes in every response. */
+interface FollowerStatus {
+  /** The sender may have lost votes or acknowledged entries, so it does not count towards a quorum. */
   readonly quarantined: boolean;
 }
 
-/** Would you vote for me in `term + 1`? Changes nothing at the receiver (rule 8). */
+/** Asks whether the receiver would vote for the sender in `term + 1`. Changes nothing at the receiver (rule 8). */
 export interface PreVoteRequest extends Envelope {
   readonly kind: 'pre-vote-request';
   readonly lastIndex: LogIndex;
   readonly lastTerm: Term;
 }
 
-export interface PreVoteAnswer extends Envelope {
-  readonly kind: 'pre-vote-answer';
-  /** The term asked about: one above the request's. */
-  readonly candidacy: Term;
+export interface PreVoteResponse extends Envelope {
+  readonly kind: 'pre-vote-response';
+  /** The term that the pre-vote is for: the request's term plus one. */
+  readonly candidateTerm: Term;
   readonly granted: boolean;
 }
 
@@ -38,17 +41,17 @@ export interface VoteRequest extends Envelope {
   readonly kind: 'vote-request';
   readonly lastIndex: LogIndex;
   readonly lastTerm: Term;
-  /** The leader itself asked for this candidacy: voters grant although they know a leader (rule 14). */
+  /** The leader requested this election, so voters grant their vote although they know a leader (rule 14). */
   readonly transfer: boolean;
 }
 
-/** A promise when granted. */
-export interface VoteAnswer extends Envelope {
-  readonly kind: 'vote-answer';
+/** A granted vote is durable before it is sent. */
+export interface VoteResponse extends Envelope {
+  readonly kind: 'vote-response';
   readonly granted: boolean;
 }
 
-/** Entries `previousIndex + 1` and on; with none of them, a probe. */
+/** AppendEntries, starting at `previousIndex + 1`. Without entries it is a probe. */
 export interface Append extends Envelope {
   readonly kind: 'append';
   readonly previousIndex: LogIndex;
@@ -57,23 +60,26 @@ export interface Append extends Envelope {
   readonly entries: readonly Entry[];
 }
 
-/** A promise: everything up to `matchIndex` equals the leader's log and is durable here. */
-export interface AppendAccepted extends Envelope, Standing {
+/** Acknowledges that the log matches the leader's, and is durable, up to `matchIndex`. */
+export interface AppendAccepted extends Envelope, FollowerStatus {
   readonly kind: 'append-accepted';
   readonly matchIndex: LogIndex;
-  /** End of the sender's log, for finding out that it lost something. */
+  /** The end of the sender's log, from which the leader can detect lost entries. */
   readonly lastIndex: LogIndex;
 }
 
-/** How far everything is decided, for a peer that holds all it was sent. Nobody waits for an answer, so there is none: a lost one is made good by the next heartbeat. */
+/**
+ * The commit index, for a peer that has acknowledged all appends. It has no response; if it is lost, the next heartbeat
+ * carries the index.
+ */
 export interface CommitNotice extends Envelope {
   readonly kind: 'commit-notice';
   readonly commit: LogIndex;
 }
 
-export interface AppendRejected extends Envelope, Standing {
+export interface AppendRejected extends Envelope, FollowerStatus {
   readonly kind: 'append-rejected';
-  /** `previousIndex` of the append this answers. */
+  /** `previousIndex` of the rejected append. */
   readonly rejectedIndex: LogIndex;
   /** Highest index that may still match, with the term it has here (rule 30). */
   readonly hintIndex: LogIndex;
@@ -85,14 +91,14 @@ export interface Heartbeat extends Envelope {
   readonly kind: 'heartbeat';
   /** Never beyond what the receiver is known to hold. */
   readonly commit: LogIndex;
-  /** Counts the rounds of this leader in this term, from 1; its answers confirm reads (rule 32). */
+  /** The leader's heartbeat round in this term, from 1. The responses confirm reads (rule 32). */
   readonly round: number;
-  /** The receiver once acknowledged more than it holds now: it must go into quarantine (rule 23). */
+  /** The receiver has lost entries that it acknowledged, and must enter quarantine (rule 23). */
   readonly lostPromise: boolean;
 }
 
-export interface HeartbeatAnswer extends Envelope, Standing {
-  readonly kind: 'heartbeat-answer';
+export interface HeartbeatResponse extends Envelope, FollowerStatus {
+  readonly kind: 'heartbeat-response';
   readonly round: number;
   /** Highest feature level this member can apply. */
   readonly supportedFeatureLevel: number;
@@ -109,18 +115,18 @@ export interface SnapshotChunk extends Envelope {
   readonly snapshotId: number;
   readonly offset: number;
   readonly data: Uint8Array;
-  /** Of `data`. */
+  /** Checksum of `data`. */
   readonly checksum: number;
   readonly last: boolean;
 }
 
-export interface SnapshotProgress extends Envelope, Standing {
+export interface SnapshotProgress extends Envelope, FollowerStatus {
   readonly kind: 'snapshot-progress';
   readonly snapshotId: number;
   /**
-   * - `continue`: the next chunk wanted begins at `nextOffset`.
-   * - `installed`: a promise: the snapshot and all before it are durable here.
-   * - `unneeded`: the log here already reaches `matchIndex` (rule 50).
+   * - `continue`: the next wanted chunk starts at `nextOffset`.
+   * - `installed`: acknowledges that the snapshot, and so all entries up to it, are durable.
+   * - `unneeded`: the sender's log already reaches `matchIndex` (rule 50).
    */
   readonly status: 'continue' | 'installed' | 'unneeded';
   readonly nextOffset: number;
@@ -130,16 +136,16 @@ export interface SnapshotProgress extends Envelope, Standing {
 /** A follower asks for a read index on behalf of its readers. */
 export interface ReadRequest extends Envelope {
   readonly kind: 'read-request';
-  /** Chosen by the asking incarnation; only leads the answer back, never confirms anything. */
+  /** Chosen by the requesting incarnation. It only routes the response and confirms nothing. */
   readonly token: number;
 }
 
-export interface ReadAnswer extends Envelope {
-  readonly kind: 'read-answer';
+export interface ReadResponse extends Envelope {
+  readonly kind: 'read-response';
   readonly token: number;
-  /** The incarnation that asked. */
+  /** The incarnation that sent the request. */
   readonly requester: number;
-  /** Undefined when the leader could not confirm; ask again. */
+  /** Undefined if the leader could not confirm its leadership. The follower should retry. */
   readonly index: LogIndex | undefined;
 }
 
@@ -148,23 +154,23 @@ export interface Forward extends Envelope {
   readonly proposals: readonly Proposal[];
 }
 
-export interface ForwardRefused extends Envelope {
-  readonly kind: 'forward-refused';
+export interface ForwardRejected extends Envelope {
+  readonly kind: 'forward-rejected';
   readonly ids: readonly ProposalId[];
-  readonly reason: ProposalRefusal;
+  readonly reason: ProposalRejection;
 }
 
-/** Transfer of leadership: campaign now, without a pre-vote. */
-export interface CampaignNow extends Envelope {
-  readonly kind: 'campaign-now';
+/** Leadership transfer: start an election immediately, without a pre-vote. */
+export interface TimeoutNow extends Envelope {
+  readonly kind: 'timeout-now';
 }
 
-/** Answer to a leader or candidate of an older term, so that the terms converge (rule 9). */
+/** Response to a leader or candidate of an older term, so that the terms converge (rule 9). */
 export interface NewerTerm extends Envelope {
   readonly kind: 'newer-term';
 }
 
-/** Answer to a member that is not in the configuration committed at `configurationIndex` (rule 43). */
+/** Response to a member that is not in the configuration committed at `configurationIndex` (rule 43). */
 export interface Removed extends Envelope {
   readonly kind: 'removed';
   readonly configurationIndex: LogIndex;
@@ -172,61 +178,61 @@ export interface Removed extends Envelope {
 
 export type Message =
   | PreVoteRequest
-  | PreVoteAnswer
+  | PreVoteResponse
   | VoteRequest
-  | VoteAnswer
+  | VoteResponse
   | Append
   | AppendAccepted
   | AppendRejected
   | CommitNotice
   | Heartbeat
-  | HeartbeatAnswer
+  | HeartbeatResponse
   | SnapshotOffer
   | SnapshotChunk
   | SnapshotProgress
   | ReadRequest
-  | ReadAnswer
+  | ReadResponse
   | Forward
-  | ForwardRefused
-  | CampaignNow
+  | ForwardRejected
+  | TimeoutNow
   | NewerTerm
   | Removed;
 
 export type MessageKind = Message['kind'];
 
 /**
- * Why a proposal was **not** put into the log by the member that answers.
- * - `no-leader`: none is known here.
- * - `not-leader`: it was forwarded to one who no longer leads.
- * - `busy`: too many uncommitted bytes; try again later (rule 68).
+ * Why the responding member did **not** append a proposal.
+ * - `no-leader`: it knows no leader.
+ * - `not-leader`: the proposal was forwarded to a member that is no longer the leader.
+ * - `busy`: too many uncommitted bytes; retry later (rule 68).
  * - `too-large`: above `maxProposalBytes`.
- * - `disk-full`: the disk of the leader or of a quorum is low.
- * - `transferring`: leadership is being handed over.
+ * - `disk-full`: the leader or a quorum is low on disk space.
+ * - `transferring`: a leadership transfer is in progress.
  */
-export type ProposalRefusal = 'no-leader' | 'not-leader' | 'busy' | 'too-large' | 'disk-full' | 'transferring';
+export type ProposalRejection = 'no-leader' | 'not-leader' | 'busy' | 'too-large' | 'disk-full' | 'transferring';
 
 /** Which of the three connections to a peer carries a message: bulk never delays a heartbeat. */
 export type Channel = 'urgent' | 'log' | 'snapshot';
 
 const channels: Readonly<Record<MessageKind, Channel>> = {
   'pre-vote-request': 'urgent',
-  'pre-vote-answer': 'urgent',
+  'pre-vote-response': 'urgent',
   'vote-request': 'urgent',
-  'vote-answer': 'urgent',
+  'vote-response': 'urgent',
   append: 'log',
   'append-accepted': 'log',
   'append-rejected': 'log',
   'commit-notice': 'log',
   heartbeat: 'urgent',
-  'heartbeat-answer': 'urgent',
+  'heartbeat-response': 'urgent',
   'snapshot-offer': 'snapshot',
   'snapshot-chunk': 'snapshot',
   'snapshot-progress': 'snapshot',
   'read-request': 'urgent',
-  'read-answer': 'urgent',
+  'read-response': 'urgent',
   forward: 'log',
-  'forward-refused': 'log',
-  'campaign-now': 'urgent',
+  'forward-rejected': 'log',
+  'timeout-now': 'urgent',
   'newer-term': 'urgent',
   removed: 'urgent',
 };

@@ -1,6 +1,6 @@
-import type { LogIndex } from '../vocabulary/log-index.ts';
-import type { MemberId } from '../vocabulary/member-id.ts';
-import type { Term } from '../vocabulary/term.ts';
+import type { LogIndex } from '../types/log-index.ts';
+import type { MemberId } from '../types/member-id.ts';
+import type { Term } from '../types/term.ts';
 
 /** Why a member campaigned. */
 export type CampaignCause = 'timeout' | 'transfer';
@@ -8,7 +8,7 @@ export type CampaignCause = 'timeout' | 'transfer';
 /** Why a leader stopped being one without having lost an election. */
 export type StepDownCause = 'higher-term' | 'no-quorum' | 'hung-disk' | 'removed';
 
-/** What an operator or a test may want to know. Each is said when it happens, once. */
+/** Events for operators and tests. Each is emitted once, when it happens. Kinds and reasons are metric labels. */
 export type Notice =
   | { readonly kind: 'campaign-started'; readonly term: Term; readonly cause: CampaignCause; readonly preVote: boolean }
   | { readonly kind: 'election-won'; readonly term: Term }
@@ -17,14 +17,7 @@ export type Notice =
   | {
       readonly kind: 'vote-refused';
       readonly candidate: MemberId;
-      readonly reason:
-        | 'leader-known'
-        | 'log-behind'
-        | 'voted-otherwise'
-        | 'old-term'
-        | 'quarantined'
-        | 'hung-disk'
-        | 'restarted';
+      readonly reason: 'leader-known' | 'log-behind' | 'voted-otherwise' | 'old-term' | 'quarantined' | 'hung-disk';
       readonly preVote: boolean;
     }
   | { readonly kind: 'truncated'; readonly from: LogIndex; readonly entries: number }
@@ -46,10 +39,9 @@ export type Notice =
   | { readonly kind: 'transfer-started'; readonly to: MemberId }
   | { readonly kind: 'learner-caught-up'; readonly peer: MemberId }
   | { readonly kind: 'reads-confirmed'; readonly count: number; readonly rounds: number }
-  | { readonly kind: 'lease-read' }
   | { readonly kind: 'removed'; readonly configurationIndex: LogIndex }
   | { readonly kind: 'feature-level'; readonly level: number }
-  /** This version cannot apply the entry at `index`: nothing more is applied here until it is replaced by a newer one (rule 70). */
+  /** This version cannot apply the entry at `index`. The member stops applying until it is upgraded (rule 70). */
   | { readonly kind: 'halted'; readonly index: LogIndex; readonly reason: string }
   /** A message that no correct peer sends; dropped. */
   | { readonly kind: 'bad-message'; readonly peer: MemberId; readonly reason: string };

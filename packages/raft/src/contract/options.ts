@@ -1,33 +1,39 @@
-import type { Checksum } from '../vocabulary/entry-frame.ts';
-import type { MemberId } from '../vocabulary/member-id.ts';
+import type { Checksum } from '../types/entry-frame.ts';
+import type { MemberId } from '../types/member-id.ts';
 
 /** How a member behaves. Timeouts must be equal on all members of a cluster. */
 export interface RaftOptions {
   readonly id: MemberId;
   /** Counts the starts of processes on this data directory, from 1; durable before the first message is sent. */
   readonly incarnation: number;
-  /** Of the jitter in election timeouts; different on each member. Any 32-bit number. */
+  /** Seed of the election timeout jitter: any 32-bit number, different on each member. */
   readonly seed: number;
   readonly checksum: Checksum;
-  /** T: a voter without news of a leader campaigns after [T, 2T) ticks; a leader without a majority for T steps down. Default 20. */
+  /**
+   * The election timeout T. A voter campaigns after [T, 2T) ticks without a leader, and a leader steps down after T
+   * ticks without a majority. Default 20.
+   */
   readonly electionTicks: number;
   /** Ticks between heartbeats. Default 2. */
   readonly heartbeatTicks: number;
   /** A tick event with more than this many elapsed ticks is a stall. Default 3. */
   readonly stallTicks: number;
-  /** Oldest unfinished write at which the disk counts as hung (rule 58). Default 2.5 T. */
+  /** Age of the oldest unfinished write at which the disk counts as hung (rule 58). Default 2.5 T. */
   readonly hungDiskTicks: number;
   /** Limits of one append message; one entry always fits. Default 256 KiB, 1024. */
   readonly maxAppendBytes: number;
   readonly maxAppendEntries: number;
-  /** Limits of appends under way per peer. Default 64, 8 MiB. */
+  /** Limits of in-flight appends per peer. Default 64, 8 MiB. */
   readonly maxInflightAppends: number;
   readonly maxInflightBytes: number;
-  /** With so many appends under way to a near peer, entries wait until one is acknowledged, or until they fill an append. Default 2. */
+  /**
+   * With this many appends in flight to a near peer, entries wait for an acknowledgement or until they fill an append.
+   * Default 2.
+   */
   readonly maxPartialAppends: number;
-  /** Proposals above this are refused as `too-large`. Default 1.5 MiB. */
+  /** Larger proposals are rejected with `too-large`. Default 1.5 MiB. */
   readonly maxProposalBytes: number;
-  /** Bound on appended but uncommitted bytes of the leader; beyond it proposals are refused as `busy`. Default 16 MiB. */
+  /** Limit of the leader's uncommitted bytes, above which proposals are rejected with `busy`. Default 16 MiB. */
   readonly maxUncommittedBytes: number;
   /** Whether the leader accepts this proposal although its disk, or those of a quorum, are low (rule 55). Default: none. */
   readonly acceptsOnLowDisk?: (payload: Uint8Array) => boolean;
@@ -41,10 +47,13 @@ export interface RaftOptions {
   /** Limits of one apply effect. Default 256, 1 MiB. */
   readonly maxApplyEntries: number;
   readonly maxApplyBytes: number;
-  /** A checkpoint is asked for after this much new log, whichever comes first. Default 10,000 entries, 64 MiB. */
+  /** A checkpoint is requested after this much new log, whichever comes first. Default 10,000 entries, 64 MiB. */
   readonly checkpointEntries: number;
   readonly checkpointBytes: number;
-  /** Entries kept behind a checkpoint for followers that lag a little: so many, or the checkpoints that hold so many bytes. Default 5,000, 64 MiB. */
+  /**
+   * Entries retained before a checkpoint for slightly lagging followers, limited by count and, in whole checkpoints, by
+   * size. Default 5,000, 64 MiB.
+   */
   readonly trailingEntries: number;
   readonly trailingBytes: number;
   /** The most entries a leader keeps for a live peer that lags more; up to 16 times as many for one whose snapshots are outdated before they arrive. Default 100,000. */
@@ -55,21 +64,17 @@ export interface RaftOptions {
   readonly maxSnapshotTransfers: number;
   /** Bytes of snapshots sent per tick, over all peers. Default 16 MiB. */
   readonly snapshotBytesPerTick: number;
-  /** A learner may be promoted when it lagged at most this many entries for this many heartbeat rounds on end. Default 256, 5. */
+  /**
+   * A learner may be promoted after lagging at most this many entries for this many consecutive heartbeat rounds.
+   * Default 256, 5.
+   */
   readonly promotionLagEntries: number;
   readonly promotionRounds: number;
-  /** A leader that is not preferred hands over to a preferred voter that was sound for this long; 0 never. Default 0 (60 T is reasonable). */
-  readonly preferredHandoverTicks: number;
   /** Highest feature level this version can apply. Default 1. */
   readonly supportedFeatureLevel: number;
-  /**
-   * Opt-in: the leader answers reads from its lease without asking (rule 36). Only where every clock's rate is off by less than `driftPercent` and
-   * includes suspended time. Must be equal on all members. Default: off.
-   */
-  readonly leaseReads: { readonly driftPercent: number } | undefined;
 }
 
-/** What must be said; the rest has defaults. */
+/** The options that have no default. */
 export type RequiredOptions = Pick<RaftOptions, 'id' | 'incarnation' | 'seed' | 'checksum'>;
 
 const KiB = 1024;
@@ -106,37 +111,26 @@ export function raftOptions(given: RequiredOptions & Partial<RaftOptions>): Raft
     snapshotBytesPerTick: 16 * MiB,
     promotionLagEntries: 256,
     promotionRounds: 5,
-    preferredHandoverTicks: 0,
     supportedFeatureLevel: 1,
-    leaseReads: undefined,
     ...given,
   };
   checkOptions(options);
   return options;
 }
 
-const mayBeZero: ReadonlySet<string> = new Set([
-  'seed',
-  'preferredHandoverTicks',
-  'trailingEntries',
-  'supportedFeatureLevel',
-]);
+const mayBeZero: ReadonlySet<string> = new Set(['seed', 'trailingEntries', 'supportedFeatureLevel']);
 
 function checkOptions(options: RaftOptions): void {
   for (const [name, value] of Object.entries(options)) {
     if (typeof value !== 'number') continue;
     const least = mayBeZero.has(name) ? 0 : 1;
     if (!Number.isSafeInteger(value) || value < least) {
-      throw new RangeError(`option ${name} must be a whole number >= ${least}, got ${value}`);
+      throw new RangeError(`option ${name} must be an integer >= ${least}, got ${value}`);
     }
   }
   if (options.electionTicks < 3 * options.heartbeatTicks) {
     throw new RangeError(
       `option electionTicks must be at least 3 heartbeats (${3 * options.heartbeatTicks}), got ${options.electionTicks}`,
     );
-  }
-  const drift = options.leaseReads?.driftPercent;
-  if (drift !== undefined && !(drift >= 0 && drift < 50)) {
-    throw new RangeError(`option leaseReads.driftPercent must be in [0, 50), got ${drift}`);
   }
 }

@@ -1,10 +1,10 @@
 import type { Configuration } from '../membership/configuration.ts';
-import type { LogIndex } from '../vocabulary/log-index.ts';
-import type { MemberId } from '../vocabulary/member-id.ts';
-import type { Term } from '../vocabulary/term.ts';
+import type { LogIndex } from '../types/log-index.ts';
+import type { MemberId } from '../types/member-id.ts';
+import type { Term } from '../types/term.ts';
 import type { RoleKind } from './effect.ts';
 
-/** A picture of a member for metrics and operators (rule list of raft metrics, 2.9). */
+/** The status of a member, for metrics and operators. */
 export interface RaftStatus {
   readonly id: MemberId;
   readonly role: RoleKind;
@@ -29,7 +29,7 @@ export interface RaftStatus {
   readonly diskHung: boolean;
   readonly diskLow: boolean;
   readonly pendingReads: number;
-  /** Ticks since a leader was heard from; 0 on the leader. */
+  /** Ticks since the last message from a leader; 0 on the leader. */
   readonly leaderContactTicks: number;
   /** Bytes appended and not yet committed; 0 on others than the leader. */
   readonly uncommittedBytes: number;
@@ -48,7 +48,7 @@ export interface PeerStatus {
   readonly contactTicks: number;
   readonly quarantined: boolean;
   readonly diskLow: boolean;
-  /** Of the snapshot being sent. */
+  /** Offset in the snapshot that is being sent. */
   readonly snapshotOffset: number | undefined;
   /** Meets the rule for promotion (41). */
   readonly caughtUp: boolean;

@@ -1,20 +1,20 @@
 import { decodeFeatureLevel, levelTooHigh } from '../log/feature-level.ts';
-import { type Entry, entryKinds } from '../vocabulary/entry.ts';
-import { entryPayload } from '../vocabulary/entry-frame.ts';
-import { assertInvariant } from '../vocabulary/invariant.ts';
-import { indexAfter, type LogIndex, lowerIndex } from '../vocabulary/log-index.ts';
+import { type Entry, entryKinds } from '../types/entry.ts';
+import { entryPayload } from '../types/entry-frame.ts';
+import { assertInvariant } from '../types/invariant.ts';
+import { indexAfter, type LogIndex, lowerIndex } from '../types/log-index.ts';
 import { emit, notice } from './outbox.ts';
 import type { RaftState } from './state.ts';
 
 /**
- * Gives the state machine what is committed and durable here (rules 25, 26), in slices, as far as it keeps up.
+ * Passes committed and locally durable entries to the state machine (rules 25, 26), in slices and with backpressure.
  */
-export function handOver(state: RaftState): void {
+export function deliverCommitted(state: RaftState): void {
   const { log, options, applying, disk } = state;
   const to = lowerIndex(log.commitIndex, disk.durableIndex);
-  while (log.handedOver < to && state.halted === undefined && !applying.reading) {
+  while (log.deliveredIndex < to && state.halted === undefined && !applying.reading) {
     if (applying.entries >= options.maxApplyingEntries || applying.bytes >= options.maxApplyingBytes) return;
-    const from = indexAfter(log.handedOver);
+    const from = indexAfter(log.deliveredIndex);
     const held = log.cache.firstIndex;
     if (held === undefined || from < held) {
       applying.reading = true;
@@ -22,7 +22,7 @@ export function handOver(state: RaftState): void {
       emit(state, { kind: 'read-entries', reader: 'apply', from, to: end, maxBytes: options.maxApplyBytes });
       return;
     }
-    handOverSlice(state, log.cache.slice(from, to, options.maxApplyEntries, options.maxApplyBytes));
+    deliverSlice(state, log.cache.slice(from, to, options.maxApplyEntries, options.maxApplyBytes));
   }
   log.cache.evict(to, options.maxCachedBytes);
 }
@@ -33,16 +33,19 @@ export function onEntriesToApply(state: RaftState, entries: readonly Entry[]): v
   applying.reading = false;
   const first = entries[0] as Entry;
   // A snapshot may have been installed while the disk was read.
-  if (first.index === log.handedOver + 1 && (entries.at(-1) as Entry).index <= log.commitIndex) {
-    handOverSlice(state, entries);
+  if (first.index === log.deliveredIndex + 1 && (entries.at(-1) as Entry).index <= log.commitIndex) {
+    deliverSlice(state, entries);
   }
-  handOver(state);
+  deliverCommitted(state);
 }
 
 export function onApplied(state: RaftState, index: LogIndex): void {
   const { log, applying } = state;
   if (index <= log.appliedIndex) return;
-  assertInvariant(index <= log.handedOver, () => `applied ${index}, but only ${log.handedOver} was handed over`);
+  assertInvariant(
+    index <= log.deliveredIndex,
+    () => `applied ${index}, but entries were delivered only up to ${log.deliveredIndex}`,
+  );
   log.appliedIndex = index;
   while (applying.slices.length > 0) {
     const slice = applying.slices[0] as (typeof applying.slices)[number];
@@ -51,10 +54,10 @@ export function onApplied(state: RaftState, index: LogIndex): void {
     applying.entries -= slice.entries;
     applying.bytes -= slice.bytes;
   }
-  handOver(state);
+  deliverCommitted(state);
 }
 
-function handOverSlice(state: RaftState, slice: readonly Entry[]): void {
+function deliverSlice(state: RaftState, slice: readonly Entry[]): void {
   const { applying, log } = state;
   const entries = upToUnsupported(state, slice);
   const last = entries.at(-1);
@@ -65,11 +68,13 @@ function handOverSlice(state: RaftState, slice: readonly Entry[]): void {
   applying.entries += entries.length;
   applying.bytes += bytes;
   applying.bytesSinceCheckpoint += bytes;
-  log.handedOver = last.index;
+  log.deliveredIndex = last.index;
   emit(state, { kind: 'apply', entries });
 }
 
-/** What comes before the first entry that this version cannot apply; there the member halts (rule 70). */
+/**
+ * Returns the entries before the first one that this version cannot apply. The member halts at that entry (rule 70).
+ */
 function upToUnsupported(state: RaftState, entries: readonly Entry[]): readonly Entry[] {
   for (let i = 0; i < entries.length; i++) {
     const entry = entries[i] as Entry;

@@ -1,27 +1,28 @@
-import type { PreVoteAnswer, VoteAnswer } from '../contract/message.ts';
+import type { PreVoteResponse, VoteResponse } from '../contract/message.ts';
 import type { CampaignCause } from '../contract/notice.ts';
 import { isVoter } from '../membership/configuration.ts';
 import { tally } from '../membership/quorum.ts';
-import { entryKinds } from '../vocabulary/entry.ts';
-import { indexAfter } from '../vocabulary/log-index.ts';
-import type { MemberId } from '../vocabulary/member-id.ts';
-import { term } from '../vocabulary/term.ts';
-import { drawElectionTimeout } from './election-timeout.ts';
+import { entryKinds } from '../types/entry.ts';
+import { indexAfter } from '../types/log-index.ts';
+import type { MemberId } from '../types/member-id.ts';
+import { term } from '../types/term.ts';
+import { resetElectionTimer } from './election-timeout.ts';
 import { broadcastHeartbeat } from './heartbeat-sending.ts';
 import { appendOwn } from './leader-log.ts';
 import { newLeaderReads } from './leader-reads.ts';
-import { adoptTerm, becomeFollower, changeRole, failAskedReads } from './office.ts';
-import { notice, sendNews, sendPromise } from './outbox.ts';
+import { notice, sendMessage, sendWhenDurable } from './outbox.ts';
 import { newProgress, type Progress } from './progress.ts';
 import type { Candidate, PreCandidate } from './role.ts';
+import { adoptTerm, becomeFollower, changeRole, failForwardedReads } from './role-transitions.ts';
 import type { RaftState } from './state.ts';
 
 /**
- * Only a voter campaigns (rule 13), and only one that could do the work: its promises are whole, its disk writes, its version applies.
+ * Only a voter campaigns (rule 13), and only if it could lead: it is not quarantined, its disk works, and its version
+ * can apply the log.
  */
 export function mayCampaign(state: RaftState): boolean {
   return (
-    isElector(state) &&
+    isEligibleVoter(state) &&
     !state.removed &&
     state.hardState.quarantinedUpTo === undefined &&
     state.halted === undefined &&
@@ -32,10 +33,11 @@ export function mayCampaign(state: RaftState): boolean {
 }
 
 /**
- * A voter of the configuration in force, or, while that is not yet committed, of the one before: the last to hold the entry that removes it may be the
- * only one whose log the others accept, and must carry the change through (thesis, 4.2.2).
+ * Whether this member is a voter of the active configuration or, while that is uncommitted, of the previous one. A
+ * member that holds the entry that removes it may be the only one that can win, and must complete the change (Raft
+ * thesis, 4.2.2).
  */
-function isElector(state: RaftState): boolean {
+function isEligibleVoter(state: RaftState): boolean {
   const { log, options } = state;
   if (isVoter(log.configuration, options.id)) return true;
   return log.configurationIndex > log.commitIndex && isVoter(log.committedConfiguration.configuration, options.id);
@@ -45,21 +47,21 @@ function isElector(state: RaftState): boolean {
 export function startPreVote(state: RaftState): void {
   const { hardState, log } = state;
   notice(state, { kind: 'campaign-started', term: term(hardState.term + 1), cause: 'timeout', preVote: true });
-  failAskedReads(state, 'no-leader');
+  failForwardedReads(state, 'no-leader');
   const votes = new Map<MemberId, boolean>([[state.options.id, true]]);
   changeRole(state, { kind: 'pre-candidate', votes });
-  drawElectionTimeout(state);
+  resetElectionTimer(state);
   for (const id of otherVoters(state)) {
-    sendNews(state, id, { kind: 'pre-vote-request', lastIndex: log.lastIndex, lastTerm: log.lastTerm });
+    sendMessage(state, id, { kind: 'pre-vote-request', lastIndex: log.lastIndex, lastTerm: log.lastTerm });
   }
   countPreVotes(state, state.role as PreCandidate);
 }
 
-/** Voters that lag behind in terms answer too, and their word counts: it is about the term asked for. */
-export function onPreVoteAnswer(state: RaftState, message: PreVoteAnswer): void {
+/** Responses from voters in lower terms count too, because they refer to the requested term. */
+export function onPreVoteResponse(state: RaftState, message: PreVoteResponse): void {
   if (message.term > state.hardState.term) adoptTerm(state, message.term);
   const { role } = state;
-  if (role.kind !== 'pre-candidate' || message.candidacy !== state.hardState.term + 1) return;
+  if (role.kind !== 'pre-candidate' || message.candidateTerm !== state.hardState.term + 1) return;
   if (!role.votes.has(message.from)) role.votes.set(message.from, message.granted);
   countPreVotes(state, role);
 }
@@ -70,18 +72,18 @@ function countPreVotes(state: RaftState, role: PreCandidate): void {
   else if (outcome === 'lost') becomeFollower(state, undefined, 'no-quorum');
 }
 
-/** A real candidacy: raises the term and votes for itself; the own vote counts when it is durable (rule 2). */
+/** Becomes a candidate: increments the term and votes for itself. That vote counts once it is durable (rule 2). */
 export function startCampaign(state: RaftState, cause: CampaignCause): void {
   const { log } = state;
   const self = state.options.id;
   state.hardState = { ...state.hardState, term: term(state.hardState.term + 1), vote: self };
   state.outbox.hardStateChanged = true;
   notice(state, { kind: 'campaign-started', term: state.hardState.term, cause, preVote: false });
-  failAskedReads(state, 'no-leader');
+  failForwardedReads(state, 'no-leader');
   changeRole(state, { kind: 'candidate', votes: new Map(), ownVoteSeq: state.disk.nextSeq });
-  drawElectionTimeout(state);
+  resetElectionTimer(state);
   for (const id of otherVoters(state)) {
-    sendPromise(state, id, {
+    sendWhenDurable(state, id, {
       kind: 'vote-request',
       lastIndex: log.lastIndex,
       lastTerm: log.lastTerm,
@@ -90,14 +92,14 @@ export function startCampaign(state: RaftState, cause: CampaignCause): void {
   }
 }
 
-export function onVoteAnswer(state: RaftState, message: VoteAnswer): void {
+export function onVoteResponse(state: RaftState, message: VoteResponse): void {
   const { role } = state;
   if (role.kind !== 'candidate') return;
   if (!role.votes.has(message.from)) role.votes.set(message.from, message.granted);
   countVotes(state, role);
 }
 
-/** The write with the own vote may just have become durable. */
+/** Counts this member's own vote if the write `seq` made it durable. */
 export function onOwnVoteDurable(state: RaftState, seq: number): void {
   const { role } = state;
   if (role.kind !== 'candidate' || role.ownVoteSeq > seq || role.votes.has(state.options.id)) return;
@@ -107,14 +109,14 @@ export function onOwnVoteDurable(state: RaftState, seq: number): void {
 
 function countVotes(state: RaftState, role: Candidate): void {
   const outcome = tally(state.log.configuration, (id) => role.votes.get(id));
-  if (outcome === 'won') takeOffice(state);
+  if (outcome === 'won') becomeLeader(state);
   else if (outcome === 'lost') {
     notice(state, { kind: 'election-lost', term: state.hardState.term });
     becomeFollower(state, undefined, 'no-quorum');
   }
 }
 
-function takeOffice(state: RaftState): void {
+function becomeLeader(state: RaftState): void {
   const { log, options } = state;
   notice(state, { kind: 'election-won', term: state.hardState.term });
   const next = indexAfter(log.lastIndex);
@@ -134,13 +136,12 @@ function takeOffice(state: RaftState): void {
     quorumElapsed: 0,
     transfer: undefined,
     snapshotBudget: options.snapshotBytesPerTick,
-    handover: { candidate: undefined, ticks: 0 },
-    reignTicks: 0,
+    leaderTicks: 0,
     renewedAt: 0,
   });
   const { role } = state;
   if (role.kind !== 'leader') return;
-  // Entries of earlier terms commit only behind one of ours (rules 15, 16).
+  // Entries of earlier terms commit only together with an entry of this term (rules 15, 16).
   appendOwn(state, role, entryKinds.empty, new Uint8Array(0));
   broadcastHeartbeat(state, role);
 }

@@ -1,20 +1,20 @@
 import { quorumValue } from '../membership/quorum.ts';
-import type { LogIndex } from '../vocabulary/log-index.ts';
-import { logIndex } from '../vocabulary/log-index.ts';
-import type { MemberId } from '../vocabulary/member-id.ts';
-import { handOver } from './applying.ts';
+import type { LogIndex } from '../types/log-index.ts';
+import { logIndex } from '../types/log-index.ts';
+import type { MemberId } from '../types/member-id.ts';
+import { deliverCommitted } from './applying.ts';
 import { emit } from './outbox.ts';
 import { dropOvertaken } from './overtaken-snapshot.ts';
 import { maybeLeaveQuarantine } from './quarantine.ts';
-import { flushReads } from './reading.ts';
+import { flushReads } from './read-index.ts';
 import { finishChange } from './reconfiguration.ts';
-import { tellCommit } from './replication.ts';
+import { broadcastCommit } from './replication.ts';
 import type { Leader } from './role.ts';
 import type { RaftState } from './state.ts';
 
 /**
- * Highest index stored durably on a quorum of the configuration in force. The leader counts itself only for what its own disk holds (rule 21),
- * and not at all when it is no voter any more (rule 42).
+ * The highest index that is durable on a quorum of the active configuration. The leader counts only what is on its own
+ * disk (rule 21), and does not count itself if it is no longer a voter (rule 42).
  */
 function quorumIndex(state: RaftState, leader: Leader): LogIndex {
   const self = state.options.id;
@@ -26,7 +26,10 @@ function quorumIndex(state: RaftState, leader: Leader): LogIndex {
   return logIndex(quorumValue(state.log.configuration, reached));
 }
 
-/** Only entries of the present term commit by being counted; older ones commit with them (Raft paper, 5.4.2; rule 15). */
+/**
+ * Only entries of the current term commit by counting replicas; older ones commit with them (Raft paper, 5.4.2; rule
+ * 15).
+ */
 export function advanceCommit(state: RaftState, leader: Leader): void {
   const { log } = state;
   const index = quorumIndex(state, leader);
@@ -35,22 +38,22 @@ export function advanceCommit(state: RaftState, leader: Leader): void {
   commitTo(state, index);
   finishChange(state, leader);
   if (state.role.kind !== 'leader') return;
-  tellCommit(state, leader);
+  broadcastCommit(state, leader);
   flushReads(state, leader);
 }
 
-/** Everything up to `index` is decided for ever. */
+/** Advances the commit index to `index`. */
 export function commitTo(state: RaftState, index: LogIndex): void {
   const { log } = state;
   if (index <= log.commitIndex) return;
   log.commitIndex = index;
   dropOvertaken(state);
   reportConfiguration(state);
-  handOver(state);
+  deliverCommitted(state);
   maybeLeaveQuarantine(state);
 }
 
-/** Tells the shell when the configuration in force has become final. */
+/** Notifies the driver when the active configuration has been committed. */
 function reportConfiguration(state: RaftState): void {
   const { log } = state;
   const { index, configuration } = log.committedConfiguration;

@@ -1,9 +1,9 @@
-import { beforeLog, type LogIndex, logIndex } from '../vocabulary/log-index.ts';
+import { beforeLog, type LogIndex, logIndex } from '../types/log-index.ts';
 import { emit, notice } from './outbox.ts';
 import type { Progress } from './progress.ts';
 import type { Applying, CheckpointMark, RaftState } from './state.ts';
 
-/** To be asked when something was applied: enough new log asks for a checkpoint of the state. */
+/** Call after entries were applied. Requests a checkpoint of the state when the log has grown enough. */
 export function maybeCheckpoint(state: RaftState): void {
   const { applying, log, options } = state;
   if (applying.checkpointPending) return;
@@ -20,7 +20,7 @@ export function maybeCheckpoint(state: RaftState): void {
 export function onCheckpointed(state: RaftState, index: LogIndex): void {
   const { applying, log, options } = state;
   applying.checkpointPending = false;
-  // An answer from before a snapshot was installed.
+  // A response from before a snapshot was installed.
   if (index < applying.checkpointIndex || index > log.appliedIndex) return;
   applying.checkpointIndex = index;
   let upTo = Math.max(index - options.trailingEntries, beyondTrailingBytes(applying, options.trailingBytes));
@@ -32,7 +32,7 @@ export function onCheckpointed(state: RaftState, index: LogIndex): void {
   notice(state, { kind: 'compacted', index: log.base.index });
 }
 
-/** The last checkpoint with at least so many bytes of log behind it, down to the present one; 0 when none is known since the start. */
+/** The last checkpoint that is followed by at least `trailingBytes` of log; 0 if none is known since the start. */
 function beyondTrailingBytes({ marks }: Applying, trailingBytes: number): LogIndex {
   let bytes = 0;
   for (let at = marks.length - 1; at > 0; at--) {
@@ -45,8 +45,9 @@ function beyondTrailingBytes({ marks }: Applying, trailingBytes: number): LogInd
 }
 
 /**
- * Up to where a peer in contact can do without the log: its match, or the snapshot it is being sent. Within bounds, which double each time a snapshot was
- * outdated before it arrived, until the peer has caught up: however slow its link, one of the next will not be (rule 51).
+ * The index up to which a connected peer does not need the log: its match index, or that of the snapshot being sent.
+ * The retained log is bounded, but the bound doubles whenever a snapshot is outdated before it arrives, so that even a
+ * slow peer eventually catches up (rule 51).
  */
 function endOfUnneeded({ options, log }: RaftState, progress: Progress, checkpoint: LogIndex): number {
   const { flow, match, contactTicks } = progress;

@@ -1,12 +1,12 @@
-import { becomeFollower } from './office.ts';
-import { notice, sendNews } from './outbox.ts';
+import { beginTransfer } from './leadership-transfer.ts';
+import { notice, sendMessage } from './outbox.ts';
 import { bestSuccessor } from './reconfiguration.ts';
+import { becomeFollower } from './role-transitions.ts';
 import type { RaftState } from './state.ts';
-import { beginTransfer } from './transferring.ts';
 
 /**
- * A write that does not end: a leader must not keep its office by heartbeats alone (rule 58). Stalls of this process itself count as one tick, since
- * the answer of the disk may be waiting behind them.
+ * Detects a hung disk: a leader that cannot write must not stay leader by heartbeats alone (rule 58). A stall of this
+ * process counts as one tick, because the disk's response may be queued behind it.
  */
 export function tickDisk(state: RaftState, ticks: number): void {
   const { disk, options } = state;
@@ -17,18 +17,18 @@ export function tickDisk(state: RaftState, ticks: number): void {
   const { role } = state;
   if (role.kind !== 'leader') return;
   const successor = bestSuccessor(state, role);
-  if (successor !== undefined) sendNews(state, successor, { kind: 'campaign-now' });
+  if (successor !== undefined) sendMessage(state, successor, { kind: 'timeout-now' });
   becomeFollower(state, undefined, 'hung-disk');
 }
 
-/** A write ended. */
+/** Call when a write has completed. */
 export function noteDiskProgress(state: RaftState): void {
   if (!state.diskHung || state.disk.oldestAge >= state.options.hungDiskTicks) return;
   state.diskHung = false;
   notice(state, { kind: 'disk-recovered' });
 }
 
-/** Space ran out or came back: a leader without room hands over to one that has some (rule 55). */
+/** A leader that is low on disk space transfers leadership to a voter that is not (rule 55). */
 export function onDiskSpace(state: RaftState, low: boolean): void {
   state.diskLow = low;
   const { role } = state;

@@ -1,22 +1,22 @@
 import { type Configuration, findMember } from '../membership/configuration.ts';
-import type { MemberId } from '../vocabulary/member-id.ts';
+import type { MemberId } from '../types/member-id.ts';
 import type { RaftState } from './state.ts';
 
 /**
- * Draws a new timeout: [T, 2T) ticks, or [2T, 3T) where the configuration prefers other voters, or one T more while the disk is low. Never
- * without bound, so that any majority can elect (rule 7).
+ * Picks a new random election timeout: [T, 2T) ticks, or [2T, 3T) if the configuration prefers other voters, plus T
+ * while disk space is low. It is always bounded, so that any majority can elect a leader (rule 7).
  */
-export function drawElectionTimeout(state: RaftState): void {
+export function resetElectionTimer(state: RaftState): void {
   const { electionTicks } = state.options;
   state.electionElapsed = 0;
   state.electionTimeout = electionTicks * (1 + electionTier(state)) + draw(state, electionTicks);
 }
 
 /**
- * The known leader is gone, says the transport: campaign soon. Those who heard the same take turns, the preferred first, so that they do not split the
- * votes. Only ever shortens the wait.
+ * Shortens the election timeout after the transport has lost the leader. Voters take turns, preferred ones first, to
+ * avoid a split vote. It never lengthens the timeout.
  */
-export function hastenElection(state: RaftState, gone: MemberId): void {
+export function shortenElectionTimeout(state: RaftState, gone: MemberId): void {
   const { configuration } = state.log;
   const order = configuration.voters.filter((id) => id !== gone);
   order.sort((a, b) => Number(isPreferred(configuration, b)) - Number(isPreferred(configuration, a)) || a - b);
@@ -36,11 +36,11 @@ function prefersOthers(configuration: Configuration, state: RaftState): boolean 
   return configuration.voters.some((id) => isPreferred(configuration, id));
 }
 
-export function isPreferred(configuration: Configuration, id: MemberId): boolean {
+function isPreferred(configuration: Configuration, id: MemberId): boolean {
   return findMember(configuration, id)?.preferred === true;
 }
 
-/** A whole number in [0, below), by a generator with 32 bits of state (mulberry32). */
+/** A random integer in [0, below), from a generator with 32 bits of state (mulberry32). */
 function draw(state: RaftState, below: number): number {
   state.random = (state.random + 0x6d2b79f5) >>> 0;
   let mixed = state.random;

@@ -1,4 +1,4 @@
-import type { LogIndex } from '../vocabulary/log-index.ts';
+import type { LogIndex } from '../types/log-index.ts';
 
 /** Appends that were sent and not yet acknowledged, oldest first, bounded by number and bytes (rule 29). */
 export class InflightWindow {

@@ -1,14 +1,14 @@
 import type { PeerStatus, RaftStatus } from '../contract/status.ts';
-import { knownLeader } from './office.ts';
 import type { Progress } from './progress.ts';
 import { isCaughtUp } from './reconfiguration.ts';
+import { knownLeader } from './role-transitions.ts';
 import type { RaftState } from './state.ts';
 
-/** A picture of the member at this moment, for metrics, operators and tests. */
+/** The current status of the member, for metrics, operators and tests. */
 export function inspect(state: RaftState): RaftStatus {
-  const { log, role, disk, hardState, asked } = state;
-  const leads = role.kind === 'leader';
-  const peers = leads ? [...role.progress.values()].map((progress) => peerStatus(state, progress)) : [];
+  const { log, role, disk, hardState, forwardedReads } = state;
+  const isLeader = role.kind === 'leader';
+  const peers = isLeader ? [...role.progress.values()].map((progress) => peerStatus(state, progress)) : [];
   return {
     id: state.options.id,
     role: role.kind,
@@ -31,10 +31,12 @@ export function inspect(state: RaftState): RaftStatus {
     removed: state.removed,
     diskHung: state.diskHung,
     diskLow: state.diskLow,
-    pendingReads: leads ? role.reads.count : asked.waiting.length + (asked.underWay?.ids.length ?? 0),
-    leaderContactTicks: leads ? 0 : state.leaderContactTicks,
-    uncommittedBytes: leads ? role.uncommittedBytes : 0,
-    transferee: leads ? role.transfer?.to : undefined,
+    pendingReads: isLeader
+      ? role.reads.count
+      : forwardedReads.waiting.length + (forwardedReads.inFlight?.ids.length ?? 0),
+    leaderContactTicks: isLeader ? 0 : state.leaderContactTicks,
+    uncommittedBytes: isLeader ? role.uncommittedBytes : 0,
+    transferee: isLeader ? role.transfer?.to : undefined,
     peers: peers.sort((a, b) => a.id - b.id),
   };
 }

@@ -1,11 +1,11 @@
-import { noOrigin, type Origin } from '../vocabulary/entry.ts';
-import { frameEntry } from '../vocabulary/entry-frame.ts';
-import { indexAfter, type LogIndex } from '../vocabulary/log-index.ts';
+import { noOrigin, type Origin } from '../types/entry.ts';
+import { frameEntry } from '../types/entry-frame.ts';
+import { indexAfter, type LogIndex } from '../types/log-index.ts';
 import { replicateToAll } from './replication.ts';
 import type { Leader } from './role.ts';
 import type { RaftState } from './state.ts';
 
-/** Puts an entry of the present term at the end of the leader's log; the caller replicates. */
+/** Appends an entry of the current term to the leader's log. The caller replicates it. */
 export function addEntry(
   state: RaftState,
   leader: Leader,
@@ -22,7 +22,7 @@ export function addEntry(
   return index;
 }
 
-/** Appends an entry of the leader's own making and sends it off. */
+/** Appends an entry that the leader itself created, and replicates it. */
 export function appendOwn(state: RaftState, leader: Leader, kind: number, payload: Uint8Array): LogIndex {
   const index = addEntry(state, leader, kind, payload, noOrigin);
   replicateToAll(state, leader);

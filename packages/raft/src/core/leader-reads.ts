@@ -1,5 +1,5 @@
-import type { LogIndex } from '../vocabulary/log-index.ts';
-import type { MemberId } from '../vocabulary/member-id.ts';
+import type { LogIndex } from '../types/log-index.ts';
+import type { MemberId } from '../types/member-id.ts';
 
 /** A read that a follower asked for. */
 export interface RemoteRead {
@@ -20,7 +20,7 @@ export interface ReadRound {
   readonly batch: ReadBatch;
 }
 
-/** The reads a leader has promised to look after. */
+/** The leader's pending ReadIndex requests. */
 export interface LeaderReads {
   /** Arrived after the last round started: they need a round of their own (rule 32). */
   waiting: ReadBatch;
@@ -28,21 +28,8 @@ export interface LeaderReads {
   rounds: ReadRound[];
   /** Reads in all of the above. */
   count: number;
-  /** When which round started, in ticks of the reign; kept for lease reads only. */
-  readonly roundStarts: { readonly round: number; readonly tick: number }[];
-  /** Start of the youngest round that a quorum has answered. */
-  leaseFrom: number | undefined;
-  /** A target was told to campaign although it knows a leader: no lease holds any more in this reign (rule 36). */
-  leaseRevoked: boolean;
 }
 
 export function newLeaderReads(): LeaderReads {
-  return {
-    waiting: { ids: [], remote: [] },
-    rounds: [],
-    count: 0,
-    roundStarts: [],
-    leaseFrom: undefined,
-    leaseRevoked: false,
-  };
+  return { waiting: { ids: [], remote: [] }, rounds: [], count: 0 };
 }

@@ -1,23 +1,23 @@
 import type { Effect } from '../contract/effect.ts';
 import type { Message } from '../contract/message.ts';
 import type { Notice } from '../contract/notice.ts';
-import type { Entry } from '../vocabulary/entry.ts';
-import type { LogIndex } from '../vocabulary/log-index.ts';
-import type { MemberId } from '../vocabulary/member-id.ts';
-import type { LogBase, SnapshotMeta } from '../vocabulary/snapshot.ts';
+import type { Entry } from '../types/entry.ts';
+import type { LogIndex } from '../types/log-index.ts';
+import type { MemberId } from '../types/member-id.ts';
+import type { LogBase, SnapshotMeta } from '../types/snapshot.ts';
 import type { RaftState } from './state.ts';
 
-/** Collects what one step wants done. */
+/** Collects the effects of one step. */
 export interface Outbox {
   hardStateChanged: boolean;
   truncateFrom: LogIndex | undefined;
   entries: Entry[];
   base: LogBase | undefined;
   install: SnapshotMeta | undefined;
-  news: Message[];
-  promises: Message[];
-  /** News that may wait. */
-  patient: Message[];
+  messages: Message[];
+  afterPersist: Message[];
+  /** Messages that the driver may delay. */
+  delayable: Message[];
   rest: Effect[];
 }
 
@@ -28,9 +28,9 @@ export function newOutbox(): Outbox {
     entries: [],
     base: undefined,
     install: undefined,
-    news: [],
-    promises: [],
-    patient: [],
+    messages: [],
+    afterPersist: [],
+    delayable: [],
     rest: [],
   };
 }
@@ -38,19 +38,19 @@ export function newOutbox(): Outbox {
 type Unaddressed<M> = M extends unknown ? Omit<M, 'from' | 'to' | 'incarnation' | 'term'> : never;
 export type MessageBody = Unaddressed<Message>;
 
-/** A message that rests on nothing but the durable term. */
-export function sendNews(state: RaftState, to: MemberId, body: MessageBody): void {
-  state.outbox.news.push(address(state, to, body));
+/** Sends a message that requires only the term to be durable. */
+export function sendMessage(state: RaftState, to: MemberId, body: MessageBody): void {
+  state.outbox.messages.push(address(state, to, body));
 }
 
-/** News of which it does not matter whether it comes some milliseconds later. */
-export function sendPatiently(state: RaftState, to: MemberId, body: MessageBody): void {
-  state.outbox.patient.push(address(state, to, body));
+/** Like `sendMessage`, but the driver may delay the message by a few milliseconds. */
+export function sendDelayable(state: RaftState, to: MemberId, body: MessageBody): void {
+  state.outbox.delayable.push(address(state, to, body));
 }
 
-/** A message that may leave only when everything this member has done so far is durable. */
-export function sendPromise(state: RaftState, to: MemberId, body: MessageBody): void {
-  state.outbox.promises.push(address(state, to, body));
+/** Sends a message only after all writes so far are durable. */
+export function sendWhenDurable(state: RaftState, to: MemberId, body: MessageBody): void {
+  state.outbox.afterPersist.push(address(state, to, body));
 }
 
 function address(state: RaftState, to: MemberId, body: MessageBody): Message {
@@ -66,12 +66,12 @@ export function notice(state: RaftState, fact: Notice): void {
   state.outbox.rest.push({ kind: 'notice', notice: fact });
 }
 
-/** Ends the step: orders the write, ties the promises to it, and empties the box. */
+/** Ends the step: submits the write, makes dependent messages wait for it, and empties the outbox. */
 export function collectEffects(state: RaftState): Effect[] {
   const { outbox, disk } = state;
   const effects: Effect[] = [];
   if (wantsPersist(outbox)) {
-    const seq = disk.order(state.log.lastIndex);
+    const seq = disk.submit(state.log.lastIndex);
     if (outbox.hardStateChanged) state.hardStateSeq = seq;
     effects.push({
       kind: 'persist',
@@ -88,17 +88,17 @@ export function collectEffects(state: RaftState): Effect[] {
     outbox.base = undefined;
     outbox.install = undefined;
   }
-  if (outbox.news.length > 0 || outbox.patient.length > 0) {
+  if (outbox.messages.length > 0 || outbox.delayable.length > 0) {
     const afterSeq = disk.firstPending !== 0 && state.hardStateSeq >= disk.firstPending ? state.hardStateSeq : 0;
-    for (const message of outbox.news) effects.push({ kind: 'send', message, mayWait: false, afterSeq });
-    for (const message of outbox.patient) effects.push({ kind: 'send', message, mayWait: true, afterSeq });
-    outbox.news = [];
-    outbox.patient = [];
+    for (const message of outbox.messages) effects.push({ kind: 'send', message, mayWait: false, afterSeq });
+    for (const message of outbox.delayable) effects.push({ kind: 'send', message, mayWait: true, afterSeq });
+    outbox.messages = [];
+    outbox.delayable = [];
   }
-  if (outbox.promises.length > 0) {
-    for (const message of outbox.promises)
+  if (outbox.afterPersist.length > 0) {
+    for (const message of outbox.afterPersist)
       effects.push({ kind: 'send', message, mayWait: false, afterSeq: disk.lastPending });
-    outbox.promises = [];
+    outbox.afterPersist = [];
   }
   if (outbox.rest.length > 0) {
     for (const effect of outbox.rest) effects.push(effect);

@@ -2,8 +2,8 @@ import { emit } from './outbox.ts';
 import type { RaftState } from './state.ts';
 
 /**
- * Entries came after all, and the log has overtaken the snapshot that was being received: what is kept of it only takes up room. True when there was
- * one. Not while a chunk is being stored, since the shell would keep that.
+ * Discards an incoming snapshot that the log has overtaken, and returns whether it did. Does nothing while a chunk is
+ * being stored, because the driver would keep that chunk.
  */
 export function dropOvertaken(state: RaftState): boolean {
   const { receiving, log } = state;

@@ -1,13 +1,13 @@
-import type { LogIndex } from '../vocabulary/log-index.ts';
-import { beforeLog, indexAfter } from '../vocabulary/log-index.ts';
-import type { MemberId } from '../vocabulary/member-id.ts';
+import type { LogIndex } from '../types/log-index.ts';
+import { beforeLog, indexAfter } from '../types/log-index.ts';
+import type { MemberId } from '../types/member-id.ts';
 import { InflightWindow } from './inflight-window.ts';
 
 /**
- * How a leader sends to one peer.
- * - `probe`: it does not know where the logs part; one append at a time, the next one after an answer.
- * - `replicate`: a pipeline, bounded by the window.
- * - `snapshot`: the entries the peer needs are gone; nothing is appended until a snapshot is installed there.
+ * How the leader replicates to one peer.
+ * - `probe`: it does not know where the logs diverge, and sends one append per response.
+ * - `replicate`: it pipelines appends, limited by the in-flight window.
+ * - `snapshot`: the entries that the peer needs are compacted. No appends are sent until it has installed a snapshot.
  */
 export type Flow =
   | { readonly kind: 'probe'; paused: boolean }
@@ -16,59 +16,66 @@ export type Flow =
 
 export interface SnapshotFlow {
   readonly kind: 'snapshot';
-  /** `queued`: others are being served; `opening`: the shell is asked; `offered` and `sending`: the peer, or the shell for the next chunk. */
+  /**
+   * `queued`: waits for other transfers; `opening`: waits for the driver; `offered` and `sending`: waits for the peer
+   * or the next chunk.
+   */
   phase: 'queued' | 'opening' | 'offered' | 'sending';
   snapshotId: number;
   index: LogIndex;
-  /** Where the chunk under way, or the next one, begins. */
+  /** Offset of the chunk in flight, or of the next one. */
   offset: number;
   /** Waiting for the budget of the next tick. */
   starved: boolean;
-  /** Ticks since something moved. */
+  /** Ticks since the last progress. */
   idleTicks: number;
 }
 
 /** What a leader knows of one other member. Invariant: match < next. */
 export interface Progress {
   readonly id: MemberId;
-  /** Highest index known to equal ours and to be durable there, as its present incarnation said. Never falls within one (rule 22). */
+  /**
+   * Highest index that the peer's current incarnation acknowledged. It never decreases within an incarnation (rule 22).
+   */
   match: LogIndex;
   /** First index not yet sent. */
   next: LogIndex;
   flow: Flow;
-  /** Process that spoke last; 0 before the first message. */
+  /** Incarnation of the peer's last message; 0 before the first. */
   incarnation: number;
-  /** Highest match of its earlier incarnations in this term: it must still hold this (rule 23). */
+  /** Highest index that its earlier incarnations acknowledged in this term. It must still have that entry (rule 23). */
   promised: LogIndex;
-  /** It does not: told with every heartbeat until it answers as quarantined. */
+  /** It has lost acknowledged entries. Every heartbeat reports this until the peer responds as quarantined. */
   lostPromise: boolean;
-  /** Nothing it says counts for a quorum. */
+  /** It does not count towards a quorum. */
   quarantined: boolean;
   diskLow: boolean;
-  /** Undefined until its present incarnation answered a heartbeat. */
+  /** Undefined until its current incarnation has responded to a heartbeat. */
   supportedFeatureLevel: number | undefined;
-  /** Latest heartbeat round it answered. */
+  /** Latest heartbeat round that it acknowledged. */
   ackedRound: number;
-  /** Ticks since it answered this leader. */
+  /** Ticks since its last response to this leader. */
   contactTicks: number;
-  /** The transport has lost it, and it has not been heard from since: a hint, which no promise rests on. */
+  /** The transport lost the connection, and no message has arrived since. Only a hint: safety does not depend on it. */
   lost: boolean;
-  /** It answered this leader since the last check of the quorum. */
-  heard: boolean;
-  /** Commit index it was last told. */
-  toldCommit: LogIndex;
-  /** Somebody there waits until everything up to here is known to be committed: it forwarded the entry, or reads. */
+  /** It has responded since the last quorum check. */
+  recentActive: boolean;
+  /** The commit index that was last sent to it. */
+  sentCommit: LogIndex;
+  /** A client of the peer waits for this index to commit, because of a forwarded proposal or a read. */
   awaited: LogIndex;
-  /** The shell says that an answer of it takes next to no time. */
+  /** The driver reports a very short round-trip time. */
   near: boolean;
-  /** Snapshots that the log outran before they had arrived, since it last was close behind; at most four. */
+  /** Snapshots that were outdated before they arrived, since the peer was last caught up; at most four. */
   outdatedSnapshots: number;
-  /** The disk was asked for entries. */
+  /** A disk read of entries for this peer is in flight. */
   reading: boolean;
-  /** Match when it last answered a heartbeat: no progress since then hints at a lost tail of the pipeline. */
+  /**
+   * Its match index at the last heartbeat response. No progress since then suggests that the pipeline's tail was lost.
+   */
   matchAtHeartbeat: LogIndex;
-  /** Heartbeat rounds on end in which it was close behind (rule 41). */
-  closeRounds: number;
+  /** Consecutive heartbeat rounds in which it was nearly up to date (rule 41). */
+  caughtUpRounds: number;
 }
 
 export function newProgress(id: MemberId, incarnation: number, next: LogIndex): Progress {
@@ -86,14 +93,14 @@ export function newProgress(id: MemberId, incarnation: number, next: LogIndex): 
     ackedRound: 0,
     contactTicks: 0,
     lost: false,
-    heard: false,
-    toldCommit: beforeLog,
+    recentActive: false,
+    sentCommit: beforeLog,
     awaited: beforeLog,
     near: false,
     outdatedSnapshots: 0,
     reading: false,
     matchAtHeartbeat: beforeLog,
-    closeRounds: 0,
+    caughtUpRounds: 0,
   };
 }
 

@@ -1,10 +1,10 @@
-import { knownLeader } from './office.ts';
 import { notice } from './outbox.ts';
+import { knownLeader } from './role-transitions.ts';
 import type { RaftState } from './state.ts';
 
 /**
- * This member lost something it had promised. From now on it neither votes nor counts, until it holds everything that a leader of a later term
- * has committed: by then whatever it may have promised is decided without it (rule 57).
+ * Quarantines a member that has lost a vote or acknowledged entries. It neither votes nor counts towards a quorum until
+ * it has everything that a leader of a later term has committed. By then, the lost data no longer matters (rule 57).
  */
 export function enterQuarantine(state: RaftState): void {
   const upTo = state.hardState.term;
@@ -14,13 +14,13 @@ export function enterQuarantine(state: RaftState): void {
   notice(state, { kind: 'quarantine-entered', upTo });
 }
 
-/** To be asked whenever commit index or durable index have moved. */
+/** Call whenever the commit index or the durable index has advanced. */
 export function maybeLeaveQuarantine(state: RaftState): void {
   const { hardState, log } = state;
   if (hardState.quarantinedUpTo === undefined || hardState.term <= hardState.quarantinedUpTo) return;
-  // An entry of the present leader's term at the commit index: all that was committed before its election is included.
+  // If the entry at the commit index is of the current term, everything committed before the election is included.
   if (log.termAt(log.commitIndex) !== hardState.term || state.disk.durableIndex < log.commitIndex) return;
-  // Its vote in this term, if it gave one and forgot, can only have helped this leader or be without effect: none is left to give.
+  // A lost vote in this term either helped this leader or had no effect. Record a vote, so that it cannot vote again.
   const vote = hardState.vote ?? knownLeader(state);
   state.hardState = { ...hardState, vote, quarantinedUpTo: undefined };
   state.outbox.hardStateChanged = true;

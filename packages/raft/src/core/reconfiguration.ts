@@ -1,58 +1,60 @@
 import { type Configuration, findMember, isJoint, isVoter } from '../membership/configuration.ts';
 import { encodeConfiguration } from '../membership/configuration-codec.ts';
 import {
-  type ChangeRefusal,
+  type ChangeRejection,
   changeConfiguration,
   leaveJoint,
   type MembershipChange,
 } from '../membership/membership-change.ts';
 import { isQuorum } from '../membership/quorum.ts';
-import { entryKinds, noOrigin } from '../vocabulary/entry.ts';
-import { indexAfter, type LogIndex } from '../vocabulary/log-index.ts';
-import type { MemberId } from '../vocabulary/member-id.ts';
+import { entryKinds, noOrigin } from '../types/entry.ts';
+import { indexAfter, type LogIndex } from '../types/log-index.ts';
+import type { MemberId } from '../types/member-id.ts';
 import { sendHeartbeat } from './heartbeat-sending.ts';
 import { addEntry } from './leader-log.ts';
-import { becomeFollower, endTransfer } from './office.ts';
-import { emit, sendNews } from './outbox.ts';
+import { emit, sendMessage } from './outbox.ts';
 import { newProgress, type Progress } from './progress.ts';
-import { hasCommittedInTerm } from './reading.ts';
+import { hasCommittedInTerm } from './read-index.ts';
 import { replicateToAll } from './replication.ts';
 import type { Leader } from './role.ts';
+import { becomeFollower, endTransfer } from './role-transitions.ts';
 import { isTooOld } from './snapshot-flow.ts';
 import type { RaftState } from './state.ts';
 
-/** An operator wants other members. Refused with a reason, or appended and in force at once (rule 37). */
+/**
+ * Handles a membership change. It is either rejected with a reason, or appended and in effect immediately (rule 37).
+ */
 export function onChangeMembership(state: RaftState, id: number, changes: readonly MembershipChange[]): void {
   const { role } = state;
   if (role.kind !== 'leader') {
-    refuse(state, id, { reason: 'not-leader', message: 'this member does not lead' });
+    reject(state, id, { reason: 'not-leader', message: 'this member is not the leader' });
     return;
   }
   const obstacle = obstacleToChange(state, role);
   if (obstacle !== undefined) {
-    refuse(state, id, obstacle);
+    reject(state, id, obstacle);
     return;
   }
   const changed = changeConfiguration(state.log.configuration, changes);
   if (!changed.ok) {
-    refuse(state, id, { reason: 'invalid', message: changed.message });
+    reject(state, id, { reason: 'invalid', message: changed.message });
     return;
   }
   const risk = riskOfChange(state, role, changes, changed.configuration);
   if (risk !== undefined) {
-    refuse(state, id, risk);
+    reject(state, id, risk);
     return;
   }
   const index = appendConfiguration(state, role, changed.configuration);
   emit(state, { kind: 'membership-appended', id, index });
 }
 
-function refuse(state: RaftState, id: number, refusal: ChangeRefusal): void {
-  emit(state, { kind: 'membership-refused', id, refusal });
+function reject(state: RaftState, id: number, rejection: ChangeRejection): void {
+  emit(state, { kind: 'membership-rejected', id, rejection });
 }
 
 /** One change at a time, and none before this leader has committed in its own term (rule 38). */
-function obstacleToChange(state: RaftState, leader: Leader): ChangeRefusal | undefined {
+function obstacleToChange(state: RaftState, leader: Leader): ChangeRejection | undefined {
   const { log } = state;
   if (!hasCommittedInTerm(state, leader)) {
     return {
@@ -69,20 +71,20 @@ function obstacleToChange(state: RaftState, leader: Leader): ChangeRefusal | und
   if (leader.transfer !== undefined) {
     return {
       reason: 'busy',
-      message: `the leadership is being handed over to member ${leader.transfer.to}: try again`,
+      message: `leadership is being transferred to member ${leader.transfer.to}: try again`,
     };
   }
   if (state.diskLow) return { reason: 'busy', message: "the leader's disk is almost full: free space first" };
   return undefined;
 }
 
-/** Changes that could stop the cluster are refused while they can still be refused (rules 41, 46). */
+/** Rejects changes that could cost the cluster its quorum, before they are appended (rules 41, 46). */
 function riskOfChange(
   state: RaftState,
   leader: Leader,
   changes: readonly MembershipChange[],
   next: Configuration,
-): ChangeRefusal | undefined {
+): ChangeRejection | undefined {
   for (const change of changes) {
     if (change.kind !== 'promote') continue;
     const progress = leader.progress.get(change.id);
@@ -100,24 +102,27 @@ function riskOfChange(
       };
     }
   }
-  const sound = (id: MemberId): boolean => id === state.options.id || isSound(state, leader.progress.get(id));
-  if (isQuorum(next, sound)) return undefined;
-  const missing = [...new Set([...next.voters, ...next.outgoing])].filter((id) => !sound(id));
+  const healthy = (id: MemberId): boolean => id === state.options.id || isHealthy(state, leader.progress.get(id));
+  if (isQuorum(next, healthy)) return undefined;
+  const missing = [...new Set([...next.voters, ...next.outgoing])].filter((id) => !healthy(id));
   return {
     reason: 'would-lose-quorum',
-    message: `of the voters ${next.voters.join(', ')} that would result, ${missing.join(', ')} cannot be reached or may not count: the cluster would stop; bring them back or remove them first`,
+    message: `of the resulting voters ${next.voters.join(', ')}, ${missing.join(', ')} cannot be reached or may not count, so the cluster would lose its quorum; bring them back or remove them first`,
   };
 }
 
-/** Heard from lately, and its word counts. Stricter than the leader's own right to reign: a change must not lean on a member that is just failing. */
-function isSound(state: RaftState, progress: Progress | undefined): boolean {
+/**
+ * Recently in contact and not quarantined. Stricter than CheckQuorum, so that a change never relies on a failing
+ * member.
+ */
+function isHealthy(state: RaftState, progress: Progress | undefined): boolean {
   if (progress === undefined || progress.quarantined || progress.lost) return false;
   return progress.contactTicks * 2 < state.options.electionTicks;
 }
 
-/** Close behind for some rounds on end, and in contact (rule 41). */
+/** Nearly up to date for several consecutive rounds, and in contact (rule 41). */
 export function isCaughtUp(state: RaftState, progress: Progress): boolean {
-  return isSound(state, progress) && progress.closeRounds >= state.options.promotionRounds;
+  return isHealthy(state, progress) && progress.caughtUpRounds >= state.options.promotionRounds;
 }
 
 function appendConfiguration(state: RaftState, leader: Leader, configuration: Configuration): LogIndex {
@@ -128,7 +133,7 @@ function appendConfiguration(state: RaftState, leader: Leader, configuration: Co
   return index;
 }
 
-/** The leader looks after everyone in the configuration in force, and nobody else. */
+/** Makes the leader track exactly the members of the active configuration. */
 function followConfiguration(state: RaftState, leader: Leader): void {
   const { configuration, lastIndex } = state.log;
   for (const { id } of configuration.members) {
@@ -144,13 +149,13 @@ function followConfiguration(state: RaftState, leader: Leader): void {
     leader.departed.add(progress.id);
   }
   if (leader.transfer !== undefined && !isVoter(configuration, leader.transfer.to)) {
-    endTransfer(state, leader, 'aborted', `member ${leader.transfer.to} is no voter any more`);
+    endTransfer(state, leader, 'aborted', `member ${leader.transfer.to} is no longer a voter`);
   }
 }
 
 /**
- * To be asked when something was committed: a committed joint configuration is left, by whoever leads (rule 40); a leader that is no voter of
- * the final one steps down and wakes the best follower (rule 42).
+ * Call after a commit. Any leader leaves a committed joint configuration (rule 40). A leader that is not a voter of the
+ * final configuration steps down and sends TimeoutNow to the best follower (rule 42).
  */
 export function finishChange(state: RaftState, leader: Leader): void {
   const { log } = state;
@@ -159,24 +164,25 @@ export function finishChange(state: RaftState, leader: Leader): void {
     appendConfiguration(state, leader, leaveJoint(log.configuration));
     return;
   }
-  // Not before it is final: a removal that is taken back must not have been heard of.
+  // Notify removed members only after the commit, because an uncommitted removal can be reverted.
   for (const id of leader.departed)
-    sendNews(state, id, { kind: 'removed', configurationIndex: log.configurationIndex });
+    sendMessage(state, id, { kind: 'removed', configurationIndex: log.configurationIndex });
   leader.departed.clear();
   if (isVoter(log.configuration, state.options.id)) return;
   const successor = bestSuccessor(state, leader);
-  // The news of the commit goes first: nobody who takes over may still wait for it.
+  // Send the commit index first, so that the successor already knows it.
   for (const progress of leader.progress.values()) sendHeartbeat(state, leader, progress);
-  if (successor !== undefined) sendNews(state, successor, { kind: 'campaign-now' });
+  if (successor !== undefined) sendMessage(state, successor, { kind: 'timeout-now' });
   becomeFollower(state, undefined, 'removed');
 }
 
-/** The voter that holds the most, is in contact, has room on its disk, and a version that can lead. */
+/** The most up-to-date voter that is in contact, has disk space, and runs a version that can lead. */
 export function bestSuccessor(state: RaftState, leader: Leader): MemberId | undefined {
   let best: Progress | undefined;
   for (const id of state.log.configuration.voters) {
     const progress = leader.progress.get(id);
-    if (progress === undefined || !isSound(state, progress) || progress.diskLow || isTooOld(state, progress)) continue;
+    if (progress === undefined || !isHealthy(state, progress) || progress.diskLow || isTooOld(state, progress))
+      continue;
     if (progress.flow.kind === 'snapshot') continue;
     if (best === undefined || progress.match > best.match) best = progress;
   }

@@ -1,13 +1,13 @@
-import type { Entry } from '../vocabulary/entry.ts';
-import { indexAfter, type LogIndex } from '../vocabulary/log-index.ts';
-import type { Term } from '../vocabulary/term.ts';
-import { emit, sendNews, sendPatiently } from './outbox.ts';
+import type { Entry } from '../types/entry.ts';
+import { indexAfter, type LogIndex } from '../types/log-index.ts';
+import type { Term } from '../types/term.ts';
+import { emit, sendDelayable, sendMessage } from './outbox.ts';
 import type { Progress } from './progress.ts';
 import type { Leader } from './role.ts';
 import { beginSnapshot } from './snapshot-flow.ts';
 import type { RaftState } from './state.ts';
 
-/** Sends everyone what flow control allows. */
+/** Replicates to all peers, as far as flow control allows. */
 export function replicateToAll(state: RaftState, leader: Leader): void {
   for (const progress of leader.progress.values()) replicate(state, leader, progress);
 }
@@ -47,7 +47,7 @@ export function onEntriesForPeer(
   replicate(state, leader, progress);
 }
 
-/** An append without entries: finds out where a peer stands. It takes no place in the window. */
+/** Sends an empty append to find the peer's position. It does not count towards the in-flight window. */
 export function sendEmptyAppend(state: RaftState, leader: Leader, progress: Progress): void {
   const previousIndex = indexAfter(progress.next, -1);
   const previousTerm = state.log.termAt(previousIndex);
@@ -60,21 +60,22 @@ export function sendEmptyAppend(state: RaftState, leader: Leader, progress: Prog
   post(state, progress, previousIndex, previousTerm, []);
 }
 
-/** Tells the commit index to peers that would otherwise hear of it only with the next heartbeat. */
-export function tellCommit(state: RaftState, leader: Leader): void {
-  for (const progress of leader.progress.values()) tellCommitTo(state, progress);
+/** Sends the commit index to peers that would otherwise learn it only from the next heartbeat. */
+export function broadcastCommit(state: RaftState, leader: Leader): void {
+  for (const progress of leader.progress.values()) sendCommitTo(state, progress);
 }
 
 /**
- * While appends are under way their successors carry the news; an idle peer gets a message of its own, at once when somebody there waits
- * for it. Otherwise it may wait: where one entry follows the other, the append of the next one says it.
+ * Sends a commit notice to an idle peer; a busy peer gets the commit index with later appends. The notice is sent
+ * immediately if a client of the peer waits for it. Otherwise it may be delayed, because the next append usually
+ * carries the index.
  */
-export function tellCommitTo(state: RaftState, progress: Progress): void {
-  const { flow, toldCommit } = progress;
+export function sendCommitTo(state: RaftState, progress: Progress): void {
+  const { flow, sentCommit } = progress;
   const commit = state.log.commitIndex;
-  if (flow.kind !== 'replicate' || flow.window.appends > 0 || toldCommit >= commit) return;
-  progress.toldCommit = commit;
-  const send = progress.awaited > toldCommit ? sendNews : sendPatiently;
+  if (flow.kind !== 'replicate' || flow.window.appends > 0 || sentCommit >= commit) return;
+  progress.sentCommit = commit;
+  const send = progress.awaited > sentCommit ? sendMessage : sendDelayable;
   send(state, progress.id, { kind: 'commit-notice', commit });
 }
 
@@ -91,8 +92,8 @@ function mayAppend(state: RaftState, progress: Progress): boolean {
 }
 
 /**
- * Whether enough is under way to a near peer that what is less than a whole append had better wait for an answer: under load it goes together with what comes
- * meanwhile, and a message costs as much as many entries. To a far peer that would cost too much time.
+ * Whether a partial append should wait for a response, because enough is in flight to a near peer. Under load this
+ * forms larger batches, and a message costs as much as many entries. For a far peer the wait would be too long.
  */
 export function waitsToFill({ options }: RaftState, { flow, near }: Progress): boolean {
   return near && flow.kind === 'replicate' && flow.window.appends >= options.maxPartialAppends;
@@ -103,7 +104,7 @@ function fillsAppend({ log, options }: RaftState, { next }: Progress): boolean {
   let bytes = 0;
   for (let index = next; index <= log.lastIndex; index++) {
     const entry = log.cache.get(index);
-    // It has to be read from the disk: then it is much.
+    // An entry that is not cached means a large backlog.
     if (entry === undefined) return true;
     bytes += entry.frame.length;
     if (bytes >= options.maxAppendBytes) return true;
@@ -111,7 +112,7 @@ function fillsAppend({ log, options }: RaftState, { next }: Progress): boolean {
   return false;
 }
 
-/** From memory, or undefined when the disk must be asked first. */
+/** Returns entries from the cache, or requests a disk read and returns undefined. */
 function entriesFor(state: RaftState, progress: Progress): Entry[] | undefined {
   const { log, options } = state;
   const held = log.cache.firstIndex;
@@ -159,6 +160,6 @@ function post(
   entries: readonly Entry[],
 ): void {
   const commit = state.log.commitIndex;
-  progress.toldCommit = commit;
-  sendNews(state, progress.id, { kind: 'append', previousIndex, previousTerm, commit, entries });
+  progress.sentCommit = commit;
+  sendMessage(state, progress.id, { kind: 'append', previousIndex, previousTerm, commit, entries });
 }

@@ -1,6 +1,6 @@
 import type { RoleKind } from '../contract/effect.ts';
-import type { LogIndex } from '../vocabulary/log-index.ts';
-import type { MemberId } from '../vocabulary/member-id.ts';
+import type { LogIndex } from '../types/log-index.ts';
+import type { MemberId } from '../types/member-id.ts';
 import type { LeaderReads } from './leader-reads.ts';
 import type { Progress } from './progress.ts';
 
@@ -9,7 +9,9 @@ export interface Follower {
   readonly leader: MemberId | undefined;
 }
 
-/** Asks whether a candidacy could succeed, without changing anything. Has forgotten the old leader (rule 8). */
+/**
+ * Checks with a pre-vote whether it could win an election, without changing durable state. It knows no leader (rule 8).
+ */
 export interface PreCandidate {
   readonly kind: 'pre-candidate';
   readonly votes: Map<MemberId, boolean>;
@@ -18,17 +20,17 @@ export interface PreCandidate {
 export interface Candidate {
   readonly kind: 'candidate';
   readonly votes: Map<MemberId, boolean>;
-  /** Write after which the own vote counts (rule 2). */
+  /** The write after which its own vote counts (rule 2). */
   readonly ownVoteSeq: number;
 }
 
 export interface Leader {
   readonly kind: 'leader';
-  /** The empty entry that opened the reign: once it is committed, everything before is too. */
+  /** The no-op entry that started this term. Once it is committed, all earlier entries are too. */
   readonly firstIndex: LogIndex;
-  /** All other members of the configuration in force. */
+  /** All other members of the active configuration. */
   readonly progress: Map<MemberId, Progress>;
-  /** Members that a change not yet final has removed. */
+  /** Members removed by a change that is not yet committed. */
   readonly departed: Set<MemberId>;
   readonly reads: LeaderReads;
   /** Bytes of own entries that are not yet committed. */
@@ -41,24 +43,22 @@ export interface Leader {
   transfer: Transfer | undefined;
   /** Bytes of snapshots that may still be sent in this tick. */
   snapshotBudget: number;
-  /** How long a preferred voter has been fit to take over. */
-  readonly handover: { candidate: MemberId | undefined; ticks: number };
-  /** Ticks since the reign began, all of them. */
-  reignTicks: number;
-  /** Reign tick of the last transfer that was meant to raise the term for a quarantined voter. */
+  /** Ticks since this member became leader, including stalls. */
+  leaderTicks: number;
+  /** `leaderTicks` at the last transfer that was started to raise the term for a quarantined voter. */
   renewedAt: number;
 }
 
 export interface Transfer {
   readonly to: MemberId;
   elapsed: number;
-  /** `campaign-now` was sent. */
+  /** `timeout-now` was sent. */
   sent: boolean;
 }
 
 export type Role = Follower | PreCandidate | Candidate | Leader;
 
-/** Every change of role there is. Anything else is a broken invariant. */
+/** All valid role transitions. Any other one breaks an invariant. */
 export const roleTransitions: Readonly<Record<RoleKind, readonly RoleKind[]>> = {
   follower: ['follower', 'pre-candidate', 'candidate'],
   'pre-candidate': ['follower', 'pre-candidate', 'candidate'],

@@ -1,10 +1,10 @@
-import { beforeLog } from '../vocabulary/log-index.ts';
+import { beforeLog } from '../types/log-index.ts';
 import { emit, notice } from './outbox.ts';
 import { becomeProbe, type Progress, type SnapshotFlow } from './progress.ts';
 import type { Leader } from './role.ts';
 import type { RaftState } from './state.ts';
 
-/** The entries this peer needs next are gone: it waits its turn for a snapshot. */
+/** Queues a snapshot for a peer whose next entries have been compacted. */
 export function beginSnapshot(state: RaftState, leader: Leader, progress: Progress): void {
   const flow: SnapshotFlow = {
     kind: 'snapshot',
@@ -20,12 +20,15 @@ export function beginSnapshot(state: RaftState, leader: Leader, progress: Progre
   openQueued(state, leader);
 }
 
-/** Its version cannot apply what the cluster writes: a snapshot would be refused, and take the place of another (rule 70). */
+/**
+ * Whether the peer's version is below the feature level. It would reject a snapshot and waste a transfer slot (rule
+ * 70).
+ */
 export function isTooOld(state: RaftState, { supportedFeatureLevel }: Progress): boolean {
   return supportedFeatureLevel !== undefined && supportedFeatureLevel < state.log.featureLevel;
 }
 
-/** Opens snapshots for peers in the queue while fewer than the limit are under way (rule 52). */
+/** Opens snapshots for queued peers, up to the limit of concurrent transfers (rule 52). */
 export function openQueued(state: RaftState, leader: Leader): void {
   let busy = 0;
   for (const { flow } of leader.progress.values()) if (flow.kind === 'snapshot' && flow.phase !== 'queued') busy++;

@@ -1,17 +1,17 @@
 import type { SnapshotChunk, SnapshotOffer } from '../contract/message.ts';
 import { levelTooHigh } from '../log/feature-level.ts';
-import type { LogIndex } from '../vocabulary/log-index.ts';
-import type { MemberId } from '../vocabulary/member-id.ts';
-import type { SnapshotMeta } from '../vocabulary/snapshot.ts';
+import type { LogIndex } from '../types/log-index.ts';
+import type { MemberId } from '../types/member-id.ts';
+import type { SnapshotMeta } from '../types/snapshot.ts';
 import { commitTo } from './commit.ts';
-import { heedLeader } from './office.ts';
-import { emit, notice, sendNews, sendPromise } from './outbox.ts';
+import { emit, notice, sendMessage, sendWhenDurable } from './outbox.ts';
 import { dropOvertaken } from './overtaken-snapshot.ts';
 import { maybeLeaveQuarantine } from './quarantine.ts';
+import { onLeaderContact } from './role-transitions.ts';
 import type { RaftState, Receiving } from './state.ts';
 
 export function onSnapshotOffer(state: RaftState, message: SnapshotOffer): void {
-  heedLeader(state, message.from);
+  onLeaderContact(state, message.from);
   const { log, receiving } = state;
   const { snapshot } = message;
   const { index, term } = snapshot.base;
@@ -36,7 +36,7 @@ export function onSnapshotOffer(state: RaftState, message: SnapshotOffer): void 
   if (state.receiving.phase === 'receiving') askForMore(state, state.receiving);
 }
 
-/** A state of a feature level that this version does not support is not installed: the member waits for a newer one (rule 70). */
+/** A snapshot of an unsupported feature level is not installed: the member halts until it is upgraded (rule 70). */
 function haltsAt(state: RaftState, { base }: SnapshotMeta): boolean {
   const what = `the snapshot at ${base.index} is of feature level ${base.featureLevel}`;
   const reason = levelTooHigh(what, base.featureLevel, state.options);
@@ -50,7 +50,7 @@ function haltsAt(state: RaftState, { base }: SnapshotMeta): boolean {
 
 function decline(state: RaftState, to: MemberId, snapshotId: number, matchIndex: LogIndex): void {
   notice(state, { kind: 'snapshot-unneeded', index: matchIndex });
-  sendPromise(state, to, {
+  sendWhenDurable(state, to, {
     kind: 'snapshot-progress',
     snapshotId,
     status: 'unneeded',
@@ -62,7 +62,7 @@ function decline(state: RaftState, to: MemberId, snapshotId: number, matchIndex:
 
 function askForMore(state: RaftState, receiving: Receiving): void {
   if (receiving.from === undefined) return;
-  sendNews(state, receiving.from, {
+  sendMessage(state, receiving.from, {
     kind: 'snapshot-progress',
     snapshotId: receiving.snapshot.snapshotId,
     status: 'continue',
@@ -73,11 +73,11 @@ function askForMore(state: RaftState, receiving: Receiving): void {
 }
 
 export function onSnapshotChunk(state: RaftState, message: SnapshotChunk): void {
-  heedLeader(state, message.from);
+  onLeaderContact(state, message.from);
   const { receiving } = state;
   if (receiving?.snapshot.snapshotId !== message.snapshotId || receiving.phase !== 'receiving') return;
   if (message.offset !== receiving.nextOffset) {
-    // A doubled chunk is ignored; behind a gap the right one is asked for.
+    // A duplicate chunk is ignored. After a gap, the expected chunk is requested.
     if (message.offset > receiving.nextOffset) askForMore(state, receiving);
     return;
   }
@@ -98,7 +98,7 @@ export function onChunkStored(state: RaftState, snapshotId: number, nextOffset: 
   else if (!dropOvertaken(state)) askForMore(state, receiving);
 }
 
-/** The whole does not add up: from the start again. */
+/** The complete snapshot failed verification, so the transfer restarts. */
 export function onSnapshotDamaged(state: RaftState, snapshotId: number): void {
   const { receiving } = state;
   if (receiving?.snapshot.snapshotId !== snapshotId) return;
@@ -107,7 +107,7 @@ export function onSnapshotDamaged(state: RaftState, snapshotId: number): void {
   askForMore(state, receiving);
 }
 
-/** Complete, verified and durable aside: switch over, in one write (rule 49). */
+/** The snapshot is complete, verified and staged: install it in one write (rule 49). */
 export function onSnapshotStaged(state: RaftState, snapshotId: number): void {
   const { receiving, log } = state;
   if (receiving?.snapshot.snapshotId !== snapshotId || receiving.phase !== 'staging') return;
@@ -122,7 +122,7 @@ export function onSnapshotStaged(state: RaftState, snapshotId: number): void {
   }
   install(state, snapshot);
   if (from === undefined) return;
-  sendPromise(state, from, {
+  sendWhenDurable(state, from, {
     kind: 'snapshot-progress',
     snapshotId,
     status: 'installed',

@@ -1,10 +1,10 @@
 import type { Event } from '../contract/event.ts';
 import type { SnapshotProgress } from '../contract/message.ts';
-import type { LogIndex } from '../vocabulary/log-index.ts';
-import type { MemberId } from '../vocabulary/member-id.ts';
-import { raiseMatch } from './acknowledging.ts';
+import type { LogIndex } from '../types/log-index.ts';
+import type { MemberId } from '../types/member-id.ts';
 import { advanceCommit } from './commit.ts';
-import { emit, notice, sendNews } from './outbox.ts';
+import { raiseMatch } from './follower-responses.ts';
+import { emit, notice, sendMessage } from './outbox.ts';
 import { becomeProbe, type Progress, type SnapshotFlow } from './progress.ts';
 import { replicate } from './replication.ts';
 import type { Leader } from './role.ts';
@@ -14,10 +14,10 @@ import type { RaftState } from './state.ts';
 type Opened = Extract<Event, { kind: 'snapshot-opened' }>;
 type Loaded = Extract<Event, { kind: 'chunk-loaded' }>;
 
-/** The log kept for a peer is doubled so often at most. */
+/** How often the log retained for a peer may be doubled. */
 const outdatedCounted = 4;
 
-/** The shell holds a snapshot ready: offer it, so that a peer that has part of it can resume. */
+/** Offers the opened snapshot first, so that a peer that has part of it can resume. */
 export function onSnapshotOpened(state: RaftState, event: Opened): void {
   const found = snapshotFlowOf(state, event.to);
   const { log } = state;
@@ -36,7 +36,7 @@ export function onSnapshotOpened(state: RaftState, event: Opened): void {
   offer(state, event.to, flow);
 }
 
-/** The shell cannot open one now; asked again after an election timeout. */
+/** The driver cannot open a snapshot now. The request is retried after an election timeout. */
 export function onSnapshotUnavailable(state: RaftState, to: MemberId): void {
   const flow = snapshotFlowOf(state, to)?.flow;
   if (flow?.phase === 'opening') flow.idleTicks = 0;
@@ -46,7 +46,7 @@ export function onChunkLoaded(state: RaftState, event: Loaded): void {
   const flow = snapshotFlowOf(state, event.to)?.flow;
   if (flow?.phase !== 'sending' || flow.snapshotId !== event.snapshotId || flow.offset !== event.offset) return;
   const { snapshotId, offset, data, checksum, last } = event;
-  sendNews(state, event.to, { kind: 'snapshot-chunk', snapshotId, offset, data, checksum, last });
+  sendMessage(state, event.to, { kind: 'snapshot-chunk', snapshotId, offset, data, checksum, last });
 }
 
 export function onSnapshotProgress(
@@ -63,7 +63,7 @@ export function onSnapshotProgress(
     return;
   }
   if (flow.kind !== 'snapshot' || flow.snapshotId !== message.snapshotId) return;
-  // A doubled answer asks for what is under way already; what is really lost is found by offering again.
+  // A duplicate response requests a chunk that is already in flight. A lost chunk is recovered by a new offer.
   if (flow.phase === 'sending' && message.nextOffset <= flow.offset) return;
   if (flow.phase === 'offered' && message.nextOffset > 0) {
     notice(state, { kind: 'snapshot-resumed', peer: progress.id, offset: message.nextOffset });
@@ -85,7 +85,7 @@ function finish(state: RaftState, leader: Leader, progress: Progress, matchIndex
   if (state.role.kind === 'leader') replicate(state, leader, progress);
 }
 
-/** Asks the shell for the next chunk, within the budget of this tick (rule 52). */
+/** Requests the next chunk from the driver, within the budget of this tick (rule 52). */
 function load(state: RaftState, leader: Leader, progress: Progress, flow: SnapshotFlow): void {
   const { snapshotChunkBytes } = state.options;
   flow.starved = leader.snapshotBudget <= 0;
@@ -97,7 +97,7 @@ function load(state: RaftState, leader: Leader, progress: Progress, flow: Snapsh
 
 function offer(state: RaftState, to: MemberId, flow: SnapshotFlow): void {
   const snapshot = { snapshotId: flow.snapshotId, base: state.log.baseAt(flow.index) };
-  sendNews(state, to, { kind: 'snapshot-offer', snapshot });
+  sendMessage(state, to, { kind: 'snapshot-offer', snapshot });
 }
 
 /** Refills the budget, repeats what may have been lost, gives up on peers that are gone. */
@@ -111,7 +111,8 @@ export function tickSnapshots(state: RaftState, leader: Leader, ticks: number): 
     if (flow.starved) load(state, leader, progress, flow);
     const isOutdated = flow.phase !== 'opening' && flow.index < state.log.base.index;
     if (isOutdated || isTooOld(state, progress)) {
-      // It does not connect to the log any more: begin again with a younger one. Or the peer cannot use it: it waits for its upgrade.
+      // Either the snapshot no longer connects to the log, and a newer one is needed, or the peer must be upgraded
+      // first.
       if (isOutdated) progress.outdatedSnapshots = Math.min(progress.outdatedSnapshots + 1, outdatedCounted);
       endSnapshot(state, leader, progress, false);
     } else if (progress.contactTicks >= 10 * electionTicks) {
@@ -128,13 +129,13 @@ function retry(state: RaftState, progress: Progress, flow: SnapshotFlow): void {
     emit(state, { kind: 'open-snapshot', to: progress.id, atLeast: state.log.base.index });
     return;
   }
-  // Behind the beginning of the log by now: nothing can be said of it any more, and the next tick gives it up.
+  // The log has been compacted beyond the snapshot, so it cannot be offered. The next tick aborts it.
   if (flow.index < state.log.base.index) return;
   flow.phase = 'offered';
   offer(state, progress.id, flow);
 }
 
-/** A new process answers for this peer: what it kept of the snapshot may be resumed. */
+/** Handles a restarted peer, which may be able to resume its partial snapshot. */
 export function reoffer(state: RaftState, progress: Progress): void {
   const { flow } = progress;
   if (flow.kind === 'snapshot' && flow.phase !== 'queued' && flow.phase !== 'opening') retry(state, progress, flow);

@@ -4,32 +4,32 @@ import type { StoredState } from '../contract/stored-state.ts';
 import { levelTooHigh } from '../log/feature-level.ts';
 import { PersistQueue } from '../log/persist-queue.ts';
 import { RaftLog } from '../log/raft-log.ts';
-import type { HardState } from '../vocabulary/hard-state.ts';
-import { beforeLog, type LogIndex } from '../vocabulary/log-index.ts';
-import type { MemberId } from '../vocabulary/member-id.ts';
-import type { SnapshotMeta } from '../vocabulary/snapshot.ts';
-import type { Term } from '../vocabulary/term.ts';
-import { drawElectionTimeout } from './election-timeout.ts';
+import type { HardState } from '../types/hard-state.ts';
+import { beforeLog, type LogIndex } from '../types/log-index.ts';
+import type { MemberId } from '../types/member-id.ts';
+import type { SnapshotMeta } from '../types/snapshot.ts';
+import type { Term } from '../types/term.ts';
+import { resetElectionTimer } from './election-timeout.ts';
 import { newOutbox, type Outbox } from './outbox.ts';
 import type { Role } from './role.ts';
 
 /**
- * One member. Owned by `step`, which changes it in place: nobody else may write to it, and what is of interest is read by `inspect`.
- * Equal options, equal stored state and equal events give equal effects.
+ * The state of one member. Only `step` modifies it, in place; read it with `inspect`. The same options, stored state
+ * and events always produce the same effects.
  */
 export interface RaftState {
   readonly options: RaftOptions;
   readonly log: RaftLog;
   readonly disk: PersistQueue;
-  /** What the step under way wants done. */
+  /** The effects of the current step. */
   readonly outbox: Outbox;
-  /** Youngest incarnation heard of, per peer. */
+  /** The latest known incarnation of each peer. */
   readonly incarnations: Map<MemberId, number>;
-  /** Reads asked of the leader. */
-  readonly asked: AskedReads;
+  /** Reads that were forwarded to the leader. */
+  readonly forwardedReads: ForwardedReads;
   readonly applying: Applying;
   hardState: HardState;
-  /** Write that makes the present hard state durable. */
+  /** The write that makes the current hard state durable. */
   hardStateSeq: number;
   role: Role;
   /** State of the generator of election timeouts. */
@@ -37,13 +37,11 @@ export interface RaftState {
   /** Ticks since the election timer was reset; a stall counts as one (rule 4.5.2). */
   electionElapsed: number;
   electionTimeout: number;
-  /** Ticks since a leader was heard from, all of them. */
+  /** Ticks since the last message from a leader, including stalls. */
   leaderContactTicks: number;
-  /** Ticks since the start, all of them. */
-  upTicks: number;
-  /** How far the log is known to equal that of the leader of `term`; learned by this process. */
+  /** The index up to which this process knows its log to match that of the leader of `term`. */
   matched: { readonly term: Term; readonly index: LogIndex };
-  /** Why nothing more is applied. */
+  /** Why the member has stopped applying entries. */
   halted: string | undefined;
   removed: boolean;
   diskLow: boolean;
@@ -51,11 +49,11 @@ export interface RaftState {
   receiving: Receiving | undefined;
   /** Latest configuration entry whose commitment was reported. */
   reportedCommitted: LogIndex;
-  /** What the shell was last told. */
+  /** The role that was last reported to the driver. */
   announced: { readonly role: RoleKind; readonly term: Term; readonly leader: MemberId | undefined };
 }
 
-/** A snapshot on its way in. */
+/** An incoming snapshot. */
 export interface Receiving {
   readonly snapshot: SnapshotMeta;
   readonly from: MemberId | undefined;
@@ -65,37 +63,37 @@ export interface Receiving {
   storing: { readonly end: number; readonly last: boolean } | undefined;
 }
 
-/** Reads of this member's clients that wait for the leader's answer. */
-export interface AskedReads {
-  /** Arrived after the request under way was sent. */
+/** Reads of this member's clients that wait for the leader's response. */
+export interface ForwardedReads {
+  /** Reads that arrived after the in-flight request was sent. */
   waiting: number[];
-  underWay: { readonly token: number; readonly ids: readonly number[]; ticks: number } | undefined;
+  inFlight: { readonly token: number; readonly ids: readonly number[]; ticks: number } | undefined;
   nextToken: number;
 }
 
-/** Entries on their way through the state machine. */
+/** Entries that the state machine is applying. */
 export interface Applying {
-  /** Slices handed over and not yet reported, oldest first. */
+  /** Slices that were delivered but not yet reported as applied, oldest first. */
   readonly slices: { readonly lastIndex: LogIndex; readonly bytes: number; readonly entries: number }[];
   entries: number;
   bytes: number;
-  /** The disk was asked for entries to apply. */
+  /** A disk read of entries to apply is in flight. */
   reading: boolean;
   /** Since the last checkpoint. */
   bytesSinceCheckpoint: number;
   checkpointIndex: LogIndex;
   checkpointPending: boolean;
-  /** Checkpoints that were asked for, oldest first; older ones than the trailing bytes need are forgotten. */
+  /** Requested checkpoints, oldest first. Those older than `trailingBytes` requires are dropped. */
   readonly marks: CheckpointMark[];
 }
 
 export interface CheckpointMark {
   readonly index: LogIndex;
-  /** Of the entries since the one before. */
+  /** Size of the entries since the previous checkpoint. */
   readonly bytes: number;
 }
 
-/** A member as it comes up: a follower that knows no leader. */
+/** Creates a member, which starts as a follower without a leader. */
 export function createRaft(options: RaftOptions, stored: StoredState): RaftState {
   checkStored(stored);
   const log = new RaftLog(stored.base, stored.log, stored.applied);
@@ -109,7 +107,7 @@ export function createRaft(options: RaftOptions, stored: StoredState): RaftState
     disk: new PersistQueue(stored.log.lastIndex),
     outbox,
     incarnations: new Map(),
-    asked: { waiting: [], underWay: undefined, nextToken: 1 },
+    forwardedReads: { waiting: [], inFlight: undefined, nextToken: 1 },
     applying: newApplying(stored.base.index),
     hardState: { ...stored.hardState, quarantinedUpTo },
     hardStateSeq: 0,
@@ -118,7 +116,6 @@ export function createRaft(options: RaftOptions, stored: StoredState): RaftState
     electionElapsed: 0,
     electionTimeout: 0,
     leaderContactTicks: options.electionTicks,
-    upTicks: 0,
     matched: { term: stored.hardState.term, index: beforeLog },
     halted: undefined,
     removed: false,
@@ -141,7 +138,7 @@ export function createRaft(options: RaftOptions, stored: StoredState): RaftState
   if (stored.promiseLost) {
     outbox.rest.push({ kind: 'notice', notice: { kind: 'quarantine-entered', upTo: stored.hardState.term } });
   }
-  drawElectionTimeout(state);
+  resetElectionTimer(state);
   return state;
 }
 
@@ -158,7 +155,7 @@ function newApplying(checkpointIndex: LogIndex): Applying {
   };
 }
 
-/** An older program on the data of a newer one: what follows the state is not for it to apply (rule 70). */
+/** Halts an older version that was started on the data of a newer one (rule 70). */
 function haltAtHigherLevel(state: RaftState): void {
   const { index, featureLevel } = state.log.baseAt(state.log.appliedIndex);
   const reason = levelTooHigh(`the state here is of feature level ${featureLevel}`, featureLevel, state.options);
@@ -167,7 +164,7 @@ function haltAtHigherLevel(state: RaftState): void {
   state.outbox.rest.push({ kind: 'notice', notice: { kind: 'halted', index, reason } });
 }
 
-/** A shell that hands over what it should have quarantined or repaired is broken (rule 56). */
+/** Throws on stored state that the driver should have quarantined or repaired (rule 56). */
 function checkStored(stored: StoredState): void {
   const { base, log, applied, hardState } = stored;
   if (applied < base.index) throw new RangeError(`applied index ${applied} lies before the log's base ${base.index}`);

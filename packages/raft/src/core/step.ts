@@ -1,37 +1,37 @@
 import type { Effect } from '../contract/effect.ts';
 import type { Event, EventKind } from '../contract/event.ts';
-import type { MemberId } from '../vocabulary/member-id.ts';
-import { handOver, onApplied, onEntriesToApply } from './applying.ts';
+import type { MemberId } from '../types/member-id.ts';
+import { deliverCommitted, onApplied, onEntriesToApply } from './applying.ts';
 import { mayCampaign, onOwnVoteDurable, startPreVote } from './campaign.ts';
 import { advanceCommit } from './commit.ts';
 import { maybeCheckpoint, onCheckpointed } from './compacting.ts';
 import { noteDiskProgress, onDiskSpace, tickDisk } from './disk-health.ts';
-import { hastenElection } from './election-timeout.ts';
-import { becomeFollower, knownLeader } from './office.ts';
+import { shortenElectionTimeout } from './election-timeout.ts';
+import { tickLeader } from './leader-tick.ts';
+import { maybeSendTimeoutNow, onTransfer } from './leadership-transfer.ts';
+import { onMessage } from './message-dispatch.ts';
 import { collectEffects, emit, notice } from './outbox.ts';
 import { becomeProbe } from './progress.ts';
 import { onPropose } from './proposing.ts';
 import { maybeLeaveQuarantine } from './quarantine.ts';
-import { onRead, tickAskedReads } from './reading.ts';
-import { onMessage } from './receiving.ts';
+import { onRead, tickForwardedReads } from './read-index.ts';
 import { onChangeMembership } from './reconfiguration.ts';
-import { tickLeader } from './reign.ts';
 import { onEntriesForPeer } from './replication.ts';
+import { becomeFollower, knownLeader } from './role-transitions.ts';
 import { onChunkStored, onSnapshotDamaged, onSnapshotStaged } from './snapshot-receiving.ts';
 import { onChunkLoaded, onSnapshotOpened, onSnapshotUnavailable } from './snapshot-sending.ts';
 import type { RaftState } from './state.ts';
-import { maybeHandOver, onTransfer } from './transferring.ts';
 
 export interface Step {
   readonly state: RaftState;
-  /** In the order written at `Effect`. */
+  /** In the order documented at `Effect`. */
   readonly effects: readonly Effect[];
 }
 
 /**
- * What a member does about an event. Deterministic; no clock, no randomness, no I/O. The state is changed in place and returned for the next step: an
- * older one must not be used again. Throws a BrokenInvariant when its own safety is in doubt: the process must end, and nothing of this
- * step may be carried out.
+ * Processes one event. Deterministic: no clock, no randomness, no I/O. The state is modified in place and returned for
+ * the next step. Throws a BrokenInvariant if safety is in doubt; the process must then exit without executing any
+ * effect of this step.
  */
 export function step(state: RaftState, event: Event): Step {
   const handle = handlers[event.kind] as (state: RaftState, event: Event) => void;
@@ -59,7 +59,7 @@ const handlers: Handlers = {
   'snapshot-staged': (state, event) => onSnapshotStaged(state, event.snapshotId),
   'snapshot-damaged': (state, event) => onSnapshotDamaged(state, event.snapshotId),
   propose: (state, event) => onPropose(state, event.proposals),
-  read: (state, event) => onRead(state, event.id, event.elapsedTicks),
+  read: (state, event) => onRead(state, event.id),
   'change-membership': (state, event) => onChangeMembership(state, event.id, event.changes),
   transfer: (state, event) => onTransfer(state, event.to),
   'peer-down': (state, event) => onPeerDown(state, event.peer),
@@ -68,12 +68,11 @@ const handlers: Handlers = {
 };
 
 /**
- * After a stall the election clock advances by one tick only: what the leader sent meanwhile may be waiting. What expires sees all of the time
- * (rule 4.5.2).
+ * After a stall the election timer advances by only one tick, because the leader's messages may be queued. Everything
+ * that expires counts the full time (rule 4.5.2).
  */
 function onTick(state: RaftState, elapsed: number): void {
   const ticks = elapsed > state.options.stallTicks ? 1 : elapsed;
-  state.upTicks += elapsed;
   state.leaderContactTicks += elapsed;
   state.electionElapsed += ticks;
   tickDisk(state, ticks);
@@ -82,7 +81,7 @@ function onTick(state: RaftState, elapsed: number): void {
     tickLeader(state, role, ticks, elapsed);
     return;
   }
-  tickAskedReads(state, ticks);
+  tickForwardedReads(state, ticks);
   if (state.electionElapsed >= state.electionTimeout && mayCampaign(state)) startPreVote(state);
 }
 
@@ -92,9 +91,9 @@ function onPersisted(state: RaftState, seq: number): void {
   onOwnVoteDurable(state, seq);
   if (state.role.kind === 'leader') {
     advanceCommit(state, state.role);
-    if (state.role.kind === 'leader') maybeHandOver(state, state.role);
+    if (state.role.kind === 'leader') maybeSendTimeoutNow(state, state.role);
   }
-  handOver(state);
+  deliverCommitted(state);
   maybeLeaveQuarantine(state);
 }
 
@@ -108,7 +107,9 @@ function onEntriesRead(state: RaftState, event: Extract<Event, { kind: 'entries-
   if (role.kind === 'leader' && progress !== undefined) onEntriesForPeer(state, role, progress, event.entries);
 }
 
-/** A hint of the transport. A follower asks around soon; the others answer by what they know (pre-vote), so that a wrong hint does no harm. */
+/**
+ * Handles a hint from the transport. A follower soon starts a pre-vote, which the others reject if the hint was wrong.
+ */
 function onPeerDown(state: RaftState, peer: MemberId): void {
   const { role } = state;
   if (role.kind === 'leader') {
@@ -120,10 +121,9 @@ function onPeerDown(state: RaftState, peer: MemberId): void {
     notice(state, { kind: 'peer-state', peer, state: 'probe' });
     return;
   }
-  // A lease counts on every voter's patience with the leader it knows (rule 36).
-  if (role.kind !== 'follower' || role.leader !== peer || state.options.leaseReads !== undefined) return;
+  if (role.kind !== 'follower' || role.leader !== peer) return;
   becomeFollower(state, undefined, 'higher-term');
-  hastenElection(state, peer);
+  shortenElectionTimeout(state, peer);
 }
 
 function onPeerNear({ role }: RaftState, peer: MemberId, near: boolean): void {

@@ -1,12 +1,12 @@
 import { decodeConfiguration } from '../membership/configuration-codec.ts';
-import { type Entry, entryKinds } from '../vocabulary/entry.ts';
-import { entryPayload } from '../vocabulary/entry-frame.ts';
-import type { LogBase } from '../vocabulary/snapshot.ts';
+import { type Entry, entryKinds } from '../types/entry.ts';
+import { entryPayload } from '../types/entry-frame.ts';
+import type { LogBase } from '../types/snapshot.ts';
 import { decodeFeatureLevel } from './feature-level.ts';
 
 /**
- * The base that stands for a state in which `entry` was applied on top of `base`. A shell keeps it with the state, in the same atomic write: should the
- * log turn out to be damaged below the applied index, the state alone is still a sound beginning of a log.
+ * The log base for the state after `entry` is applied on top of `base`. A driver stores it atomically with the state,
+ * so that a new log can start from the state if the old log is corrupt below the applied index.
  */
 export function baseAfter(base: LogBase, entry: Entry): LogBase {
   const { index, term } = entry;

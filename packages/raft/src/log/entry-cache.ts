@@ -1,12 +1,12 @@
-import type { Entry } from '../vocabulary/entry.ts';
-import type { LogIndex } from '../vocabulary/log-index.ts';
+import type { Entry } from '../types/entry.ts';
+import type { LogIndex } from '../types/log-index.ts';
 
-/** Removed slots are given back once there are this many. */
+/** The array is shrunk once it has this many unused slots. */
 const slackSlots = 1024;
 
-/** The youngest entries of the log, without gaps up to its end. */
+/** The most recent entries of the log, contiguous up to its end. */
 export class EntryCache {
-  /** Undefined before `#head`: a thousand evicted entries can be a gigabyte. */
+  /** Slots before `#head` are cleared, because a thousand evicted entries can be a gigabyte. */
   #entries: (Entry | undefined)[] = [];
   #head = 0;
   #bytes = 0;
@@ -37,7 +37,7 @@ export class EntryCache {
     if (this.#entries.length === this.#head) this.clear();
   }
 
-  /** Lets go of the oldest entries up to and including `index` while more than `maxBytes` are held. */
+  /** Evicts the oldest entries, up to and including `index`, while more than `maxBytes` are held. */
   evict(index: LogIndex, maxBytes: number): void {
     while (this.#bytes > maxBytes) {
       const first = this.#entries[this.#head];

@@ -5,13 +5,13 @@ export function encodeFeatureLevel(level: number): Uint8Array {
   return bytes;
 }
 
-/** Undefined when the bytes are no feature level. */
+/** Returns undefined if the bytes are not a feature level. */
 export function decodeFeatureLevel(bytes: Uint8Array): number | undefined {
   if (bytes.length !== 4) return undefined;
   return new DataView(bytes.buffer, bytes.byteOffset, 4).getUint32(0);
 }
 
-/** Why a version that supports less must not touch what was written at this level; undefined when it may (rule 70). */
+/** Returns an error message if this version does not support the feature level, and otherwise undefined (rule 70). */
 export function levelTooHigh(
   what: string,
   level: number,

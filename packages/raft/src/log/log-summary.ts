@@ -1,10 +1,10 @@
 import type { Configuration } from '../membership/configuration.ts';
 import { decodeConfiguration } from '../membership/configuration-codec.ts';
-import { type Entry, entryKinds } from '../vocabulary/entry.ts';
-import { entryPayload } from '../vocabulary/entry-frame.ts';
-import type { LogIndex } from '../vocabulary/log-index.ts';
-import type { LogBase } from '../vocabulary/snapshot.ts';
-import type { Term } from '../vocabulary/term.ts';
+import { type Entry, entryKinds } from '../types/entry.ts';
+import { entryPayload } from '../types/entry-frame.ts';
+import type { LogIndex } from '../types/log-index.ts';
+import type { LogBase } from '../types/snapshot.ts';
+import type { Term } from '../types/term.ts';
 import { decodeFeatureLevel } from './feature-level.ts';
 import type { TermRun } from './term-runs.ts';
 
@@ -40,18 +40,18 @@ export class LogSummarizer {
     this.#lastTerm = base.term;
   }
 
-  /** The fault of this entry, or undefined when it follows the ones before. After a fault the log ends before that entry. */
+  /** Adds the next entry, or returns why it is invalid. After an error, the log ends before that entry. */
   add(entry: Entry): string | undefined {
     const { index, term } = entry;
     if (index !== this.#lastIndex + 1) return `entry ${index} follows entry ${this.#lastIndex}`;
     if (term < this.#lastTerm) return `entry ${index} has term ${term}, the one before has ${this.#lastTerm}`;
     if (entry.kind === entryKinds.configuration) {
       const configuration = decodeConfiguration(entryPayload(entry));
-      if (configuration === undefined) return `entry ${index} holds no configuration`;
+      if (configuration === undefined) return `entry ${index} holds an invalid configuration`;
       this.#configurations.push({ index, configuration });
     } else if (entry.kind === entryKinds.featureLevel) {
       const level = decodeFeatureLevel(entryPayload(entry));
-      if (level === undefined) return `entry ${index} holds no feature level`;
+      if (level === undefined) return `entry ${index} holds an invalid feature level`;
       this.#featureLevels.push({ index, level });
     }
     if (this.#termRuns.at(-1)?.term !== term) this.#termRuns.push({ from: index, term });

@@ -1,16 +1,16 @@
-import { indexAfter, type LogIndex, lowerIndex } from '../vocabulary/log-index.ts';
+import { indexAfter, type LogIndex, lowerIndex } from '../types/log-index.ts';
 
 interface PendingWrite {
   readonly seq: number;
   /** Log end that is durable once this write is, as far as it was not truncated since. */
   reaches: LogIndex;
-  /** Ticks since it was ordered. */
+  /** Ticks since it was submitted. */
   age: number;
 }
 
 /**
- * Writes that were ordered and are not yet durable. Completions are told apart by sequence, never by index: an index that was truncated and
- * written again while an old write was under way is durable only with the new write (rule 24).
+ * Writes that were submitted but are not yet durable. Completions are identified by sequence number, never by index: an
+ * index that was truncated and rewritten while an old write was in flight is durable only with the new write (rule 24).
  */
 export class PersistQueue {
   #records: PendingWrite[] = [];
@@ -25,7 +25,7 @@ export class PersistQueue {
     return this.#durableIndex;
   }
 
-  /** Sequence of the youngest unfinished write, 0 when everything is durable. */
+  /** Sequence of the newest unfinished write, 0 when everything is durable. */
   get lastPending(): number {
     return this.#records.at(-1)?.seq ?? 0;
   }
@@ -45,13 +45,13 @@ export class PersistQueue {
     return this.#nextSeq;
   }
 
-  order(lastIndex: LogIndex): number {
+  submit(lastIndex: LogIndex): number {
     const seq = this.#nextSeq++;
     this.#records.push({ seq, reaches: lastIndex, age: 0 });
     return seq;
   }
 
-  /** Entries from `index` on are void: neither finished nor unfinished writes vouch for them any more. */
+  /** Entries from `index` on are deleted, so no earlier write makes those indexes durable. */
   truncateFrom(index: LogIndex): void {
     const last = indexAfter(index, -1);
     this.#durableIndex = lowerIndex(this.#durableIndex, last);

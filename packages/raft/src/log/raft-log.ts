@@ -1,25 +1,25 @@
 import type { Configuration } from '../membership/configuration.ts';
 import { decodeConfiguration } from '../membership/configuration-codec.ts';
-import { type Entry, entryKinds } from '../vocabulary/entry.ts';
-import { entryPayload } from '../vocabulary/entry-frame.ts';
-import { assertInvariant } from '../vocabulary/invariant.ts';
-import { indexAfter, type LogIndex } from '../vocabulary/log-index.ts';
-import type { LogBase } from '../vocabulary/snapshot.ts';
-import type { Term } from '../vocabulary/term.ts';
+import { type Entry, entryKinds } from '../types/entry.ts';
+import { entryPayload } from '../types/entry-frame.ts';
+import { assertInvariant } from '../types/invariant.ts';
+import { indexAfter, type LogIndex } from '../types/log-index.ts';
+import type { LogBase } from '../types/snapshot.ts';
+import type { Term } from '../types/term.ts';
 import { EntryCache } from './entry-cache.ts';
 import { decodeFeatureLevel } from './feature-level.ts';
 import type { ConfigurationAt, FeatureLevelAt, LogSummary } from './log-summary.ts';
 import { TermRuns } from './term-runs.ts';
 
 /**
- * A member's log as the core sees it: where it begins and ends, the term of every index, the configurations in it, and the youngest entries
- * themselves. Invariant: base.index <= handedOver <= commitIndex <= lastIndex, and appliedIndex <= handedOver.
+ * The core's view of the log: its bounds, the term of every index, its configurations, and the most recent entries.
+ * Invariant: base.index <= `deliveredIndex` <= commitIndex <= lastIndex, and appliedIndex <= `deliveredIndex`.
  */
 export class RaftLog {
   readonly cache: EntryCache = new EntryCache();
   commitIndex: LogIndex;
   /** Last index given to the state machine. */
-  handedOver: LogIndex;
+  deliveredIndex: LogIndex;
   /** Last index the state machine has reported. */
   appliedIndex: LogIndex;
   #base: LogBase;
@@ -36,7 +36,7 @@ export class RaftLog {
     this.#configurations = [configurationOf(base), ...summary.configurations];
     this.#featureLevels = [levelOf(base), ...summary.featureLevels];
     this.commitIndex = applied;
-    this.handedOver = applied;
+    this.deliveredIndex = applied;
     this.appliedIndex = applied;
   }
 
@@ -52,7 +52,7 @@ export class RaftLog {
     return this.termAt(this.#lastIndex) as Term;
   }
 
-  /** The configuration in force: the latest one appended, committed or not (rule 37). */
+  /** The active configuration: the latest one appended, committed or not (rule 37). */
   get configuration(): Configuration {
     return (this.#configurations.at(-1) as ConfigurationAt).configuration;
   }
@@ -78,7 +78,8 @@ export class RaftLog {
   }
 
   /**
-   * The highest index at or below `index` that may hold an entry of at most `term`; an index before the base when everything kept is younger.
+   * The highest index at or below `index` that may hold an entry of at most `term`. It is before the base if all
+   * retained entries have higher terms.
    */
   lastAtOrBelow(index: LogIndex, term: Term): LogIndex {
     if (index <= this.#base.index) return index;
@@ -141,7 +142,7 @@ export class RaftLog {
     this.#configurations = [configurationOf(base)];
     this.#featureLevels = [levelOf(base)];
     this.commitIndex = base.index;
-    this.handedOver = base.index;
+    this.deliveredIndex = base.index;
     this.appliedIndex = base.index;
   }
 }
@@ -150,7 +151,7 @@ function configurationOf(base: LogBase): ConfigurationAt {
   return { index: base.configurationIndex, configuration: base.configuration };
 }
 
-/** The base's level stands at its index at the latest; where exactly is of no interest any more. */
+/** The feature level at the base. The index at which it was set no longer matters. */
 function levelOf(base: LogBase): FeatureLevelAt {
   return { index: 0 as LogIndex, level: base.featureLevel };
 }

@@ -1,5 +1,5 @@
-import type { LogIndex } from '../vocabulary/log-index.ts';
-import { noTerm, type Term } from '../vocabulary/term.ts';
+import type { LogIndex } from '../types/log-index.ts';
+import { noTerm, type Term } from '../types/term.ts';
 
 export interface TermRun {
   readonly from: LogIndex;
@@ -7,8 +7,8 @@ export interface TermRun {
 }
 
 /**
- * The term of every entry of a log, as runs: a log has as many of them as it had leaders, so that the term of any index can be told without
- * holding the entries. Lookups are mostly near the end and search from there.
+ * The terms of all entries, run-length encoded with one run per leader, so that the term of any index is known without
+ * holding the entries. Lookups search from the end, where most of them are.
  */
 export class TermRuns {
   #runs: TermRun[];
@@ -17,7 +17,7 @@ export class TermRuns {
     this.#runs = [...runs];
   }
 
-  /** Of an index that is in the log; the caller knows the bounds. */
+  /** The index must be in the log; the caller checks the bounds. */
   termAt(index: LogIndex): Term {
     for (let i = this.#runs.length - 1; i >= 0; i--) {
       const run = this.#runs[i] as TermRun;
@@ -46,7 +46,7 @@ export class TermRuns {
     while (this.#runs.length > 0 && (this.#runs.at(-1) as TermRun).from >= index) this.#runs.pop();
   }
 
-  /** Forgets runs that lie wholly at or below `index`. */
+  /** Drops runs that lie entirely at or below `index`. */
   compact(index: LogIndex): void {
     let whole = 0;
     while (whole + 1 < this.#runs.length && (this.#runs[whole + 1] as TermRun).from <= index + 1) whole++;

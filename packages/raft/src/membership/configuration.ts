@@ -1,35 +1,38 @@
-import type { MemberId } from '../vocabulary/member-id.ts';
+import type { MemberId } from '../types/member-id.ts';
 
-/** What the cluster knows of one member. Part of the replicated configuration, so that a new leader can reach everybody (rule 45). */
+/**
+ * A member's record. It is part of the replicated configuration, so that a new leader can reach all members (rule 45).
+ */
 export interface Member {
   readonly id: MemberId;
-  /** Identity of its data directory (a UUID); a process that shows another one is refused (rule 44). */
+  /** The UUID of its data directory. A process that presents a different one is rejected (rule 44). */
   readonly directory: string;
-  /** Opaque to the core: name and addresses, as the shell encodes them. At most 4 KiB of UTF-8. */
+  /** Opaque to the core: name and addresses, as the driver encodes them. At most 4 KiB of UTF-8. */
   readonly address: string;
   /** Preferred as leader: it waits [T, 2T) before it campaigns where others wait [2T, 3T). */
   readonly preferred: boolean;
 }
 
 /**
- * Who decides. While `outgoing` is not empty the change is joint: elections, commits, reads and check-quorum need a majority of
- * `voters` **and** one of `outgoing` (rule 39). All id lists are ascending and without doubles.
+ * The cluster membership. While `outgoing` is not empty, the configuration is joint: elections, commits, reads and
+ * CheckQuorum need a majority of `voters` **and** of `outgoing` (rule 39). All ID lists are ascending and without
+ * duplicates.
  */
 export interface Configuration {
   readonly voters: readonly MemberId[];
   /** Voters of the configuration being left; empty outside a joint change. */
   readonly outgoing: readonly MemberId[];
-  /** Receive the log, count for nothing. */
+  /** Members that receive the log but do not count towards a quorum. */
   readonly learners: readonly MemberId[];
   /** Voters of `outgoing` that become learners when the joint change is left. */
   readonly learnersNext: readonly MemberId[];
   /** A record for everyone named above, ascending by id. */
   readonly members: readonly Member[];
-  /** The smallest id that may still be given away; grows only, so that no id is used twice. */
+  /** The smallest ID that may still be assigned. It only grows, so that no ID is used twice. */
   readonly nextMemberId: number;
 }
 
-/** Of a member that was not yet added to a cluster: it waits to be found, and never campaigns. */
+/** The configuration of a joining member. It waits for the leader to contact it, and never campaigns. */
 export const emptyConfiguration: Configuration = {
   voters: [],
   outgoing: [],
@@ -39,11 +42,11 @@ export const emptyConfiguration: Configuration = {
   nextMemberId: 1,
 };
 
-/** The configuration a cluster is born with. All founders must be given the very same one. */
+/** The initial configuration of a cluster. All initial members must be given the same one. */
 export function foundingConfiguration(voters: readonly Member[], learners: readonly Member[] = []): Configuration {
   const members = [...voters, ...learners].sort((a, b) => a.id - b.id);
   for (let i = 1; i < members.length; i++) {
-    if (members[i - 1]?.id === members[i]?.id) throw new RangeError(`founding member ${members[i]?.id} is named twice`);
+    if (members[i - 1]?.id === members[i]?.id) throw new RangeError(`initial member ${members[i]?.id} is listed twice`);
   }
   return {
     voters: sortedIds(voters.map((member) => member.id)),
@@ -59,7 +62,7 @@ export function isJoint(configuration: Configuration): boolean {
   return configuration.outgoing.length > 0;
 }
 
-/** Whether the member counts, in either half of a joint configuration. */
+/** Whether the member is a voter in either half of a joint configuration. */
 export function isVoter(configuration: Configuration, id: MemberId): boolean {
   return configuration.voters.includes(id) || configuration.outgoing.includes(id);
 }

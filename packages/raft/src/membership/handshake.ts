@@ -1,11 +1,11 @@
-import type { MemberId } from '../vocabulary/member-id.ts';
+import type { MemberId } from '../types/member-id.ts';
 import { type Configuration, findMember } from './configuration.ts';
 
-/** What two members tell each other before the first message on a connection (rule 44). */
+/** Exchanged by two members before the first message on a connection (rule 44). */
 export interface Handshake {
   readonly clusterId: string;
   readonly member: MemberId;
-  /** Whom the connection is meant for. */
+  /** The member that the connection is meant for. */
   readonly peer: MemberId;
   readonly directory: string;
   readonly incarnation: number;
@@ -14,21 +14,21 @@ export interface Handshake {
   readonly protocolMax: number;
 }
 
-export interface HandshakeRefusal {
+export interface HandshakeRejection {
   readonly reason: 'other-cluster' | 'other-member' | 'other-directory' | 'no-common-protocol';
-  /** For the operator of the refused process: what was found and what to do. */
+  /** For the operator of the rejected process: what was found and what to do. */
   readonly message: string;
 }
 
 /**
- * Whether `mine` may talk to the process that sent `theirs`. `configuration` is the one in force here; a member it does not know is
- * let in, since it may be newer than this configuration.
+ * Checks whether `mine` may talk to the process that sent `theirs`. `configuration` is the active local one. A member
+ * that is not in it is accepted, because it may have been added later.
  */
 export function checkHandshake(
   mine: Handshake,
   theirs: Handshake,
   configuration: Configuration,
-): HandshakeRefusal | undefined {
+): HandshakeRejection | undefined {
   if (theirs.clusterId !== mine.clusterId) {
     return {
       reason: 'other-cluster',
@@ -38,7 +38,7 @@ export function checkHandshake(
   if (theirs.peer !== mine.member) {
     return {
       reason: 'other-member',
-      message: `member ${theirs.member} looks for member ${theirs.peer} here, this is ${mine.member}: its addresses are out of date`,
+      message: `member ${theirs.member} expects member ${theirs.peer} here, but this is ${mine.member}: its addresses are out of date`,
     };
   }
   const known = findMember(configuration, theirs.member);
@@ -46,7 +46,7 @@ export function checkHandshake(
     return {
       reason: 'other-directory',
       message:
-        `member ${theirs.member} shows data directory ${theirs.directory}, it joined with ${known.directory}: ` +
+        `member ${theirs.member} has data directory ${theirs.directory}, but joined with ${known.directory}: ` +
         'a server that lost its data may not come back under its old id; remove the member and join again as a new one',
     };
   }

@@ -1,9 +1,11 @@
-import type { MemberId } from '../vocabulary/member-id.ts';
+import type { MemberId } from '../types/member-id.ts';
 import { type Configuration, findMember, isJoint, isVoter, type Member, sortedIds } from './configuration.ts';
 import { maxMembers } from './configuration-codec.ts';
 
 export type MembershipChange =
-  /** A new member, with an id not used before. It gets the log and counts for nothing until promoted (rule 41). */
+  /**
+   * A new member with an unused ID. It receives the log but does not count towards a quorum until promoted (rule 41).
+   */
   | { readonly kind: 'add-learner'; readonly member: Member }
   | { readonly kind: 'promote'; readonly id: MemberId }
   | { readonly kind: 'demote'; readonly id: MemberId }
@@ -11,15 +13,15 @@ export type MembershipChange =
   /** New address or preference; id and directory stay. */
   | { readonly kind: 'update'; readonly id: MemberId; readonly address: string; readonly preferred: boolean };
 
-/** Why a change of membership was not even appended. `message` is for the operator: what was found and what to do. */
-export interface ChangeRefusal {
+/** Why a membership change was not appended. `message` is for the operator: what was found and what to do. */
+export interface ChangeRejection {
   /**
    * - `not-leader`: ask the leader.
    * - `not-ready`: the leader has not yet committed an entry of its own term (rule 38).
    * - `pending`: another change is not yet committed, or still joint.
-   * - `invalid`: makes no sense for the present configuration.
+   * - `invalid`: not valid for the current configuration.
    * - `not-caught-up`: the learner to promote lags or is out of contact.
-   * - `would-lose-quorum`: a majority of the new voters would not be reachable and sound.
+   * - `would-lose-quorum`: a majority of the new voters would not be reachable and healthy.
    * - `busy`: leadership is being transferred, or the disk is low.
    */
   readonly reason: 'not-leader' | 'not-ready' | 'pending' | 'invalid' | 'not-caught-up' | 'would-lose-quorum' | 'busy';
@@ -45,8 +47,8 @@ export function changeConfiguration(
   configuration: Configuration,
   changes: readonly MembershipChange[],
 ): ChangedConfiguration {
-  if (isJoint(configuration)) return invalid('the present configuration is still joint');
-  if (changes.length === 0) return invalid('no change was named');
+  if (isJoint(configuration)) return invalid('the current configuration is still joint');
+  if (changes.length === 0) return invalid('no change was specified');
   const draft: Draft = {
     voters: new Set(configuration.voters),
     learners: new Set(configuration.learners),
@@ -56,7 +58,7 @@ export function changeConfiguration(
   const touched = new Set<MemberId>();
   for (const change of changes) {
     const id = change.kind === 'add-learner' ? change.member.id : change.id;
-    if (touched.has(id)) return invalid(`member ${id} is named by two changes`);
+    if (touched.has(id)) return invalid(`member ${id} appears in two changes`);
     touched.add(id);
     const fault = change.kind === 'add-learner' ? addLearner(draft, change.member) : alterMember(draft, change);
     if (fault !== undefined) return invalid(fault);
@@ -75,7 +77,7 @@ export function leaveJoint(configuration: Configuration): Configuration {
 
 function addLearner(draft: Draft, member: Member): string | undefined {
   if (member.id < draft.nextMemberId) {
-    return `member id ${member.id} was given away before, the next free one is ${draft.nextMemberId}`;
+    return `member id ${member.id} was already used, the next free one is ${draft.nextMemberId}`;
   }
   for (const other of draft.members.values()) {
     if (other.directory === member.directory) {
@@ -94,11 +96,11 @@ function alterMember(draft: Draft, change: Exclude<MembershipChange, { kind: 'ad
   if (member === undefined) return `member ${id} is not in the cluster`;
   switch (change.kind) {
     case 'promote':
-      if (!draft.learners.delete(id)) return `member ${id} is a voter already`;
+      if (!draft.learners.delete(id)) return `member ${id} is already a voter`;
       draft.voters.add(id);
       return undefined;
     case 'demote':
-      if (!draft.voters.delete(id)) return `member ${id} is a learner already`;
+      if (!draft.voters.delete(id)) return `member ${id} is already a learner`;
       draft.learners.add(id);
       return undefined;
     case 'remove':
@@ -126,7 +128,7 @@ function settle(before: Configuration, draft: Draft): Configuration {
       nextMemberId: draft.nextMemberId,
     };
   }
-  // Who leaves the old half stays on record until the joint change is left: it still votes and commits.
+  // Outgoing voters keep their records until the joint configuration is left, because they still vote and commit.
   for (const id of gone) {
     const member = draft.members.get(id) ?? findMember(before, id);
     if (member !== undefined) draft.members.set(id, member);

@@ -1,4 +1,4 @@
-import type { MemberId } from '../vocabulary/member-id.ts';
+import type { MemberId } from '../types/member-id.ts';
 import type { Configuration } from './configuration.ts';
 
 /** Members needed for a majority of `count`. */
@@ -36,7 +36,7 @@ export function isQuorum(configuration: Configuration, holds: (id: MemberId) => 
 
 export type VoteOutcome = 'won' | 'lost' | 'open';
 
-/** Counts votes: true for, false against, undefined not yet heard. */
+/** Counts votes: true is granted, false is rejected, undefined is no response yet. */
 export function tally(configuration: Configuration, voteOf: (id: MemberId) => boolean | undefined): VoteOutcome {
   const incoming = tallyHalf(configuration.voters, voteOf);
   if (configuration.outgoing.length === 0) return incoming;
@@ -48,12 +48,12 @@ export function tally(configuration: Configuration, voteOf: (id: MemberId) => bo
 function tallyHalf(voters: readonly MemberId[], voteOf: (id: MemberId) => boolean | undefined): VoteOutcome {
   const wanted = majority(voters.length);
   let granted = 0;
-  let refused = 0;
+  let rejected = 0;
   for (const id of voters) {
     const vote = voteOf(id);
     if (vote === true) granted++;
-    else if (vote === false) refused++;
+    else if (vote === false) rejected++;
   }
   if (granted >= wanted) return 'won';
-  return voters.length - refused >= wanted ? 'open' : 'lost';
+  return voters.length - rejected >= wanted ? 'open' : 'lost';
 }

@@ -18,11 +18,11 @@ const defaults: Readonly<Record<string, Readonly<Record<string, unknown>>>> = {
   'append-accepted': { quarantined: false, lastIndex: 0 },
   'append-rejected': { quarantined: false, lastIndex: 0, hintIndex: 0, hintTerm: 0 },
   heartbeat: { commit: 0, round: 1, lostPromise: false },
-  'heartbeat-answer': { quarantined: false, round: 1, supportedFeatureLevel: 1, diskLow: false },
+  'heartbeat-response': { quarantined: false, round: 1, supportedFeatureLevel: 1, diskLow: false },
   'pre-vote-request': { lastIndex: 0, lastTerm: 0 },
   'vote-request': { lastIndex: 0, lastTerm: 0, transfer: false },
-  'vote-answer': { granted: false },
-  'pre-vote-answer': { granted: false },
+  'vote-response': { granted: false },
+  'pre-vote-response': { granted: false },
 };
 
 /**

@@ -3,7 +3,7 @@ import { type Effect, type Entry, entryKinds, entryPayload, type LogBase, type M
 const decoder = new TextDecoder();
 const kindNames = new Map<number, string>(Object.entries(entryKinds).map(([name, code]) => [code, name]));
 
-/** `7/3 "x"`: index, term, what it holds. */
+/** `7/3 "x"`: index, term and content. */
 function entryText(entry: Entry): string {
   const place = `${entry.index}/${entry.term}`;
   if (entry.kind === entryKinds.command) {
@@ -22,7 +22,7 @@ function baseText(base: LogBase): string {
   return `${base.index}/${base.term} voters ${base.configuration.voters.join(',')}`;
 }
 
-/** Everything in a message but who sent it to whom. */
+/** A message as text, without sender and receiver. */
 export function messageText(message: Message): string {
   const head = `${message.kind} term ${message.term}`;
   const details = detailsOf(message);
@@ -35,45 +35,45 @@ function detailsOf(message: Message): string {
       return `last ${message.lastIndex}/${message.lastTerm}`;
     case 'vote-request':
       return `last ${message.lastIndex}/${message.lastTerm}${message.transfer ? ' transfer' : ''}`;
-    case 'pre-vote-answer':
-      return `${message.granted ? 'granted' : 'refused'} for ${message.candidacy}`;
-    case 'vote-answer':
-      return message.granted ? 'granted' : 'refused';
+    case 'pre-vote-response':
+      return `${message.granted ? 'granted' : 'rejected'} for ${message.candidateTerm}`;
+    case 'vote-response':
+      return message.granted ? 'granted' : 'rejected';
     case 'append':
       return `after ${message.previousIndex}/${message.previousTerm} commit ${message.commit} ${entriesText(message.entries)}`;
     case 'append-accepted':
-      return `match ${message.matchIndex}${standing(message.quarantined)}`;
+      return `match ${message.matchIndex}${followerStatus(message.quarantined)}`;
     case 'append-rejected':
-      return `at ${message.rejectedIndex} hint ${message.hintIndex}/${message.hintTerm}${standing(message.quarantined)}`;
+      return `at ${message.rejectedIndex} hint ${message.hintIndex}/${message.hintTerm}${followerStatus(message.quarantined)}`;
     case 'heartbeat':
       return `round ${message.round} commit ${message.commit}${message.lostPromise ? ' lost-promise' : ''}`;
-    case 'heartbeat-answer':
-      return `round ${message.round}${standing(message.quarantined)}${message.diskLow ? ' disk-low' : ''}`;
+    case 'heartbeat-response':
+      return `round ${message.round}${followerStatus(message.quarantined)}${message.diskLow ? ' disk-low' : ''}`;
     case 'snapshot-offer':
       return `${message.snapshot.snapshotId} at ${baseText(message.snapshot.base)}`;
     case 'snapshot-chunk':
       return `${message.snapshotId} offset ${message.offset} bytes ${message.data.length}${message.last ? ' last' : ''}`;
     case 'snapshot-progress':
-      return `${message.snapshotId} ${message.status} offset ${message.nextOffset} match ${message.matchIndex}${standing(message.quarantined)}`;
+      return `${message.snapshotId} ${message.status} offset ${message.nextOffset} match ${message.matchIndex}${followerStatus(message.quarantined)}`;
     case 'read-request':
       return `token ${message.token}`;
     case 'commit-notice':
       return `up to ${message.commit}`;
-    case 'read-answer':
+    case 'read-response':
       return `token ${message.token} index ${message.index ?? 'none'}`;
     case 'forward':
       return message.proposals.map((proposal) => `"${decoder.decode(proposal.payload)}"`).join(' ');
-    case 'forward-refused':
+    case 'forward-rejected':
       return `${message.reason} ${message.ids.length}`;
     case 'removed':
       return `at ${message.configurationIndex}`;
-    case 'campaign-now':
+    case 'timeout-now':
     case 'newer-term':
       return '';
   }
 }
 
-function standing(quarantined: boolean): string {
+function followerStatus(quarantined: boolean): string {
   return quarantined ? ' quarantined' : '';
 }
 
@@ -84,8 +84,8 @@ export function effectText(effect: Effect): string {
       return `persist ${effect.seq}:${persistText(effect)}`;
     case 'send': {
       const after = effect.afterSeq === 0 ? '' : ` (after ${effect.afterSeq})`;
-      const patience = effect.mayWait ? ' (may wait)' : '';
-      return `-> ${effect.message.to} ${messageText(effect.message)}${after}${patience}`;
+      const delay = effect.mayWait ? ' (may wait)' : '';
+      return `-> ${effect.message.to} ${messageText(effect.message)}${after}${delay}`;
     }
     case 'apply':
       return `apply ${entriesText(effect.entries)}`;
@@ -108,10 +108,10 @@ export function effectText(effect: Effect): string {
       return `read-ready ${effect.ids.join(',')} at ${effect.index}`;
     case 'read-failed':
       return `read-failed ${effect.ids.join(',')} ${effect.reason}`;
-    case 'proposals-refused':
-      return `refused ${effect.ids.length} ${effect.reason}${effect.leader === undefined ? '' : ` leader ${effect.leader}`}`;
-    case 'membership-refused':
-      return `membership-refused ${effect.refusal.reason}: ${effect.refusal.message}`;
+    case 'proposals-rejected':
+      return `rejected ${effect.ids.length} ${effect.reason}${effect.leader === undefined ? '' : ` leader ${effect.leader}`}`;
+    case 'membership-rejected':
+      return `membership-rejected ${effect.rejection.reason}: ${effect.rejection.message}`;
     case 'membership-appended':
       return `membership-appended at ${effect.index}`;
     case 'transfer-ended':

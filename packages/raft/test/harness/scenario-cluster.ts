@@ -11,18 +11,18 @@ import {
 import { messageText } from './message-text.ts';
 import { ScenarioMember } from './scenario-member.ts';
 
-/** Rounds after which a scenario that does not come to rest is given up. */
+/** Rounds after which a scenario that does not stabilize fails. */
 const maxRounds = 400;
 
 export function testMember(id: number, preferred = false): Member {
   return { id: memberId(id), directory: `dir-${id}`, address: `10.0.0.${id}`, preferred };
 }
 
-/** The members of a scenario and the messages between them. Nothing moves unless the scenario says so. */
+/** The members of a scenario and the messages between them. Nothing happens except by a scenario command. */
 export class ScenarioCluster {
   readonly members: Map<number, ScenarioMember> = new Map();
   /** Sent and not yet delivered, in order. */
-  flying: Message[] = [];
+  inFlight: Message[] = [];
   /** Messages set aside by `keep`, to be replayed. */
   kept: Message[] = [];
   readonly cut: Set<string> = new Set();
@@ -41,7 +41,7 @@ export class ScenarioCluster {
     }
   }
 
-  static found(
+  static create(
     voters: number,
     learners: number,
     preferred: readonly number[],
@@ -58,7 +58,7 @@ export class ScenarioCluster {
     return member;
   }
 
-  /** A new process with an empty log, waiting to be found. */
+  /** Starts a joining member with an empty log. */
   join(id: number, options: Partial<RaftOptions>): void {
     const member = new ScenarioMember(id, emptyConfiguration, { ...this.#options, ...options });
     this.members.set(id, member);
@@ -77,7 +77,7 @@ export class ScenarioCluster {
 
   #post(messages: readonly Message[]): void {
     for (const message of messages) {
-      if (!this.cut.has(`${message.from}>${message.to}`)) this.flying.push(message);
+      if (!this.cut.has(`${message.from}>${message.to}`)) this.inFlight.push(message);
     }
   }
 
@@ -97,12 +97,12 @@ export class ScenarioCluster {
     this.step(id, event, `persisted ${seq}`);
   }
 
-  /** Everything goes on until nothing is left to do; members that are stuck write nothing. */
+  /** Runs the members until no work is left. Stuck members complete no writes. */
   stabilize(ids: readonly number[]): void {
     for (let round = 0; round < maxRounds; round++) {
       if (!this.#round(ids)) return;
     }
-    throw new Error('the cluster does not come to rest');
+    throw new Error('the cluster does not stabilize');
   }
 
   #round(ids: readonly number[]): boolean {
@@ -122,15 +122,15 @@ export class ScenarioCluster {
         this.step(id, event, event.kind);
         moved = true;
       }
-      const mine = this.flying.filter((message) => message.to === id);
-      this.flying = this.flying.filter((message) => message.to !== id);
+      const mine = this.inFlight.filter((message) => message.to === id);
+      this.inFlight = this.inFlight.filter((message) => message.to !== id);
       for (const message of mine) this.deliver(message);
       moved ||= mine.length > 0;
     }
     return moved;
   }
 
-  /** What must hold after every step, whatever the scenario does. */
+  /** Checks the invariants that must hold after every step. */
   #check(member: ScenarioMember): void {
     const { status, disk } = member;
     if (status.role === 'leader') {

@@ -11,14 +11,14 @@ import {
   type StoredState,
 } from '../../src/index.ts';
 
-/** What one member of a scenario has written: the durable part, and writes under way. */
+/** The disk of a scenario member: durable data and in-flight writes. */
 export class ScenarioDisk {
   hardState: HardState = initialHardState;
   base: LogBase;
   entries: Entry[] = [];
   /** Durable state of the state machine: what was applied, as text. */
   applied: { index: LogIndex; state: readonly string[] };
-  /** Writes that were ordered, oldest first. */
+  /** Submitted writes, oldest first. */
   pending: Persist[] = [];
   staged: { readonly snapshotId: number; readonly state: readonly string[] } | undefined;
   partial: StoredState['partialSnapshot'];
@@ -33,7 +33,7 @@ export class ScenarioDisk {
   /** Makes the oldest write durable and returns its sequence. */
   complete(): number {
     const write = this.pending.shift();
-    if (write === undefined) throw new Error('no write is under way');
+    if (write === undefined) throw new Error('no write is in flight');
     if (write.install !== undefined) {
       this.base = write.install.base;
       this.entries = [];

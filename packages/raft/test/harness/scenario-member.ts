@@ -23,7 +23,7 @@ import { ScenarioDisk } from './scenario-disk.ts';
 const decoder = new TextDecoder();
 const encoder = new TextEncoder();
 
-/** A sum that notices what scenarios damage. */
+/** A simple checksum that detects the corruption in scenarios. */
 export function testChecksum(bytes: Uint8Array): number {
   let sum = 1;
   for (const byte of bytes) sum = (Math.imul(sum, 31) + byte) >>> 0;
@@ -37,7 +37,7 @@ type SnapshotWork = Extract<
 
 type ReadEntries = Extract<Effect, { kind: 'read-entries' }>;
 
-/** One member of a scenario: the core, and a shell that does only what it is told to. */
+/** One member of a scenario: the core, and a driver that acts only on scenario commands. */
 export class ScenarioMember {
   readonly id: number;
   readonly disk: ScenarioDisk;
@@ -48,9 +48,9 @@ export class ScenarioMember {
   work: SnapshotWork[] = [];
   state: string[] = [];
   appliedIndex = 0;
-  /** Writes stay under way when the scenario stabilizes. */
+  /** Writes stay in flight when the scenario stabilizes. */
   stuck = false;
-  /** Reads and snapshots stay under way when the scenario stabilizes. */
+  /** Reads and snapshots stay in flight when the scenario stabilizes. */
   busy = false;
   #raft: RaftState | undefined;
   #snapshots = new Map<number, Uint8Array>();
@@ -86,7 +86,7 @@ export class ScenarioMember {
     this.#raft = createRaft(options, this.disk.stored(promiseLost));
   }
 
-  /** What is not durable is gone, unless the writes under way happened to reach the disk. */
+  /** Loses everything that is not durable. With `keepWrites`, in-flight writes reach the disk first. */
   crash(keepWrites: boolean): void {
     while (keepWrites && this.disk.pending.length > 0) this.disk.complete();
     this.disk.pending = [];
@@ -128,7 +128,7 @@ export class ScenarioMember {
         this.work.push(effect);
         return;
       case 'read-entries':
-        // What stands on the disk now is what the answer will show, however late it is.
+        // The response contains what is on the disk now, however late it is delivered.
         this.#found.set(effect, this.#read(effect));
         this.work.push(effect);
         return;
@@ -161,7 +161,7 @@ export class ScenarioMember {
     return { kind: 'applied', index: (slice.entries.at(-1) as Entry).index };
   }
 
-  /** Does one piece of the shell's other work. */
+  /** Completes one pending driver task. */
   doWork(): Event | undefined {
     const effect = this.work.shift();
     switch (effect?.kind) {

@@ -1,25 +1,28 @@
 import { searchInParallel } from '../consensus/parallel-search.ts';
 import type { SearchReport } from '../consensus/seed-search.ts';
 import { neverReached } from '../expected-probes.ts';
-import { counted, print, tell } from './output.ts';
+import { counted, print, printProgress } from './output.ts';
 
-/** Failures after which a search ends early: more of them would tell nothing new. */
+/** A search stops after this many failures, because more would add no information. */
 const maxFailures = 10;
 const progressMs = 15_000;
-/** Simulated hours from which on every situation must have come up. */
+/** A search of at least this many simulated hours must hit every probe. */
 const hoursForAllProbes = 20;
 
-/** Searches on all cores until so many hours are simulated. Returns the exit code: 0 when no seed failed and, in a long run, every situation came up. */
+/**
+ * Searches on all cores until `hours` are simulated. Returns the exit code: 0 if no seed failed and, in a long run,
+ * every probe was hit.
+ */
 export async function runHours(hours: number, fromSeed: number): Promise<number> {
   print(`${counted(hours, 'simulated hour')}, seeds from ${fromSeed}`);
   const startedAt = performance.now();
-  let toldAt = startedAt;
+  let reportedAt = startedAt;
   const total = await searchInParallel(fromSeed, hours, maxFailures, (soFar) => {
-    if (performance.now() - toldAt < progressMs) return;
-    toldAt = performance.now();
-    tell(`  ${summary(soFar, startedAt)}`);
+    if (performance.now() - reportedAt < progressMs) return;
+    reportedAt = performance.now();
+    printProgress(`  ${summary(soFar, startedAt)}`);
   });
-  print('situations reached');
+  print('probes hit');
   for (const [name, count] of total.probes.all) print(`  ${String(count).padStart(9)}  ${name}`);
   const missing = neverReached(total.probes);
   if (missing.length > 0) print(`never reached: ${missing.join(', ')}`);

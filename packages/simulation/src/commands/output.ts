@@ -1,10 +1,10 @@
-/** What a command found, one line at a time, on standard output. */
+/** Prints a line of results to standard output. */
 export function print(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
-/** How far a command is, on standard error: what it found can be redirected alone. */
-export function tell(line: string): void {
+/** Prints a line of progress to standard error, so that the results can be redirected separately. */
+export function printProgress(line: string): void {
   process.stderr.write(`${line}\n`);
 }
 

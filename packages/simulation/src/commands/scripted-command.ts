@@ -1,7 +1,7 @@
 import { directedPlans } from '../consensus/directed-plans.ts';
 import { runPlan } from '../consensus/run.ts';
 import { searchSeeds } from '../consensus/seed-search.ts';
-import { counted, print, tell } from './output.ts';
+import { counted, print, printProgress } from './output.ts';
 
 /** Runs the directed plans; prints only those that fail. Returns the exit code. */
 export function runDirected(): number {
@@ -12,7 +12,7 @@ export function runDirected(): number {
     failed++;
     print(`FAILED ${title}: ${failure.message}`);
   }
-  tell(`${counted(directedPlans.length, 'directed plan')}, ${counted(failed, 'failure')}`);
+  printProgress(`${counted(directedPlans.length, 'directed plan')}, ${counted(failed, 'failure')}`);
   return failed === 0 ? 0 : 1;
 }
 
@@ -22,7 +22,7 @@ export function runSearch(seeds: number, fromSeed: number, safetyMs: number): nu
   const hours = (report.simulatedMs / 3_600_000).toFixed(2);
   const [failure] = report.failures;
   if (failure === undefined) {
-    print(`nothing in ${counted(report.seeds, 'seed')}, ${hours} h`);
+    print(`no failure in ${counted(report.seeds, 'seed')}, ${hours} h`);
     return 0;
   }
   print(`seed ${failure.seed} after ${hours} h: ${failure.invariant}`);

@@ -1,27 +1,27 @@
 import type { Plan } from '../consensus/plan.ts';
-import { drawPlan } from '../consensus/plan-drawing.ts';
+import { generatePlan } from '../consensus/plan-generation.ts';
 import { runPlan } from '../consensus/run.ts';
 import { counted, print } from './output.ts';
 
-/** Runs one seed twice: what happened, and whether both runs left the same trace. Returns the exit code. */
+/** Runs one seed twice, prints what happened, and checks that both traces are equal. Returns the exit code. */
 export function runSeed(seed: number, safetyMs: number): number {
-  const plan = drawPlan(seed, safetyMs);
+  const plan = generatePlan(seed, safetyMs);
   print(`seed ${seed}`);
   describe(plan);
   const first = runPlan(plan);
   print(
     `  ${Math.round(first.simulatedMs / 1000)} s simulated, ${counted(first.events, 'event')}, ${counted(first.operations, 'operation')} of clients`,
   );
-  print('situations reached');
+  print('probes hit');
   for (const [name, count] of first.probes.all) print(`  ${String(count).padStart(7)}  ${name}`);
   print(`trace ${first.traceHash}`);
   const second = runPlan(plan);
   if (first.traceHash !== second.traceHash) {
-    print(`NOT DETERMINISTIC: the second run left trace ${second.traceHash}`);
+    print(`NOT DETERMINISTIC: the second run produced trace ${second.traceHash}`);
     return 1;
   }
   if (first.failure === undefined) {
-    print('everything held, and the second run left the same trace');
+    print('all invariants held, and the second run produced the same trace');
     return 0;
   }
   print(`FAILED after ${Math.round(first.failure.atMs)} ms: ${first.failure.message}`);

@@ -8,7 +8,10 @@ interface Reader {
   readonly run: () => void;
 }
 
-/** The state machine's side of a process: applies slices in order, answers writers and readers, makes images of the state. */
+/**
+ * The state machine side of a process: applies slices in order, responds to writers and readers, and saves state
+ * images.
+ */
 export class Applier {
   readonly #process: Process;
   #machine: KeyValueMachine;
@@ -28,12 +31,12 @@ export class Applier {
     return this.#machine;
   }
 
-  /** State and place in one piece, as every write of it must be (rule 25). */
+  /** The state together with its log position, which must always be written atomically (rule 25). */
   image(): StateImage {
     return { base: this.#base, state: this.#machine.save() };
   }
 
-  /** The result of this command, when it is applied by this process. */
+  /** Calls `done` with the result of this command when this process applies it. */
   await(session: number, sequence: number, done: (result: Result) => void): void {
     this.#writers.set(`${session}/${sequence}`, done);
   }
@@ -60,7 +63,7 @@ export class Applier {
     this.#queue = [];
     this.#busy = true;
     const { world } = this.#process;
-    const us = world.dice.waiting(world.plan.disk.applyMs) * 1000;
+    const us = world.random.waiting(world.plan.disk.applyMs) * 1000;
     this.#process.later(us, () => {
       for (const slice of slices) {
         // A snapshot may have overtaken it.
@@ -77,8 +80,8 @@ export class Applier {
     for (const entry of slice.entries) {
       const applied = this.#machine.apply(entry);
       this.#base = baseAfter(this.#base, entry);
-      world.watch.understood(this.#process, this.#base.featureLevel);
-      world.watch.applied(member, entry, this.#machine.hash, applied);
+      world.checker.checkFeatureLevel(this.#process, this.#base.featureLevel);
+      world.checker.applied(member, entry, this.#machine.hash, applied);
       if (applied !== undefined) this.#answer(entry, applied, answers);
     }
     for (const answer of answers) answer();
@@ -95,14 +98,14 @@ export class Applier {
     answers.push(() => writer(applied.result));
   }
 
-  /** A snapshot was installed: the state on the disk is the state now; applies under way are void. */
+  /** After a snapshot install, loads the state from disk and drops pending applies. */
   replace(): void {
     const { disk } = this.#process.member;
     this.#queue = [];
     this.#machine = KeyValueMachine.load(disk.image.state, disk.image.base.index);
     this.#base = disk.image.base;
-    this.#process.world.watch.understood(this.#process, this.#base.featureLevel);
-    this.#process.world.watch.installed(this.#process.member, this.#machine);
+    this.#process.world.checker.checkFeatureLevel(this.#process, this.#base.featureLevel);
+    this.#process.world.checker.installed(this.#process.member, this.#machine);
     this.#wakeReaders();
   }
 

@@ -1,7 +1,7 @@
 import { type Entry, entryFrameHeaderBytes } from '@berth/raft';
 import { Violation } from './violation.ts';
 
-/** Identity of an entry: its place and the checksum its leader gave it. */
+/** Identifies an entry's content by its checksum and length. */
 function fingerprint(entry: Entry): number {
   const { frame } = entry;
   const view = new DataView(frame.buffer, frame.byteOffset, frame.length);
@@ -20,25 +20,25 @@ interface Written {
   readonly previousTerm: number;
 }
 
-/** The one history all members must agree on: what was committed, and that equal places in logs hold equal entries. */
+/** The one history that all members must agree on. Checks committed entries and the Log Matching Property. */
 export class CanonicalLog {
   /** By index. */
   readonly #committed = new Map<number, Known>();
   /** By index and term: log matching. */
   readonly #written = new Map<number, Map<number, Written>>();
   #highestCommit = 0;
-  /** What each reign has decided: its term to the highest index, and that entry's term. */
+  /** By leadership term: the highest index committed in it, and that entry's term. */
   readonly #decided = new Map<number, { readonly index: number; readonly term: number }>();
 
   get commitIndex(): number {
     return this.#highestCommit;
   }
 
-  /** The highest entry that a reign before `term` has decided: every leader from `term` on must hold it. */
+  /** The highest entry committed before `term`. Every leader from `term` on must have it. */
   decidedBefore(term: number): { readonly index: number; readonly term: number } | undefined {
     let highest: { readonly index: number; readonly term: number } | undefined;
-    for (const [reign, entry] of this.#decided) {
-      if (reign < term && entry.index > (highest?.index ?? 0)) highest = entry;
+    for (const [leaderTerm, entry] of this.#decided) {
+      if (leaderTerm < term && entry.index > (highest?.index ?? 0)) highest = entry;
     }
     return highest;
   }
@@ -51,7 +51,9 @@ export class CanonicalLog {
     return this.#committed.get(index)?.term;
   }
 
-  /** A member has written an entry behind one of `previousTerm`: the same place in the same term holds the same entry everywhere. */
+  /**
+   * A member wrote an entry after one of `previousTerm`. Entries with the same index and term must be equal everywhere.
+   */
   written(member: number, entry: Entry, previousTerm: number): void {
     let terms = this.#written.get(entry.index);
     if (terms === undefined) {
@@ -66,31 +68,31 @@ export class CanonicalLog {
     }
   }
 
-  /** A member takes the entry of `term` at `index` for committed, in the reign of this term. */
-  committed(member: number, index: number, term: number, reign: number): void {
+  /** A member considers the entry of `term` at `index` committed, while it is in the term given last. */
+  committed(member: number, index: number, term: number, leaderTerm: number): void {
     const known = this.#committed.get(index);
     if (known === undefined) {
       const print = this.#written.get(index)?.get(term)?.print ?? 0;
       this.#committed.set(index, { term, print, hash: undefined });
     } else if (known.term !== term) {
       throw new Violation(
-        'committed for ever',
+        'state machine safety',
         `member ${member} committed ${index} of term ${term}, it was of ${known.term}`,
       );
     }
     if (index > this.#highestCommit) {
       this.#highestCommit = index;
-      this.#decided.set(reign, { index, term });
+      this.#decided.set(leaderTerm, { index, term });
     }
   }
 
-  /** A member has applied an entry and stands at this state. */
+  /** A member applied an entry, which resulted in this state hash. */
   applied(member: number, entry: Entry, hash: number): void {
     const known = this.#committed.get(entry.index);
     if (known === undefined)
       throw new Violation('apply only what is committed', `member ${member} applied ${entry.index}`);
     if (known.term !== entry.term || (known.print !== 0 && known.print !== fingerprint(entry))) {
-      throw new Violation('committed for ever', `member ${member} applied another entry ${entry.index}`);
+      throw new Violation('state machine safety', `member ${member} applied another entry ${entry.index}`);
     }
     known.hash ??= hash;
     if (known.hash !== hash) {
@@ -98,7 +100,7 @@ export class CanonicalLog {
     }
   }
 
-  /** The state a snapshot brought. */
+  /** A member installed a snapshot with this state hash. */
   installed(member: number, index: number, hash: number): void {
     const known = this.#committed.get(index);
     if (known?.hash !== undefined && known.hash !== hash) {

@@ -1,24 +1,24 @@
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-/** What the clients of a simulated cluster can ask of its small key-value store. */
+/** The commands of the simulated cluster's key-value store. */
 export type Command =
   | { readonly op: 'register' }
   | { readonly op: 'put'; readonly key: string; readonly value: string }
   | { readonly op: 'cas'; readonly key: string; readonly expect: string | undefined; readonly value: string }
   | { readonly op: 'delete'; readonly key: string }
-  /** Decided by a leader under its term; refused under another one (rule 64). */
+  /** Proposed by a leader with its term as the fence, and rejected in any other term (rule 64). */
   | { readonly op: 'fenced'; readonly fence: number }
-  /** Ends the session that was idle longest (rule 61). */
+  /** Expires the least recently used session (rule 61). */
   | { readonly op: 'expire'; readonly session: number };
 
-/** A command as it travels: with the proposer's clock, since apply has none (rules 27, 66). */
+/** A command with the proposer's wall clock, because applying must not read a clock (rules 27, 66). */
 export interface TimedCommand {
   readonly command: Command;
   readonly wallMs: number;
 }
 
-/** `padBytes` makes the entry larger without a meaning. */
+/** `padBytes` of padding make the entry larger. */
 export function encodeCommand(timed: TimedCommand, padBytes: number): Uint8Array {
   const text = encoder.encode(JSON.stringify(timed));
   const bytes = new Uint8Array(text.length + 1 + padBytes);

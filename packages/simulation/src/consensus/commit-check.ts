@@ -10,7 +10,7 @@ interface Seen {
   configurationIndex: number;
 }
 
-/** Commit and apply: monotonic, agreed, with a quorum of durable copies behind every decision, and complete in every new leader. */
+/** Checks that commits are monotonic, agreed, durable on a quorum, and present in every new leader. */
 export class CommitCheck {
   readonly #members: ReadonlyMap<number, SimMember>;
   readonly #log: CanonicalLog;
@@ -37,15 +37,15 @@ export class CommitCheck {
     const { id } = process.member;
     if (log.commitIndex !== seen.commit) {
       if (log.commitIndex < seen.commit) {
-        throw new Violation('commit never falls', `member ${id} goes from ${seen.commit} to ${log.commitIndex}`);
+        throw new Violation('commit never decreases', `member ${id} goes from ${seen.commit} to ${log.commitIndex}`);
       }
       this.#committed(process, seen.commit + 1, log.commitIndex);
       seen.commit = log.commitIndex;
     }
-    if (log.handedOver > log.commitIndex || log.commitIndex > log.lastIndex) {
+    if (log.deliveredIndex > log.commitIndex || log.commitIndex > log.lastIndex) {
       throw new Violation(
         'applied <= commit <= last',
-        `member ${id} stands at ${log.handedOver}, ${log.commitIndex}, ${log.lastIndex}`,
+        `member ${id} has applied ${log.deliveredIndex}, commit ${log.commitIndex}, last ${log.lastIndex}`,
       );
     }
     if (event.kind === 'message' && event.message.kind === 'append-accepted')
@@ -54,12 +54,12 @@ export class CommitCheck {
     this.#bounded(process);
   }
 
-  /** A leader whose disk hangs leads nobody (rule 58). */
+  /** A leader with a hung disk must step down (rule 58). */
   #writes(process: Process): void {
     const { role, disk, options } = process.raft;
     if (role.kind === 'leader' && disk.oldestAge > options.hungDiskTicks) {
       throw new Violation(
-        'a hung disk leads nobody',
+        'no leader with a hung disk',
         `leader ${process.member.id} waits ${disk.oldestAge} ticks for a write`,
       );
     }
@@ -77,7 +77,7 @@ export class CommitCheck {
     }
   }
 
-  /** Every decision of a leader rests on durable copies at a majority, in both halves while joint. */
+  /** Every commit requires the entry to be durable on a majority, in both halves of a joint configuration. */
   #hasQuorum(leader: Process, index: number, term: number): void {
     const { configuration } = leader.raft.log;
     for (const half of [configuration.voters, configuration.outgoing]) {
@@ -85,7 +85,7 @@ export class CommitCheck {
       const holders = half.filter((id) => this.#holds(leader, id, index, term));
       if (holders.length * 2 <= half.length) {
         throw new Violation(
-          'a quorum of durable copies',
+          'durable on a quorum',
           `member ${leader.member.id} commits ${index} of term ${term}, of ${half.join(',')} only ${holders.join(',')} hold it`,
         );
       }
@@ -96,14 +96,14 @@ export class CommitCheck {
     const member = this.#members.get(id);
     if (member === undefined) return false;
     if (member.disk.holds(index, term)) return true;
-    // Lost to damage after it was acknowledged, and the leader cannot know yet.
+    // The entry was lost to corruption after it was acknowledged, and the leader cannot know that yet.
     const { role } = leader.raft;
-    if (!member.hurt || role.kind !== 'leader') return false;
-    const heardOf = role.progress.get(id as never)?.incarnation ?? 0;
-    return heardOf < member.hurtBefore;
+    if (!member.lostData || role.kind !== 'leader') return false;
+    const knownIncarnation = role.progress.get(id as never)?.incarnation ?? 0;
+    return knownIncarnation < member.lostDataBefore;
   }
 
-  /** What a leader believes of a follower's present process is on that follower's disk. */
+  /** The leader's match index for a follower's current process must be on that follower's disk. */
   #matchIsTrue(process: Process, from: number): void {
     const { role, hardState } = process.raft;
     if (role.kind !== 'leader') return;
@@ -115,7 +115,7 @@ export class CommitCheck {
     if (peer.disk.lastIndex < progress.match) {
       throw new Violation(
         'match is durable',
-        `leader ${process.member.id} believes ${progress.match} of member ${from}, whose disk ends at ${peer.disk.lastIndex}`,
+        `leader ${process.member.id} has match index ${progress.match} for member ${from}, whose disk ends at ${peer.disk.lastIndex}`,
       );
     }
   }
@@ -134,7 +134,7 @@ export class CommitCheck {
     }
   }
 
-  /** At most one change of membership is under way, in any log of a leader (rule 38). */
+  /** A leader's log has at most one uncommitted membership change (rule 38). */
   configured(process: Process, effect: Extract<Effect, { kind: 'configuration-changed' }>): void {
     const seen = this.#seen.get(process);
     if (seen === undefined) return;
@@ -147,7 +147,7 @@ export class CommitCheck {
         );
       }
       if (raft.log.commitIndex < raft.role.firstIndex) {
-        throw new Violation('no change before the own term commits', `leader ${member.id} at ${effect.index}`);
+        throw new Violation('no change before a commit in the term', `leader ${member.id} at ${effect.index}`);
       }
     }
     seen.configurationIndex = raft.log.configurationIndex;
@@ -158,7 +158,7 @@ export class CommitCheck {
     if (voters.length === 0) throw new Violation('a voter is left', `member ${id} has none`);
     for (const learner of learners) {
       if (voters.includes(learner) || outgoing.includes(learner)) {
-        throw new Violation('learners are no voters', `member ${id}: ${learner}`);
+        throw new Violation('learners are not voters', `member ${id}: ${learner}`);
       }
     }
   }

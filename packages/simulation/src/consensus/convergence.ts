@@ -1,5 +1,5 @@
 import { memberId } from '@berth/raft';
-import { Dice } from '../world/dice.ts';
+import { SeededRandom } from '../world/seeded-random.ts';
 import { encodeCommand } from './command.ts';
 import type { Process } from './process.ts';
 import type { SimMember } from './sim-member.ts';
@@ -11,22 +11,22 @@ const convergeMs = 60_000;
 const checkMs = 500;
 
 /**
- * The liveness phase: a core that can decide is healed, the rest may stay broken. The core must elect, commit something new, and come to equal states
- * within bounded time.
+ * The liveness phase: a quorum is healed, and the rest may stay broken. Within a bounded time, the healed members must
+ * elect a leader, commit a new entry and reach equal states.
  */
 export class Convergence {
   readonly #simulation: Simulation;
-  readonly #dice: Dice;
+  readonly #random: SeededRandom;
 
   constructor(simulation: Simulation) {
     this.#simulation = simulation;
-    this.#dice = new Dice(simulation.plan.seed, 'convergence');
+    this.#random = new SeededRandom(simulation.plan.seed, 'convergence');
   }
 
   run(): void {
     const { queue, network, injector, clients, plan } = this.#simulation;
     injector.stop();
-    network.calmDown();
+    network.heal();
     const core = this.#heal();
     for (const client of clients) client.stop();
     const startUs = queue.nowUs;
@@ -39,19 +39,19 @@ export class Convergence {
   }
 
   #electionBudgetUs(electionTicks: number): number {
-    // Restarts, stalls and quarantines end first: the longest of them, and then the ten timeouts.
+    // Allow for the longest restart, stall or quarantine to end, and then for ten election timeouts.
     return 20_000_000 + electWithin * electionTicks * 50_000;
   }
 
-  /** Chooses who is healed: everybody, or everybody but a minority that stays down. */
+  /** Heals all members, or all but a minority that stays down. */
   #heal(): SimMember[] {
     const { members } = this.#simulation;
-    const left = this.#dice.chance(0.5) ? this.#leaveBehind() : new Set<number>();
+    const left = this.#random.chance(0.5) ? this.#leaveBehind() : new Set<number>();
     const core: SimMember[] = [];
     for (const member of members.values()) {
       member.disarm();
       if (member.retired) continue;
-      if (left.has(member.id) && !member.weak) {
+      if (left.has(member.id) && !member.degraded) {
         member.crash('lost');
         member.retired = true;
         continue;
@@ -70,21 +70,21 @@ export class Convergence {
     return core;
   }
 
-  /** As many voters as every configuration in any log can do without, weak ones first counted. */
+  /** Picks members that every configuration in any log can spare, counting already degraded members as missing. */
   #leaveBehind(): Set<number> {
     const { members } = this.#simulation;
     const left = new Set<number>();
-    for (const id of this.#dice.shuffled([...members.keys()])) {
+    for (const id of this.#random.shuffled([...members.keys()])) {
       if (this.#simulation.canSpare(new Set([...left, id]))) left.add(id);
-      if (this.#dice.chance(0.3)) break;
+      if (this.#random.chance(0.3)) break;
     }
     return left;
   }
 
-  /** New commands until one of them is committed; returns the commit index that everybody must reach. */
+  /** Proposes commands until one is committed. Returns the commit index that all members must reach. */
   #proposeUntilCommitted(core: readonly SimMember[]): number {
-    const { queue, watch } = this.#simulation;
-    const before = watch.log.commitIndex;
+    const { queue, checker } = this.#simulation;
+    const before = checker.log.commitIndex;
     let committed = false;
     this.#await('commits in time', core, queue.nowUs + convergeMs * 1000, () => {
       const leader = this.#simulation.leader();
@@ -92,18 +92,18 @@ export class Convergence {
         this.#propose(leader.process, () => {
           committed = true;
         });
-      return committed && watch.log.commitIndex > before;
+      return committed && checker.log.commitIndex > before;
     });
-    return watch.log.commitIndex;
+    return checker.log.commitIndex;
   }
 
   #propose(process: Process, done: () => void): void {
     const payload = encodeCommand({ command: { op: 'put', key: 'final', value: 'x' }, wallMs: 0 }, 0);
     const origin = { session: 0, sequence: this.#simulation.nextNonce(), ackedBelow: 0 };
-    process.run(() => process.desk.propose(payload, origin, (result) => result !== undefined && done()));
+    process.run(() => process.requests.propose(payload, origin, (result) => result !== undefined && done()));
   }
 
-  /** Everybody in the configuration who is up has applied it all, and nobody is left in quarantine or halfway through a change. */
+  /** Whether the configuration is not joint and all its healed members have applied `target`. */
   #converged(core: readonly SimMember[], target: number): boolean {
     const leader = this.#simulation.leader()?.process;
     if (leader === undefined) return false;
@@ -123,11 +123,11 @@ export class Convergence {
       if (queue.nowUs >= untilUs) break;
       queue.runUntil(Math.min(untilUs, queue.nowUs + checkMs * 1000));
     }
-    throw new Violation(what, core.map(picture).join('\n'));
+    throw new Violation(what, core.map(describeMember).join('\n'));
   }
 }
 
-function picture({ id, process, wiped }: SimMember): string {
+function describeMember({ id, process, wiped }: SimMember): string {
   if (process === undefined) return `member ${id} is down`;
   const { raft, applier } = process;
   const { log, hardState, role } = raft;

@@ -2,12 +2,12 @@ import type { Fault } from './fault.ts';
 import type { Plan } from './plan.ts';
 import type { Simulation } from './simulation.ts';
 
-/** A run in which one story is told on purpose, in an otherwise calm world. */
+/** A hand-written plan that tests one situation, without other faults. */
 export interface DirectedPlan {
   /** A sentence about what must hold. */
   readonly title: string;
   readonly plan: Plan;
-  /** Looked at when the safety phase is over: what is wrong, or undefined. */
+  /** Called at the end of the safety phase. Returns an error message, or undefined. */
   readonly examine?: (simulation: Simulation) => string | undefined;
 }
 
@@ -18,7 +18,7 @@ type Changes = Partial<Omit<Plan, 'core' | 'network' | 'disk' | 'load'>> & {
   readonly load?: Partial<Plan['load']>;
 };
 
-function calmPlan(changes: Changes): Plan {
+function basePlan(changes: Changes): Plan {
   return {
     seed: 1,
     safetyMs: 20_000,
@@ -65,25 +65,25 @@ const happened =
   (probe: string, least = 1) =>
   (simulation: Simulation): string | undefined => {
     const count = simulation.probes.count(probe);
-    return count >= least ? undefined : `${probe} was to happen ${least} times, it happened ${count} times`;
+    return count >= least ? undefined : `expected ${probe} at least ${least} times, got ${count}`;
   };
 
 /** One election at the start, and no more. */
-function oneReign({ watch }: Simulation): string | undefined {
-  return watch.leaderChanges === 1 ? undefined : `${watch.leaderChanges} leaders were elected, one was wanted`;
+function oneLeader({ checker }: Simulation): string | undefined {
+  return checker.leaderChanges === 1 ? undefined : `${checker.leaderChanges} leaders were elected, expected one`;
 }
 
 export const directedPlans: readonly DirectedPlan[] = [
   {
-    title: 'state and place are one write, whenever everything loses power',
-    plan: calmPlan({
+    title: 'state and applied index stay consistent when all members lose power',
+    plan: basePlan({
       core: { checkpointEntries: 7 },
       faults: every(1_700, 18_000, (atMs) => ({ kind: 'crash-all', atMs, image: 'kept', downMs: 50 })),
     }),
   },
   {
     title: 'wall clocks that jump by years change nothing but data',
-    plan: calmPlan({
+    plan: basePlan({
       faults: every(900, 18_000, (atMs, turn) => ({
         kind: 'wall-jump',
         atMs,
@@ -91,24 +91,24 @@ export const directedPlans: readonly DirectedPlan[] = [
         byMs: turn % 2 === 0 ? 3e10 : -3e10,
       })),
     }),
-    examine: oneReign,
+    examine: oneLeader,
   },
   {
-    title: 'a follower that applies slowly serves no old state',
-    plan: calmPlan({ disk: { applyMs: 60 }, load: { clients: 8, thinkMs: 20, keys: 1 } }),
-    examine: oneReign,
+    title: 'a follower that applies slowly serves no stale read',
+    plan: basePlan({ disk: { applyMs: 60 }, load: { clients: 8, thinkMs: 20, keys: 1 } }),
+    examine: oneLeader,
   },
   {
-    title: 'clients that hear nothing repeat themselves, and every command is done once',
-    plan: calmPlan({
+    title: 'clients retry after timeouts, and every command is applied once',
+    plan: basePlan({
       network: { loss: 0.15, duplicate: 0.2, duplicateMs: 5_000 },
       faults: every(2_500, 18_000, (atMs) => ({ kind: 'crash', atMs, target: 'leader', image: 'lost', downMs: 800 })),
     }),
-    examine: happened('duplicate-answered-again', 10),
+    examine: happened('duplicate-deduplicated', 10),
   },
   {
     title: 'sessions survive snapshots, restarts and new leaders',
-    plan: calmPlan({
+    plan: basePlan({
       core: { checkpointEntries: 5, trailingEntries: 0, maxTrailingEntries: 1 },
       load: { clients: 9, maxSessions: 6 },
       faults: every(2_000, 18_000, (atMs, turn) => ({
@@ -122,42 +122,42 @@ export const directedPlans: readonly DirectedPlan[] = [
     examine: happened('snapshot-installed-over-log'),
   },
   {
-    title: 'what was decided under an old leader is not done under a new one',
-    plan: calmPlan({ faults: every(3_000, 18_000, (atMs, turn) => ({ kind: 'transfer', atMs, to: turn % 3 })) }),
-    examine: happened('fenced-write-refused', 3),
+    title: 'a write fenced by an old term is rejected under a new leader',
+    plan: basePlan({ faults: every(3_000, 18_000, (atMs, turn) => ({ kind: 'transfer', atMs, to: turn % 3 })) }),
+    examine: happened('fenced-write-rejected', 3),
   },
   {
     title: 'nothing expires early, however often the leader changes',
-    plan: calmPlan({
+    plan: basePlan({
       load: { clients: 8, maxSessions: 12 },
       faults: every(2_000, 18_000, (atMs, turn) => ({ kind: 'transfer', atMs, to: turn % 3 })),
     }),
-    examine: ({ probes, watch }) => {
-      const expired = probes.count('expired-session-refused');
-      if (watch.leaderChanges < 5) return `only ${watch.leaderChanges} leaders were elected`;
+    examine: ({ probes, checker }) => {
+      const expired = probes.count('expired-session-rejected');
+      if (checker.leaderChanges < 5) return `only ${checker.leaderChanges} leaders were elected`;
       return expired === 0 ? undefined : `${expired} commands met an expired session`;
     },
   },
   {
     title: 'ten times the load changes no leader',
-    plan: calmPlan({
+    plan: basePlan({
       safetyMs: 8_000,
       core: { maxUncommittedBytes: 20_000 },
       disk: { writeMs: 8 },
       load: { clients: 40, thinkMs: 5, padBytes: 2_000 },
     }),
-    examine: oneReign,
+    examine: oneLeader,
   },
   {
-    title: 'a write error ends the process, and nothing acknowledged is lost',
-    plan: calmPlan({
+    title: 'a write error terminates the process, and nothing acknowledged is lost',
+    plan: basePlan({
       faults: every(1_900, 18_000, (atMs, turn) => ({ kind: 'write-error', atMs, target: turn % 3, downMs: 300 })),
     }),
     examine: happened('write-error-aborts', 3),
   },
   {
-    title: 'a wiped member is refused under its old id',
-    plan: calmPlan({
+    title: 'a wiped member is rejected under its old id',
+    plan: basePlan({
       safetyMs: 40_000,
       voters: 3,
       network: { hints: false },
@@ -169,11 +169,11 @@ export const directedPlans: readonly DirectedPlan[] = [
         decapitate: true,
       })),
     }),
-    examine: happened('handshake-refused'),
+    examine: happened('handshake-rejected'),
   },
   {
-    title: 'a member that finds acknowledged records damaged keeps silent until it is healed',
-    plan: calmPlan({
+    title: 'a member with corrupt acknowledged records stays quarantined until it has recovered',
+    plan: basePlan({
       safetyMs: 40_000,
       faults: [3_000, 16_000, 28_000].map((atMs, turn) => ({
         kind: 'rot',
@@ -187,12 +187,12 @@ export const directedPlans: readonly DirectedPlan[] = [
   },
   {
     title: 'entries that take long to apply stop no heartbeat',
-    plan: calmPlan({ safetyMs: 30_000, disk: { applyMs: 1_000 }, load: { clients: 2, thinkMs: 700 } }),
-    examine: oneReign,
+    plan: basePlan({ safetyMs: 30_000, disk: { applyMs: 1_000 }, load: { clients: 2, thinkMs: 700 } }),
+    examine: oneLeader,
   },
   {
-    title: 'a standstill of a follower causes no campaign, and one of half a second no election',
-    plan: calmPlan({
+    title: 'pauses of half a second cause no campaign and no election',
+    plan: basePlan({
       safetyMs: 60_000,
       faults: every(2_600, 58_000, (atMs, turn) => ({
         kind: 'pause',
@@ -203,11 +203,11 @@ export const directedPlans: readonly DirectedPlan[] = [
         deaf: false,
       })),
     }),
-    examine: (simulation) => oneReign(simulation) ?? fewCampaigns(simulation),
+    examine: (simulation) => oneLeader(simulation) ?? fewCampaigns(simulation),
   },
   {
-    title: 'a follower that stood still for long hears its leader before it campaigns',
-    plan: calmPlan({
+    title: 'after a long pause, a follower receives queued heartbeats before it campaigns',
+    plan: basePlan({
       safetyMs: 60_000,
       faults: every(6_000, 54_000, (atMs, turn) => ({
         kind: 'pause',
@@ -219,21 +219,20 @@ export const directedPlans: readonly DirectedPlan[] = [
       })),
       core: { electionTicks: 10, heartbeatTicks: 1 },
     }),
-    examine: (simulation) => oneReign(simulation) ?? fewCampaigns(simulation),
+    examine: (simulation) => oneLeader(simulation) ?? fewCampaigns(simulation),
   },
   {
-    title: 'a leader whose disk hangs gives up its office',
-    plan: calmPlan({
+    title: 'a leader whose disk hangs steps down',
+    plan: basePlan({
       safetyMs: 30_000,
       faults: [{ kind: 'disk-stall', atMs: 5_000, target: 'leader', forMs: 15_000 }],
     }),
     examine: happened('stepped-down-hung-disk'),
   },
   {
-    title: 'no lease outlives a pause of its holder',
-    plan: calmPlan({
+    title: 'a paused leader serves no stale read',
+    plan: basePlan({
       safetyMs: 60_000,
-      core: { leaseReads: { driftPercent: 1 } },
       load: { clients: 12, thinkMs: 15, keys: 2 },
       faults: every(7_000, 56_000, (atMs) => ({
         kind: 'pause',
@@ -244,11 +243,11 @@ export const directedPlans: readonly DirectedPlan[] = [
         deaf: true,
       })),
     }),
-    examine: happened('lease-read', 100),
+    examine: happened('read-confirmed', 100),
   },
   {
-    title: 'a leader that others have replaced serves no old state',
-    plan: calmPlan({
+    title: 'a deposed leader serves no stale read',
+    plan: basePlan({
       safetyMs: 60_000,
       load: { clients: 12, thinkMs: 15, keys: 2 },
       faults: every(5_000, 56_000, (atMs) => ({ kind: 'usurp', atMs, forMs: 2_500, orphans: 0 })),

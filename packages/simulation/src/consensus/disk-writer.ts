@@ -1,16 +1,19 @@
 import type { Message, Persist, Send } from '@berth/raft';
 import type { Process } from './process.ts';
 
-/** Writes taken into one synced batch at most. */
+/** Maximum number of writes in one synced batch. */
 const maxBatch = 64;
 /** The watermark is written again after this long. */
 const watermarkUs = 1_000_000;
 
-/** Group commit as the store does it: one batch under way, the next one is everything that arrived meanwhile. Holds promises back until they are durable. */
+/**
+ * Group commit as in the store: one batch is in flight, and later writes form the next. Holds dependent messages until
+ * the write is durable.
+ */
 export class DiskWriter {
   readonly #process: Process;
   #queue: Persist[] = [];
-  #underWay: Persist[] = [];
+  #inFlight: Persist[] = [];
   #held: Send[] = [];
   #watermarkAtUs = 0;
   /** The next batch fails. */
@@ -21,18 +24,18 @@ export class DiskWriter {
     this.#process = process;
   }
 
-  get underWay(): readonly Persist[] {
-    return this.#underWay;
+  get inFlight(): readonly Persist[] {
+    return this.#inFlight;
   }
 
-  /** How long the disk will go on doing nothing. */
+  /** The remaining duration of a disk stall. */
   get stalledUs(): number {
     return Math.max(0, this.stalledUntilUs - this.#process.world.queue.nowUs);
   }
 
-  order(write: Persist): void {
+  submit(write: Persist): void {
     this.#queue.push(write);
-    if (this.#underWay.length === 0) this.#start();
+    if (this.#inFlight.length === 0) this.#start();
   }
 
   hold(send: Send): void {
@@ -41,10 +44,10 @@ export class DiskWriter {
 
   #start(): void {
     const { world } = this.#process;
-    this.#underWay = this.#queue.splice(0, maxBatch);
-    if (this.#underWay.length === 0) return;
+    this.#inFlight = this.#queue.splice(0, maxBatch);
+    if (this.#inFlight.length === 0) return;
     const { writeMs, slow, slowMs } = world.plan.disk;
-    const ms = world.dice.chance(slow) ? slowMs : world.dice.waiting(writeMs);
+    const ms = world.random.chance(slow) ? slowMs : world.random.waiting(writeMs);
     world.queue.after(ms * 1000 + this.stalledUs, () => this.#complete());
   }
 
@@ -56,25 +59,25 @@ export class DiskWriter {
       return;
     }
     if (this.failNext) {
-      // Nobody knows what a failed write left behind: no retry, the process ends (rule 54).
+      // The disk's content is unknown after a failed write, so the process exits without a retry (rule 54).
       this.failNext = false;
       world.probes.hit('write-error-aborts');
       member.crash('prefix');
       return;
     }
-    const batch = this.#underWay;
+    const batch = this.#inFlight;
     for (const write of batch) {
       member.disk.write(write);
-      world.watch.wrote(member, write);
+      world.checker.wrote(member, write);
     }
     if (world.queue.nowUs - this.#watermarkAtUs > watermarkUs) {
       member.disk.watermark = member.disk.lastIndex;
       this.#watermarkAtUs = world.queue.nowUs;
     }
     if (batch.length > 1) world.probes.hit('group-commit');
-    this.#underWay = [];
+    this.#inFlight = [];
     this.#process.run(() => this.#report(batch));
-    if (this.#process.alive && this.#underWay.length === 0) this.#start();
+    if (this.#process.alive && this.#inFlight.length === 0) this.#start();
   }
 
   #report(batch: readonly Persist[]): void {

@@ -1,18 +1,18 @@
 import { memberId } from '@berth/raft';
-import { Dice } from '../world/dice.ts';
+import { SeededRandom } from '../world/seeded-random.ts';
 import type { Fault, FaultKind, Target } from './fault.ts';
 import type { Operator } from './operator.ts';
 import type { SimMember } from './sim-member.ts';
 import type { Simulation } from './simulation.ts';
 
-type Harm = Extract<Fault, { kind: 'rot' | 'wipe' }>;
+type DataLossFault = Extract<Fault, { kind: 'rot' | 'wipe' }>;
 
-/** How long a bystander is kept behind before a member is harmed. */
+/** How long another follower is partitioned, so that it lags, before a member loses data. */
 const lagMs = 1_500;
 
 type Injectors = { readonly [K in FaultKind]: (fault: Extract<Fault, { kind: K }>) => void };
 
-/** Makes the faults of a plan happen, as far as they leave the cluster something to recover from (the fault atlas). */
+/** Injects the faults of a plan, unless the cluster could not recover from them. */
 export class FaultInjector {
   readonly #simulation: Simulation;
   readonly #operator: Operator;
@@ -48,12 +48,12 @@ export class FaultInjector {
       for (const member of this.#simulation.members.values()) member.bounce(fault.image, fault.downMs);
     },
     partition: ({ shape, roll, forMs }) => {
-      this.#simulation.network.partition(this.#ids(), shape, new Dice(roll, 'partition'), forMs);
+      this.#simulation.network.partition(this.#ids(), shape, new SeededRandom(roll, 'partition'), forMs);
     },
     pause: ({ target, forMs, clockRuns, deaf }) => {
       const member = this.#target(target);
       member?.process?.pause(forMs * 1000, clockRuns);
-      if (member !== undefined && deaf) this.#simulation.network.deafen(member.id, this.#ids(), forMs + 1000);
+      if (member !== undefined && deaf) this.#simulation.network.blockInbound(member.id, this.#ids(), forMs + 1000);
     },
     usurp: ({ forMs, orphans }) => this.#usurp(forMs, orphans),
     'disk-stall': ({ target, forMs }) => {
@@ -67,9 +67,9 @@ export class FaultInjector {
       this.#simulation.queue.after(downMs * 1000, () => member.start());
     },
     'disk-low': ({ target, forMs }) => this.#fillDisk(this.#target(target), forMs),
-    rot: (fault) => this.#harm(fault, (victim) => this.#rot(victim)),
+    rot: (fault) => this.#loseData(fault, (victim) => this.#rot(victim)),
     'lose-tail': (fault) => this.#loseTail(fault),
-    wipe: (fault) => this.#harm(fault, (victim) => this.#wipe(victim)),
+    wipe: (fault) => this.#loseData(fault, (victim) => this.#wipe(victim)),
     transfer: ({ to }) => {
       const target = this.#target(to);
       if (target !== undefined) {
@@ -95,18 +95,18 @@ export class FaultInjector {
   }
 
   /**
-   * A member loses what it has promised. To make its word matter, another follower may be kept behind before, and the leader crash when the victim is
-   * back: then whoever is elected next depends on it.
+   * Makes a member lose acknowledged data. With `decapitate`, another follower is made to lag first and the leader
+   * crashes, so that the next election depends on the victim.
    */
-  #harm({ target, downMs, decapitate }: Harm, injure: (victim: SimMember) => void): void {
+  #loseData({ target, downMs, decapitate }: DataLossFault, injure: (victim: SimMember) => void): void {
     const { queue, network } = this.#simulation;
     const victim = this.#target(target);
-    if (victim === undefined || !this.#mayHarm(victim)) return;
+    if (victim === undefined || !this.#mayLoseData(victim)) return;
     const leader = this.#simulation.leader();
     const bystander = this.#ids().find((id) => id !== victim.id && id !== leader?.id);
     if (decapitate && bystander !== undefined) network.cutOff(bystander, this.#ids(), lagMs);
     queue.after(decapitate ? lagMs * 1000 : 0, () => {
-      if (this.#over || !this.#mayHarm(victim)) return;
+      if (this.#over || !this.#mayLoseData(victim)) return;
       if (victim.up) victim.crash('lost');
       injure(victim);
       if (decapitate) this.#simulation.leader()?.bounce('kept', downMs + 4_000);
@@ -115,14 +115,14 @@ export class FaultInjector {
   }
 
   #rot(victim: SimMember): void {
-    if (!victim.disk.rot(this.#simulation.dice)) return;
-    victim.harm();
+    if (!victim.disk.rot(this.#simulation.random)) return;
+    victim.loseData();
     victim.lostPromise = true;
-    this.#simulation.probes.hit('record-rotted');
+    this.#simulation.probes.hit('record-corrupted');
   }
 
   #wipe(victim: SimMember): void {
-    victim.wipe(this.#simulation.founding);
+    victim.wipe(this.#simulation.bootstrapConfiguration);
     this.#operator.replaceWiped(victim);
   }
 
@@ -144,18 +144,18 @@ export class FaultInjector {
     process.later(forMs * 1000, () => process.step({ kind: 'disk-space', low: false }));
   }
 
-  /** Only where everybody else's promises are whole, and a majority can do without this member. */
-  #mayHarm(victim: SimMember): boolean {
-    if (victim.weak || victim.retired) return false;
+  /** A member may lose data only if a majority of intact members remains without it. */
+  #mayLoseData(victim: SimMember): boolean {
+    if (victim.degraded || victim.retired) return false;
     return this.#simulation.canSpare(new Set([victim.id]));
   }
 
-  /** Only a leader that has heard the acknowledgements can notice: it must be up, and stay. */
+  /** Only a leader that received the acknowledgements can detect this loss, so it must be up and stay the leader. */
   #loseTail({ target, entries, downMs }: Extract<Fault, { kind: 'lose-tail' }>): void {
     const member = this.#target(target);
     const leader = this.#simulation.leader();
     if (member?.process === undefined || leader?.process === undefined || member === leader) return;
-    if (!this.#mayHarm(member) || !this.#simulation.voters().includes(member.id)) return;
+    if (!this.#mayLoseData(member) || !this.#simulation.voters().includes(member.id)) return;
     const { role } = leader.process.raft;
     const progress = role.kind === 'leader' ? role.progress.get(member.id as never) : undefined;
     if (progress === undefined || progress.match < member.disk.lastIndex || progress.match === 0) return;
@@ -163,7 +163,7 @@ export class FaultInjector {
     if (lost < 1) return;
     this.#simulation.probes.hit('tail-lost');
     member.crash('lost');
-    member.harm();
+    member.loseData();
     member.disk.loseTail(lost);
     this.#simulation.steadyTerm = leader.process.raft.hardState.term;
     this.#simulation.queue.after(downMs * 1000, () => member.start());

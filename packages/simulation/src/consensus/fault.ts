@@ -1,10 +1,10 @@
 import type { CrashImage } from './sim-disk.ts';
 
-/** Whom a fault hits: a slot among the members of the moment, whoever leads then, or the first of those who do not. */
+/** The target of a fault: a position among the current members, the current leader, or the first follower. */
 export type Target = number | 'leader' | 'follower';
 
-/** Messages after which a member may be made to crash: they carry promises. */
-export type PromiseKind = 'vote-request' | 'vote-answer' | 'append-accepted' | 'snapshot-progress';
+/** Messages that depend on durable state, after which a member may be made to crash. */
+export type DurableMessageKind = 'vote-request' | 'vote-response' | 'append-accepted' | 'snapshot-progress';
 
 export type Fault =
   | {
@@ -14,12 +14,12 @@ export type Fault =
       readonly image: CrashImage;
       readonly downMs: number;
     }
-  /** Crashes right after the next promise of this kind has left. */
+  /** Crashes right after the next message of this kind was sent. */
   | {
       readonly kind: 'crash-after-promise';
       readonly atMs: number;
       readonly target: Target;
-      readonly promise: PromiseKind;
+      readonly promise: DurableMessageKind;
       readonly image: CrashImage;
       readonly downMs: number;
     }
@@ -28,7 +28,7 @@ export type Fault =
       readonly kind: 'partition';
       readonly atMs: number;
       readonly shape: PartitionShape;
-      /** Decides who stands where. */
+      /** Seed for assigning members to the sides of the partition. */
       readonly roll: number;
       readonly forMs: number;
     }
@@ -38,22 +38,27 @@ export type Fault =
       readonly target: Target;
       readonly forMs: number;
       readonly clockRuns: boolean;
-      /** What is sent to it meanwhile, and for a second afterwards, is lost. */
+      /** Messages to it are lost during the pause and for a second afterwards. */
       readonly deaf: boolean;
     }
-  /** The leader is cut off, and everybody else's connections to it are reset: they elect while it still believes to lead. */
+  /**
+   * The leader is partitioned and all connections to it are reset, so the others elect a new one while it still acts as
+   * leader.
+   */
   | {
       readonly kind: 'usurp';
       readonly atMs: number;
       readonly forMs: number;
-      /** Entries it appends meanwhile, in vain: a tail that conflicts with whatever the others decide. */
+      /** Entries that it appends meanwhile, which conflict with what the others commit. */
       readonly orphans: number;
     }
   | { readonly kind: 'disk-stall'; readonly atMs: number; readonly target: Target; readonly forMs: number }
-  /** The next write fails: the process must end (rule 54). */
+  /** The next write fails, and the process must exit (rule 54). */
   | { readonly kind: 'write-error'; readonly atMs: number; readonly target: Target; readonly downMs: number }
   | { readonly kind: 'disk-low'; readonly atMs: number; readonly target: Target; readonly forMs: number }
-  /** Stops a member, rots a record of its log, starts it again; `decapitate`: the leader crashes just then. */
+  /**
+   * Stops a member, corrupts a record of its log and restarts it. With `decapitate`, the leader crashes at that time.
+   */
   | {
       readonly kind: 'rot';
       readonly atMs: number;
@@ -61,7 +66,7 @@ export type Fault =
       readonly downMs: number;
       readonly decapitate: boolean;
     }
-  /** Loses the youngest acknowledged entries of a follower, where only the leader can notice. */
+  /** A follower loses its newest acknowledged entries, which only the leader can detect. */
   | {
       readonly kind: 'lose-tail';
       readonly atMs: number;
@@ -69,7 +74,7 @@ export type Fault =
       readonly entries: number;
       readonly downMs: number;
     }
-  /** The directory is emptied and the process started again under its old id: it must be refused (rule 44). */
+  /** The directory is wiped and the process restarts under its old ID. It must be rejected (rule 44). */
   | {
       readonly kind: 'wipe';
       readonly atMs: number;
@@ -84,7 +89,7 @@ export type Fault =
   | { readonly kind: 'remove'; readonly atMs: number; readonly target: Target }
   /** Two changes at once: a joint configuration. */
   | { readonly kind: 'replace'; readonly atMs: number; readonly target: Target }
-  /** Restarts with a program of this level, which may also be an older one. */
+  /** Restarts with a version of this feature level, which may also be a downgrade. */
   | { readonly kind: 'upgrade'; readonly atMs: number; readonly target: Target; readonly featureLevel: number }
   | { readonly kind: 'wall-jump'; readonly atMs: number; readonly target: Target; readonly byMs: number };
 
@@ -93,9 +98,9 @@ export type FaultKind = Fault['kind'];
 /**
  * - `swizzle`: members lose their links one by one, and get them back in another order.
  * - `halves`: two groups.
- * - `one-way`: one member hears nobody, or nobody hears it.
+ * - `one-way`: one member cannot receive, or cannot send.
  * - `isolate`: one member alone.
  * - `bridge`: two groups that both see one member.
- * - `random`: every direction between two members by itself.
+ * - `random`: each direction of each link is cut independently.
  */
 export type PartitionShape = 'halves' | 'one-way' | 'isolate' | 'bridge' | 'random' | 'swizzle';

@@ -1,5 +1,5 @@
 import { type Entry, entryKinds, entryOrigin, entryPayload } from '@berth/raft';
-import { hashText } from '../world/dice.ts';
+import { hashText } from '../world/seeded-random.ts';
 import { type Command, decodeCommand } from './command.ts';
 import { SessionTable, type StoredSession } from './session-table.ts';
 
@@ -8,7 +8,7 @@ export interface StoredValue {
   readonly modRevision: number;
 }
 
-/** What a command did, or why nothing. */
+/** The result of a command. */
 export type Result =
   | { readonly status: 'done'; readonly revision: number }
   | { readonly status: 'registered'; readonly session: number }
@@ -56,7 +56,7 @@ export class KeyValueMachine {
     return this.#revision;
   }
 
-  /** Of the whole history that led here. */
+  /** Hash of the whole history up to this state. */
   get hash(): number {
     return this.#hash;
   }
@@ -139,7 +139,7 @@ export class KeyValueMachine {
     this.#hash = hash;
   }
 
-  /** Everything but the place in the log, as text: the state on disk and the content of snapshots (rule 47). */
+  /** Serializes everything but the log position, for the disk and for snapshots (rule 47). */
   save(): string {
     const image: Image = {
       revision: this.#revision,

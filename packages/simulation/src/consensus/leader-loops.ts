@@ -3,12 +3,12 @@ import { encodeCommand } from './command.ts';
 import type { Process } from './process.ts';
 
 const periodUs = 300_000;
-/** How long a loop goes on that has not noticed the end of its reign. */
+/** How long a loop keeps running after its leadership term has ended. */
 const lingerUs = 2_000_000;
 
 /**
- * Work of the leader alone: it decides under a term and writes with that term as a fence, also when it wakes up after its reign (rule 64). Expires idle
- * sessions by logged commands (rule 61).
+ * Leader-only work. It writes with its term as a fence, even after that term has ended (rule 64), and expires idle
+ * sessions with logged commands (rule 61).
  */
 export class LeaderLoops {
   readonly #process: Process;
@@ -34,16 +34,16 @@ export class LeaderLoops {
     if (term !== this.#term || world.queue.nowUs > this.#endsAtUs) return;
     if (world.plan.load.fencedLoops) this.#propose({ op: 'fenced', fence: term });
     const { sessions } = this.#process.applier.machine;
-    const { idlest } = sessions;
-    if (sessions.size > world.plan.load.maxSessions && idlest !== undefined) {
-      this.#propose({ op: 'expire', session: idlest });
+    const { leastRecentlyUsed } = sessions;
+    if (sessions.size > world.plan.load.maxSessions && leastRecentlyUsed !== undefined) {
+      this.#propose({ op: 'expire', session: leastRecentlyUsed });
     }
     this.#process.later(periodUs, () => this.#turn(term));
   }
 
   #propose(command: Parameters<typeof encodeCommand>[0]['command']): void {
-    const { world, member, desk } = this.#process;
+    const { world, member, requests } = this.#process;
     const origin = { session: 0, sequence: world.nextNonce(), ackedBelow: 0 };
-    desk.propose(encodeCommand({ command, wallMs: member.wallMs() }, 0), origin, () => undefined);
+    requests.propose(encodeCommand({ command, wallMs: member.wallMs() }, 0), origin, () => undefined);
   }
 }

@@ -1,7 +1,7 @@
 import type { Notice, RaftState } from '@berth/raft';
 import type { Probes } from '../probes.ts';
 
-/** Turns what the core says into named situations. */
+/** Counts the core's notices as probes. */
 export function noteProbes(probes: Probes, raft: RaftState, notice: Notice): void {
   switch (notice.kind) {
     case 'vote-refused':

@@ -11,11 +11,14 @@ import type { Process } from './process.ts';
 import { SimMember } from './sim-member.ts';
 import type { Simulation } from './simulation.ts';
 
-const patienceUs = 20_000_000;
+const timeoutUs = 20_000_000;
 const periodUs = 700_000;
 const maxMembers = 9;
 
-/** Asks for changes of membership, as an operator with tools would: starts new servers, promotes them when they have caught up, retires old ones. */
+/**
+ * Requests membership changes like an operator: starts new servers, promotes them once they have caught up, and retires
+ * old ones.
+ */
 export class Operator {
   readonly #simulation: Simulation;
 
@@ -27,13 +30,13 @@ export class Operator {
     this.#simulation.leader()?.process?.step({ kind: 'transfer', to: memberId(target.id) });
   }
 
-  /** A write of the leader's own that nobody waits for. */
+  /** Proposes a write on the leader without waiting for it. */
   proposeOrphan({ process }: SimMember): void {
     if (process === undefined) return;
     const fence = process.raft.hardState.term;
     const payload = encodeCommand({ command: { op: 'fenced', fence }, wallMs: process.member.wallMs() }, 0);
     const origin = { session: 0, sequence: this.#simulation.nextNonce(), ackedBelow: 0 };
-    process.desk.propose(payload, origin, () => undefined);
+    process.requests.propose(payload, origin, () => undefined);
   }
 
   /** A new server with a directory of its own joins as a learner. */
@@ -58,7 +61,7 @@ export class Operator {
   promote(): void {
     const learner = this.#configuration()?.learners.find((id) => this.#simulation.members.get(id)?.up);
     if (learner === undefined) return;
-    this.#insist(patienceUs, (done) => this.#try([{ kind: 'promote', id: learner }], done));
+    this.#retry(timeoutUs, (done) => this.#try([{ kind: 'promote', id: learner }], done));
   }
 
   demote(target: SimMember | undefined): void {
@@ -78,7 +81,7 @@ export class Operator {
     const id = memberId(target.id);
     if (!isVoter(configuration, id)) return;
     if (!configuration.learners.some((other) => this.#simulation.members.get(other)?.up)) this.add();
-    this.#insist(patienceUs, (done) => {
+    this.#retry(timeoutUs, (done) => {
       const learner = this.#configuration()?.learners.find((other) => this.#simulation.members.get(other)?.up);
       if (learner === undefined) return;
       const changes: MembershipChange[] = [
@@ -89,10 +92,10 @@ export class Operator {
     });
   }
 
-  /** A wiped server is of no use under its old id: it is removed, and may come back as a new one. */
+  /** Removes a wiped server, which cannot rejoin under its old ID. It may come back as a new member. */
   replaceWiped(wiped: SimMember): void {
     const id = memberId(wiped.id);
-    this.#insist(Number.POSITIVE_INFINITY, (done) => {
+    this.#retry(Number.POSITIVE_INFINITY, (done) => {
       const configuration = this.#configuration();
       if (configuration !== undefined && !configuration.members.some((member) => member.id === id)) {
         wiped.retired = true;
@@ -114,34 +117,36 @@ export class Operator {
 
   #try(changes: readonly MembershipChange[], done: () => void): void {
     const process = this.#simulation.leader()?.process;
-    if (this.#wouldBeRash(changes)) return;
+    if (this.#isUnsafe(changes)) return;
     process?.run(() => {
-      process.desk.change(changes, (outcome) => {
+      process.requests.change(changes, (outcome) => {
         this.#simulation.probes.hit(`change-${outcome}`);
         if (outcome === 'appended') done();
       });
-      this.#beImpatient(process);
+      this.#requestSecondChange(process);
     });
   }
 
-  /** Half of the time another change is asked for before the first one can be done: it has to wait (rule 38). */
-  #beImpatient(process: Process): void {
+  /** Half of the time, requests a second change before the first is committed. It must be rejected (rule 38). */
+  #requestSecondChange(process: Process): void {
     const { raft } = process;
     const [member] = raft.log.configuration.members;
-    if (member === undefined || this.#simulation.dice.chance(0.5)) return;
+    if (member === undefined || this.#simulation.random.chance(0.5)) return;
     const { id, address, preferred } = member;
     const changes: MembershipChange[] = [{ kind: 'update', id, address, preferred }];
-    process.desk.change(changes, (outcome) => this.#simulation.probes.hit(`second-change-${outcome}`));
+    process.requests.change(changes, (outcome) => this.#simulation.probes.hit(`second-change-${outcome}`));
   }
 
-  /** While somebody's promises are lost, nobody but him is changed: the leader cannot know of every loss in time. */
-  #wouldBeRash(changes: readonly MembershipChange[]): boolean {
+  /**
+   * While a voter has lost data, only changes of that voter are safe, because the leader may not know of the loss yet.
+   */
+  #isUnsafe(changes: readonly MembershipChange[]): boolean {
     const named = new Set<number>(changes.flatMap((change) => ('id' in change ? [change.id] : [])));
-    return this.#simulation.voters().some((id) => this.#simulation.members.get(id)?.weak && !named.has(id));
+    return this.#simulation.voters().some((id) => this.#simulation.members.get(id)?.degraded && !named.has(id));
   }
 
-  /** Again and again, until it is done or the patience ends. */
-  #insist(forUs: number, attempt: (done: () => void) => void): void {
+  /** Retries until the attempt succeeds or `forUs` has passed. */
+  #retry(forUs: number, attempt: (done: () => void) => void): void {
     const { queue } = this.#simulation;
     const endUs = queue.nowUs + forUs;
     let over = false;

@@ -7,12 +7,15 @@ type Posted = Omit<SearchReport, 'probes'> & { readonly probes: readonly (readon
 
 const batchSeeds = 8;
 
-/** Searches on all cores until `simulatedHours` are done or `maxFailures` were found; tells of every batch. */
+/**
+ * Searches on all cores until `simulatedHours` are done or `maxFailures` were found. Reports progress after every
+ * batch.
+ */
 export async function searchInParallel(
   fromSeed: number,
   simulatedHours: number,
   maxFailures: number,
-  told: (total: SearchReport) => void,
+  onProgress: (total: SearchReport) => void,
 ): Promise<SearchReport> {
   const total = {
     failures: [] as SeedFailure[],
@@ -37,7 +40,7 @@ export async function searchInParallel(
         };
         nextSeed += batchSeeds;
         add(total, await ask(worker, options));
-        told(total);
+        onProgress(total);
       }
     } finally {
       await worker.terminate();

@@ -1,7 +1,7 @@
 import type { RaftOptions } from '@berth/raft';
 import type { Fault } from './fault.ts';
 
-/** Everything that makes one simulation what it is. A plan can be kept as JSON, shrunk, and run again to the same end. */
+/** The complete input of one simulation. A plan can be saved as JSON, shrunk, and replayed with the same result. */
 export interface Plan {
   readonly seed: number;
   /** Length of the safety phase, in simulated milliseconds. */
@@ -29,7 +29,7 @@ export interface NetworkPlan {
   /** Members spread over this many sites; messages between sites take longer. */
   readonly sites: number;
   readonly siteDelayMs: number;
-  /** Messages go through their wire form. */
+  /** Messages are encoded and decoded on their way. */
   readonly encoded: boolean;
   /** The transport notices dead processes. */
   readonly hints: boolean;
@@ -49,7 +49,7 @@ export interface LoadPlan {
   readonly thinkMs: number;
   readonly keys: number;
   readonly padBytes: number;
-  /** Sessions kept before the idlest is expired. */
+  /** Sessions kept before the least recently used one is expired. */
   readonly maxSessions: number;
   readonly fencedLoops: boolean;
 }

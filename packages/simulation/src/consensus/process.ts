@@ -1,27 +1,27 @@
 import { createRaft, type Effect, type Event, type Message, type RaftOptions, type RaftState, step } from '@berth/raft';
 import { Applier } from './applier.ts';
-import { ClientDesk } from './client-desk.ts';
 import { DiskWriter } from './disk-writer.ts';
 import { LeaderLoops } from './leader-loops.ts';
+import { PendingRequests } from './pending-requests.ts';
 import type { Recovered } from './sim-disk.ts';
 import type { SimMember } from './sim-member.ts';
-import { SnapshotShell } from './snapshot-shell.ts';
+import { SnapshotDriver } from './snapshot-driver.ts';
 import type { World } from './world.ts';
 
 /** Length of a tick on a perfect clock. */
 const tickUs = 50_000;
-/** Longest time a message that may wait is kept back. */
-const patienceUs = 5_000;
+/** Maximum delay of a message that may wait. */
+const maxDelayUs = 5_000;
 
-/** One run of a server: the core, and a shell with one thread. Dies with everything that is not on the disk. */
+/** One run of a server: the core and a single-threaded driver. A crash loses everything that is not on disk. */
 export class Process {
   readonly member: SimMember;
   readonly world: World;
   readonly raft: RaftState;
   readonly writer: DiskWriter;
   readonly applier: Applier;
-  readonly snapshots: SnapshotShell;
-  readonly desk: ClientDesk;
+  readonly snapshots: SnapshotDriver;
+  readonly requests: PendingRequests;
   readonly #loops: LeaderLoops;
   #alive = true;
   #paused = false;
@@ -34,8 +34,8 @@ export class Process {
     this.raft = createRaft(options, recovered.stored);
     this.writer = new DiskWriter(this);
     this.applier = new Applier(this, recovered.machine, member.disk.image.base);
-    this.snapshots = new SnapshotShell(this);
-    this.desk = new ClientDesk(this);
+    this.snapshots = new SnapshotDriver(this);
+    this.requests = new PendingRequests(this);
     this.#loops = new LeaderLoops(this);
     this.#lastTickUs = this.world.queue.nowUs;
     this.#scheduleTick();
@@ -63,40 +63,40 @@ export class Process {
   step(event: Event): void {
     if (!this.#alive) return;
     const { effects } = step(this.raft, event);
-    this.world.watch.stepped(this, event, effects);
+    this.world.checker.stepped(this, event, effects);
     for (const effect of effects) {
       if (!this.#alive) return;
-      this.#carryOut(effect);
+      this.#execute(effect);
     }
   }
 
-  #carryOut(effect: Effect): void {
+  #execute(effect: Effect): void {
     switch (effect.kind) {
       case 'persist':
-        this.writer.order(effect);
+        this.writer.submit(effect);
         return;
       case 'send':
         if (effect.afterSeq > 0) this.writer.hold(effect);
-        else if (effect.mayWait) this.later(this.world.dice.fraction() * patienceUs, () => this.post(effect.message));
+        else if (effect.mayWait) this.later(this.world.random.fraction() * maxDelayUs, () => this.post(effect.message));
         else this.post(effect.message);
         return;
       case 'apply':
         this.applier.apply(effect);
         return;
       case 'read-ready':
-        this.desk.answerReads(effect.ids, effect.index);
+        this.requests.completeReads(effect.ids, effect.index);
         return;
       case 'read-failed':
-        this.desk.answerReads(effect.ids, undefined);
+        this.requests.completeReads(effect.ids, undefined);
         return;
-      case 'proposals-refused':
-        this.desk.refused(effect.ids, effect.certain);
+      case 'proposals-rejected':
+        this.requests.rejected(effect.ids, effect.certain);
         return;
       case 'membership-appended':
-        this.desk.answerChange(effect.id, 'appended');
+        this.requests.completeChange(effect.id, 'appended');
         return;
-      case 'membership-refused':
-        this.desk.answerChange(effect.id, 'refused');
+      case 'membership-rejected':
+        this.requests.completeChange(effect.id, 'rejected');
         return;
       case 'role-changed':
         this.#loops.follow(effect.role, effect.term);
@@ -108,11 +108,11 @@ export class Process {
         this.#checkpoint();
         return;
       default:
-        this.#carryOutSnapshot(effect);
+        this.#executeSnapshot(effect);
     }
   }
 
-  #carryOutSnapshot(effect: Effect): void {
+  #executeSnapshot(effect: Effect): void {
     switch (effect.kind) {
       case 'open-snapshot':
         this.snapshots.open(effect);
@@ -138,29 +138,29 @@ export class Process {
 
   #readEntries({ reader, from, to, maxBytes }: Extract<Effect, { kind: 'read-entries' }>): void {
     const { disk } = this.member;
-    // What stands there now is what the answer will show, however late a hung disk lets it come.
+    // The response contains what is on the disk now, however long a hung disk delays it.
     const entries = disk.read(from, to, maxBytes);
-    const ms = this.world.dice.waiting(this.world.plan.disk.writeMs);
+    const ms = this.world.random.waiting(this.world.plan.disk.writeMs);
     this.later(ms * 1000 + this.writer.stalledUs, () => {
-      // A record that does not verify: the process ends, and its successor finds out how much is lost.
+      // On a corrupt record the process exits, and the next start determines how much is lost.
       if (entries.length > 0) this.step({ kind: 'entries-read', reader, entries });
       else if (disk.damaged) this.member.crash('kept');
     });
   }
 
   #checkpoint(): void {
-    this.later(this.world.dice.waiting(this.world.plan.disk.writeMs) * 1000, () => {
+    this.later(this.world.random.waiting(this.world.plan.disk.writeMs) * 1000, () => {
       const { disk } = this.member;
       disk.image = this.applier.image();
       disk.watermark = disk.lastIndex;
-      this.world.watch.checkpointed(this.member, this.applier.machine);
+      this.world.checker.checkpointed(this.member, this.applier.machine);
       this.step({ kind: 'checkpointed', index: disk.image.base.index });
     });
   }
 
-  /** A message leaves. */
+  /** Sends a message. */
   post(message: Message): void {
-    this.world.watch.released(this.member, message);
+    this.world.checker.released(this.member, message);
     this.world.network.send({ message, directory: this.member.disk.directory });
     this.member.afterSend(message);
   }
@@ -179,12 +179,13 @@ export class Process {
   }
 
   /** Whole ticks that have passed and were not delivered yet. */
-  elapsedTicks(): number {
+  #elapsedTicks(): number {
     return Math.floor(((this.world.queue.nowUs - this.#lastTickUs) * this.member.clockRate) / tickUs);
   }
 
   /**
-   * Nothing runs: garbage collection, a suspended machine. Afterwards what has arrived comes first, then one tick for all of the time.
+   * Simulates a pause, such as garbage collection or a suspended machine. Afterwards, queued events come first, then
+   * one tick for the whole time.
    */
   pause(forUs: number, clockRuns: boolean): void {
     if (this.#paused) return;
@@ -192,7 +193,7 @@ export class Process {
     this.world.queue.after(forUs, () => {
       if (!this.#alive) return;
       this.#paused = false;
-      const elapsed = clockRuns ? Math.max(1, this.elapsedTicks()) : 1;
+      const elapsed = clockRuns ? Math.max(1, this.#elapsedTicks()) : 1;
       const backlog = this.#backlog;
       this.#backlog = [];
       for (const task of backlog) this.run(task);

@@ -9,7 +9,7 @@ import { Simulation } from './simulation.ts';
 import { Violation } from './violation.ts';
 
 export interface RunResult {
-  /** Undefined when everything held. */
+  /** Undefined if all invariants held. */
   readonly failure: Failure | undefined;
   readonly traceHash: string;
   readonly probes: Probes;
@@ -19,7 +19,7 @@ export interface RunResult {
 }
 
 export interface Failure {
-  /** Which invariant, by name: what stays the same while a plan is shrunk. */
+  /** The name of the violated invariant, which must stay the same while a plan is shrunk. */
   readonly invariant: string;
   readonly message: string;
   readonly atMs: number;
@@ -29,8 +29,8 @@ const keyBudget = 200_000;
 const keyOperations = 60;
 
 /**
- * Runs a plan: the safety phase with all its faults, then the liveness phase, then the checks of what clients saw. `examine` looks at the end of the
- * safety phase and says what is wrong, if anything.
+ * Runs a plan: the safety phase with its faults, the liveness phase, and the checks of the client history. `examine`
+ * runs at the end of the safety phase and returns an error message, if any.
  */
 export function runPlan(plan: Plan, examine?: (simulation: Simulation) => string | undefined): RunResult {
   let simulation: Simulation | undefined;
@@ -40,7 +40,7 @@ export function runPlan(plan: Plan, examine?: (simulation: Simulation) => string
     simulation.queue.runUntil(plan.safetyMs * 1000);
     const fault = examine?.(simulation);
     if (fault !== undefined) throw new Violation('as directed', fault);
-    if (!lostItsWitness(simulation)) {
+    if (!lostDetectingLeader(simulation)) {
       new Convergence(simulation).run();
       checkHistory(simulation.history.operations);
     }
@@ -57,8 +57,8 @@ export function runPlan(plan: Plan, examine?: (simulation: Simulation) => string
   };
 }
 
-/** The leader that alone could have noticed a loss is gone: nothing that follows can be held against anybody. */
-function lostItsWitness(simulation: Simulation): boolean {
+/** The only leader that could detect a lost tail is gone, so later violations would not be bugs. */
+function lostDetectingLeader(simulation: Simulation): boolean {
   const { steadyTerm } = simulation;
   return steadyTerm !== undefined && simulation.leader()?.process?.raft.hardState.term !== steadyTerm;
 }
@@ -68,7 +68,7 @@ function checkHistory(operations: readonly Operation[]): void {
   if (fault !== undefined) throw new Violation('linearizable', fault);
   const byKey = Map.groupBy(operations, (operation) => operation.key);
   for (const [key, all] of byKey) {
-    // The checks by revision have seen everything; this one looks at values alone, at the beginning of each key's history.
+    // The revision check covered the whole history. This one checks only values, at the start of each key's history.
     const endUs = all[keyOperations]?.invokedUs ?? Number.POSITIVE_INFINITY;
     const verdict = checkKey(historyUntil(all, endUs), keyBudget);
     if (verdict.kind === 'not-linearizable') throw new Violation('linearizable', `key ${key}\n${verdict.timeline}`);

@@ -1,5 +1,5 @@
 import { Probes } from '../probes.ts';
-import { drawPlan } from './plan-drawing.ts';
+import { generatePlan } from './plan-generation.ts';
 import { type Failure, runPlan } from './run.ts';
 
 export interface SeedFailure extends Failure {
@@ -21,7 +21,7 @@ export interface SearchOptions {
   /** Length of each safety phase. */
   readonly safetyMs: number;
   readonly stopAtFirst: boolean;
-  /** Every so many seeds one is run twice, and must leave the same trace; 0 never. */
+  /** Every nth seed is run twice and must produce the same trace; 0 disables this. */
   readonly repeatEvery: number;
 }
 
@@ -34,7 +34,7 @@ export function searchSeeds({ fromSeed, seeds, safetyMs, stopAtFirst, repeatEver
   let events = 0;
   let operations = 0;
   for (let seed = fromSeed; seed < fromSeed + seeds; seed++) {
-    const result = runPlan(drawPlan(seed, safetyMs));
+    const result = runPlan(generatePlan(seed, safetyMs));
     done++;
     simulatedMs += result.simulatedMs;
     events += result.events;
@@ -50,9 +50,13 @@ export function searchSeeds({ fromSeed, seeds, safetyMs, stopAtFirst, repeatEver
   return { failures, seeds: done, simulatedMs, events, operations, probes };
 }
 
-/** The same seed must come to the same end. */
+/** The same seed must produce the same trace. */
 function divergence(seed: number, safetyMs: number, traceHash: string): Failure | undefined {
-  const again = runPlan(drawPlan(seed, safetyMs)).traceHash;
+  const again = runPlan(generatePlan(seed, safetyMs)).traceHash;
   if (again === traceHash) return undefined;
-  return { invariant: 'deterministic', message: `seed ${seed} left trace ${traceHash}, and then ${again}`, atMs: 0 };
+  return {
+    invariant: 'deterministic',
+    message: `seed ${seed} produced trace ${traceHash}, and then ${again}`,
+    atMs: 0,
+  };
 }

@@ -21,16 +21,16 @@ export class SessionTable {
     return this.#sessions.size;
   }
 
-  /** The session that was used longest ago. */
-  get idlest(): number | undefined {
-    let idlest: number | undefined;
+  /** The least recently used session. */
+  get leastRecentlyUsed(): number | undefined {
+    let leastRecentlyUsed: number | undefined;
     let usedAt = Number.POSITIVE_INFINITY;
     for (const [id, session] of this.#sessions) {
       if (session.usedAt >= usedAt) continue;
       usedAt = session.usedAt;
-      idlest = id;
+      leastRecentlyUsed = id;
     }
-    return idlest;
+    return leastRecentlyUsed;
   }
 
   open(session: number): void {
@@ -41,7 +41,7 @@ export class SessionTable {
     this.#sessions.delete(session);
   }
 
-  /** The first result of this command; `expired` when nobody can know any more; undefined when it was not executed yet. */
+  /** The first result of this command; `expired` if it is no longer known; undefined if it was not executed yet. */
   find(session: number, sequence: number): Result | 'expired' | undefined {
     const found = this.#sessions.get(session);
     if (found === undefined) return 'expired';

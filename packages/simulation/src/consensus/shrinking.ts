@@ -8,7 +8,8 @@ export interface Shrunk {
 }
 
 /**
- * Makes a failing plan as simple as it can be while `fails` still holds of it: fewer faults, a calmer world, a shorter run. At most `maxRuns` tries.
+ * Minimizes a failing plan while `fails` still holds: fewer faults, a more reliable environment, a shorter run. Tries
+ * at most `maxRuns` plans.
  */
 export function shrinkPlan(plan: Plan, fails: (plan: Plan) => boolean, maxRuns: number): Shrunk {
   let best = plan;
@@ -30,7 +31,7 @@ export function shrinkPlan(plan: Plan, fails: (plan: Plan) => boolean, maxRuns: 
   return { plan: best, runs };
 }
 
-/** Takes away faults in ever smaller groups (delta debugging). True when any could be spared. */
+/** Removes faults in ever smaller groups (delta debugging). Returns whether any could be removed. */
 function dropFaults(faults: readonly Fault[], better: (faults: readonly Fault[]) => boolean): boolean {
   let kept = faults;
   let spared = false;

@@ -1,5 +1,5 @@
 import type { Call, Operation, Outcome } from '../history/history.ts';
-import type { Dice } from '../world/dice.ts';
+import type { SeededRandom } from '../world/seeded-random.ts';
 import { type Command, encodeCommand } from './command.ts';
 import type { Result } from './key-value-machine.ts';
 import type { Process } from './process.ts';
@@ -7,19 +7,19 @@ import type { Simulation } from './simulation.ts';
 
 /** Clients number their reads from a small range: ids repeat, and must not matter (rule 32). */
 const maxReadId = 20;
-const patienceUs = 12_000_000;
-/** Share of the operations for which a client turns to another server without need. */
+const timeoutUs = 12_000_000;
+/** Fraction of the operations for which a client switches servers without a reason. */
 const roaming = 0.1;
 
 /**
- * One client: one operation at a time, repeated with the same session and sequence on any server until it is answered, or given up as unknown
- * (rule 60). What it saw goes into the history.
+ * A client that runs one operation at a time. It retries with the same session and sequence on any server until it gets
+ * a response or gives up with an unknown outcome (rule 60). It records its results in the history.
  */
 export class SimClient {
   readonly #simulation: Simulation;
   readonly #id: number;
-  readonly #dice: Dice;
-  /** How long it waits for an answer before it asks again. */
+  readonly #random: SeededRandom;
+  /** How long it waits for a response before it retries. */
   readonly #answerUs: number;
   #session = 0;
   #sequence = 1;
@@ -29,12 +29,12 @@ export class SimClient {
   /** What it last saw under each key, for comparisons with a chance to succeed. */
   readonly #seen = new Map<string, string | undefined>();
 
-  constructor(simulation: Simulation, id: number, dice: Dice) {
+  constructor(simulation: Simulation, id: number, random: SeededRandom) {
     this.#simulation = simulation;
     this.#id = id;
-    this.#dice = dice;
-    this.#server = dice.between(0, 6);
-    this.#answerUs = dice.magnitude(200_000, 2_000_000);
+    this.#random = random;
+    this.#server = random.between(0, 6);
+    this.#answerUs = random.logUniform(200_000, 2_000_000);
     this.#pause();
   }
 
@@ -44,23 +44,23 @@ export class SimClient {
 
   #pause(): void {
     const { queue, plan } = this.#simulation;
-    queue.after(this.#dice.waiting(plan.load.thinkMs) * 1000, () => {
+    queue.after(this.#random.waiting(plan.load.thinkMs) * 1000, () => {
       if (this.#stopped) return;
       if (this.#session === 0) this.#register();
       else this.#operate();
     });
   }
 
-  /** A session is opened by a command without one; asking twice may leave one behind that nobody uses. */
+  /** Opens a session with a command that has no session itself. A retry may leave an unused session behind. */
   #register(): void {
     const origin = { session: 0, sequence: this.#simulation.nextNonce(), ackedBelow: 0 };
     this.#ask<Result>(
-      (process, answer) => process.desk.propose(this.#encode(process, { op: 'register' }), origin, answer),
+      (process, answer) => process.requests.propose(this.#encode(process, { op: 'register' }), origin, answer),
       (result: Result | undefined) => {
         if (result?.status === 'registered') {
           this.#session = result.session;
           this.#sequence = 1;
-        } else this.#server = this.#dice.between(0, 6);
+        } else this.#server = this.#random.between(0, 6);
         this.#pause();
       },
     );
@@ -68,18 +68,18 @@ export class SimClient {
 
   #operate(): void {
     const { plan, history, queue } = this.#simulation;
-    // Happy with a server, it would never meet the one that has been replaced without knowing it.
-    if (this.#dice.chance(roaming)) this.#server = this.#dice.between(0, 6);
-    const key = `k${this.#dice.between(1, plan.load.keys)}`;
-    const call = this.#drawCall(key);
+    // A client that never switched servers would never reach a stale leader.
+    if (this.#random.chance(roaming)) this.#server = this.#random.between(0, 6);
+    const key = `k${this.#random.between(1, plan.load.keys)}`;
+    const call = this.#randomCall(key);
     const operation = history.invoke(this.#id, key, call, queue.nowUs);
-    const deadlineUs = queue.nowUs + patienceUs;
-    if (call.kind === 'read') this.#read(operation, this.#dice.between(1, maxReadId), deadlineUs);
+    const deadlineUs = queue.nowUs + timeoutUs;
+    if (call.kind === 'read') this.#read(operation, this.#random.between(1, maxReadId), deadlineUs);
     else this.#write(operation, deadlineUs, true);
   }
 
-  #drawCall(key: string): Call {
-    const roll = this.#dice.fraction();
+  #randomCall(key: string): Call {
+    const roll = this.#random.fraction();
     if (roll < 0.4) return { kind: 'read' };
     const value = `${this.#id}.${this.#values++}`;
     if (roll < 0.7) return { kind: 'put', value };
@@ -91,8 +91,8 @@ export class SimClient {
     const origin = { session: this.#session, sequence: this.#sequence, ackedBelow: this.#sequence };
     const command = commandOf(operation);
     this.#ask<Result>(
-      (process, answer) => process.desk.propose(this.#encode(process, command), origin, answer),
-      (result: Result | undefined, refused) => {
+      (process, answer) => process.requests.propose(this.#encode(process, command), origin, answer),
+      (result: Result | undefined, rejected) => {
         const { queue } = this.#simulation;
         const outcome = result === undefined ? undefined : outcomeOf(result);
         if (outcome !== undefined) {
@@ -100,16 +100,18 @@ export class SimClient {
           this.#sequence++;
           this.#pause();
         } else if (result?.status === 'expired') this.#giveUp(operation, certain);
-        else if (queue.nowUs > deadlineUs || this.#stopped) this.#giveUp(operation, certain && refused);
+        else if (queue.nowUs > deadlineUs || this.#stopped) this.#giveUp(operation, certain && rejected);
         else {
-          this.#server = this.#dice.between(0, 6);
-          queue.after(this.#dice.between(1, 100) * 1000, () => this.#write(operation, deadlineUs, certain && refused));
+          this.#server = this.#random.between(0, 6);
+          queue.after(this.#random.between(1, 100) * 1000, () =>
+            this.#write(operation, deadlineUs, certain && rejected),
+          );
         }
       },
     );
   }
 
-  /** Nothing more will be heard of it: unless every attempt was refused, it may or may not have been done. The session is left. */
+  /** Abandons the operation and the session. Unless every attempt was rejected, the outcome is unknown. */
   #giveUp(operation: Operation, certainlyNotDone: boolean): void {
     if (certainlyNotDone) this.#simulation.history.withdraw(operation);
     this.#session = 0;
@@ -119,7 +121,7 @@ export class SimClient {
   #read(operation: Operation, id: number, deadlineUs: number): void {
     this.#ask<Outcome>(
       (process, answer) =>
-        process.desk.read(id, (index) => {
+        process.requests.read(id, (index) => {
           if (index === undefined) {
             answer(undefined, true);
             return;
@@ -133,9 +135,10 @@ export class SimClient {
         const { queue } = this.#simulation;
         if (outcome !== undefined) this.#finish(operation, outcome);
         else if (queue.nowUs <= deadlineUs && !this.#stopped) {
-          // The same id again, on the same server half of the time: late answers to the first question must not serve the second (rule 32).
-          if (this.#dice.chance(0.5)) this.#server = this.#dice.between(0, 6);
-          queue.after(this.#dice.between(1, 50) * 1000, () => this.#read(operation, id, deadlineUs));
+          // Retry with the same ID, half of the time on the same server: a late response must not serve the retry (rule
+          // 32).
+          if (this.#random.chance(0.5)) this.#server = this.#random.between(0, 6);
+          queue.after(this.#random.between(1, 50) * 1000, () => this.#read(operation, id, deadlineUs));
           return;
         } else this.#simulation.history.withdraw(operation);
         this.#pause();
@@ -150,17 +153,20 @@ export class SimClient {
     else this.#seen.set(operation.key, operation.call.kind === 'delete' ? undefined : valueWritten(operation.call));
   }
 
-  /** Asks the server of the moment; `done` is called once, with undefined and whether it was refused when there is no answer. */
+  /**
+   * Sends a request to the current server. `done` is called once: without a result, with whether the request was
+   * rejected.
+   */
   #ask<R>(
     question: (process: Process, answer: (result: R | undefined, certain: boolean) => void) => void,
-    done: (result: R | undefined, refused: boolean) => void,
+    done: (result: R | undefined, rejected: boolean) => void,
   ): void {
     const { queue } = this.#simulation;
     let open = true;
-    const settle = (result: R | undefined, refused: boolean): void => {
+    const settle = (result: R | undefined, rejected: boolean): void => {
       if (!open) return;
       open = false;
-      done(result, refused);
+      done(result, rejected);
     };
     queue.after(this.#answerUs, () => settle(undefined, false));
     queue.after(this.#tripUs(), () => {
@@ -179,12 +185,12 @@ export class SimClient {
 
   #encode(process: Process, command: Command): Uint8Array {
     const { padBytes } = this.#simulation.plan.load;
-    const pad = padBytes > 0 && this.#dice.chance(0.1) ? padBytes : 0;
+    const pad = padBytes > 0 && this.#random.chance(0.1) ? padBytes : 0;
     return encodeCommand({ command, wallMs: process.member.wallMs() }, pad);
   }
 
   #tripUs(): number {
-    return this.#dice.between(100, 2_000);
+    return this.#random.between(100, 2_000);
   }
 }
 
@@ -197,7 +203,7 @@ function commandOf({ call, key }: Operation): Command {
     case 'cas':
       return { op: 'cas', key, expect: call.expect, value: call.value };
     case 'read':
-      throw new Error('a read is no command');
+      throw new Error('a read is not a command');
   }
 }
 

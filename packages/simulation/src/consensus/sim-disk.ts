@@ -14,10 +14,10 @@ import {
   type SnapshotMeta,
   type StoredState,
 } from '@berth/raft';
-import type { Dice } from '../world/dice.ts';
+import type { SeededRandom } from '../world/seeded-random.ts';
 import { KeyValueMachine } from './key-value-machine.ts';
 
-/** State of the state machine with the place up to which it was applied: one atomic write (rule 25). */
+/** The state machine's state with its applied position, written atomically (rule 25). */
 export interface StateImage {
   readonly base: LogBase;
   readonly state: string;
@@ -29,18 +29,19 @@ export interface PartialSnapshot {
   nextOffset: number;
 }
 
-/** What a shell makes of a directory at its start. */
+/** What a driver recovers from a directory at startup. */
 export interface Recovered {
   readonly stored: StoredState;
   readonly machine: KeyValueMachine;
   readonly tornTail: number;
 }
 
-/** What a write under way leaves behind when its process dies. */
+/** What in-flight writes leave on the disk when their process crashes. */
 export type CrashImage = 'lost' | 'kept' | 'prefix';
 
 /**
- * The durable content of one data directory, and what faults can do to it. Damage is found by checksums: the model keeps marks instead of bits.
+ * The durable content of one data directory, and its faults. Real corruption is detected by checksums, so the model
+ * marks records as corrupt instead of flipping bits.
  */
 export class SimDisk {
   readonly directory: string;
@@ -49,7 +50,7 @@ export class SimDisk {
   image: StateImage;
   partial: PartialSnapshot | undefined;
   staged: { readonly snapshot: SnapshotMeta; readonly image: StateImage } | undefined;
-  /** Durable up to here for sure; written now and then (section 4.3 of the storage format). */
+  /** The log is known to be durable up to here. Written periodically, like the store's watermark. */
   watermark = 0;
   #entries: Entry[] = [];
   /** Indexes whose records no longer verify. */
@@ -81,7 +82,7 @@ export class SimDisk {
     return this.entry(index)?.term === term && !this.#damaged.has(index);
   }
 
-  /** The youngest configuration in the log: in force when a process starts on it. */
+  /** The latest configuration in the log, which is active when a process starts on this disk. */
   get configuration(): Configuration {
     for (let i = this.#entries.length - 1; i >= 0; i--) {
       const entry = this.#entries[i] as Entry;
@@ -105,10 +106,10 @@ export class SimDisk {
     return result;
   }
 
-  /** One ordered write becomes durable. */
+  /** Makes one submitted write durable. */
   write(write: Persist): void {
     if (write.install !== undefined) {
-      this.#beginAfresh(write.install.base);
+      this.#resetLog(write.install.base);
       this.#damaged.clear();
       if (this.staged !== undefined) this.image = this.staged.image;
       this.staged = undefined;
@@ -135,15 +136,15 @@ export class SimDisk {
     this.watermark = Math.min(this.watermark, index - 1);
   }
 
-  /** The process died while these writes were under way: a prefix of them, as the image says, is on the disk. */
-  crash(underWay: readonly Persist[], image: CrashImage, dice: Dice): void {
-    const kept = image === 'lost' ? 0 : image === 'kept' ? underWay.length : dice.between(0, underWay.length);
-    for (const write of underWay.slice(0, kept)) this.write(write);
-    const torn = underWay[kept];
-    if (image === 'prefix' && torn !== undefined && dice.chance(0.5)) this.#tear(torn);
+  /** The process crashed with these writes in flight. `image` decides which prefix of them reaches the disk. */
+  crash(inFlight: readonly Persist[], image: CrashImage, random: SeededRandom): void {
+    const kept = image === 'lost' ? 0 : image === 'kept' ? inFlight.length : random.between(0, inFlight.length);
+    for (const write of inFlight.slice(0, kept)) this.write(write);
+    const torn = inFlight[kept];
+    if (image === 'prefix' && torn !== undefined && random.chance(0.5)) this.#tear(torn);
   }
 
-  /** A batch reached the disk in part: it is there, does not verify, and nobody was told of it. */
+  /** A torn write: the batch is on the disk, fails verification, and was never acknowledged. */
   #tear(write: Persist): void {
     if (write.entries.length === 0 || write.truncateFrom !== undefined || write.install !== undefined) return;
     this.#lastBatchFrom = this.lastIndex + 1;
@@ -153,39 +154,45 @@ export class SimDisk {
     }
   }
 
-  /** A record rots. Only below the watermark, where every shell can tell it from a torn tail; returns whether there was one. */
-  rot(dice: Dice): boolean {
+  /**
+   * Corrupts a record at or below the watermark, where a driver can distinguish that from a torn tail. Returns whether
+   * there was one.
+   */
+  rot(random: SeededRandom): boolean {
     const from = this.base.index + 1;
     const to = Math.min(this.watermark, this.lastIndex);
     if (to < from) return false;
-    this.#damaged.add(dice.between(from, to));
+    this.#damaged.add(random.between(from, to));
     return true;
   }
 
-  /** The youngest entries are gone as if they had never been written. */
+  /** Drops the newest entries as if they had never been written. */
   loseTail(count: number): void {
     this.#entries.length = Math.max(0, this.#entries.length - count);
     this.watermark = Math.min(this.watermark, this.lastIndex);
   }
 
-  /** Reads everything as a starting shell does: verifies, discards a torn tail, notices lost promises (rules 56, 57). */
+  /**
+   * Recovers like a starting driver: verifies, discards a torn tail, and detects lost acknowledged entries (rules 56,
+   * 57).
+   */
   recover(): Recovered {
     const summarizer = new LogSummarizer(this.base);
-    let sound = 0;
+    let valid = 0;
     for (const entry of this.#entries) {
       if (this.#damaged.has(entry.index) || summarizer.add(entry) !== undefined) break;
-      sound++;
+      valid++;
     }
-    const lostEntries = this.#entries.length - sound;
-    const firstLost = this.#entries[sound]?.index ?? 0;
+    const lostEntries = this.#entries.length - valid;
+    const firstLost = this.#entries[valid]?.index ?? 0;
     const wasAcknowledged = lostEntries > 0 && (firstLost <= this.watermark || firstLost < this.#lastBatchFrom);
     if (wasAcknowledged) this.hardState = quarantined(this.hardState);
-    this.#entries.length = sound;
+    this.#entries.length = valid;
     this.#damaged.clear();
     this.watermark = Math.min(this.watermark, this.lastIndex);
     const machine = KeyValueMachine.load(this.image.state, this.image.base.index);
-    // A state that is ahead of what is left of the log stands for all of it.
-    if (this.image.base.index > this.lastIndex) this.#beginAfresh(this.image.base);
+    // A state that is ahead of the remaining log replaces all of it.
+    if (this.image.base.index > this.lastIndex) this.#resetLog(this.image.base);
     const { partial, hardState, base } = this;
     return {
       stored: {
@@ -201,7 +208,7 @@ export class SimDisk {
     };
   }
 
-  #beginAfresh(base: LogBase): void {
+  #resetLog(base: LogBase): void {
     this.base = base;
     this.#entries = [];
     this.watermark = base.index;

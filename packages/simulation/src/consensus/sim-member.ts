@@ -1,6 +1,6 @@
 import { type Configuration, type Member, type Message, memberId, raftOptions } from '@berth/raft';
 import { checksum } from './checksum.ts';
-import type { PromiseKind } from './fault.ts';
+import type { DurableMessageKind } from './fault.ts';
 import { Process } from './process.ts';
 import { type CrashImage, SimDisk } from './sim-disk.ts';
 import type { World } from './world.ts';
@@ -14,17 +14,17 @@ export class SimMember {
   disk: SimDisk;
   process: Process | undefined;
   featureLevel: number;
-  /** Off for good, by the operator's will. */
+  /** Permanently shut down by the operator. */
   retired = false;
-  /** Its directory was wiped: nobody may talk to it under its old id. */
+  /** Its directory was wiped, so all peers must reject it under its old ID. */
   wiped = false;
-  /** It lost something it may have promised; its processes of earlier incarnations than `hurtBefore` did not know. */
-  hurt = false;
-  hurtBefore = 0;
-  /** It lost something it had promised, and its shell could know; until it has left its quarantine. */
+  /** It lost data that it may have acknowledged. Its incarnations before `lostDataBefore` did not know that. */
+  lostData = false;
+  lostDataBefore = 0;
+  /** It lost acknowledged data in a way that its driver can detect. Set until it leaves quarantine. */
   lostPromise = false;
   #wallOffsetMs: number;
-  #armed: { readonly promise: PromiseKind; readonly image: CrashImage; readonly downMs: number } | undefined;
+  #armed: { readonly promise: DurableMessageKind; readonly image: CrashImage; readonly downMs: number } | undefined;
 
   constructor(world: World, record: Member, configuration: Configuration, featureLevel: number) {
     const { drift } = world.plan.clocks;
@@ -32,8 +32,8 @@ export class SimMember {
     this.world = world;
     this.record = record;
     this.featureLevel = featureLevel;
-    this.clockRate = 1 + (world.dice.fraction() * 2 - 1) * drift;
-    this.#wallOffsetMs = world.dice.between(-50, 50);
+    this.clockRate = 1 + (world.random.fraction() * 2 - 1) * drift;
+    this.#wallOffsetMs = world.random.between(-50, 50);
     this.disk = new SimDisk(record.directory, configuration);
   }
 
@@ -41,7 +41,7 @@ export class SimMember {
     return this.process?.alive === true;
   }
 
-  /** What its clock on the wall shows: data only (rule 66). */
+  /** Its wall clock, which is used only as data (rule 66). */
   wallMs(): number {
     return 1_700_000_000_000 + Math.round(this.world.queue.nowUs / 1000) + this.#wallOffsetMs;
   }
@@ -57,7 +57,7 @@ export class SimMember {
       ...world.plan.core,
       id: memberId(this.id),
       incarnation: world.nextIncarnation(),
-      seed: world.dice.uint32(),
+      seed: world.random.uint32(),
       checksum,
       supportedFeatureLevel: this.featureLevel,
     });
@@ -66,7 +66,7 @@ export class SimMember {
     if (recovered.stored.promiseLost) world.probes.hit('damage-found');
     if (recovered.stored.partialSnapshot !== undefined) world.probes.hit('partial-snapshot-kept');
     this.process = new Process(this, options, recovered);
-    world.watch.started(this.process);
+    world.checker.started(this.process);
   }
 
   crash(image: CrashImage): void {
@@ -74,8 +74,8 @@ export class SimMember {
     if (process === undefined || !process.alive) return;
     process.die();
     this.process = undefined;
-    this.disk.crash(process.writer.underWay, image, this.world.dice);
-    this.world.watch.crashed(this);
+    this.disk.crash(process.writer.inFlight, image, this.world.random);
+    this.world.checker.crashed(this);
   }
 
   /** Crashes, and comes back after a while. */
@@ -84,8 +84,11 @@ export class SimMember {
     this.world.queue.after(downMs * 1000, () => this.start());
   }
 
-  /** Crashes right after the next message of this kind has left: the moment when a promise must already be kept. */
-  armCrash(promise: PromiseKind, image: CrashImage, downMs: number): void {
+  /**
+   * Crashes right after the next message of this kind was sent, when the state that it depends on must already be
+   * durable.
+   */
+  armCrash(promise: DurableMessageKind, image: CrashImage, downMs: number): void {
     this.#armed = { promise, image, downMs };
   }
 
@@ -96,29 +99,29 @@ export class SimMember {
   afterSend(message: Message): void {
     const armed = this.#armed;
     if (armed === undefined || message.kind !== armed.promise) return;
-    if (message.kind === 'vote-answer' && !message.granted) return;
+    if (message.kind === 'vote-response' && !message.granted) return;
     this.#armed = undefined;
     this.world.probes.hit('crash-after-promise');
     this.bounce(armed.image, armed.downMs);
   }
 
-  /** Something it may have promised is about to be lost. */
-  harm(): void {
-    this.hurt = true;
-    this.hurtBefore = this.world.nextIncarnation();
+  /** Records that data that it may have acknowledged is about to be lost. */
+  loseData(): void {
+    this.lostData = true;
+    this.lostDataBefore = this.world.nextIncarnation();
   }
 
-  /** Whether a quorum can do without its word for the moment: lost promises that are not yet made good. */
-  get weak(): boolean {
+  /** Whether it cannot count towards a quorum, because it lost data and has not recovered yet. */
+  get degraded(): boolean {
     if (this.wiped) return true;
-    if (!this.hurt) return false;
+    if (!this.lostData) return false;
     const quarantinedUpTo = this.process?.raft.hardState.quarantinedUpTo ?? this.disk.hardState.quarantinedUpTo;
     return !this.up || this.disk.damaged || quarantinedUpTo !== undefined;
   }
 
   /** An empty directory, as after the loss of the disk. */
   wipe(configuration: Configuration): void {
-    this.harm();
+    this.loseData();
     this.wiped = true;
     this.disk = new SimDisk(`${this.record.directory}-again`, configuration);
   }

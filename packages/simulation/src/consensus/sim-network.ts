@@ -1,59 +1,59 @@
 import { decodeMessage, encodeMessage, type Message } from '@berth/raft';
-import type { Dice } from '../world/dice.ts';
 import type { EventQueue } from '../world/event-queue.ts';
+import type { SeededRandom } from '../world/seeded-random.ts';
 import { checksum } from './checksum.ts';
 import type { PartitionShape } from './fault.ts';
 import type { NetworkPlan } from './plan.ts';
 
-/** A message with what the connection's handshake said about its sender. */
-export interface Parcel {
+/** A message with the sender's directory from the connection's handshake. */
+export interface Packet {
   readonly message: Message;
   readonly directory: string;
 }
 
-/** Loses, delays, doubles and reorders messages between members, and is cut in every way. */
+/** Loses, delays, duplicates and reorders messages between members, and simulates partitions. */
 export class SimNetwork {
   readonly #queue: EventQueue;
-  readonly #dice: Dice;
+  readonly #random: SeededRandom;
   readonly #plan: NetworkPlan;
-  readonly #arrive: (parcel: Parcel) => void;
+  readonly #arrive: (packet: Packet) => void;
   readonly #sites = new Map<number, number>();
   /** Directed links that carry nothing, each with the number of partitions that cut it. */
   readonly #cut = new Map<string, number>();
-  #calm = false;
+  #healed = false;
 
-  constructor(queue: EventQueue, dice: Dice, plan: NetworkPlan, arrive: (parcel: Parcel) => void) {
+  constructor(queue: EventQueue, random: SeededRandom, plan: NetworkPlan, arrive: (packet: Packet) => void) {
     this.#queue = queue;
-    this.#dice = dice;
+    this.#random = random;
     this.#plan = plan;
     this.#arrive = arrive;
   }
 
-  send(parcel: Parcel): void {
-    const { from, to } = parcel.message;
+  send(packet: Packet): void {
+    const { from, to } = packet.message;
     if (this.#cut.has(`${from}>${to}`)) return;
-    if (this.#calm) {
-      this.#queue.after(this.#delayUs(from, to) / 4, () => this.#arrive(parcel));
+    if (this.#healed) {
+      this.#queue.after(this.#delayUs(from, to) / 4, () => this.#arrive(packet));
       return;
     }
-    if (this.#dice.chance(this.#plan.loss)) return;
-    const sent = this.#plan.encoded ? throughTheWire(parcel) : parcel;
+    if (this.#random.chance(this.#plan.loss)) return;
+    const sent = this.#plan.encoded ? encodeAndDecode(packet) : packet;
     this.#queue.after(this.#delayUs(from, to), () => this.#arrive(sent));
-    if (!this.#dice.chance(this.#plan.duplicate)) return;
-    const lateUs = this.#dice.magnitude(1, this.#plan.duplicateMs) * 1000;
+    if (!this.#random.chance(this.#plan.duplicate)) return;
+    const lateUs = this.#random.logUniform(1, this.#plan.duplicateMs) * 1000;
     this.#queue.after(this.#delayUs(from, to) + lateUs, () => this.#arrive(sent));
   }
 
-  /** Nothing is lost or doubled any more, and nothing is cut: the world of the liveness phase. */
-  calmDown(): void {
-    this.#calm = true;
+  /** Stops loss, duplication and partitions, for the liveness phase. */
+  heal(): void {
+    this.#healed = true;
     this.#cut.clear();
   }
 
   #delayUs(from: number, to: number): number {
     const { delayMs, jitter, sites, siteDelayMs } = this.#plan;
     const far = sites > 1 && this.#siteOf(from) !== this.#siteOf(to) ? siteDelayMs : 0;
-    return (far + delayMs * this.#dice.magnitude(1, jitter)) * 1000;
+    return (far + delayMs * this.#random.logUniform(1, jitter)) * 1000;
   }
 
   #siteOf(member: number): number {
@@ -65,23 +65,23 @@ export class SimNetwork {
     return site;
   }
 
-  partition(members: readonly number[], shape: PartitionShape, dice: Dice, forMs: number): void {
-    if (shape === 'swizzle') this.#swizzle(members, dice, forMs);
-    else this.#cutLinks(cutLinks(members, shape, dice), forMs);
+  partition(members: readonly number[], shape: PartitionShape, random: SeededRandom, forMs: number): void {
+    if (shape === 'swizzle') this.#swizzle(members, random, forMs);
+    else this.#cutLinks(cutLinks(members, shape, random), forMs);
   }
 
-  #swizzle(members: readonly number[], dice: Dice, forMs: number): void {
-    for (const member of dice.shuffled(members).slice(0, dice.between(1, members.length))) {
-      const fromMs = dice.fraction() * 0.5 * forMs;
-      const untilMs = (0.5 + dice.fraction() * 0.5) * forMs;
+  #swizzle(members: readonly number[], random: SeededRandom, forMs: number): void {
+    for (const member of random.shuffled(members).slice(0, random.between(1, members.length))) {
+      const fromMs = random.fraction() * 0.5 * forMs;
+      const untilMs = (0.5 + random.fraction() * 0.5) * forMs;
       this.#queue.after(fromMs * 1000, () => {
-        if (!this.#calm) this.cutOff(member, members, untilMs - fromMs);
+        if (!this.#healed) this.cutOff(member, members, untilMs - fromMs);
       });
     }
   }
 
   /** Nothing reaches the member. */
-  deafen(member: number, members: readonly number[], forMs: number): void {
+  blockInbound(member: number, members: readonly number[], forMs: number): void {
     this.#cutLinks(
       members.map((other) => `${other}>${member}`),
       forMs,
@@ -109,10 +109,14 @@ export class SimNetwork {
   }
 }
 
-function cutLinks(members: readonly number[], shape: Exclude<PartitionShape, 'swizzle'>, dice: Dice): string[] {
-  const [first = 0, ...rest] = dice.shuffled(members);
+function cutLinks(
+  members: readonly number[],
+  shape: Exclude<PartitionShape, 'swizzle'>,
+  random: SeededRandom,
+): string[] {
+  const [first = 0, ...rest] = random.shuffled(members);
   const half = new Set(rest.slice(0, Math.floor(rest.length / 2)));
-  const inward = dice.chance(0.5);
+  const inward = random.chance(0.5);
   const isCut = (from: number, to: number): boolean => {
     switch (shape) {
       case 'halves':
@@ -124,7 +128,7 @@ function cutLinks(members: readonly number[], shape: Exclude<PartitionShape, 'sw
       case 'bridge':
         return from !== first && to !== first && half.has(from) !== half.has(to);
       case 'random':
-        return dice.chance(0.4);
+        return random.chance(0.4);
     }
   };
   const links: string[] = [];
@@ -132,8 +136,8 @@ function cutLinks(members: readonly number[], shape: Exclude<PartitionShape, 'sw
   return links;
 }
 
-function throughTheWire(parcel: Parcel): Parcel {
-  const decoded = decodeMessage(encodeMessage(parcel.message), checksum);
-  if (!decoded.ok) throw new Error(`a message does not survive its wire form: ${decoded.fault}`);
-  return { ...parcel, message: decoded.message };
+function encodeAndDecode(packet: Packet): Packet {
+  const decoded = decodeMessage(encodeMessage(packet.message), checksum);
+  if (!decoded.ok) throw new Error(`a message does not survive encoding: ${decoded.fault}`);
+  return { ...packet, message: decoded.message };
 }

@@ -8,38 +8,38 @@ import {
 } from '@berth/raft';
 import { History } from '../history/history.ts';
 import { Probes } from '../probes.ts';
-import { Dice } from '../world/dice.ts';
 import { EventQueue } from '../world/event-queue.ts';
+import { SeededRandom } from '../world/seeded-random.ts';
 import { TraceHash } from '../world/trace-hash.ts';
 import type { Target } from './fault.ts';
 import { FaultInjector } from './fault-injector.ts';
+import { InvariantChecker } from './invariant-checker.ts';
 import { Operator } from './operator.ts';
 import type { Plan } from './plan.ts';
 import type { Process } from './process.ts';
 import { SimClient } from './sim-client.ts';
 import { SimMember } from './sim-member.ts';
-import { type Parcel, SimNetwork } from './sim-network.ts';
-import { Watch } from './watch.ts';
+import { type Packet, SimNetwork } from './sim-network.ts';
 import type { World } from './world.ts';
 
 const clusterId = 'simulated';
 
-/** A whole cluster with its clients, operator and misfortunes in one thread, driven by one seed. */
+/** A whole cluster with its clients, operator and faults, in one thread and driven by one seed. */
 export class Simulation implements World {
   readonly plan: Plan;
   readonly queue: EventQueue = new EventQueue();
-  readonly dice: Dice;
+  readonly random: SeededRandom;
   readonly network: SimNetwork;
   readonly probes: Probes = new Probes();
   readonly trace: TraceHash = new TraceHash();
   readonly history: History = new History();
   readonly members: Map<number, SimMember> = new Map();
-  readonly watch: Watch;
-  readonly founding: Configuration;
+  readonly checker: InvariantChecker;
+  readonly bootstrapConfiguration: Configuration;
   readonly clients: SimClient[] = [];
   readonly injector: FaultInjector;
   finished = false;
-  /** The leader of this term must stay for the run to mean anything; set by faults that only it can notice. */
+  /** The run is meaningful only while the leader of this term stays. Set by faults that only that leader can detect. */
   steadyTerm: number | undefined;
   #nonce = 0;
   #incarnation = 0;
@@ -47,18 +47,18 @@ export class Simulation implements World {
 
   constructor(plan: Plan) {
     this.plan = plan;
-    this.dice = new Dice(plan.seed, 'shells');
-    this.network = new SimNetwork(this.queue, new Dice(plan.seed, 'network'), plan.network, (parcel) =>
-      this.#arrive(parcel),
+    this.random = new SeededRandom(plan.seed, 'shells');
+    this.network = new SimNetwork(this.queue, new SeededRandom(plan.seed, 'network'), plan.network, (packet) =>
+      this.#arrive(packet),
     );
-    this.watch = new Watch(this.members, this.probes, this.trace);
-    this.founding = foundCluster(plan);
-    for (const record of this.founding.members) {
-      this.members.set(record.id, new SimMember(this, record, this.founding, 1));
+    this.checker = new InvariantChecker(this.members, this.probes, this.trace);
+    this.bootstrapConfiguration = initialConfiguration(plan);
+    for (const record of this.bootstrapConfiguration.members) {
+      this.members.set(record.id, new SimMember(this, record, this.bootstrapConfiguration, 1));
     }
     for (const member of this.members.values()) member.start();
     for (let id = 1; id <= plan.load.clients; id++) {
-      this.clients.push(new SimClient(this, id, new Dice(plan.seed, `client-${id}`)));
+      this.clients.push(new SimClient(this, id, new SeededRandom(plan.seed, `client-${id}`)));
     }
     this.injector = new FaultInjector(this, new Operator(this));
   }
@@ -83,7 +83,7 @@ export class Simulation implements World {
     return present[target % present.length];
   }
 
-  /** Of those that lead or think so, the one with the highest term. */
+  /** Among the members that consider themselves leader, the one with the highest term. */
   leader(): SimMember | undefined {
     let best: SimMember | undefined;
     for (const member of this.members.values()) {
@@ -94,74 +94,75 @@ export class Simulation implements World {
     return best;
   }
 
-  /** Everybody who counts in the youngest configuration that any log holds, in either half. */
+  /** The voters, in either half, of the latest configuration in any log. */
   voters(): number[] {
-    let youngest = this.founding;
+    let latest = this.bootstrapConfiguration;
     let index = -1;
     for (const { process } of this.members.values()) {
       if (process === undefined || process.raft.log.configurationIndex <= index) continue;
-      youngest = process.raft.log.configuration;
+      latest = process.raft.log.configuration;
       index = process.raft.log.configurationIndex;
     }
-    return [...new Set<number>([...youngest.voters, ...youngest.outgoing])];
+    return [...new Set<number>([...latest.voters, ...latest.outgoing])];
   }
 
   /**
-   * Whether every configuration that may be in force somewhere keeps a majority of sound voters, in both halves, without these members.
+   * Whether every configuration that may be active somewhere keeps a majority of healthy voters, in both halves,
+   * without these members.
    */
   canSpare(gone: ReadonlySet<number>): boolean {
-    const isSound = (id: number): boolean => {
+    const isHealthy = (id: number): boolean => {
       const member = this.members.get(id);
-      return member !== undefined && !gone.has(id) && !member.weak && !member.retired;
+      return member !== undefined && !gone.has(id) && !member.degraded && !member.retired;
     };
     for (const { process, disk } of this.members.values()) {
       for (const { voters, outgoing } of [disk.configuration, process?.raft.log.configuration ?? disk.configuration]) {
         for (const half of [voters, outgoing]) {
-          if (half.length > 0 && half.filter(isSound).length * 2 <= half.length) return false;
+          if (half.length > 0 && half.filter(isHealthy).length * 2 <= half.length) return false;
         }
       }
     }
     return true;
   }
 
-  /** Level of the newest program that was ever in use: what a new server is installed with. */
+  /** The highest feature level ever installed, which new servers get. */
   get newestLevel(): number {
     return this.#newestLevel;
   }
 
-  /** Puts a program of this level on a server, newer or older than what it had; it runs from the next start on. */
+  /** Installs a newer or older version with this feature level on a server. It takes effect at the next start. */
   install(member: SimMember, featureLevel: number): void {
     member.featureLevel = featureLevel;
     this.#newestLevel = Math.max(this.#newestLevel, featureLevel);
   }
 
-  #arrive(parcel: Parcel): void {
-    const { message } = parcel;
+  #arrive(packet: Packet): void {
+    const { message } = packet;
     const process = this.members.get(message.to)?.process;
     if (process === undefined) {
       if (this.plan.network.hints) this.#hint(message.from, message.to);
       return;
     }
     process.run(() => {
-      if (this.#refused(parcel, process)) {
-        this.probes.hit('handshake-refused');
+      if (this.#rejected(packet, process)) {
+        this.probes.hit('handshake-rejected');
         return;
       }
-      this.watch.heard(process, parcel);
+      this.checker.received(process, packet);
       process.step({ kind: 'message', message });
-      if (message.kind === 'heartbeat-answer')
-        process.step({ kind: 'peer-near', peer: message.from, near: process.world.dice.chance(0.5) });
+      if (message.kind === 'heartbeat-response')
+        process.step({ kind: 'peer-near', peer: message.from, near: process.world.random.chance(0.5) });
     });
   }
 
-  /** The transport of the sender notices that nobody listens. */
+  /** The sender's transport detects that the peer is down. */
   #hint(from: number, to: number): void {
     const sender = this.members.get(from)?.process;
     sender?.later(1_000, () => sender.step({ kind: 'peer-down', peer: memberId(to) }));
   }
 
-  /** Either side of a connection refuses the other when its directory is not the one that joined (rule 44). */
-  #refused({ message, directory }: Parcel, receiver: Process): boolean {
+  /** Either side of a connection rejects the other if its directory is not the one that joined (rule 44). */
+  #rejected({ message, directory }: Packet, receiver: Process): boolean {
     const { disk, id } = receiver.member;
     const sender = this.members.get(message.from);
     const theirs = handshake(message.from, message.to, directory, message.incarnation);
@@ -184,7 +185,7 @@ function handshake(member: number, peer: number, directory: string, incarnation:
   };
 }
 
-function foundCluster(plan: Plan): Configuration {
+function initialConfiguration(plan: Plan): Configuration {
   const records = Array.from({ length: plan.voters + plan.learners }, (_, i): Member => {
     const id = i + 1;
     return {

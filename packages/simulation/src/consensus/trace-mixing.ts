@@ -1,5 +1,5 @@
 import type { Effect, Event } from '@berth/raft';
-import { hashText } from '../world/dice.ts';
+import { hashText } from '../world/seeded-random.ts';
 import type { TraceHash } from '../world/trace-hash.ts';
 
 const codes = new Map<string, number>();
@@ -13,7 +13,7 @@ function codeOf(kind: string): number {
   return code;
 }
 
-/** Adds one step to the hash: who, what came in, what went out. */
+/** Adds one step to the hash: the member, the event and the effects. */
 export function mixEvent(trace: TraceHash, member: number, event: Event, effects: readonly Effect[]): void {
   trace.add(member);
   trace.add(codeOf(event.kind === 'message' ? event.message.kind : event.kind));

@@ -1,4 +1,4 @@
-/** Something that must never be was seen. Ends the run; the message names the member and the facts. */
+/** An invariant was violated. Ends the run; the message names the member and the facts. */
 export class Violation extends Error {
   readonly invariant: string;
 

@@ -1,18 +1,18 @@
 import type { Probes } from '../probes.ts';
-import type { Dice } from '../world/dice.ts';
 import type { EventQueue } from '../world/event-queue.ts';
+import type { SeededRandom } from '../world/seeded-random.ts';
+import type { InvariantChecker } from './invariant-checker.ts';
 import type { Plan } from './plan.ts';
 import type { SimNetwork } from './sim-network.ts';
-import type { Watch } from './watch.ts';
 
 /** What the parts of a simulated cluster share. */
 export interface World {
   readonly plan: Plan;
   readonly queue: EventQueue;
-  /** Of shells and disks. */
-  readonly dice: Dice;
+  /** The random source of drivers and disks. */
+  readonly random: SeededRandom;
   readonly network: SimNetwork;
-  readonly watch: Watch;
+  readonly checker: InvariantChecker;
   readonly probes: Probes;
   /** Unique in the whole run, so that a directory never starts twice with one number. */
   nextIncarnation(): number;

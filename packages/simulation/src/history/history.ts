@@ -4,7 +4,7 @@ export interface Operation {
   readonly key: string;
   readonly call: Call;
   readonly invokedUs: number;
-  /** Undefined while open, and for ever when the outcome is unknown. */
+  /** Undefined while the operation is pending, and permanently if its outcome is unknown. */
   returnedUs: number | undefined;
   outcome: Outcome | undefined;
 }
@@ -13,7 +13,7 @@ export type Call =
   | { readonly kind: 'read' }
   | { readonly kind: 'put'; readonly value: string }
   | { readonly kind: 'delete' }
-  /** Writes `value` if the present one is `expect` (undefined: no key). */
+  /** Writes `value` if the current one is `expect` (undefined: no key). */
   | { readonly kind: 'cas'; readonly expect: string | undefined; readonly value: string };
 
 export type Outcome =
@@ -42,7 +42,7 @@ export class History {
     return operation;
   }
 
-  /** Certainly not done. */
+  /** Removes an operation that definitely had no effect. */
   withdraw(operation: Operation): void {
     const at = this.#operations.lastIndexOf(operation);
     if (at >= 0) this.#operations.splice(at, 1);

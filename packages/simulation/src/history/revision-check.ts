@@ -6,11 +6,11 @@ interface Write {
 }
 
 /**
- * Whether a history whose writes carry revisions is linearizable (strictly: as one store, over all keys). O(n log n). Returns the first
- * fault found, as text, or undefined.
+ * Checks that a history whose writes carry revisions is linearizable across all keys, in O(n log n). Returns a
+ * description of the first violation, or undefined.
  *
- * Checked: revisions are unique; an operation that began after another returned has no smaller revision; a read returns what the last write up to
- * its revision left. Writes with an unknown outcome may stand behind a revision that nobody was told.
+ * Revisions must be unique; an operation that began after another returned must not have a smaller revision; and a read
+ * must return the last write up to its revision. Writes with an unknown outcome may have any unreported revision.
  */
 export function faultByRevisions(operations: readonly Operation[]): string | undefined {
   return faultInOrder(operations) ?? faultInReads(operations);
@@ -43,7 +43,7 @@ function faultInOrder(operations: readonly Operation[]): string | undefined {
     const before = floors.get(operation);
     const least = (before?.revision ?? 0) + (operation.outcome?.kind === 'written' ? 1 : 0);
     if (revision < least && before?.by !== undefined) {
-      return `an operation does not see what was over before it began:\n${operationText(before.by)}\n${operationText(operation)}`;
+      return `an operation does not see one that completed before it began:\n${operationText(before.by)}\n${operationText(operation)}`;
     }
     if (revision > floor) {
       floor = revision;
@@ -66,14 +66,14 @@ function faultInReads(operations: readonly Operation[]): string | undefined {
   for (const list of writes.values()) list.sort((a, b) => a.revision - b.revision);
   for (const operation of operations) {
     if (operation.outcome?.kind !== 'seen') continue;
-    const fault = faultInSight(operation, writes.get(operation.key) ?? [], unknown.get(operation.key) ?? new Set());
+    const fault = faultInRead(operation, writes.get(operation.key) ?? [], unknown.get(operation.key) ?? new Set());
     if (fault !== undefined) return `${fault}:\n${operationText(operation)}`;
   }
   return undefined;
 }
 
 /** Whether what was seen is what the last known write up to its revision left, or an unknown one after it. */
-function faultInSight(
+function faultInRead(
   operation: Operation,
   writes: readonly Write[],
   unknown: ReadonlySet<string | undefined>,
@@ -82,7 +82,7 @@ function faultInSight(
   const { revision, value, modRevision } = operation.outcome;
   const last = lastUpTo(writes, revision);
   if (value === undefined) {
-    // Nothing is there: never written, deleted last, or deleted by somebody who never heard of it.
+    // The key was never written, was deleted last, or was deleted by an operation with an unknown outcome.
     if (last === undefined || last.value === undefined || unknown.has(undefined)) return undefined;
     return `sees nothing where ${last.value} of revision ${last.revision} is`;
   }
@@ -91,7 +91,7 @@ function faultInSight(
   if (last?.revision === modRevision) {
     return last.value === value ? undefined : `sees ${value}, but revision ${modRevision} wrote ${last.value}`;
   }
-  return unknown.has(value) ? undefined : `sees ${value}, which nobody wrote`;
+  return unknown.has(value) ? undefined : `sees ${value}, which was never written`;
 }
 
 function lastUpTo(writes: readonly Write[], revision: number): Write | undefined {

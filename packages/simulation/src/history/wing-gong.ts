@@ -18,9 +18,9 @@ interface Entry {
 type State = string | undefined;
 
 /**
- * Whether the operations on **one key** have some order that respects real time and in which every result is right, looking at values only (Wing and
- * Gong's search with Lowe's memory). Exponential at worst, so the number of steps is bounded. Operations without an outcome may take effect at any
- * time after their call, or never.
+ * Checks, by values only, whether the operations on **one key** have an order that respects real time and explains
+ * every result (Wing and Gong's search with Lowe's memoization). It is exponential in the worst case, so the steps are
+ * bounded. Operations without an outcome may take effect at any time after their call, or never.
  */
 export function checkKey(operations: readonly Operation[], maxSteps: number): Verdict {
   const verdict = search(operations, maxSteps);

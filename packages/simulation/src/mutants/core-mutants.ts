@@ -18,13 +18,13 @@ export const coreMutants: readonly Mutant[] = [
   },
   {
     id: 'M2',
-    bug: 'vote answered before it is durable',
+    bug: 'vote sent before it is durable',
     expected: 'both',
     patches: [
       {
         file: `${core}/outbox.ts`,
         find: 'afterSeq: disk.lastPending }',
-        replace: "afterSeq: message.kind === 'vote-answer' ? 0 : disk.lastPending }",
+        replace: "afterSeq: message.kind === 'vote-response' ? 0 : disk.lastPending }",
       },
     ],
   },
@@ -82,7 +82,7 @@ export const coreMutants: readonly Mutant[] = [
     expected: 'both',
     patches: [
       {
-        file: `${core}/following.ts`,
+        file: `${core}/follower-append.ts`,
         find: 'if (held === entry.term) continue;',
         replace: 'if (held === entry.term && entry.index <= log.commitIndex) continue;',
       },
@@ -94,7 +94,7 @@ export const coreMutants: readonly Mutant[] = [
     expected: 'script',
     patches: [
       {
-        file: `${core}/following.ts`,
+        file: `${core}/follower-append.ts`,
         find: 'commitTo(state, lowerIndex(message.commit, end));',
         replace: 'commitTo(state, lowerIndex(message.commit, log.lastIndex));',
       },
@@ -106,7 +106,7 @@ export const coreMutants: readonly Mutant[] = [
     expected: 'both',
     patches: [
       {
-        file: `${core}/following.ts`,
+        file: `${core}/follower-append.ts`,
         find: 'log.termAt(previousIndex) !== message.previousTerm) {',
         replace: 'log.termAt(previousIndex) === undefined) {',
       },
@@ -130,7 +130,7 @@ export const coreMutants: readonly Mutant[] = [
     expected: 'script',
     patches: [
       {
-        file: `${core}/receiving.ts`,
+        file: `${core}/message-dispatch.ts`,
         find: 'if (message.term < state.hardState.term) {',
         replace: "if (message.term < state.hardState.term && message.kind !== 'append-accepted') {",
       },

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import type { Mutant } from './mutant.ts';
 import { mutants } from './mutant-table.ts';
 
-const loader = fileURLToPath(new URL('./planting-loader.ts', import.meta.url));
+const loader = fileURLToPath(new URL('./mutant-loader.ts', import.meta.url));
 const simulation = fileURLToPath(new URL('../main.ts', import.meta.url));
 const scenarios = fileURLToPath(new URL('../../../raft/test/scenario-main.ts', import.meta.url));
 const timeLimitMs = 60 * 60_000;
@@ -12,25 +12,25 @@ const timeLimitMs = 60 * 60_000;
 export interface MutantRunOptions {
   /** Ids; undefined for all. */
   readonly only: readonly string[] | undefined;
-  /** Simulated hours that the search may take per mutant it is to catch. */
+  /** Simulated hours that the search may take per mutant. */
   readonly hours: number;
   readonly print: (line: string) => void;
 }
 
-/** What caught a mutant, in words; undefined where nothing did. */
+/** What caught a mutant; undefined if nothing did. */
 interface Findings {
   readonly script: string | undefined;
   readonly search: string | undefined;
 }
 
 const heading = [
-  '| #   | planted bug | to be caught by | caught by script | caught by search |',
+  '| #   | injected bug | to be caught by | caught by script | caught by search |',
   '| --- | --- | --- | --- | --- |',
 ];
 
 /**
- * Plants each bug in turn and lets scripts and search look for it; rows appear in the order of the table. Returns the exit code: 0 when every one is
- * caught in every way it is to be caught.
+ * Runs the scripts and the search against each mutant, and prints rows in table order. Returns the exit code: 0 if
+ * every mutant is caught in every expected way.
  */
 export async function runMutants({ only, hours, print }: MutantRunOptions): Promise<number> {
   const chosen = mutants.filter(({ id }) => only === undefined || only.includes(id));
@@ -80,10 +80,10 @@ async function examine(mutant: Mutant, hours: number): Promise<Findings> {
 
 /** The first scenarios that fail; where none does, the first directed plan. */
 async function catchByScript(mutant: Mutant): Promise<string | undefined> {
-  const told = await run(mutant, scenarios, []);
-  if (told.failed)
+  const scenarioRun = await run(mutant, scenarios, []);
+  if (scenarioRun.failed)
     return (
-      told.lines
+      scenarioRun.lines
         .slice(0, 3)
         .map((name) => `\`${name}\``)
         .join(', ') || 'does not start'
@@ -93,7 +93,7 @@ async function catchByScript(mutant: Mutant): Promise<string | undefined> {
   return directed.lines[0]?.replace(/^FAILED ([^:]*):.*$/, 'plan "$1"') ?? 'does not start';
 }
 
-/** Runs a test program with the bug planted; it fails when it finds something. */
+/** Runs a test program with the mutant applied. The program fails if it detects the bug. */
 async function run(
   { id }: Mutant,
   program: string,

@@ -1,4 +1,4 @@
-/** A place in the product or in the simulated shell where a fault is planted. `find` occurs exactly once in the file. */
+/** A text replacement in the product or the simulated driver. `find` occurs exactly once in the file. */
 export interface Patch {
   /** Below `packages/`. */
   readonly file: string;
@@ -7,8 +7,8 @@ export interface Patch {
 }
 
 /**
- * A planted bug. The product knows nothing of it: the text of the source is changed while a test process loads it, so it costs nothing and cannot be
- * switched on in production.
+ * A deliberately injected bug. The source text is changed while a test process loads it, so a mutant costs the product
+ * nothing and cannot be enabled in production.
  */
 export interface Mutant {
   readonly id: string;

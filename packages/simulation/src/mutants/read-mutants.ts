@@ -6,16 +6,16 @@ const core = 'raft/src/core';
 export const readMutants: readonly Mutant[] = [
   {
     id: 'M13',
-    bug: 'reads confirmed before an entry of the own term is committed',
+    bug: 'reads confirmed before an entry of the current term is committed',
     expected: 'both',
     patches: [
       {
-        file: `${core}/reading.ts`,
+        file: `${core}/read-index.ts`,
         find: '|| batchSize(reads.waiting) === 0 || !hasCommittedInTerm(state, leader)) return;',
         replace: '|| batchSize(reads.waiting) === 0) return;',
       },
       {
-        file: `${core}/reading.ts`,
+        file: `${core}/read-index.ts`,
         find: 'if (batchSize(reads.waiting) > 0 && hasCommittedInTerm(state, leader)) {',
         replace: 'if (batchSize(reads.waiting) > 0) {',
       },
@@ -35,15 +35,19 @@ export const readMutants: readonly Mutant[] = [
   },
   {
     id: 'M15',
-    bug: 'lease not expired by a pause',
+    bug: 'leader serves reads without a heartbeat round',
     expected: 'both',
     patches: [
-      { file: `${core}/reign.ts`, find: 'leader.reignTicks += elapsed;', replace: 'leader.reignTicks += ticks;' },
+      {
+        file: `${core}/read-index.ts`,
+        find: 'const confirmed = confirmedRound(state, leader);',
+        replace: 'const confirmed = leader.round;',
+      },
     ],
   },
   {
     id: 'M16',
-    bug: 'second change of membership while one is open',
+    bug: 'second membership change while one is uncommitted',
     expected: 'both',
     patches: [
       {
@@ -72,7 +76,7 @@ export const readMutants: readonly Mutant[] = [
   },
   {
     id: 'M18',
-    bug: 'change proposed before an entry of the own term is committed',
+    bug: 'change proposed before an entry of the current term is committed',
     expected: 'script',
     patches: [
       {

@@ -1,9 +1,9 @@
 import type { Mutant } from './mutant.ts';
 
 const core = 'raft/src/core';
-const shell = 'simulation/src/consensus';
+const driver = 'simulation/src/consensus';
 
-/** M20 to M32: snapshots, storage, state machine, time. Where the bug is one of the shell it is planted in the simulated shell. */
+/** M20 to M32: snapshots, storage, state machine, time. Bugs of the driver are injected into the simulated driver. */
 export const storageMutants: readonly Mutant[] = [
   {
     id: 'M20',
@@ -17,8 +17,8 @@ export const storageMutants: readonly Mutant[] = [
           'if (this.#lastIndex < base.index) {\n this.#lastIndex = base.index;\n this.#terms.clear();\n }\n this.cache.clear();',
       },
       {
-        file: `${shell}/sim-disk.ts`,
-        find: 'this.#beginAfresh(write.install.base);',
+        file: `${driver}/sim-disk.ts`,
+        find: 'this.#resetLog(write.install.base);',
         replace: 'this.#compact(write.install.base);',
       },
     ],
@@ -29,7 +29,7 @@ export const storageMutants: readonly Mutant[] = [
     expected: 'both',
     patches: [
       {
-        file: `${shell}/process.ts`,
+        file: `${driver}/process.ts`,
         find: 'disk.image = this.applier.image();',
         replace: 'disk.image = { ...this.applier.image(), base: disk.image.base };',
       },
@@ -40,7 +40,7 @@ export const storageMutants: readonly Mutant[] = [
     bug: 'session table missing in the snapshot',
     expected: 'both',
     patches: [
-      { file: `${shell}/key-value-machine.ts`, find: 'sessions: this.#sessions.save(),', replace: 'sessions: [],' },
+      { file: `${driver}/key-value-machine.ts`, find: 'sessions: this.#sessions.save(),', replace: 'sessions: [],' },
     ],
   },
   {
@@ -61,7 +61,7 @@ export const storageMutants: readonly Mutant[] = [
     expected: 'both',
     patches: [
       {
-        file: `${shell}/sim-disk.ts`,
+        file: `${driver}/sim-disk.ts`,
         find: 'const wasAcknowledged = lostEntries > 0 && (',
         replace: 'const wasAcknowledged = lostEntries < 0 && (',
       },
@@ -85,9 +85,9 @@ export const storageMutants: readonly Mutant[] = [
     expected: 'both',
     patches: [
       {
-        file: `${shell}/disk-writer.ts`,
+        file: `${driver}/disk-writer.ts`,
         find: "member.crash('prefix');\n      return;",
-        replace: 'this.#report(this.#underWay);\n this.#start();\n return;',
+        replace: 'this.#report(this.#inFlight);\n this.#start();\n return;',
       },
     ],
   },
@@ -97,7 +97,7 @@ export const storageMutants: readonly Mutant[] = [
     expected: 'search',
     patches: [
       {
-        file: `${shell}/key-value-machine.ts`,
+        file: `${driver}/key-value-machine.ts`,
         find: 'this.#timeMs = Math.max(this.#timeMs, wallMs);',
         replace: 'this.#timeMs = Math.max(this.#timeMs, wallMs + Math.floor(performance.now() * 1000));',
       },
@@ -109,12 +109,12 @@ export const storageMutants: readonly Mutant[] = [
     expected: 'both',
     patches: [
       {
-        file: `${core}/receiving.ts`,
+        file: `${core}/message-dispatch.ts`,
         find: 'if (known === message.incarnation) return true;',
         replace: 'if (known !== undefined && message.incarnation <= known) return true;',
       },
       {
-        file: `${core}/receiving.ts`,
+        file: `${core}/message-dispatch.ts`,
         find: 'if (progress.incarnation === incarnation) return;',
         replace: 'if (incarnation <= progress.incarnation) return;',
       },
@@ -138,7 +138,7 @@ export const storageMutants: readonly Mutant[] = [
     expected: 'script',
     patches: [
       {
-        file: `${shell}/applier.ts`,
+        file: `${driver}/applier.ts`,
         find: 'this.#process.later(us, () => {',
         replace: 'this.#process.pause(us, true);\n this.#process.later(us, () => {',
       },
@@ -146,7 +146,7 @@ export const storageMutants: readonly Mutant[] = [
   },
   {
     id: 'M31',
-    bug: 'leader with a hung disk keeps its office',
+    bug: 'leader with a hung disk does not step down',
     expected: 'both',
     patches: [
       {

@@ -5,7 +5,7 @@ interface Scheduled {
   readonly run: () => void;
 }
 
-/** Simulated time: what happens when, in microseconds. A binary heap. */
+/** Simulated time in microseconds, with the scheduled events in a binary heap. */
 export class EventQueue {
   readonly #heap: Scheduled[] = [];
   #nowUs = 0;
@@ -38,7 +38,7 @@ export class EventQueue {
     heap[i] = item;
   }
 
-  /** Runs everything that is due up to `untilUs`, then stands at that time. */
+  /** Runs everything that is due up to `untilUs`, and advances the time to it. */
   runUntil(untilUs: number): void {
     for (let next = this.#heap[0]; next !== undefined && next.atUs <= untilUs; next = this.#heap[0]) {
       this.#pop();

@@ -1,4 +1,4 @@
-/** Bytes that are not what they should be: damage, or the work of another version. */
+/** Thrown for bytes that cannot be decoded: they are corrupt, or another version wrote them. */
 export class CodecError extends Error {
   constructor(message: string) {
     super(message);
@@ -6,7 +6,7 @@ export class CodecError extends Error {
   }
 }
 
-/** What `decode` returns; undefined when it finds damage. */
+/** Returns the result of `decode`, or undefined if it throws a `CodecError`. */
 export function unlessDamaged<T>(decode: () => T): T | undefined {
   try {
     return decode();
@@ -40,9 +40,10 @@ export class ByteReader {
     return this.#view.getUint32(this.#take(4));
   }
 
-  whole(): number {
+  safeInteger(): number {
     const value = this.#view.getFloat64(this.#take(8));
-    if (!Number.isSafeInteger(value) || value < 0) throw new CodecError(`${value} is no whole number >= 0`);
+    if (!Number.isSafeInteger(value) || value < 0)
+      throw new CodecError(`expected a non-negative integer, got ${value}`);
     return value;
   }
 
@@ -51,7 +52,7 @@ export class ByteReader {
     return this.raw(this.uint32());
   }
 
-  /** A copy, for what outlives the buffer. */
+  /** Like `block`, but copies the bytes so that they can outlive the buffer. */
   ownBlock(): Uint8Array {
     return new Uint8Array(this.block());
   }
@@ -71,12 +72,12 @@ export class ByteReader {
   }
 
   end(): void {
-    if (this.left !== 0) throw new CodecError(`${this.left} bytes too many`);
+    if (this.left !== 0) throw new CodecError(`${this.left} unexpected trailing bytes`);
   }
 
   #take(length: number): number {
     const at = this.#at;
-    if (length > this.left) throw new CodecError(`cut off: ${length} bytes wanted, ${this.left} left`);
+    if (length > this.left) throw new CodecError(`truncated data: expected ${length} bytes, ${this.left} left`);
     this.#at = at + length;
     return at;
   }

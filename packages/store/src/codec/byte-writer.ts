@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib';
 
-/** Grows as needed. All numbers big-endian; whole numbers up to 2^53 travel as doubles, which hold them exactly. */
+/** A growable buffer. Numbers are big-endian; integers up to 2^53 are encoded as doubles, which hold them exactly. */
 export class ByteWriter {
   #bytes: Uint8Array;
   #view: DataView;
@@ -29,7 +29,7 @@ export class ByteWriter {
     return this;
   }
 
-  whole(value: number): this {
+  safeInteger(value: number): this {
     this.#reserve(8);
     this.#view.setFloat64(this.#length, value);
     this.#length += 8;
@@ -41,7 +41,7 @@ export class ByteWriter {
     return this.uint32(bytes.length).raw(bytes);
   }
 
-  /** Length and UTF-8. Most texts are short and ASCII: those are written character by character, which is much the quickest. */
+  /** Writes the length and UTF-8 bytes. Most strings are short and ASCII, and are fastest to write by character. */
   text(text: string): this {
     const { length } = text;
     this.#reserve(4 + length);
@@ -64,12 +64,12 @@ export class ByteWriter {
     return this;
   }
 
-  /** What was written, as a view of exactly that length; the writer must not be used afterwards, but for `reset`. */
+  /** Returns a view of the written bytes. Afterwards only `reset` may be called. */
   finish(): Uint8Array {
     return this.#bytes.subarray(0, this.#length);
   }
 
-  /** What was written from `start` on, as a view that holds until `reset`, or until more is written. */
+  /** Returns a view of the bytes from `start` on. It is valid until `reset` or the next write. */
   since(start: number): Uint8Array {
     return this.#bytes.subarray(start, this.#length);
   }
@@ -79,7 +79,7 @@ export class ByteWriter {
     return this.uint32(crc32(this.since(start), crc32(context)));
   }
 
-  /** Begins anew in the same memory: views of what was written before are void. */
+  /** Reuses the buffer from the start, which invalidates earlier views. */
   reset(): void {
     this.#length = 0;
   }

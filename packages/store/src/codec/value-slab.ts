@@ -3,8 +3,8 @@ const sharedMax = 512;
 const slabBytes = 2048;
 
 /**
- * Copies of values. An `ArrayBuffer` of its own costs a small value as much memory again and the garbage collector much time, so neighbours in
- * time share one; a few at most, for all of it is held while one of them is.
+ * Copies values into shared slabs. A separate `ArrayBuffer` doubles the memory of a small value and slows garbage
+ * collection. Slabs are small, because one live value retains the whole slab.
  */
 export class ValueSlab {
   #slab = new Uint8Array(0);

@@ -11,7 +11,7 @@ import {
 import type { PeerTransport } from '../transport/peer-transport.ts';
 import type { Administration } from './administration.ts';
 
-/** Brings changes of membership to the leader, whichever member was asked. */
+/** Routes membership changes to the leader, whichever member received them. */
 export class AdminRouting {
   readonly #groupId: string;
   readonly #state: RaftState;
@@ -23,31 +23,31 @@ export class AdminRouting {
     this.#administration = administration;
   }
 
-  /** Here when this member leads, otherwise where the leader is. */
-  async anywhere(request: AdminRequest, transport: PeerTransport): Promise<AdminOutcome> {
+  /** Executes the request locally on the leader, and otherwise forwards it to the leader. */
+  async route(request: AdminRequest, transport: PeerTransport): Promise<AdminOutcome> {
     const { role, leader, configuration } = inspect(this.#state);
-    if (role === 'leader') return await this.#administration.carryOut(request);
+    if (role === 'leader') return await this.#administration.execute(request);
     const member = leader === undefined ? undefined : findMember(configuration, leader);
-    if (member === undefined) return noLeader('no leader is known here');
+    if (member === undefined) return noLeader('this member knows of no leader');
     try {
       const response = await transport.administer(member.address, encodeAdminRequest(this.#groupId, request));
       return decodeAdminOutcome(response, this.#groupId);
     } catch (error) {
-      return unavailable(`the leader did not answer: ${String(error)}`);
+      return unavailable(`the leader did not respond: ${String(error)}`);
     }
   }
 
-  /** Asked by another member, which believes that this one leads. */
-  async here(request: consensusV1.AdministerRequest): Promise<consensusV1.AdministerResponse> {
+  /** Handles a request forwarded by a member that considers this one the leader. */
+  async handleForwarded(request: consensusV1.AdministerRequest): Promise<consensusV1.AdministerResponse> {
     const change = decodeAdminRequest(request);
     if (request.groupId !== this.#groupId || change === undefined)
       return encodeAdminOutcome({ kind: 'refused', reason: 'invalid', message: 'the request is not for this cluster' });
-    if (inspect(this.#state).role !== 'leader') return encodeAdminOutcome(noLeader('this member does not lead'));
-    return encodeAdminOutcome(await this.#administration.carryOut(change));
+    if (inspect(this.#state).role !== 'leader') return encodeAdminOutcome(noLeader('this member is not the leader'));
+    return encodeAdminOutcome(await this.#administration.execute(change));
   }
 }
 
-/** Nothing was done: trying again is safe. */
+/** Nothing was changed, so a retry is safe. */
 function noLeader(message: string): AdminOutcome {
   return { kind: 'refused', reason: 'no-leader', message };
 }

@@ -4,7 +4,7 @@ import type { AdminOutcome, AdminRequest } from '../link/admin.ts';
 import { decodeAddress, encodeAddress } from '../member-record.ts';
 import { unreachable } from '../unreachable.ts';
 
-/** What the leader's side of a change needs from the shell around the core. */
+/** The dependencies of `Administration` on the consensus driver. */
 export interface AdministrationPort {
   readonly world: World;
   readonly groupId: string;
@@ -13,9 +13,9 @@ export interface AdministrationPort {
 }
 
 const deadlineMs = 10_000;
-const tryAgainMs = 100;
-/** Refusals that go away by themselves. */
-const passing: ReadonlySet<string> = new Set(['pending', 'not-ready', 'busy']);
+const retryMs = 100;
+/** Transient rejection reasons. */
+const transient: ReadonlySet<string> = new Set(['pending', 'not-ready', 'busy']);
 
 interface Pending {
   /** Index of the configuration that must be committed; undefined while it is not appended. */
@@ -23,11 +23,11 @@ interface Pending {
   readonly settle: (outcome: AdminOutcome | 'try-again') => void;
 }
 
-/** Carries out changes of membership and transfers on the leader, and answers when they are committed. */
+/** Executes membership changes and leadership transfers on the leader, and responds once they are committed. */
 export class Administration {
   readonly #port: AdministrationPort;
   readonly #pending = new Map<number, Pending>();
-  readonly #ending = new AbortController();
+  readonly #shutdown = new AbortController();
   #transfer: { readonly to: number; readonly settle: (outcome: AdminOutcome) => void } | undefined;
   #nextId = 1;
 
@@ -35,12 +35,12 @@ export class Administration {
     this.#port = port;
   }
 
-  async carryOut(request: AdminRequest): Promise<AdminOutcome> {
+  async execute(request: AdminRequest): Promise<AdminOutcome> {
     switch (request.kind) {
       case 'add':
         return await this.#add(request.directory, request.address);
       case 'demote': {
-        // Told first, or it would be promoted again as soon as it has caught up.
+        // Disable automatic promotion first, or the member would be promoted again as soon as it has caught up.
         const stays = await this.#keepAsLearner(request.member);
         return stays.kind === 'refused'
           ? stays
@@ -54,36 +54,36 @@ export class Administration {
           { kind: 'update', id: memberId(request.member), address: request.address, preferred: false },
         ]);
       case 'transfer':
-        return await this.#handOver(request.to);
+        return await this.#transferLeadership(request.to);
       default:
         return unreachable(request);
     }
   }
 
-  /** Nothing more will be committed here: whoever waits is told so. */
+  /** Fails all pending requests, because nothing more will be committed here. */
   close(): void {
-    this.#ending.abort();
-    this.#lost();
+    this.#shutdown.abort();
+    this.#failPending();
     this.#transferred('aborted', 'the server is shutting down');
   }
 
-  /** To be shown every effect: some of them answer changes under way. */
+  /** Must be called with every effect, because some effects complete pending changes. */
   observe(effect: Effect): void {
     switch (effect.kind) {
       case 'membership-appended':
         this.#appended(effect.id, effect.index);
         return;
-      case 'membership-refused': {
-        const { reason, message } = effect.refusal;
+      case 'membership-rejected': {
+        const { reason, message } = effect.rejection;
         const known = reason === 'not-leader' ? 'no-leader' : reason;
-        this.#settle(effect.id, passing.has(reason) ? 'try-again' : { kind: 'refused', reason: known, message });
+        this.#settle(effect.id, transient.has(reason) ? 'try-again' : { kind: 'refused', reason: known, message });
         return;
       }
       case 'configuration-changed':
         if (effect.committed) this.#committed(effect.index);
         return;
       case 'role-changed':
-        if (effect.role !== 'leader') this.#lost();
+        if (effect.role !== 'leader') this.#failPending();
         return;
       case 'transfer-ended':
         this.#transferred(effect.outcome, effect.message);
@@ -105,27 +105,27 @@ export class Administration {
 
   async #keepAsLearner(id: number): Promise<AdminOutcome> {
     const member = findMember(this.#port.configuration(), memberId(id));
-    if (member === undefined) return refused('invalid', `member ${id} is not in the cluster`);
+    if (member === undefined) return rejected('invalid', `member ${id} is not in the cluster`);
     const record = decodeAddress(member.address);
     if (!record.promote) return this.#done(id);
     const address = encodeAddress({ ...record, promote: false });
     return await this.#change([{ kind: 'update', id: member.id, address, preferred: member.preferred }]);
   }
 
-  /** Tries again while the refusal is one that passes. */
+  /** Retries while the rejection is transient. */
   async #change(changes: readonly MembershipChange[] | (() => readonly MembershipChange[])): Promise<AdminOutcome> {
     const { world } = this.#port;
     const endMs = world.clock.monotonicMs() + deadlineMs;
     for (;;) {
-      if (this.#ending.signal.aborted) return refused('no-leader', 'the server is shutting down');
+      if (this.#shutdown.signal.aborted) return rejected('no-leader', 'the server is shutting down');
       const outcome = await this.#attempt(typeof changes === 'function' ? changes() : changes);
       if (outcome !== 'try-again') return outcome;
       if (world.clock.monotonicMs() > endMs)
-        return refused(
+        return rejected(
           'pending',
-          'another change of membership did not end in time; look at the members and try again',
+          'timed out waiting for another membership change to finish; check the member list and retry',
         );
-      await world.timers.sleep(tryAgainMs, this.#ending.signal).catch(() => undefined);
+      await world.timers.sleep(retryMs, this.#shutdown.signal).catch(() => undefined);
     }
   }
 
@@ -134,17 +134,17 @@ export class Administration {
     const id = this.#nextId++;
     this.#pending.set(id, { index: undefined, settle: resolve });
     using _deadline = this.#port.world.timers.after(deadlineMs, () =>
-      this.#settle(id, refused('unavailable', 'the change was not committed in time; it may still be')),
+      this.#settle(id, rejected('unavailable', 'timed out waiting for the change to commit; it may still take effect')),
     );
     this.#port.dispatch({ kind: 'change-membership', id, changes });
     return await promise;
   }
 
-  async #handOver(to: number): Promise<AdminOutcome> {
-    if (this.#transfer !== undefined) return refused('pending', 'leadership is being transferred already');
+  async #transferLeadership(to: number): Promise<AdminOutcome> {
+    if (this.#transfer !== undefined) return rejected('pending', 'a leadership transfer is already in progress');
     const { promise, resolve } = Promise.withResolvers<AdminOutcome>();
     this.#transfer = { to, settle: resolve };
-    using _deadline = this.#port.world.timers.after(deadlineMs, () => this.#transferred('timed-out', 'no answer'));
+    using _deadline = this.#port.world.timers.after(deadlineMs, () => this.#transferred('timed-out', 'no response'));
     this.#port.dispatch({ kind: 'transfer', to: memberId(to) });
     return await promise;
   }
@@ -159,16 +159,16 @@ export class Administration {
       if (pending.index !== undefined && pending.index <= index) this.#settle(id, this.#done(0));
   }
 
-  #lost(): void {
+  #failPending(): void {
     for (const id of [...this.#pending.keys()])
-      this.#settle(id, refused('unavailable', 'the leader lost its office; the change may still be committed'));
+      this.#settle(id, rejected('unavailable', 'the leader stepped down; the change may still be committed'));
   }
 
   #transferred(outcome: string, reason: string): void {
     const transfer = this.#transfer;
     this.#transfer = undefined;
     if (outcome === 'handed-over') transfer?.settle(this.#done(transfer.to));
-    else transfer?.settle(refused(outcome, `leadership stays where it is: ${reason}`));
+    else transfer?.settle(rejected(outcome, `leadership was not transferred: ${reason}`));
   }
 
   #settle(id: number, outcome: AdminOutcome | 'try-again'): void {
@@ -181,6 +181,6 @@ export class Administration {
   }
 }
 
-function refused(reason: string, message: string): AdminOutcome {
+function rejected(reason: string, message: string): AdminOutcome {
   return { kind: 'refused', reason, message };
 }

@@ -34,7 +34,7 @@ export class ChainIndex {
     return value;
   }
 
-  /** Appends the entry that follows the last one and tells its chain value. */
+  /** Appends the next entry and returns its chain value. */
   append(entry: Entry): number {
     const value = nextChain(this.at(this.last), entry.frame);
     if (this.#count === this.#values.length) {
@@ -51,14 +51,14 @@ export class ChainIndex {
     this.#count = Math.min(this.#count, Math.max(0, from - this.#base - 1));
   }
 
-  /** Forgets everything: the log begins anew after `base`. */
+  /** Drops all values: the log restarts after `base`. */
   restart(base: number, baseChain: number): void {
     this.#base = base;
     this.#baseChain = baseChain;
     this.#count = 0;
   }
 
-  /** Forgets everything up to `base`. */
+  /** Drops the values up to `base`. */
   advance(base: number): void {
     const dropped = base - this.#base;
     if (dropped <= 0) return;

@@ -26,7 +26,7 @@ import { coreRaftOptions } from './core-raft-options.ts';
 import { DiskSpace, membersWithLowDisk } from './disk-space.ts';
 import { packFrames } from './frame-packing.ts';
 import { IncomingSnapshot } from './incoming-snapshot.ts';
-import { LagAbdication } from './lag-abdication.ts';
+import { LagTransfer } from './lag-transfer.ts';
 import { LogWriter } from './log-writer.ts';
 import { LoopHealth } from './loop-health.ts';
 import { type OpenedDirectory, openDirectory } from './open-directory.ts';
@@ -37,20 +37,20 @@ import { SnapshotTraffic } from './snapshot-traffic.ts';
 import type { StateFound } from './start-log.ts';
 import { Ticker } from './ticker.ts';
 
-/** Versions of the message layout of the core. */
+/** Supported versions of the Raft message format. */
 const protocol = { protocolMin: 1, protocolMax: 1 };
-const housekeepingMs = 1_000;
+const periodicTasksMs = 1_000;
 
-type Tell = (message: FromCore, transfer?: readonly ArrayBuffer[]) => void;
+type Post = (message: FromCore, transfer?: readonly ArrayBuffer[]) => void;
 
 /**
- * The shell around the consensus core: events in, effects out, nothing decided here. It owns the log, the peers and the clock's ticks, and
- * talks to the owner of the state only by messages, so that neither ever waits for the other.
+ * Drives the Raft core: feeds it events and executes its effects, without making decisions itself. It owns the log, the
+ * peer connections and the ticker. It reaches the main thread only by messages, so neither thread blocks the other.
  */
 export class ConsensusShell {
   readonly #world: World;
   readonly #options: CoreOptions;
-  readonly #tell: Tell;
+  readonly #post: Post;
   readonly #identity: CoreIdentity;
   readonly #state: RaftState;
   readonly #opened: OpenedDirectory;
@@ -67,19 +67,19 @@ export class ConsensusShell {
   #held: Extract<Effect, { kind: 'send' }>[] = [];
   #running: Disposable[] = [];
   readonly #health: LoopHealth;
-  readonly #abdication: LagAbdication;
+  readonly #lagTransfer: LagTransfer;
   #ticker: Ticker | undefined;
   #disk: DiskSpace | undefined;
   #stepping = false;
   #removed = false;
   #dead = false;
 
-  /** Opens or founds the data directory, begins to listen and to tick. Rejects with a sentence for the operator. */
+  /** Opens or initializes the data directory, then starts listening and ticking. Errors are worded for the operator. */
   static async start(
     world: World,
     options: CoreOptions,
-    tell: Tell,
-    openState: (folder: string) => Promise<StateFound>,
+    post: Post,
+    openState: (directory: string) => Promise<StateFound>,
   ): Promise<ConsensusShell> {
     const opened = await openDirectory(world, options, openState);
     const incoming = new IncomingSnapshot(opened.directory.incoming);
@@ -87,24 +87,24 @@ export class ConsensusShell {
     const { identity, incarnation } = opened.promises.promises;
     const raftOptions = coreRaftOptions(options, memberId(identity.memberId), incarnation, world.random);
     const acceptsOnLowDisk = (payload: Uint8Array): boolean =>
-      shell.#disk?.hasRoomFor(payload.length) === true && isNeededToFreeSpace(payload);
+      driver.#disk?.hasSpaceFor(payload.length) === true && isNeededToFreeSpace(payload);
     const state = createRaft({ ...raftOptions, acceptsOnLowDisk }, { ...opened.log.stored, partialSnapshot });
-    const shell: ConsensusShell = new ConsensusShell(world, options, tell, opened, incoming, state);
-    await shell.#begin();
-    return shell;
+    const driver: ConsensusShell = new ConsensusShell(world, options, post, opened, incoming, state);
+    await driver.#begin();
+    return driver;
   }
 
   private constructor(
     world: World,
     options: CoreOptions,
-    tell: Tell,
+    post: Post,
     opened: OpenedDirectory,
     incoming: IncomingSnapshot,
     state: RaftState,
   ) {
     this.#world = world;
     this.#options = options;
-    this.#tell = tell;
+    this.#post = post;
     this.#opened = opened;
     this.#state = state;
     const { identity, incarnation } = opened.promises.promises;
@@ -114,20 +114,20 @@ export class ConsensusShell {
     this.#writer = new LogWriter(opened.log.database, opened.promises, world, opened.log.writerStart, {
       durable: (seq) => this.#durable(seq),
       installed: (stateFolder, snapshotId) => {
-        tell({ kind: 'switch-state', stateFolder, snapshotId });
-        // What was received is a state now, and as large as that.
-        this.#snapshots.carryOut({ kind: 'discard-snapshot', snapshotId });
+        post({ kind: 'switch-state', stateFolder, snapshotId });
+        // The received file has been imported and is as large as the state, so delete it.
+        this.#snapshots.execute({ kind: 'discard-snapshot', snapshotId });
       },
       failed,
     });
-    this.#snapshots = new SnapshotTraffic(incoming, { tell, dispatch, failed });
+    this.#snapshots = new SnapshotTraffic(incoming, { post, dispatch, failed });
     const configuration = (): Configuration => inspect(state).configuration;
     this.#administration = new Administration({ world, groupId: identity.groupId, configuration, dispatch });
     this.#routing = new AdminRouting(identity.groupId, state, this.#administration);
     this.#roundTrips = new RoundTrips(() => world.clock.monotonicMs());
     this.#credentials = new PeerCredentials(options.tls);
     this.#health = new LoopHealth(world, options.timings.tickMs);
-    this.#abdication = new LagAbdication({
+    this.#lagTransfer = new LagTransfer({
       electionMs: options.timings.electionMs,
       electionTicks: state.options.electionTicks,
       nowMs: () => world.clock.monotonicMs(),
@@ -152,16 +152,16 @@ export class ConsensusShell {
         const { configuration: latest, configurationCommitted } = inspect(state);
         return configurationCommitted && wasRemoved(latest, id);
       },
-      expelled: () => this.#expelled(),
+      onRemoved: () => this.#onRemoved(),
       loopLagMs: () => Math.round(this.#health.sustainedMs),
-      message: (message) => this.#heard(message),
+      message: (message) => this.#onMessage(message),
       peerDown: (peer) => this.dispatch({ kind: 'peer-down', peer }),
-      reachability: (peers) => tell({ kind: 'unreachable', peers: new Map(peers) }),
-      administer: (request) => this.#routing.here(request),
+      reachability: (peers) => post({ kind: 'unreachable', peers: new Map(peers) }),
+      administer: (request) => this.#routing.handleForwarded(request),
     });
   }
 
-  /** Everything that happens goes through here, one event after the other, to the end. */
+  /** The single entry point for events. Each event is processed completely before the next one. */
   dispatch(event: Event): void {
     if (this.#dead) return;
     this.#events.push(event);
@@ -170,7 +170,7 @@ export class ConsensusShell {
     try {
       for (let next = this.#events.shift(); next !== undefined; next = this.#events.shift()) {
         const { effects } = step(this.#state, next);
-        for (const effect of effects) this.#carryOut(effect);
+        for (const effect of effects) this.#execute(effect);
       }
     } catch (error) {
       this.#fail(error);
@@ -184,12 +184,12 @@ export class ConsensusShell {
     if (message.kind === 'administer') void this.#administer(message.id, message.request);
     if (message.kind === 'credentials') this.#transport.replaceCredentials(message.tls);
     if (message.kind === 'restrict') this.#transport.restrict(message.servers);
-    if (message.kind === 'snapshot-staged') this.#writer.stagedFolders.set(message.snapshotId, message.stateFolder);
+    if (message.kind === 'snapshot-staged') this.#writer.stagedDirectories.set(message.snapshotId, message.stateFolder);
     const event = eventOf(message);
     if (event !== undefined) this.dispatch(event);
   }
 
-  /** Ends in order: what was promised is on disk, and the next start knows exactly where the log ends. */
+  /** Shuts down cleanly: all acknowledged data is on disk, and the next start knows exactly where the log ends. */
   async stop(): Promise<void> {
     const failed = this.#dead;
     this.#dead = true;
@@ -199,7 +199,7 @@ export class ConsensusShell {
     this.#administration.close();
     this.#transport.close();
     await this.#snapshots.idle();
-    // After a failed write nothing more is written, not even that this was the end.
+    // After a failed write, nothing more is written, not even the final watermark.
     if (!failed) await this.#writer.close();
     await this.#opened.promises.close();
     await this.#opened.log.database.close();
@@ -209,8 +209,8 @@ export class ConsensusShell {
     const port = await this.#transport.listen();
     const { configuration, configurationCommitted } = inspect(this.#state);
     const { report, log } = this.#opened;
-    this.#tell({ kind: 'started', identity: this.#identity, report, base: log.stored.base, configuration, port });
-    if (configurationCommitted) this.#look(configuration);
+    this.#post({ kind: 'started', identity: this.#identity, report, base: log.stored.base, configuration, port });
+    if (configurationCommitted) this.#checkRemoved(configuration);
     this.#transport.follow(configuration);
     this.#writer.deleteObsolete();
     const { tickMs } = this.#options.timings;
@@ -223,12 +223,12 @@ export class ConsensusShell {
     this.#disk = new DiskSpace(this.#world, this.#opened.directory.path, this.#options.diskReserveBytes, (low) =>
       this.dispatch({ kind: 'disk-space', low }),
     );
-    this.#running.push(this.#world.timers.every(housekeepingMs, () => this.#keepHouse()));
-    this.#hurryWhenAlone();
+    this.#running.push(this.#world.timers.every(periodicTasksMs, () => this.#runPeriodicTasks()));
+    this.#campaignIfSingleVoter();
   }
 
-  /** Nobody else can lead a cluster of one: its election timeout would be waiting for nobody. */
-  #hurryWhenAlone(): void {
+  /** Skips the election timeout in a single-voter cluster, where no other member can be the leader. */
+  #campaignIfSingleVoter(): void {
     const { configuration } = inspect(this.#state);
     const [voter, ...others] = configuration.voters;
     if (voter !== this.#state.options.id || others.length > 0 || configuration.outgoing.length > 0) return;
@@ -237,7 +237,7 @@ export class ConsensusShell {
       this.dispatch({ kind: 'tick', elapsedTicks: 1 });
   }
 
-  #carryOut(effect: Effect): void {
+  #execute(effect: Effect): void {
     this.#administration.observe(effect);
     const handle = this.#handlers[effect.kind] as (effect: Effect) => void;
     handle(effect);
@@ -251,38 +251,38 @@ export class ConsensusShell {
     },
     apply: ({ entries }) => {
       const frames = packFrames(entries);
-      this.#tell({ kind: 'apply', frames }, [frames.buffer]);
+      this.#post({ kind: 'apply', frames }, [frames.buffer]);
     },
     'read-entries': ({ reader, from, to, maxBytes }) => void this.#readEntries(reader, from, to, maxBytes),
-    checkpoint: (effect) => this.#tell(effect),
-    'open-snapshot': (effect) => this.#snapshots.carryOut(effect),
-    'load-chunk': (effect) => this.#snapshots.carryOut(effect),
-    'close-snapshot': (effect) => this.#snapshots.carryOut(effect),
-    'store-chunk': (effect) => this.#snapshots.carryOut(effect),
-    'stage-snapshot': (effect) => this.#snapshots.carryOut(effect),
-    'discard-snapshot': (effect) => this.#snapshots.carryOut(effect),
-    'read-ready': (effect) => this.#tell(effect),
-    'read-failed': (effect) => this.#tell(effect),
-    'proposals-refused': ({ kind, ids, reason }) =>
-      this.#tell({ kind, ids, reason, lowDisks: reason === 'disk-full' ? membersWithLowDisk(this.#state) : [] }),
+    checkpoint: (effect) => this.#post(effect),
+    'open-snapshot': (effect) => this.#snapshots.execute(effect),
+    'load-chunk': (effect) => this.#snapshots.execute(effect),
+    'close-snapshot': (effect) => this.#snapshots.execute(effect),
+    'store-chunk': (effect) => this.#snapshots.execute(effect),
+    'stage-snapshot': (effect) => this.#snapshots.execute(effect),
+    'discard-snapshot': (effect) => this.#snapshots.execute(effect),
+    'read-ready': (effect) => this.#post(effect),
+    'read-failed': (effect) => this.#post(effect),
+    'proposals-rejected': ({ kind, ids, reason }) =>
+      this.#post({ kind, ids, reason, lowDisks: reason === 'disk-full' ? membersWithLowDisk(this.#state) : [] }),
     'membership-appended': () => undefined,
-    'membership-refused': () => undefined,
+    'membership-rejected': () => undefined,
     'transfer-ended': () => undefined,
-    'role-changed': ({ role, term, leader }) => this.#tell({ kind: 'role', role, term, leader }),
+    'role-changed': ({ role, term, leader }) => this.#post({ kind: 'role', role, term, leader }),
     'configuration-changed': ({ configuration, committed }) => {
-      if (committed) this.#look(configuration);
+      if (committed) this.#checkRemoved(configuration);
       this.#transport.follow(configuration);
-      this.#tell({ kind: 'configuration', configuration, committed });
+      this.#post({ kind: 'configuration', configuration, committed });
     },
     notice: ({ notice }) => {
       this.#notices.add(notice);
-      this.#tell({ kind: 'notice', notice });
-      if (notice.kind === 'removed') this.#expelled();
+      this.#post({ kind: 'notice', notice });
+      if (notice.kind === 'removed') this.#onRemoved();
       if (notice.kind === 'learner-caught-up') queueMicrotask(() => this.#promote());
     },
   };
 
-  /** Nothing that rests on a write is said before it is durable; then it is said before anything else happens. */
+  /** Sends the messages that waited for this write to become durable, before any other event is processed. */
   #durable(seq: number): void {
     if (this.#dead) return;
     const held = this.#held;
@@ -296,10 +296,10 @@ export class ConsensusShell {
     this.#transport.send(message, mayWait);
   }
 
-  #heard(message: Message): void {
+  #onMessage(message: Message): void {
     this.dispatch({ kind: 'message', message });
-    if (message.kind !== 'heartbeat-answer') return;
-    const near = this.#roundTrips.answered(message);
+    if (message.kind !== 'heartbeat-response') return;
+    const near = this.#roundTrips.responded(message);
     if (near !== undefined) this.dispatch({ kind: 'peer-near', peer: message.from, near });
   }
 
@@ -313,49 +313,49 @@ export class ConsensusShell {
   }
 
   async #administer(id: number, request: AdminRequest): Promise<void> {
-    const outcome = await this.#routing.anywhere(request, this.#transport);
-    this.#tell({ kind: 'administered', id, outcome });
+    const outcome = await this.#routing.route(request, this.#transport);
+    this.#post({ kind: 'administered', id, outcome });
   }
 
   #promote(): void {
     const promotable = nextToPromote(this.#state);
-    if (promotable !== undefined) void this.#administration.carryOut({ kind: 'promote', member: promotable });
+    if (promotable !== undefined) void this.#administration.execute({ kind: 'promote', member: promotable });
   }
 
-  /** Whether this member is in it at all. */
-  #look(configuration: Configuration): void {
-    if (wasRemoved(configuration, this.#state.options.id)) this.#expelled();
+  /** Checks whether this member has been removed from the configuration. */
+  #checkRemoved(configuration: Configuration): void {
+    if (wasRemoved(configuration, this.#state.options.id)) this.#onRemoved();
   }
 
-  #expelled(): void {
+  #onRemoved(): void {
     if (this.#removed) return;
     this.#removed = true;
-    this.#tell({ kind: 'removed' });
+    this.#post({ kind: 'removed' });
   }
 
-  #keepHouse(): void {
+  #runPeriodicTasks(): void {
     this.#promote();
-    this.#transport.dismissRemoved();
-    const heir = this.#abdication.heir(inspect(this.#state));
-    if (heir !== undefined) this.dispatch({ kind: 'transfer', to: heir });
+    this.#transport.disconnectRemoved();
+    const transferee = this.#lagTransfer.pickTransferee(inspect(this.#state));
+    if (transferee !== undefined) this.dispatch({ kind: 'transfer', to: transferee });
     const metrics = coreMetrics({
       state: this.#state,
       notices: this.#notices,
       writer: this.#writer,
       loopLagMs: this.#health.takeLongestMs(),
       loopLagMsP99: this.#health.p99Ms,
-      lagAbdications: this.#abdication.count,
+      lagAbdications: this.#lagTransfer.count,
       freeBytes: this.#disk?.freeBytes ?? 0,
       transport: this.#transport,
     });
-    this.#tell({ kind: 'metrics', metrics });
+    this.#post({ kind: 'metrics', metrics });
   }
 
-  /** After a failed write nothing may be said or tried any more: the kernel may have dropped what it could not write. */
+  /** After a failed write, nothing may be sent or retried: the kernel may have dropped the unwritten pages. */
   #fail(error: unknown): void {
     if (this.#dead) return;
     this.#dead = true;
     this.#transport.close();
-    this.#tell({ kind: 'fatal', reason: error instanceof Error ? (error.stack ?? error.message) : String(error) });
+    this.#post({ kind: 'fatal', reason: error instanceof Error ? (error.stack ?? error.message) : String(error) });
   }
 }

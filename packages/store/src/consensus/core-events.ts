@@ -2,7 +2,7 @@ import { type Event, logIndex, memberId } from '@berth/raft';
 import type { ToCore } from '../link/core-messages.ts';
 import { unpackProposals } from '../link/proposal-packing.ts';
 
-/** What a message of the main thread means to the core; undefined for those that are the shell's own business. */
+/** Converts a main-thread message to a Raft event. Returns undefined for messages that the driver handles itself. */
 export function eventOf(message: ToCore): Event | undefined {
   switch (message.kind) {
     case 'propose':
@@ -10,7 +10,7 @@ export function eventOf(message: ToCore): Event | undefined {
     case 'snapshot-damaged':
       return message;
     case 'read':
-      return { kind: 'read', id: message.id, elapsedTicks: 0 };
+      return { kind: 'read', id: message.id };
     case 'applied':
     case 'checkpointed':
       return { kind: message.kind, index: logIndex(message.index) };

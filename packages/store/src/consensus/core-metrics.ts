@@ -2,18 +2,18 @@ import { inspect, type Notice, type RaftState, type RaftStatus } from '@berth/ra
 import type { HistogramCounts } from './histogram.ts';
 import type { LogWriter } from './log-writer.ts';
 
-/** What the consensus core knows of itself, taken about once a second. Times in milliseconds. */
+/** Metrics of the consensus thread, sampled about once a second. Times are in milliseconds. */
 export interface CoreMetrics {
   readonly status: RaftStatus;
-  /** How often each kind of notice was said since the start; campaigns and steps down by their cause. */
+  /** Notices since the start, counted by kind. Campaigns and step-downs are counted by cause. */
   readonly notices: Readonly<Record<string, number>>;
   readonly syncMs: HistogramCounts;
   readonly batchEntries: HistogramCounts;
   /** Longest delay of a tick in the last second. */
   readonly loopLagMs: number;
-  /** Delay of a tick: of a hundred in the last ten seconds all but one came sooner. */
+  /** 99th percentile of the tick delay over the last ten seconds. */
   readonly loopLagMsP99: number;
-  /** How often this member has handed over because its thread lagged. */
+  /** Number of leadership transfers that this member started because its thread lagged. */
   readonly lagAbdications: number;
   readonly freeBytes: number;
   readonly messagesIn: number;
@@ -22,8 +22,8 @@ export interface CoreMetrics {
   readonly messagesBad: number;
 }
 
-/** Their reasons are sentences, not causes to count by. */
-const wordy: ReadonlySet<Notice['kind']> = new Set(['halted', 'bad-message']);
+/** Notices whose reason is free text, which cannot be used as a label. */
+const freeTextKinds: ReadonlySet<Notice['kind']> = new Set(['halted', 'bad-message']);
 
 /** Counts notices by kind, and where there is one, by cause. */
 export class NoticeCounts {
@@ -31,7 +31,7 @@ export class NoticeCounts {
 
   add(notice: Notice): void {
     const cause = 'cause' in notice ? ` ${notice.cause}` : 'reason' in notice ? ` ${notice.reason}` : '';
-    const name = wordy.has(notice.kind) ? notice.kind : `${notice.kind}${cause}`;
+    const name = freeTextKinds.has(notice.kind) ? notice.kind : `${notice.kind}${cause}`;
     this.#counts.set(name, (this.#counts.get(name) ?? 0) + 1);
   }
 

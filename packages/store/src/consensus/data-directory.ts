@@ -2,7 +2,7 @@ import { mkdir, open, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Random } from '@berth/world';
 
-/** What lies where in the directory of one member. */
+/** The layout of a member's data directory. */
 export class DataDirectory {
   readonly path: string;
   readonly log: string;
@@ -20,17 +20,17 @@ export class DataDirectory {
     await mkdir(this.incoming, { recursive: true });
   }
 
-  state(folder: string): string {
-    return join(this.path, folder);
+  state(directory: string): string {
+    return join(this.path, directory);
   }
 
-  /** State folders other than the one in use are left-overs of an installation that did not come to its end. */
+  /** Deletes all state directories but the active one. They are left over from interrupted snapshot installs. */
   async deleteOtherStates(inUse: string): Promise<void> {
     for (const name of await readdir(this.path))
       if (name.startsWith('state-') && name !== inUse) await rm(join(this.path, name), { recursive: true });
   }
 
-  /** Moves a log that cannot be opened out of the way; it is kept for whoever wants to look at it. */
+  /** Renames a log that cannot be opened, and keeps it for inspection. */
   async setLogAside(wallMs: number): Promise<string> {
     const aside = `${this.log}-damaged-${wallMs}`;
     await rename(this.log, aside);
@@ -38,27 +38,27 @@ export class DataDirectory {
   }
 }
 
-export const firstStateFolder: string = stateFolderOf(1);
+export const firstStateDirectory: string = stateDirectoryOf(1);
 
-export function stateFolderOf(number: number): string {
+export function stateDirectoryOf(number: number): string {
   return `state-${number}`;
 }
 
-export function stateNumber(folder: string): number {
-  return Number(folder.slice('state-'.length));
+export function stateNumber(directory: string): number {
+  return Number(directory.slice('state-'.length));
 }
 
-export function isStateFolder(name: string): boolean {
+export function isStateDirectory(name: string): boolean {
   return /^state-\d+$/.test(name);
 }
 
-export function nextStateFolder(folder: string): string {
-  return stateFolderOf(stateNumber(folder) + 1);
+export function nextStateDirectory(directory: string): string {
+  return stateDirectoryOf(stateNumber(directory) + 1);
 }
 
 /**
- * The UUID of a data directory, made with it: a server tells it when it joins, and shows it with every connection. A directory that
- * was emptied gets a new one, and so can never pass for the old one.
+ * Returns the UUID of a data directory, creating it if needed. A server presents it when it joins and on every
+ * connection. A wiped directory gets a new UUID, so it cannot be mistaken for the old one.
  */
 export async function dataDirectoryId(path: string, random: Random): Promise<string> {
   await mkdir(path, { recursive: true, mode: 0o700 });

@@ -2,26 +2,26 @@ import { statfs } from 'node:fs/promises';
 import { inspect, type RaftState } from '@berth/raft';
 import type { World } from '@berth/world';
 
-const lookEveryMs = 1_000;
-/** Space must come back by more than went missing, or a full disk would flap. */
+const checkEveryMs = 1_000;
+/** Hysteresis: free space must exceed the reserve by this factor, or the disk-full state would flap. */
 const recoverFactor = 1.25;
 const reserveShare = 0.05;
 const reserveMax = 1024 ** 3;
-/** Not even deletions are written into the last of the space: a failed write ends the process. */
-const lastBytes = 1024 ** 2;
+/** Below this amount of free space even deletions are rejected, because a failed write terminates the process. */
+const minFreeBytes = 1024 ** 2;
 
-/** Watches the free space of the data directory and tells when it falls below, or is back above, the reserve. */
+/** Watches the free space of the data directory and reports when it crosses the reserve in either direction. */
 export class DiskSpace {
   readonly #timer: Disposable;
   #low = false;
   #freeBytes = Number.POSITIVE_INFINITY;
-  #looking = false;
+  #checking = false;
 
   /** `reserveBytes` undefined: 5 % of the disk, at most 1 GiB. */
   constructor(world: World, path: string, reserveBytes: number | undefined, changed: (low: boolean) => void) {
-    const look = async (): Promise<void> => {
-      if (this.#looking) return;
-      this.#looking = true;
+    const check = async (): Promise<void> => {
+      if (this.#checking) return;
+      this.#checking = true;
       try {
         const { bavail, bsize, blocks } = await statfs(path);
         this.#freeBytes = bavail * bsize;
@@ -32,11 +32,11 @@ export class DiskSpace {
           changed(low);
         }
       } finally {
-        this.#looking = false;
+        this.#checking = false;
       }
     };
-    this.#timer = world.timers.every(lookEveryMs, () => void look());
-    void look();
+    this.#timer = world.timers.every(checkEveryMs, () => void check());
+    void check();
   }
 
   get freeBytes(): number {
@@ -44,8 +44,8 @@ export class DiskSpace {
   }
 
   /** An entry is written twice: to the log and to the history. */
-  hasRoomFor(entryBytes: number): boolean {
-    return this.#freeBytes > lastBytes + 2 * entryBytes;
+  hasSpaceFor(entryBytes: number): boolean {
+    return this.#freeBytes > minFreeBytes + 2 * entryBytes;
   }
 
   close(): void {
@@ -53,7 +53,7 @@ export class DiskSpace {
   }
 }
 
-/** As far as this member knows: a follower knows only its own disk. */
+/** The members known to be low on disk space. A follower knows only about its own disk. */
 export function membersWithLowDisk(state: RaftState): readonly number[] {
   const { diskLow, peers } = inspect(state);
   return [...(diskLow ? [state.options.id] : []), ...peers.filter((peer) => peer.diskLow).map(({ id }) => id)];

@@ -3,48 +3,48 @@ import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { decodeBase, encodeBase, type SnapshotMeta, type StoredState } from '@berth/raft';
 
-/** What is known of a snapshot before all of it has arrived. */
-interface Note {
+/** Metadata of a partially received snapshot. */
+interface PartialSnapshotMeta {
   readonly snapshotId: number;
   /** Base64. */
   readonly base: string;
 }
 
 /**
- * The one snapshot that is being received: a file that grows chunk by chunk, and a note of which snapshot it is, so that a restart can go
- * on where it stopped. The whole is verified when it is staged; chunks are only checked one by one.
+ * The snapshot that is being received: a file that grows by chunks, and a metadata file that lets the transfer resume
+ * after a restart. Chunks are checked individually; the whole snapshot is verified when it is staged.
  */
 export class IncomingSnapshot {
-  readonly #folder: string;
+  readonly #directory: string;
   #file: { readonly snapshotId: number; readonly handle: FileHandle; bytes: number } | undefined;
 
-  constructor(folder: string) {
-    this.#folder = folder;
+  constructor(directory: string) {
+    this.#directory = directory;
   }
 
   path(snapshotId: number): string {
-    return join(this.#folder, `${snapshotId}.part`);
+    return join(this.#directory, `${snapshotId}.part`);
   }
 
-  /** What an earlier process received; undefined when there is nothing of use. */
+  /** Returns the partial snapshot that an earlier process received, or undefined if there is no usable one. */
   async resume(): Promise<StoredState['partialSnapshot']> {
-    const note = await readFile(this.#notePath, 'utf8').then(
-      (text) => JSON.parse(text) as Note,
+    const meta = await readFile(this.#metaPath, 'utf8').then(
+      (text) => JSON.parse(text) as PartialSnapshotMeta,
       () => undefined,
     );
-    const base = note === undefined ? undefined : decodeBase(Buffer.from(note.base, 'base64'));
-    if (note === undefined || base === undefined) {
+    const base = meta === undefined ? undefined : decodeBase(Buffer.from(meta.base, 'base64'));
+    if (meta === undefined || base === undefined) {
       await this.#clear();
       return undefined;
     }
-    const handle = await open(this.path(note.snapshotId), 'r+').catch(() => undefined);
+    const handle = await open(this.path(meta.snapshotId), 'r+').catch(() => undefined);
     if (handle === undefined) return undefined;
     const { size } = await handle.stat();
-    this.#file = { snapshotId: note.snapshotId, handle, bytes: size };
-    return { snapshot: { snapshotId: note.snapshotId, base }, nextOffset: size };
+    this.#file = { snapshotId: meta.snapshotId, handle, bytes: size };
+    return { snapshot: { snapshotId: meta.snapshotId, base }, nextOffset: size };
   }
 
-  /** Keeps a chunk; resolves with where the next one must begin, which is unchanged when this one was of no use. */
+  /** Stores a chunk and returns the next expected offset, which is unchanged if the chunk was unusable. */
   async store(snapshot: SnapshotMeta, offset: number, data: Uint8Array, checksum: number): Promise<number> {
     if (offset === 0) await this.#begin(snapshot);
     const file = this.#file;
@@ -55,7 +55,7 @@ export class IncomingSnapshot {
     return file.bytes;
   }
 
-  /** The complete file, to be read by others. */
+  /** Closes the finished file and returns its path. */
   async complete(snapshotId: number): Promise<string> {
     await this.#close();
     return this.path(snapshotId);
@@ -70,9 +70,9 @@ export class IncomingSnapshot {
   async #begin({ snapshotId, base }: SnapshotMeta): Promise<void> {
     await this.#close();
     await this.#clear();
-    const note: Note = { snapshotId, base: Buffer.from(encodeBase(base)).toString('base64') };
+    const meta: PartialSnapshotMeta = { snapshotId, base: Buffer.from(encodeBase(base)).toString('base64') };
     const handle = await open(this.path(snapshotId), 'w+');
-    await writeFile(this.#notePath, JSON.stringify(note));
+    await writeFile(this.#metaPath, JSON.stringify(meta));
     this.#file = { snapshotId, handle, bytes: 0 };
   }
 
@@ -82,11 +82,11 @@ export class IncomingSnapshot {
   }
 
   async #clear(): Promise<void> {
-    await rm(this.#folder, { recursive: true, force: true });
-    await mkdir(this.#folder, { recursive: true });
+    await rm(this.#directory, { recursive: true, force: true });
+    await mkdir(this.#directory, { recursive: true });
   }
 
-  get #notePath(): string {
-    return join(this.#folder, 'note.json');
+  get #metaPath(): string {
+    return join(this.#directory, 'note.json');
   }
 }

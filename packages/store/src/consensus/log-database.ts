@@ -23,7 +23,7 @@ type LogBatch = ReturnType<LogLevel['batch']>;
 
 const readAtOnce = 256;
 
-/** A stored entry as it is found: with its chain value, not yet judged. */
+/** A stored entry with its chain value, not yet verified. */
 export interface StoredEntry {
   readonly index: number;
   readonly chain: number;
@@ -34,16 +34,16 @@ export interface StoredEntry {
 export class LogDatabase {
   readonly #level: LogLevel;
   readonly #scratch = new ByteWriter(64 * 1024);
-  /** Nothing is left of other generations, nor of this one up to here. */
+  /** Other generations, and this generation up to this index, have been deleted. */
   #cleared: { readonly generation: number; readonly index: number } | undefined;
 
   private constructor(level: LogLevel) {
     this.#level = level;
   }
 
-  /** Small buffers: larger ones only lengthen the pauses. Values are texts for the most part, which compress well. */
-  static async open(folder: string): Promise<LogDatabase> {
-    const level: LogLevel = new ClassicLevel(folder, { keyEncoding: 'utf8', valueEncoding: 'view' });
+  /** Uses small buffers, because larger ones only lengthen the pauses. Values are mostly text and compress well. */
+  static async open(directory: string): Promise<LogDatabase> {
+    const level: LogLevel = new ClassicLevel(directory, { keyEncoding: 'utf8', valueEncoding: 'view' });
     await level.open();
     return new LogDatabase(level);
   }
@@ -54,7 +54,7 @@ export class LogDatabase {
     return record === undefined ? undefined : decodeBase(record);
   }
 
-  /** The copies that verify, and how many do not. */
+  /** Returns the valid hard state records and the number of corrupt ones. */
   async readHardStates(): Promise<{ readonly found: StoredHardState[]; readonly damaged: number }> {
     const found: StoredHardState[] = [];
     let damaged = 0;
@@ -71,7 +71,7 @@ export class LogDatabase {
     return { found, damaged };
   }
 
-  /** Whatever is stored after `base`, ascending; holes are for the caller to notice. */
+  /** Yields the stored entries after `base` in ascending order. The caller must detect gaps. */
   async *storedEntries(generation: number, base: number): AsyncGenerator<StoredEntry, void, undefined> {
     const iterator = this.#level.iterator(logKeys.entries(generation, base + 1, lastPossibleIndex));
     try {
@@ -85,7 +85,9 @@ export class LogDatabase {
     }
   }
 
-  /** Consecutive entries from `from` on, at most `maxBytes` of frames but at least one. Throws when one does not verify. */
+  /**
+   * Reads consecutive entries from `from`: at most `maxBytes` of frames, but at least one. Throws on a corrupt entry.
+   */
   async read(generation: number, from: number, to: number, maxBytes: number): Promise<Entry[]> {
     const iterator = this.#level.iterator(logKeys.entries(generation, from, to));
     const entries: Entry[] = [];
@@ -111,8 +113,8 @@ export class LogDatabase {
   }
 
   /**
-   * Deletes what lies before the base and what other generations left, in slices, without syncing. LevelDB reads over every mark of a deletion until it
-   * compacts: so each time it begins where the last one ended.
+   * Deletes entries before the base and entries of other generations, in slices and without syncing. LevelDB scans over
+   * tombstones until it compacts them, so each call starts where the previous one stopped.
    */
   async deleteObsolete(generation: number, base: number): Promise<void> {
     const ranges =
@@ -128,10 +130,10 @@ export class LogDatabase {
   }
 }
 
-/** One atomic, synced write in the making. */
+/** Builds one atomic, synced write. */
 export class LogBatchWriter {
   readonly #batch: LogBatch;
-  /** LevelDB takes a copy of every record at once, so one piece of memory serves all of them. */
+  /** LevelDB copies each record immediately, so one buffer serves all of them. */
   readonly #scratch: ByteWriter;
   bytes = 0;
   entries = 0;
@@ -165,9 +167,9 @@ export class LogBatchWriter {
   }
 }
 
-/** The entry of a record read back; throws a `CodecError` when it does not verify. */
+/** Parses the entry in a stored record. Throws a `CodecError` if it is corrupt. */
 export function parseRecord(record: Uint8Array): Entry {
-  // LevelDB's buffer is handed over whole: a copy keeps only what the entry needs.
+  // Copy the frame, so that the entry does not retain LevelDB's whole buffer.
   const parsed = parseEntryFrame(new Uint8Array(record.subarray(recordFrameOffset)), 0, crc32);
   if (!parsed.ok) throw new CodecError(parsed.fault);
   return parsed.entry;

@@ -12,7 +12,7 @@ import { baseOf, baseText } from '../state/state-meta.ts';
  * | `h0`, `h1` | hard state, written in turn |
  * | `l<generation, 8 hex digits><index, 16 hex digits>` | chain value (4 bytes) and frame of an entry |
  *
- * A generation is one life of the log between two installed snapshots: an installation makes all older entries void by one small write.
+ * A generation is the log between two snapshot installs: one small write invalidates all older entries.
  */
 export const logKeys: LogKeys = {
   base: 'b',
@@ -57,7 +57,7 @@ export interface StoredBase {
   /** Chain value at the base. */
   readonly chain: number;
   readonly generation: number;
-  /** Folder of the state database that holds everything up to the base, and more. */
+  /** Directory of the state database that has applied at least everything up to the base. */
   readonly stateFolder: string;
 }
 
@@ -84,7 +84,7 @@ export function decodeHardState(key: string, record: Uint8Array): StoredHardStat
   return { seq, hardState: hardStateOf(hardState) };
 }
 
-/** From parsed JSON: what is undefined there is absent. */
+/** Restores the undefined fields, which are absent from parsed JSON. */
 function hardStateOf(text: { term: number; vote?: number; quarantinedUpTo?: number }): HardState {
   return {
     term: term(text.term),
@@ -93,7 +93,7 @@ function hardStateOf(text: { term: number; vote?: number; quarantinedUpTo?: numb
   };
 }
 
-/** Written to `writer`, as a view of it. */
+/** Encodes into `writer` and returns a view of its buffer. */
 export function encodeEntryRecord(chain: number, frame: Uint8Array, writer: ByteWriter): Uint8Array {
   writer.reset();
   return writer.uint32(chain).raw(frame).finish();

@@ -6,7 +6,7 @@ import type { LogBatchWriter, LogDatabase } from './log-database.ts';
 import type { StoredBase } from './log-records.ts';
 import type { PromiseFile, Promises, Watermark } from './promise-file.ts';
 
-/** One batch ends here; what is left waits for the next. */
+/** Batch limits. Writes beyond them wait for the next batch. */
 const batchBytesMax = 1024 * 1024;
 const batchEntriesMax = 1024;
 const watermarkEveryMs = 1000;
@@ -16,22 +16,22 @@ export interface LogWriterStart {
   readonly storedBase: StoredBase;
   readonly chains: ChainIndex;
   readonly hardStateSeq: number;
-  /** Last entry on disk, also one that is not to be used. */
+  /** Index of the last entry on disk, including entries that must not be used. */
   readonly storedLast: number;
 }
 
 export interface LogWriterListener {
   /** Everything up to and including `seq` is durable. */
   durable(seq: number): void;
-  /** A write failed: nothing may be said or tried any more. */
+  /** A write failed. Nothing may be sent or retried afterwards. */
   failed(error: unknown): void;
-  /** A snapshot was installed: the state now lives in this folder. */
+  /** A snapshot was installed, and the state is now in this directory. */
   installed(stateFolder: string, snapshotId: number): void;
 }
 
 /**
- * Group commit: one synced batch is under way, and whatever is ordered meanwhile becomes the next one. So an idle log answers after one
- * sync, and a busy one shares each sync among hundreds of entries.
+ * Group commit: one synced batch is in flight, and writes submitted meanwhile form the next one. An idle log responds
+ * after one sync, and a busy one shares each sync among hundreds of entries.
  */
 export class LogWriter {
   readonly #database: LogDatabase;
@@ -52,8 +52,8 @@ export class LogWriter {
   #committing = false;
   #bytesSinceWatermark = 0;
   #deleting: Promise<void> = Promise.resolve();
-  /** Set by the shell before an install is ordered: where the staged state lies. */
-  stagedFolders: Map<number, string> = new Map();
+  /** Directories of staged snapshots, by snapshot ID. The driver sets them before it submits an install. */
+  stagedDirectories: Map<number, string> = new Map();
 
   constructor(
     database: LogDatabase,
@@ -77,13 +77,13 @@ export class LogWriter {
   }
 
   submit(persist: Persist): void {
-    // What comes now was promised to nobody, and there would be no file left to write it to.
+    // Writes submitted during shutdown were never acknowledged, and the files are about to be closed.
     if (this.#isClosing) return;
     this.#queue.push(persist);
     this.#working ??= this.#work();
   }
 
-  /** Ends in order: the log ends exactly at the watermark. */
+  /** Shuts down cleanly, so that the log ends exactly at the watermark. */
   async close(): Promise<void> {
     this.#isClosing = true;
     await this.#working;
@@ -101,7 +101,7 @@ export class LogWriter {
   }
 
   async #work(): Promise<void> {
-    // What else has arrived by now belongs into the first batch.
+    // Let writes that have already arrived join the first batch.
     await new Promise((resolve) => setImmediate(resolve));
     try {
       while (this.#queue.length > 0) await this.#commitBatch();
@@ -124,7 +124,7 @@ export class LogWriter {
     await batch.commit();
     this.syncMs.observe(this.#world.clock.monotonicMs() - startMs);
     this.batchEntries.observe(batch.entries);
-    await this.#keepPromises(taken);
+    await this.#updatePromiseFile(taken);
     this.#committing = false;
     this.#settle(taken, batch.bytes);
   }
@@ -154,17 +154,17 @@ export class LogWriter {
     batch.base(this.#storedBase);
   }
 
-  /** The new generation makes every stored entry void, in the same write that points to the new state. */
+  /** Starts a new generation, which invalidates all stored entries, in the same write that points to the new state. */
   #install(batch: LogBatchWriter, { snapshotId, base }: NonNullable<Persist['install']>): void {
-    const stateFolder = this.stagedFolders.get(snapshotId);
-    if (stateFolder === undefined) throw new Error(`snapshot ${snapshotId} is to be installed and was never staged`);
+    const stateFolder = this.stagedDirectories.get(snapshotId);
+    if (stateFolder === undefined) throw new Error(`cannot install snapshot ${snapshotId}: it was never staged`);
     this.#storedBase = { base, chain: 0, generation: this.generation + 1, stateFolder };
     this.#chains.restart(base.index, 0);
     this.#storedLast = base.index;
     batch.base(this.#storedBase);
   }
 
-  /** Before entries that the watermark proves are taken back, it must stop proving them. */
+  /** The watermark must be lowered before entries that it covers are truncated. */
   async #lowerWatermark(taken: readonly Persist[]): Promise<void> {
     const { watermark } = this.#promises.promises;
     const installs = taken.some(({ install }) => install !== undefined);
@@ -174,8 +174,8 @@ export class LogWriter {
     await this.#promises.update({ watermark: { index, chain: this.#chains.at(index) } });
   }
 
-  /** After LevelDB, so that these files are never ahead of it. */
-  async #keepPromises(taken: readonly Persist[]): Promise<void> {
+  /** Updates the promise files after LevelDB, so that they are never ahead of it. */
+  async #updatePromiseFile(taken: readonly Persist[]): Promise<void> {
     const change: { -readonly [K in keyof Promises]?: Promises[K] } = {};
     for (const { hardState, install } of taken) {
       if (hardState !== undefined) {
@@ -193,7 +193,7 @@ export class LogWriter {
   #settle(taken: readonly Persist[], bytes: number): void {
     for (const { install } of taken) {
       if (install === undefined) continue;
-      this.stagedFolders.delete(install.snapshotId);
+      this.stagedDirectories.delete(install.snapshotId);
       this.#listener.installed(this.#storedBase.stateFolder, install.snapshotId);
     }
     if (taken.some(({ install, base }) => install !== undefined || base !== undefined)) this.deleteObsolete();
@@ -203,7 +203,7 @@ export class LogWriter {
     if (last !== undefined) this.#listener.durable(last.seq);
   }
 
-  /** At most once a second or every 4 MiB, beside the batches: nobody waits for it. A log that falls idle is proved within a second. */
+  /** Runs in the background, at most once a second or every 4 MiB. The watermark covers an idle log within a second. */
   #raiseWatermark(): void {
     const waitMs = this.#watermarkDueMs - this.#world.clock.monotonicMs();
     if (waitMs > 0 && this.#bytesSinceWatermark < watermarkEveryBytes) {
@@ -218,7 +218,7 @@ export class LogWriter {
     this.#watermarkTimer = undefined;
     this.#watermarkDueMs = this.#world.clock.monotonicMs() + watermarkEveryMs;
     this.#bytesSinceWatermark = 0;
-    // Only what is durable may be proved: with a batch under way the next turn is soon enough.
+    // The watermark may cover only durable entries. If a batch is in flight, wait for the next turn.
     if (this.#committing) return;
     this.#promises.update({ watermark: this.#watermark() }).catch((error) => this.#listener.failed(error));
   }

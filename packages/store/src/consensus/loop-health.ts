@@ -3,20 +3,20 @@ import type { World } from '@berth/world';
 const windowMs = 10_000;
 const rareShare = 0.01;
 /**
- * A thread that is late with a tenth of its ticks is short of time. Single pauses, as the collection of garbage or a stopped process makes them, are
- * fewer, even one of half a second in every second: between two of them there are ten ticks in time.
+ * A thread that is late for a tenth of its ticks is starved of CPU. Isolated pauses (garbage collection, a stopped
+ * process) delay fewer ticks: even with a pause of half a second every second, ten ticks are on time between pauses.
  */
 const sustainedShare = 0.1;
-/** Few ticks prove nothing: as if at least this part of the window's had been counted. */
+/** A few ticks are not significant, so assume that at least this fraction of the window's ticks was counted. */
 const countedShareMin = 0.25;
 
-/** How late the thread of the core is with its work, judged by its ticks in the last ten seconds. */
+/** Measures the event loop lag of the consensus thread from its ticks in the last ten seconds. */
 export class LoopHealth {
   readonly #world: World;
   readonly #ticksOfWindow: number;
   /** When each tick came, oldest first. */
   #times: number[] = [];
-  /** Those that came late, oldest first. */
+  /** Late ticks, oldest first. */
   #late: { readonly atMs: number; readonly lagMs: number }[] = [];
   #p99Ms = 0;
   #sustainedMs = 0;
@@ -28,7 +28,7 @@ export class LoopHealth {
     this.#ticksOfWindow = windowMs / tickMs;
   }
 
-  /** To be told of each tick. */
+  /** Must be called for every tick. */
   note(lagMs: number): void {
     this.#longestMs = Math.max(this.#longestMs, lagMs);
     const nowMs = this.#world.clock.monotonicMs();
@@ -43,19 +43,19 @@ export class LoopHealth {
     this.#sustainedMs = lags[Math.floor(counted * sustainedShare)] ?? 0;
   }
 
-  /** The longest time by which a tick came late, since this was asked last. */
+  /** Returns the longest tick delay since the previous call. */
   takeLongestMs(): number {
     const longestMs = this.#longestMs;
     this.#longestMs = 0;
     return longestMs;
   }
 
-  /** All ticks but one in a hundred came sooner than that; 0 when they were in time. */
+  /** 99th percentile of the tick delay; 0 if the ticks were on time. */
   get p99Ms(): number {
     return this.#p99Ms;
   }
 
-  /** A tenth of the ticks came later than that; 0 when fewer were late at all. */
+  /** 90th percentile of the tick delay; 0 if fewer than a tenth of the ticks were late. */
   get sustainedMs(): number {
     return this.#sustainedMs;
   }

@@ -1,13 +1,13 @@
 import type { World } from '@berth/world';
 import type { CoreOptions } from '../link/core-messages.ts';
 import { DataDirectory, dataDirectoryId } from './data-directory.ts';
-import { found } from './founding.ts';
+import { initializeDirectory } from './initialization.ts';
 import { LogDatabase } from './log-database.ts';
 import { type Identity, PromiseFile, type Promises } from './promise-file.ts';
 import { type StartedLog, type StateFound, startLog } from './start-log.ts';
 import { StorageFindings, type StorageReport } from './storage-report.ts';
 
-/** A member's directory, ready to promise things. */
+/** A member's data directory, verified and ready for writes. */
 export interface OpenedDirectory {
   readonly directory: DataDirectory;
   readonly promises: PromiseFile;
@@ -16,13 +16,13 @@ export interface OpenedDirectory {
 }
 
 /**
- * Opens a data directory, founding it when it holds nothing. The new incarnation is durable before it returns. Throws an error with a
- * sentence for the operator when the directory cannot be used.
+ * Opens a data directory, and initializes it if it is empty. The new incarnation is durable before this returns. Throws
+ * an error worded for the operator if the directory is unusable.
  */
 export async function openDirectory(
   world: World,
   options: CoreOptions,
-  openState: (folder: string) => Promise<StateFound>,
+  openState: (directory: string) => Promise<StateFound>,
 ): Promise<OpenedDirectory> {
   const directory = new DataDirectory(options.dataDirectory);
   await directory.make();
@@ -50,35 +50,37 @@ async function readPromises(
   findings: StorageFindings,
 ): Promise<Promises> {
   const first = await PromiseFile.read(directory.path);
-  if (first.damaged > 0) findings.note(`${first.damaged} of the two promise files do not verify`);
+  if (first.damaged > 0) findings.note(`${first.damaged} of the two promise files failed verification`);
   if (first.promises !== undefined) return first.promises;
   if (first.damaged > 0 || (await wasInUse(directory)))
     throw new Error(
-      `the data directory ${directory.path} has lost its promise files: what this member has promised is unknown, so it may not come back. ` +
-        'Remove the member from the cluster, empty the directory and join again; for a lost cluster, recover from another survivor or a snapshot.',
+      `the data directory ${directory.path} has lost its promise files, so this member's votes and acknowledged entries are unknown and it cannot rejoin safely. ` +
+        'Remove the member from the cluster, empty the directory and join again. If the cluster has lost its quorum, recover from another surviving member or a snapshot.',
     );
-  await found(directory, await newIdentity(world, directory, options), foundingOf(options));
+  await initializeDirectory(directory, await newIdentity(world, directory, options), initializationOf(options));
   const { promises } = await PromiseFile.read(directory.path);
   if (promises === undefined)
-    throw new Error(`the data directory ${directory.path} does not keep what is written to it`);
+    throw new Error(`the data directory ${directory.path} does not persist writes: new files could not be read back`);
   return promises;
 }
 
-function foundingOf({ founding, address }: CoreOptions): Parameters<typeof found>[2] {
-  return founding?.kind === 'join' ? { kind: 'join' } : { kind: 'bootstrap', address };
+function initializationOf({ initialization, address }: CoreOptions): Parameters<typeof initializeDirectory>[2] {
+  return initialization?.kind === 'join' ? { kind: 'join' } : { kind: 'bootstrap', address };
 }
 
-async function newIdentity(world: World, { path }: DataDirectory, { founding }: CoreOptions): Promise<Identity> {
-  if (founding === undefined)
-    throw new Error(`the data directory ${path} is empty: say whether to begin a new cluster or to join one`);
+async function newIdentity(world: World, { path }: DataDirectory, { initialization }: CoreOptions): Promise<Identity> {
+  if (initialization === undefined)
+    throw new Error(
+      `the data directory ${path} is empty: specify whether to bootstrap a new cluster or join an existing one`,
+    );
   const directory = await dataDirectoryId(path, world.random);
-  if (founding.kind === 'bootstrap')
+  if (initialization.kind === 'bootstrap')
     return { clusterId: world.random.uuid(), groupId: world.random.uuid(), memberId: 1, directory };
-  const { clusterId, groupId, memberId } = founding;
+  const { clusterId, groupId, memberId } = initialization;
   return { clusterId, groupId, memberId, directory };
 }
 
-/** A log with entries or promises in it, though the promise files are gone. An empty one is of a founding that was cut short. */
+/** Whether the log holds entries or votes. An empty log without promise files is from an interrupted initialization. */
 async function wasInUse(directory: DataDirectory): Promise<boolean> {
   const database = await LogDatabase.open(directory.log);
   try {

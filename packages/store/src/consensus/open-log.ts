@@ -8,7 +8,7 @@ import type { StoredBase } from './log-records.ts';
 import type { Promises } from './promise-file.ts';
 import type { StorageFindings } from './storage-report.ts';
 
-/** A verified log: what of it may be relied on. What was found wrong is in the findings; nothing was changed on disk yet. */
+/** The verified part of a log. Problems are recorded in the findings; nothing has been changed on disk yet. */
 export interface OpenedLog {
   readonly database: LogDatabase;
   readonly storedBase: StoredBase;
@@ -20,7 +20,7 @@ export interface OpenedLog {
   readonly hardStateSeq: number;
 }
 
-/** Thrown when the log has no base one could start from; everything else is a finding. */
+/** Thrown when the log has no usable base. All other problems are recorded as findings. */
 export class LogUnusable extends Error {
   constructor(reason: string, options?: ErrorOptions) {
     super(reason, options);
@@ -29,9 +29,9 @@ export class LogUnusable extends Error {
 }
 
 /**
- * Opens and verifies the log, before a single promise is made. LevelDB can lose synced records without a word, so
- * nothing it says is taken for granted: its journals are read first, every entry carries a checksum and a chain value, and the promise
- * files, which LevelDB does not know, tell how far the log must reach.
+ * Opens and verifies the log before the member votes or acknowledges anything. LevelDB can silently lose synced
+ * records, so it is not trusted: its journals are checked first, every entry has a checksum and a chain value, and the
+ * promise files outside LevelDB record how far the log must reach.
  */
 export async function openLog(
   directory: DataDirectory,
@@ -56,42 +56,47 @@ export async function openLog(
   }
 }
 
-async function openDatabase(folder: string): Promise<LogDatabase> {
+async function openDatabase(directory: string): Promise<LogDatabase> {
   try {
-    return await LogDatabase.open(folder);
+    return await LogDatabase.open(directory);
   } catch (error) {
     const { cause } = error as Error;
     if ((cause as { code?: string } | undefined)?.code === 'LEVEL_LOCKED')
-      throw new Error(`another process uses the data directory of ${folder}`, { cause: error });
+      throw new Error(`another process uses the data directory of ${directory}`, { cause: error });
     throw new LogUnusable(`LevelDB cannot open the log: ${String(cause ?? error)}`, { cause: error });
   }
 }
 
 async function readBase(database: LogDatabase): Promise<StoredBase> {
   const base = await database.readBase();
-  if (base === undefined) throw new LogUnusable('the log has lost the record of where it begins');
+  if (base === undefined) throw new LogUnusable('the base record of the log is missing');
   return base;
 }
 
-/** LevelDB's copy is written before the promise file's: when it is older, LevelDB has lost what it had synced. */
+/** The hard state is written to LevelDB before the promise file. If LevelDB's is older, it has lost synced writes. */
 async function readHardState(
   database: LogDatabase,
   promises: Promises,
   findings: StorageFindings,
 ): Promise<Pick<OpenedLog, 'hardState' | 'hardStateSeq'>> {
   const { found, damaged } = await database.readHardStates();
-  if (damaged > 0) findings.note(`${damaged} of the log's hard state records do not verify`);
+  if (damaged > 0) findings.note(`${damaged} of the log's hard state records failed verification`);
   let newest = { seq: promises.hardStateSeq, hardState: promises.hardState };
   const seqInLog = Math.max(-1, ...found.map((stored) => stored.seq));
   if (seqInLog < promises.hardStateSeq && damaged === 0)
-    findings.lost(`the log's hard state is number ${seqInLog}, number ${promises.hardStateSeq} was made durable`);
+    findings.lost(
+      `the log's hard state has sequence number ${seqInLog}, but ${promises.hardStateSeq} was made durable`,
+    );
   for (const stored of found) if (stored.seq > newest.seq) newest = stored;
   return { hardState: newest.hardState, hardStateSeq: newest.seq };
 }
 
 type VerifiedEntries = Pick<OpenedLog, 'summary' | 'chains' | 'storedLast'>;
 
-/** Walks the whole log: indexes without a hole, frames that verify, an unbroken chain, terms that do not fall. Ends before the first fault. */
+/**
+ * Checks the log for contiguous indexes, valid frames, an unbroken chain and non-decreasing terms, up to the first
+ * error.
+ */
 async function verifyEntries(
   database: LogDatabase,
   { base, chain, generation }: StoredBase,
@@ -130,7 +135,7 @@ function addEntry(
   return fault;
 }
 
-/** The promise files know one entry that was durable; by its chain value they know all before it. */
+/** The promise files record one durable entry, whose chain value also verifies all earlier entries. */
 function checkWatermark(
   { watermark }: Promises,
   { base }: StoredBase,
@@ -139,12 +144,12 @@ function checkWatermark(
 ): void {
   if (watermark.index <= base.index) return;
   if (chains.last < watermark.index)
-    findings.lost(`the log ends at entry ${chains.last}, entry ${watermark.index} was made durable`);
+    findings.lost(`the log ends at entry ${chains.last}, but entry ${watermark.index} was made durable`);
   else if (chains.at(watermark.index) !== watermark.chain)
     findings.lost(`entry ${watermark.index} is not the one that was made durable`);
 }
 
-/** The highest term seen anywhere in the directory: what a member in doubt must assume to have voted in. */
+/** The highest term anywhere in the directory. A member that may have lost data must assume that it voted in it. */
 export function highestTerm(
   opened: Pick<OpenedLog, 'hardState' | 'summary' | 'storedBase'>,
   promises: Promises,

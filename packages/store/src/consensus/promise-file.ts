@@ -2,35 +2,35 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import type { HardState } from '@berth/raft';
-import { syncFolder } from '../codec/sync-folder.ts';
+import { syncDirectory } from '../codec/sync-directory.ts';
 
-/** Who a data directory belongs to; never changes, except by restoring or recovering. */
+/** The member that a data directory belongs to. Only a restore or a recovery changes it. */
 export interface Identity {
   readonly clusterId: string;
-  /** Of the members that share one log; a restored or recovered cluster gets a new one. */
+  /** Identifies the Raft group. A restored or recovered cluster gets a new one. */
   readonly groupId: string;
   readonly memberId: number;
   /** UUID of this directory. */
   readonly directory: string;
 }
 
-/** An entry that is durable, and proof of everything before it. */
+/** A durable entry, whose chain value verifies all earlier entries. */
 export interface Watermark {
   readonly index: number;
   readonly chain: number;
 }
 
-/** What a member must not forget, kept outside of LevelDB, which may lose its tail without a word. */
+/** The state that a member must never lose (its "promises"). Kept outside LevelDB, which can silently lose its tail. */
 export interface Promises {
   readonly identity: Identity;
-  /** Counts the processes that ran here. */
+  /** Incremented at every process start. */
   readonly incarnation: number;
   readonly hardState: HardState;
-  /** Counts the hard states; LevelDB's copy is written first, so it is never behind this one unless it lost its tail. */
+  /** Sequence number of the hard state. LevelDB is written first, so it is behind only if it lost its tail. */
   readonly hardStateSeq: number;
   /** The log reaches at least up to here. */
   readonly watermark: Watermark;
-  /** Folder of the state database in use, should the log no longer tell. */
+  /** Directory of the active state database, in case the log is lost. */
   readonly stateFolder: string;
 }
 
@@ -44,15 +44,13 @@ interface Copy {
 }
 
 export interface FoundPromises {
-  /** The newest copy that verifies. */
+  /** The newest valid copy. */
   readonly promises: Promises | undefined;
-  /** Copies that exist and do not verify. */
+  /** Number of copies that exist but are corrupt. */
   readonly damaged: number;
 }
 
-/**
- * Two files of 4 KiB, written in turn and synced, each with a checksum: a torn write leaves the other one whole.
- */
+/** Two checksummed files of 4 KiB, written alternately and synced, so that a torn write leaves the other one intact. */
 export class PromiseFile {
   readonly #files: readonly [FileHandle, FileHandle];
   #seq: number;
@@ -65,19 +63,19 @@ export class PromiseFile {
     this.#promises = promises;
   }
 
-  static async read(folder: string): Promise<FoundPromises> {
-    const { best, damaged } = await readBest(folder);
+  static async read(directory: string): Promise<FoundPromises> {
+    const { best, damaged } = await readBest(directory);
     return { promises: best?.promises, damaged };
   }
 
   /** Opens the files for writing and makes `promises` durable in both of them. */
-  static async open(folder: string, promises: Promises): Promise<PromiseFile> {
-    const { best } = await readBest(folder);
-    const files = [await openFile(folder, names[0]), await openFile(folder, names[1])] as const;
+  static async open(directory: string, promises: Promises): Promise<PromiseFile> {
+    const { best } = await readBest(directory);
+    const files = [await openFile(directory, names[0]), await openFile(directory, names[1])] as const;
     const file = new PromiseFile(files, best?.seq ?? 0, promises);
     await file.update({});
     await file.update({});
-    await syncFolder(folder);
+    await syncDirectory(directory);
     return file;
   }
 
@@ -107,11 +105,11 @@ export class PromiseFile {
   }
 }
 
-async function readBest(folder: string): Promise<{ best: Copy | undefined; damaged: number }> {
+async function readBest(directory: string): Promise<{ best: Copy | undefined; damaged: number }> {
   let best: Copy | undefined;
   let damaged = 0;
   for (const name of names) {
-    const bytes = await readFileIfThere(join(folder, name));
+    const bytes = await readFileIfThere(join(directory, name));
     if (bytes === undefined) continue;
     const copy = decodeCopy(bytes);
     if (copy === undefined) damaged += 1;
@@ -123,7 +121,7 @@ async function readBest(folder: string): Promise<{ best: Copy | undefined; damag
 function encodeCopy(copy: Copy): Uint8Array {
   const text = Buffer.from(JSON.stringify(copy));
   if (text.length > fileBytes - headBytes)
-    throw new Error(`promises take ${text.length} bytes, at most ${fileBytes - headBytes} fit`);
+    throw new Error(`the promise record has ${text.length} bytes, the limit is ${fileBytes - headBytes}`);
   const bytes = Buffer.alloc(fileBytes);
   bytes.writeUInt32BE(crc32(text), 0);
   bytes.writeUInt32BE(text.length, 4);
@@ -142,8 +140,8 @@ function decodeCopy(bytes: Buffer): Copy | undefined {
   return { ...copy, promises: { ...copy.promises, hardState: { term, vote, quarantinedUpTo } } };
 }
 
-async function openFile(folder: string, name: string): Promise<FileHandle> {
-  const path = join(folder, name);
+async function openFile(directory: string, name: string): Promise<FileHandle> {
+  const path = join(directory, name);
   return await open(path, 'r+').catch(() => open(path, 'w+', 0o600));
 }
 

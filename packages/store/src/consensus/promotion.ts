@@ -1,7 +1,9 @@
 import { findMember, inspect, type RaftState } from '@berth/raft';
 import { decodeAddress } from '../member-record.ts';
 
-/** A learner that has caught up and is meant to be a voter; undefined when there is none or this member does not lead. */
+/**
+ * Returns a caught-up learner that should become a voter. Undefined if there is none or this member is not the leader.
+ */
 export function nextToPromote(state: RaftState): number | undefined {
   const { role, configuration, peers } = inspect(state);
   if (role !== 'leader' || configuration.learners.length === 0) return undefined;

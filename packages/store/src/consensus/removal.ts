@@ -1,8 +1,9 @@
 import { type Configuration, findMember, type MemberId } from '@berth/raft';
 
 /**
- * Whether a member was given this id and has lost it again, according to a committed configuration. However old that one is, this holds for
- * ever, since ids are not used again (rule 44). Not so for an id that was not yet given away: its owner may know a newer configuration.
+ * Whether a committed configuration shows that this member was removed. The result is final however old the
+ * configuration is, because IDs are never reused (rule 44). An ID that has not been assigned yet does not count: its
+ * owner may know a newer configuration.
  */
 export function wasRemoved(configuration: Configuration, id: MemberId): boolean {
   return id < configuration.nextMemberId && findMember(configuration, id) === undefined;

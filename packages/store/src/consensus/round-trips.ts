@@ -1,20 +1,20 @@
-import type { Heartbeat, HeartbeatAnswer, MemberId, Term } from '@berth/raft';
+import type { Heartbeat, HeartbeatResponse, MemberId, Term } from '@berth/raft';
 
-/** Below it an answer is worth waiting for: a busy member takes as long anyway. */
+/** A peer with a shorter round-trip time is near: waiting for it costs no more than waiting for a busy member. */
 const nearMs = 5;
-/** Answers looked at, a few seconds of heartbeats. The quickest of them counts, since a busy machine makes the others slow. */
-const remembered = 32;
+/** Number of samples, a few seconds of heartbeats. The minimum counts, because a busy machine inflates the others. */
+const sampleCount = 32;
 
 interface PeerTimes {
   readonly term: Term;
   round: number;
   sentMs: number;
   readonly tookMs: number[];
-  /** What was said of it. */
+  /** The last reported result. */
   near: boolean | undefined;
 }
 
-/** Finds out, as a leader, which peers are near: from how long they take to answer heartbeats. */
+/** Determines on the leader which peers are near, from the round-trip times of heartbeats. */
 export class RoundTrips {
   readonly #nowMs: () => number;
   readonly #peers = new Map<MemberId, PeerTimes>();
@@ -33,12 +33,12 @@ export class RoundTrips {
     times.sentMs = this.#nowMs();
   }
 
-  /** Whether the peer is near; undefined when that is not known to have changed in this term. */
-  answered({ from, term, round }: HeartbeatAnswer): boolean | undefined {
+  /** Returns whether the peer is near, or undefined if that has not changed in this term. */
+  responded({ from, term, round }: HeartbeatResponse): boolean | undefined {
     const times = this.#peers.get(from);
     if (times?.term !== term || times.round !== round) return undefined;
     times.tookMs.push(this.#nowMs() - times.sentMs);
-    if (times.tookMs.length > remembered) times.tookMs.shift();
+    if (times.tookMs.length > sampleCount) times.tookMs.shift();
     const near = Math.min(...times.tookMs) < nearMs;
     if (near === times.near) return undefined;
     times.near = near;

@@ -10,39 +10,39 @@ type SnapshotEffect = Extract<
 >;
 
 /**
- * Snapshots on their way out are read by the owner of the state, in the main thread; those on their way in are kept in a file here, and
- * made a state by the main thread while they arrive.
+ * Handles snapshot effects. The main thread, which owns the state, reads outgoing snapshots. Incoming snapshots are
+ * written to a file here, and the main thread imports them while they arrive.
  */
 export class SnapshotTraffic {
   readonly #incoming: IncomingSnapshot;
-  readonly #tell: (message: FromCore) => void;
+  readonly #post: (message: FromCore) => void;
   readonly #dispatch: (event: Event) => void;
   readonly #failed: (error: unknown) => void;
-  /** File work strictly in the order it was asked for. */
+  /** Serializes file operations in request order. */
   #files: Promise<void> = Promise.resolve();
 
   constructor(
     incoming: IncomingSnapshot,
     port: {
-      tell(message: FromCore): void;
+      post(message: FromCore): void;
       dispatch(event: Event): void;
       failed(error: unknown): void;
     },
   ) {
     this.#incoming = incoming;
-    this.#tell = port.tell;
+    this.#post = port.post;
     this.#dispatch = port.dispatch;
     this.#failed = port.failed;
   }
 
-  carryOut(effect: SnapshotEffect): void {
+  execute(effect: SnapshotEffect): void {
     switch (effect.kind) {
       case 'open-snapshot':
       case 'load-chunk':
-        this.#tell(effect);
+        this.#post(effect);
         return;
       case 'close-snapshot':
-        this.#tell({ kind: 'close-snapshot', snapshotId: effect.snapshotId });
+        this.#post({ kind: 'close-snapshot', snapshotId: effect.snapshotId });
         return;
       default:
         this.#files = this.#files.then(() => this.#work(effect)).catch(this.#failed);
@@ -57,19 +57,19 @@ export class SnapshotTraffic {
     effect: Extract<SnapshotEffect, { kind: 'store-chunk' | 'stage-snapshot' | 'discard-snapshot' }>,
   ): Promise<void> {
     if (effect.kind === 'discard-snapshot') {
-      this.#tell({ kind: 'snapshot-discarded', snapshotId: effect.snapshotId });
+      this.#post({ kind: 'snapshot-discarded', snapshotId: effect.snapshotId });
       return await this.#incoming.discard(effect.snapshotId);
     }
     const { snapshot } = effect;
     const { snapshotId } = snapshot;
     if (effect.kind === 'stage-snapshot') {
       const file = await this.#incoming.complete(snapshotId);
-      this.#tell({ kind: 'stage-snapshot', snapshot, file });
+      this.#post({ kind: 'stage-snapshot', snapshot, file });
       return;
     }
     const nextOffset = await this.#incoming.store(snapshot, effect.offset, effect.data, effect.checksum);
     if (nextOffset > 0)
-      this.#tell({ kind: 'snapshot-arriving', snapshotId, file: this.#incoming.path(snapshotId), bytes: nextOffset });
+      this.#post({ kind: 'snapshot-arriving', snapshotId, file: this.#incoming.path(snapshotId), bytes: nextOffset });
     this.#dispatch({ kind: 'chunk-stored', snapshotId, nextOffset });
   }
 }

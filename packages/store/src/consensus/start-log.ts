@@ -7,22 +7,24 @@ import {
   type StoredState,
 } from '@berth/raft';
 import { ChainIndex } from './chain-index.ts';
-import { type DataDirectory, nextStateFolder } from './data-directory.ts';
+import { type DataDirectory, nextStateDirectory } from './data-directory.ts';
 import { LogDatabase } from './log-database.ts';
 import type { LogWriterStart } from './log-writer.ts';
 import { highestTerm, LogUnusable, type OpenedLog, openLog } from './open-log.ts';
 import type { Promises } from './promise-file.ts';
 import type { StorageFindings } from './storage-report.ts';
 
-/** What the owner of the state found in the folder it was asked to open. */
+/** The main thread's result of opening a state directory. */
 export type StateFound =
-  /** Verified; applied up to `base.index`. `salvaged`: what was damaged and could be read around, at the price of the history. */
+  /**
+   * Verified and applied up to `base.index`. `salvaged` describes corruption that was repaired by dropping the history.
+   */
   | { readonly kind: 'whole'; readonly base: LogBase; readonly salvaged?: string }
   /** Nothing there yet. */
   | { readonly kind: 'empty' }
   | { readonly kind: 'damaged'; readonly reason: string };
 
-/** A log that can be worked with: verified, reconciled with the state, and with its doubts on record. */
+/** A usable log: verified, reconciled with the state, and with any possible data loss recorded. */
 export interface StartedLog {
   readonly database: LogDatabase;
   readonly writerStart: LogWriterStart;
@@ -35,13 +37,13 @@ export interface StartLogRequest {
   readonly promises: Promises;
   readonly findings: StorageFindings;
   readonly wallMs: number;
-  /** Opens and verifies the state in a folder; when it is damaged, the folder is emptied. */
-  readonly openState: (folder: string) => Promise<StateFound>;
+  /** Opens and verifies the state in a directory. A corrupt state is replaced by an empty one. */
+  readonly openState: (directory: string) => Promise<StateFound>;
 }
 
 /**
- * Brings log and state to a common start. Whatever cannot be relied on is dropped, and before it is dropped it is on record that this
- * member may have broken a promise: a crash in between must not make it look sound.
+ * Reconciles the log with the state and drops unreliable data. The possible loss of acknowledged data is recorded
+ * before the drop, so that a crash in between cannot make the member look healthy.
  */
 export async function startLog(request: StartLogRequest): Promise<StartedLog> {
   const { directory, promises, findings } = request;
@@ -56,19 +58,19 @@ export async function startLog(request: StartLogRequest): Promise<StartedLog> {
   const state = await request.openState(opened.storedBase.stateFolder);
   if (state.kind === 'whole' && state.salvaged !== undefined)
     findings.note(
-      `the state was damaged (${state.salvaged}); the present could be saved, its history on this server is lost`,
+      `the state was damaged (${state.salvaged}); the current values were salvaged, but this server's history is lost`,
     );
   return await reconcile(opened, state, request);
 }
 
-/** The log is lost, the state may be whole: then the log begins anew where the state stands. */
+/** The log is lost, but the state may be intact. In that case the log restarts at the applied index. */
 async function startWithoutLog(request: StartLogRequest): Promise<StartedLog> {
   const { directory, promises, findings } = request;
   const aside = await directory.setLogAside(request.wallMs);
-  findings.note(`the damaged log was set aside as ${aside}`);
+  findings.note(`the damaged log was moved to ${aside}`);
   const state = await request.openState(promises.stateFolder);
   if (state.kind === 'damaged') findings.lost(`the state is damaged: ${state.reason}`);
-  const base = state.kind === 'whole' ? state.base : nothingKnown;
+  const base = state.kind === 'whole' ? state.base : emptyBase;
   const database = await LogDatabase.open(directory.log);
   const hardState = { ...promises.hardState, term: laterTerm(promises.hardState.term, base.term) };
   return await restartLog(
@@ -85,16 +87,16 @@ async function reconcile(opened: OpenedLog, state: StateFound, request: StartLog
   const restart = { hardState, hardStateSeq: opened.hardStateSeq, generation: opened.storedBase.generation + 1 };
   const applied = state.kind === 'whole' ? state.base.index : 0;
   if (state.kind === 'damaged' && base.index === 0)
-    findings.note(`the state is damaged (${state.reason}); it is made again from the log, which is complete`);
+    findings.note(`the state is damaged (${state.reason}); it is rebuilt from the log, which is complete`);
   if (applied < base.index) {
     const found = state.kind === 'damaged' ? state.reason : `it ends at entry ${applied}`;
     findings.lost(`the state is lost (${found}) and the log begins only after entry ${base.index}`);
-    const folder = state.kind === 'whole' ? nextStateFolder(stateFolder) : stateFolder;
-    if (state.kind === 'whole') await request.openState(folder);
-    return await restartLog(opened.database, { ...restart, base: nothingKnown }, folder);
+    const directory = state.kind === 'whole' ? nextStateDirectory(stateFolder) : stateFolder;
+    if (state.kind === 'whole') await request.openState(directory);
+    return await restartLog(opened.database, { ...restart, base: emptyBase }, directory);
   }
   if (state.kind === 'whole' && applied > opened.summary.lastIndex) {
-    findings.lost(`the log ends at entry ${opened.summary.lastIndex}, the state has applied entry ${applied}`);
+    findings.lost(`the log ends at entry ${opened.summary.lastIndex}, but the state has applied entry ${applied}`);
     return await restartLog(opened.database, { ...restart, base: state.base }, stateFolder);
   }
   if (findings.promiseLost) await dropTail(opened, hardState);
@@ -117,7 +119,7 @@ async function reconcile(opened: OpenedLog, state: StateFound, request: StartLog
   };
 }
 
-/** Deletes what lies behind the last good entry, and says in the same write that something may have been promised. */
+/** Deletes everything after the last valid entry, and records the quarantine in the same write. */
 async function dropTail(opened: OpenedLog, hardState: HardState): Promise<void> {
   const batch = opened.database.batch();
   batch.truncate(opened.storedBase.generation, opened.chains.last + 1, opened.storedLast);
@@ -150,8 +152,8 @@ async function restartLog(database: LogDatabase, restart: Restart, stateFolder: 
   };
 }
 
-/** Of a member that holds nothing: like one that was just added, it waits for what the leader sends. */
-const nothingKnown: LogBase = foundingBase(emptyConfiguration);
+/** The base of a member without data. Like a newly added member, it waits for the leader to send it data. */
+const emptyBase: LogBase = foundingBase(emptyConfiguration);
 
 function laterTerm(a: LogBase['term'], b: LogBase['term']): LogBase['term'] {
   return a > b ? a : b;

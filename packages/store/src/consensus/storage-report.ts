@@ -1,17 +1,17 @@
-/** What a member found in its data directory when it started. */
+/** The result of verifying a member's data directory at startup. */
 export interface StorageReport {
   /**
-   * - `ok`: everything that was promised is there.
-   * - `torn-tail`: the last write was cut off by a crash; it was never answered.
-   * - `quarantined`: something that was, or may have been, acknowledged is missing or damaged. The member neither votes nor counts until it
-   *   holds again all that a later leader has committed.
+   * - `ok`: all acknowledged data is present.
+   * - `torn-tail`: a crash interrupted the last write, which was never acknowledged.
+   * - `quarantined`: data that may have been acknowledged is missing or corrupt. The member neither votes nor counts
+   *   towards a quorum until it has everything that a later leader has committed.
    */
   readonly verdict: 'ok' | 'torn-tail' | 'quarantined';
   /** For the operator, in order of discovery. */
   readonly reasons: readonly string[];
 }
 
-/** Collects what speaks against a data directory. */
+/** Collects the problems found in a data directory. */
 export class StorageFindings {
   readonly #reasons: string[] = [];
   #lost = false;

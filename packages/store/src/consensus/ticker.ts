@@ -1,11 +1,13 @@
 import type { World } from '@berth/world';
 
-/** More ticks than this at once are a stall (rule 4.5.2 of the consensus notes): waiting messages go first. */
+/**
+ * More ticks than this at once are a stall (rule 4.5.2 of the consensus notes): queued messages are processed first.
+ */
 const stallTicks = 3;
 
 /**
- * Turns the clock into ticks. After a stall the poll phase of the event loop gets two rounds before the tick is told, so that heartbeats
- * that waited in the sockets are heard before anybody campaigns.
+ * Turns clock time into ticks. After a stall, the event loop polls twice before the tick is emitted, so that heartbeats
+ * queued in the sockets are received before an election starts.
  */
 export class Ticker {
   readonly #world: World;
@@ -16,7 +18,7 @@ export class Ticker {
   #lastMs: number;
   #yielding = false;
 
-  /** `late` hears of each tick by how much it was late, which may be less than nothing. */
+  /** `late` is called with the delay of each tick, which can be negative. */
   constructor(world: World, tickMs: number, tick: (elapsedTicks: number) => void, late: (lagMs: number) => void) {
     this.#world = world;
     this.#tickMs = tickMs;
@@ -35,20 +37,20 @@ export class Ticker {
     const gapMs = this.#world.clock.monotonicMs() - this.#lastMs;
     this.#late(gapMs - this.#tickMs);
     if (gapMs <= stallTicks * this.#tickMs) {
-      this.#tell();
+      this.#emitTick();
       return;
     }
     this.#yielding = true;
     setImmediate(() =>
       setImmediate(() => {
         this.#yielding = false;
-        this.#tell();
+        this.#emitTick();
       }),
     );
   }
 
   /** Whole ticks only; what is left over counts towards the next one. */
-  #tell(): void {
+  #emitTick(): void {
     const now = this.#world.clock.monotonicMs();
     const elapsedTicks = Math.max(1, Math.round((now - this.#lastMs) / this.#tickMs));
     this.#lastMs = now;

@@ -6,13 +6,13 @@ import type { Outcome, StateMachine } from '../state/state-machine.ts';
 import { StateWriter, type StateWriterStart } from '../state/state-writer.ts';
 import { History } from './history.ts';
 
-/** One state folder in use: the machine in memory, its database, and the history of both. */
+/** An active state directory: the in-memory state machine, its database and their history. */
 export class AppliedState {
   readonly machine: StateMachine;
   readonly database: StateDatabase;
   readonly writer: StateWriter;
   readonly history: History;
-  /** Last entry applied, and what was in force there. */
+  /** The last applied entry, and the configuration and feature level at that entry. */
   position: LogBase;
 
   constructor(
@@ -47,7 +47,7 @@ export class AppliedState {
 
   async close(): Promise<void> {
     this.history.close();
-    // A write that failed before was told when it failed; there is nothing more to lose here.
+    // A failed write has already been reported, so errors can be ignored here.
     await this.writer.settle().catch(() => undefined);
     await this.writer.sync().catch(() => undefined);
     await this.writer.idle();

@@ -5,7 +5,7 @@ interface Waiter {
   settle(outcome: 'reached' | 'timeout' | 'closed'): void;
 }
 
-/** Those who wait until this server has applied something. */
+/** Callers that wait for this server to apply an index or revision. */
 export class AppliedWaiters {
   readonly #timers: Timers;
   readonly #waiters = new Set<Waiter>();
@@ -15,7 +15,7 @@ export class AppliedWaiters {
     this.#timers = timers;
   }
 
-  /** Asks `reached` now and whenever something was applied. */
+  /** Evaluates `reached` now and after each batch of applied entries. */
   async wait(reached: () => boolean, timeoutMs: number): Promise<'reached' | 'timeout' | 'closed'> {
     if (this.#closed) return 'closed';
     if (reached()) return 'reached';

@@ -1,6 +1,6 @@
 import { type Configuration, emptyConfiguration, findMember, memberId, type RoleKind } from '@berth/raft';
 import type { StorageReport } from '../consensus/storage-report.ts';
-import { LeadershipBoard } from '../leadership-board.ts';
+import { LeadershipNotifier } from '../leadership-notifier.ts';
 import { decodeAddress, memberAddress, statusMembers } from '../member-record.ts';
 import type { Leadership, StoreStatus } from '../store.ts';
 
@@ -10,11 +10,14 @@ interface Role {
   readonly leader: number | undefined;
 }
 
-const afterRemoval = 'stop it; to take it in again, empty its data directory and let it join as a new server';
+const afterRemoval = 'stop it; to add it again, empty its data directory and join it as a new server';
 
-/** Who is in the cluster, who leads it and who does not answer, as the core last told. */
+/** The members, the leader and the unreachable peers, as last reported by the consensus thread. */
 export class ClusterView {
-  readonly board: LeadershipBoard = new LeadershipBoard({ kind: 'leaderless', reason: 'this server is starting' });
+  readonly notifier: LeadershipNotifier = new LeadershipNotifier({
+    kind: 'leaderless',
+    reason: 'this server is starting',
+  });
   #configuration: Configuration = emptyConfiguration;
   #role: Role = { role: 'follower', term: 0, leader: undefined };
   #unreachable: ReadonlyMap<number, string> = new Map();
@@ -41,7 +44,7 @@ export class ClusterView {
     return this.#unreachable;
   }
 
-  /** Whether proposals and reads have somebody to go to. */
+  /** Whether there is a leader to send proposals and reads to. */
   get hasLeader(): boolean {
     return this.#role.leader !== undefined;
   }
@@ -53,7 +56,7 @@ export class ClusterView {
 
   close(): void {
     this.#changed.clear();
-    this.board.announce({ kind: 'leaderless', reason: 'the store is shutting down' });
+    this.notifier.announce({ kind: 'leaderless', reason: 'the store is shutting down' });
   }
 
   begin(self: number, configuration: Configuration, report: StorageReport): void {
@@ -72,7 +75,7 @@ export class ClusterView {
     this.#announce();
   }
 
-  /** For ever: an id that was taken back is not given away again. */
+  /** Removal is permanent, because member IDs are never reused. */
   setRemoved(): void {
     this.#removed = true;
     this.#announce();
@@ -96,20 +99,20 @@ export class ClusterView {
     return { [Symbol.dispose]: () => void this.#changed.delete(listener) };
   }
 
-  /** A sentence for those who wait for a leader. */
+  /** Explains why there is no leader, for error messages. */
   leaderlessReason(): string {
     if (this.#removed) return `${this.#nameOf(this.#self)} was removed from the cluster: ${afterRemoval}`;
     const parts = [`no leader is known to ${this.#nameOf(this.#self)}`];
-    const founded = this.#configuration.voters.length > 0;
-    const missing = [...this.#unreachable].filter(([id]) => !founded || this.#isVoter(id));
-    for (const [id, why] of missing) parts.push(`${this.#nameOf(id)} does not answer (${why})`);
+    const hasVoters = this.#configuration.voters.length > 0;
+    const missing = [...this.#unreachable].filter(([id]) => !hasVoters || this.#isVoter(id));
+    for (const [id, why] of missing) parts.push(`${this.#nameOf(id)} is unreachable (${why})`);
     if (this.#report.verdict === 'quarantined')
       parts.push(`this server is quarantined until a leader brings it up to date: ${this.#report.reasons.join('; ')}`);
-    if (!founded) parts.push('no leader has found this server yet');
+    if (!hasVoters) parts.push('no leader has contacted this server yet');
     return parts.join('; ');
   }
 
-  /** Names the servers whose disks make the leader refuse writes. `low` is complete only on the leader. */
+  /** Names the servers whose full disks make the leader reject writes. `low` is complete only on the leader. */
   fullDiskReason(low: readonly number[]): string {
     const { leader } = this.#role;
     const names = low.map((id) => this.#nameOf(id)).join(' and ');
@@ -120,17 +123,19 @@ export class ClusterView {
   }
 
   #announce(): void {
-    this.board.announce(this.#leadership());
+    this.notifier.announce(this.#leadership());
     for (const listener of [...this.#changed]) listener();
   }
 
-  /** Leadership is announced only when everything of earlier reigns is applied: a leader that decides on old state would be wrong. */
+  /**
+   * A leader is announced only after it has applied all entries of earlier terms, so that it never acts on stale state.
+   */
   #leadership(): Leadership {
     const { role, term, leader } = this.#role;
     if (this.#removed) return { kind: 'leaderless', reason: this.leaderlessReason(), removed: true };
     if (role === 'leader') {
       if (this.#appliedTerm >= term) return { kind: 'leader', fence: { token: String(term) } };
-      return { kind: 'leaderless', reason: 'this server was elected and is applying what was decided before' };
+      return { kind: 'leaderless', reason: 'this server was elected and is still applying entries of earlier terms' };
     }
     const member = leader === undefined ? undefined : findMember(this.#configuration, memberId(leader));
     if (member !== undefined) return { kind: 'follower', leader: memberAddress(member) };

@@ -5,24 +5,24 @@ import { Worker } from 'node:worker_threads';
 import type { CoreOptions, FromCore, ToCore } from '../link/core-messages.ts';
 
 /**
- * MiB of heap and buffers before the first full garbage collection. The core has few objects and many short-lived buffers: by itself V8 would
- * mark those few objects several times a second under load.
+ * MiB of heap and buffers before the first full garbage collection. The consensus thread has few objects and many
+ * short-lived buffers; by default V8 would mark those objects several times a second under load.
  */
 const firstCollectionMb = 48;
 /**
- * MiB for young objects, three halves of which one is in use. Buffers die young, and their memory counts as much as that of objects that live long: V8 marks everything
- * when 64 MiB of them have come, so those that are dead had better be collected before.
+ * MiB for the young generation, of which a third is in use at a time. Dead buffers count as external memory until they
+ * are collected, and 64 MiB of it triggers a full collection, so young collections must come sooner.
  */
 const youngGenerationMb = 6;
 
-/** The thread of the consensus core, seen from the main thread. */
+/** The main thread's handle to the consensus thread. */
 export class CoreLink {
   readonly #worker: Worker;
   readonly #ended = Promise.withResolvers<void>();
   #stopping = false;
 
   constructor(options: CoreOptions, receive: (message: FromCore) => void, failed: (reason: string) => void) {
-    // Read by the heap of a thread that begins; those that run are not changed.
+    // Only threads that start afterwards read this flag; running threads are unaffected.
     setFlagsFromString(`--initial-old-space-size=${firstCollectionMb}`);
     this.#worker = new Worker(new URL('../consensus-worker.ts', import.meta.url), {
       name: 'consensus',
@@ -36,7 +36,7 @@ export class CoreLink {
     this.#worker.on('error', (error) => failed(`the consensus thread failed: ${error.stack ?? error.message}`));
     this.#worker.on('exit', (code) => {
       this.#ended.resolve();
-      if (!this.#stopping) failed(`the consensus thread ended with code ${code}`);
+      if (!this.#stopping) failed(`the consensus thread exited with code ${code}`);
     });
   }
 
@@ -45,8 +45,8 @@ export class CoreLink {
   }
 
   /**
-   * Resolves when the thread has put everything in order and is gone. It ends by itself once its sockets are closed; to terminate it
-   * earlier could bring down the whole process.
+   * Resolves when the thread has shut down cleanly. It exits by itself once its sockets are closed; terminating it
+   * earlier could crash the whole process.
    */
   async stop(): Promise<void> {
     if (!this.#stopping) {
@@ -56,14 +56,14 @@ export class CoreLink {
     await this.#ended.promise;
   }
 
-  /** It could not start, and ends by itself. */
-  async refused(): Promise<void> {
+  /** Waits for a thread that failed to start, which exits by itself. */
+  async waitForFailedStart(): Promise<void> {
     this.#stopping = true;
     await this.#ended.promise;
   }
 }
 
-/** The thread, too, starts faster with what was compiled before. It looks for that in its environment only. */
+/** Passes the compile cache to the thread, which finds it only through its environment. */
 function withCompileCache(): NodeJS.ProcessEnv {
   const cache = getCompileCacheDir();
   return cache === undefined ? process.env : { NODE_COMPILE_CACHE: dirname(cache), ...process.env };

@@ -2,7 +2,7 @@ import type { World } from '@berth/world';
 import type { StorageReport } from '../consensus/storage-report.ts';
 import { boundedRange } from '../key-range.ts';
 import type { HistoryPage } from '../mvcc/history-page.ts';
-import { checkRevision, firstChange, pastAnswer, presentAnswer } from '../range-answer.ts';
+import { checkRevision, currentRangeResponse, firstChange, pastRangeResponse } from '../range-response.ts';
 import { checkRange, checkTxn } from '../request-validation.ts';
 import type { Revision } from '../revision.ts';
 import { SnapshotSource } from '../snapshot/snapshot-source.ts';
@@ -22,42 +22,44 @@ import type {
 } from '../store.ts';
 import { StoreError } from '../store-error.ts';
 import type { PeerTls, RestrictedServers } from '../transport/peer-credentials.ts';
+import { duplicateResponse } from './duplicate-response.ts';
 import { Engine } from './engine.ts';
 import { type Members, members } from './members.ts';
 import type { EmbeddedMetrics } from './metrics.ts';
 import { compileOptions, type EmbeddedStoreOptions } from './options.ts';
-import { repeatedAnswer } from './repeated-answer.ts';
 
 /** The store that is part of the server itself: replicated by Raft, kept in LevelDB. */
 export interface EmbeddedStore extends Store {
   readonly memberId: string;
   readonly members: Members;
-  /** What was found on disk when it was opened. */
+  /** The result of verifying the data directory at startup. */
   readonly storage: StorageReport;
   metrics(): EmbeddedMetrics;
   /** New connections use this certificate from now on. */
   replaceCredentials(tls: PeerTls): void;
-  /** Other servers are refused, and what they have open ends, unless they show one of these keys; those not named may show any. */
+  /**
+   * Rejects and disconnects the listed servers unless they present one of their keys. Other servers may use any key.
+   */
   restrictServers(servers: RestrictedServers): void;
   /**
-   * The whole store at one moment, history included, in the form that `restoreSnapshot` reads. `linearizable` (the default) holds everything
-   * acknowledged before; `local` works without a leader.
+   * A consistent snapshot of the store, including history, in the format that `restoreSnapshot` reads. `linearizable`
+   * (the default) includes every acknowledged write; `local` works without a leader.
    */
   snapshot(consistency?: 'linearizable' | 'local'): AsyncIterable<Uint8Array>;
 }
 
 /**
- * Opens this server's member of the cluster. Resolves when its state is loaded and it takes part; a leader may not be known yet.
- * Rejects with a sentence for the operator when its data directory cannot be used.
+ * Opens this server's cluster member. Resolves when its state is loaded and Raft is running; a leader may not be known
+ * yet. Rejects with an error for the operator if the data directory is unusable.
  *
- * The life of a write, `txn`:
- * 1. It is checked, and made a command that carries everything that could differ between servers (`state/command.ts`).
- * 2. The `Proposer` gives it a place in this server's session and hands it to the consensus thread (`CoreLink`).
- * 3. There `ConsensusShell` steps the core: the leader, here or elsewhere, appends it; `LogWriter` syncs it with whatever else is
- *    waiting; `PeerTransport` brings it to the others, who do the same and say so.
- * 4. Durable on a majority it is committed, and comes back as `apply`.
- * 5. The `Replica` applies it to the index in memory, gives its events to the watchers and notes it for the state on disk.
- * 6. The `Proposer` sees it go by and answers.
+ * The path of a write, `txn`:
+ * 1. It is validated and encoded as a command that carries all nondeterministic inputs (`state/command.ts`).
+ * 2. The `Proposer` gives it a sequence number in this server's session and sends it to the consensus thread.
+ * 3. There `ConsensusShell` steps the Raft core. The leader, local or remote, appends the entry; `LogWriter` syncs it
+ *    in a batch; `PeerTransport` replicates it to the followers, which sync and acknowledge it.
+ * 4. Once durable on a majority, it is committed and returns to the main thread as `apply`.
+ * 5. The `Replica` applies it to the in-memory index, publishes its events to watchers and queues it for the disk.
+ * 6. The `Proposer` sees the applied entry and responds.
  */
 export async function openEmbeddedStore(options: EmbeddedStoreOptions): Promise<EmbeddedStore> {
   const engine = new Engine(options.world, compileOptions(options));
@@ -106,8 +108,8 @@ class Embedded implements EmbeddedStore {
     });
     if (answer.kind === 'txn') return answer.response;
     if (answer.kind === 'repeated')
-      return await repeatedAnswer(this.#engine.replica.state.history, request, answer.result);
-    throw new Error(`a transaction was answered with ${answer.kind}`);
+      return await duplicateResponse(this.#engine.replica.state.history, request, answer.result);
+    throw new Error(`unexpected result for a transaction: ${answer.kind}`);
   }
 
   async range(request: RangeRequest): Promise<RangeResponse> {
@@ -118,9 +120,9 @@ class Embedded implements EmbeddedStore {
     if (consistency.kind === 'atLeast') await this.#reached(consistency.revision);
     const { machine, history } = this.#engine.replica.state;
     const at = request.revision;
-    if (at === undefined || at === machine.space.revision) return presentAnswer(machine.space, request);
+    if (at === undefined || at === machine.space.revision) return currentRangeResponse(machine.space, request);
     checkRevision(at, { revision: machine.space.revision, compactRevision: history.floor });
-    return pastAnswer(at, await history.stateAt(boundedRange(request), at), request);
+    return pastRangeResponse(at, await history.stateAt(boundedRange(request), at), request);
   }
 
   watch(request: WatchRequest, sink: WatchSink): Disposable {
@@ -132,7 +134,7 @@ class Embedded implements EmbeddedStore {
     this.#checkOpen();
     const answer = await this.#engine.proposer.propose({ kind: 'compact', to });
     if (answer.kind === 'repeated' && answer.result.outcome !== 'succeeded')
-      throw new StoreError('compacted', `revision ${to} is forgotten`);
+      throw new StoreError('compacted', `revision ${to} has been compacted`);
   }
 
   status(): StoreStatus {
@@ -142,13 +144,13 @@ class Embedded implements EmbeddedStore {
       revision: machine.space.revision,
       compactRevision: history.floor,
       ...(gaps.length === 0 ? {} : { gaps }),
-      leadership: this.#engine.view.board.present,
+      leadership: this.#engine.view.notifier.present,
       members: this.#engine.view.members,
     };
   }
 
   onLeadership(listener: (leadership: Leadership) => void): Disposable {
-    return this.#engine.view.board.listen(listener);
+    return this.#engine.view.notifier.listen(listener);
   }
 
   revisionAt(wallMs: number): Promise<Revision | undefined> {
@@ -199,7 +201,10 @@ class Embedded implements EmbeddedStore {
     const outcome = await replica.waiters.wait(() => present() >= wanted, notYetAfterMs);
     if (outcome === 'closed') throw new StoreError('closed', 'the store is shutting down');
     if (outcome === 'timeout')
-      throw new StoreError('not-yet', `revision ${wanted} was not applied here in 3 s, the present is ${present()}`);
+      throw new StoreError(
+        'not-yet',
+        `this server did not reach revision ${wanted} within 3 s; its current revision is ${present()}`,
+      );
   }
 
   #checkOpen(): void {
@@ -207,11 +212,11 @@ class Embedded implements EmbeddedStore {
   }
 }
 
-/** A fence of this engine is the term of a reign. One that is no term was made by nobody here. */
+/** This engine's fencing token is the leader's Raft term. Any other token was not issued by this cluster. */
 function termOf(fence: Fence | undefined): number | undefined {
   if (fence === undefined) return undefined;
   const term = Number(fence.token);
   if (!Number.isSafeInteger(term) || term < 1)
-    throw new StoreError('fenced', `"${fence.token}" names no reign of this cluster`);
+    throw new StoreError('fenced', `the fencing token "${fence.token}" is not a leadership term of this cluster`);
   return term;
 }

@@ -9,10 +9,10 @@ import type { Outcome } from '../state/state-machine.ts';
 import type { PeerTls, RestrictedServers } from '../transport/peer-credentials.ts';
 import { ClusterView } from './cluster-view.ts';
 import { CoreLink } from './core-link.ts';
-import { LeaderChores } from './leader-chores.ts';
+import { LeaderMaintenance } from './leader-maintenance.ts';
+import { MemberRecordUpdater } from './member-record-updater.ts';
 import type { EmbeddedMetrics } from './metrics.ts';
 import type { CompiledOptions } from './options.ts';
-import { OwnRecord } from './own-record.ts';
 import { Proposer } from './proposer.ts';
 import { ReadBarrier } from './read-barrier.ts';
 import { Replica, type ReplicaListener } from './replica.ts';
@@ -23,8 +23,8 @@ import { SnapshotStaging } from './snapshot-staging.ts';
 const appliedEveryMs = 5;
 
 /**
- * The parts of the embedded store on the main thread, and what the consensus thread tells them. Its parts know nothing of each other;
- * what connects them is here.
+ * Wires together the main-thread components of the embedded store, which do not know each other, and dispatches the
+ * messages of the consensus thread to them.
  */
 export class Engine {
   readonly view: ClusterView = new ClusterView();
@@ -36,9 +36,9 @@ export class Engine {
   readonly #link: CoreLink;
   readonly #sending: SnapshotSending;
   readonly #staging: SnapshotStaging;
-  readonly #chores: LeaderChores;
+  readonly #maintenance: LeaderMaintenance;
   readonly #scrubber: Scrubber;
-  readonly #ownRecord: OwnRecord;
+  readonly #recordUpdater: MemberRecordUpdater;
   readonly #starting: PromiseWithResolvers<void> = Promise.withResolvers<void>();
   readonly #admins = new Map<number, (outcome: AdminOutcome) => void>();
   #nextAdmin = 1;
@@ -46,8 +46,8 @@ export class Engine {
   #identity: CoreIdentity = { clusterId: '', groupId: '', memberId: 0, incarnation: 0 };
   #report: StorageReport = { verdict: 'ok', reasons: [] };
   #appliedIndex = 0;
-  #tellingApplied: Disposable | undefined;
-  #over = false;
+  #appliedReportTimer: Disposable | undefined;
+  #stopped = false;
 
   constructor(world: World, options: CompiledOptions) {
     this.#world = world;
@@ -57,8 +57,8 @@ export class Engine {
       this.#fail(error instanceof Error ? (error.stack ?? error.message) : String(error));
     const listener: ReplicaListener = {
       outcome: (entry, outcome) => this.#applied(entry, outcome),
-      applied: (index) => this.#tellApplied(index),
-      jumped: () => this.#jumped(),
+      applied: (index) => this.#reportApplied(index),
+      stateReplaced: () => this.#stateReplaced(),
       failed,
     };
     this.replica = new Replica(world, core.dataDirectory, listener, options.retention);
@@ -72,18 +72,19 @@ export class Engine {
     });
     this.#sending = new SnapshotSending(world);
     this.#staging = new SnapshotStaging(core.dataDirectory, options.onDamage);
-    this.#chores = new LeaderChores({
+    this.#maintenance = new LeaderMaintenance({
       world,
       retention: options.retention,
-      everyMs: options.choresEveryMs,
-      leads: () => this.view.board.present.kind === 'leader',
+      everyMs: options.maintenanceEveryMs,
+      isLeader: () => this.view.notifier.present.kind === 'leader',
       state: () => this.replica.state,
       propose: (command) => this.proposer.propose(command),
     });
-    const folders = (): string[] => ['log', this.replica.folder].map((folder) => join(core.dataDirectory, folder));
-    this.#scrubber = new Scrubber(world, options.scrubPauseMs, folders, options.onDamage);
-    this.#ownRecord = new OwnRecord(core.address, this.view, (request) => this.administer(request));
-    this.replica.foresee();
+    const directories = (): string[] =>
+      ['log', this.replica.directory].map((directory) => join(core.dataDirectory, directory));
+    this.#scrubber = new Scrubber(world, options.scrubPauseMs, directories, options.onDamage);
+    this.#recordUpdater = new MemberRecordUpdater(core.address, this.view, (request) => this.administer(request));
+    this.replica.preload();
     this.#link = new CoreLink(core, (message) => this.#receive(message), failed);
   }
 
@@ -95,14 +96,14 @@ export class Engine {
     return this.#report;
   }
 
-  /** Resolves when the state is loaded and this member takes part; rejects with a sentence for the operator. */
+  /** Resolves when the state is loaded and Raft is running. Rejects with an error worded for the operator. */
   async start(): Promise<void> {
     try {
       await this.#starting.promise;
     } catch (error) {
-      this.#over = true;
-      await this.#link.refused();
-      this.#chores.close();
+      this.#stopped = true;
+      await this.#link.waitForFailedStart();
+      this.#maintenance.close();
       this.#scrubber.close();
       this.proposer.close();
       await this.replica.close();
@@ -110,15 +111,15 @@ export class Engine {
     }
   }
 
-  /** Waits for an election, not for longer than one. */
+  /** Waits for a leader for at most one election. */
   async administer(request: AdminRequest): Promise<AdminOutcome> {
     const { timers, clock } = this.#world;
     const { electionMs } = this.#options.core.timings;
     const endMs = clock.monotonicMs() + 2 * electionMs;
     for (;;) {
       const outcome = await this.#ask(request);
-      const passes = outcome.kind === 'refused' && outcome.reason === 'no-leader';
-      if (!passes || this.#over || clock.monotonicMs() > endMs) return outcome;
+      const isTransient = outcome.kind === 'refused' && outcome.reason === 'no-leader';
+      if (!isTransient || this.#stopped || clock.monotonicMs() > endMs) return outcome;
       await timers.sleep(electionMs / 10);
     }
   }
@@ -149,16 +150,16 @@ export class Engine {
     };
   }
 
-  /** The consensus thread ends first: what it still hands over is applied, and then nothing comes any more. */
+  /** Stops the consensus thread first, so that its last entries are applied and no more can arrive. */
   async stop(): Promise<void> {
-    this.#chores.close();
+    this.#maintenance.close();
     this.#scrubber.close();
-    this.#ownRecord.close();
+    this.#recordUpdater.close();
     this.proposer.close();
     this.reads.close();
-    this.#tellingApplied?.[Symbol.dispose]();
+    this.#appliedReportTimer?.[Symbol.dispose]();
     await this.#link.stop();
-    this.#over = true;
+    this.#stopped = true;
     for (const settle of this.#admins.values())
       settle({ kind: 'refused', reason: 'unavailable', message: 'the store is shutting down' });
     this.view.close();
@@ -167,9 +168,9 @@ export class Engine {
     await this.replica.close();
   }
 
-  /** Everything the consensus thread says, in the order it says it. */
+  /** Handles the messages of the consensus thread in order. */
   #receive(message: FromCore): void {
-    if (this.#over) return;
+    if (this.#stopped) return;
     const handle = this.#handlers[message.kind] as (message: FromCore) => void;
     handle(message);
   }
@@ -192,7 +193,7 @@ export class Engine {
     apply: ({ frames }) => this.replica.enqueue(frames),
     'read-ready': ({ ids, index }) => this.reads.ready(ids, index),
     'read-failed': ({ ids, reason }) => this.reads.failed(ids, reason),
-    'proposals-refused': ({ ids, lowDisks, reason }) => this.proposer.refused(ids, reason, lowDisks),
+    'proposals-rejected': ({ ids, lowDisks, reason }) => this.proposer.rejected(ids, reason, lowDisks),
     role: (role) => this.view.setRole(role),
     configuration: ({ configuration }) => this.view.setConfiguration(configuration),
     removed: () => {
@@ -231,20 +232,20 @@ export class Engine {
       );
   }
 
-  /** The consensus thread needs to know it only roughly: some milliseconds of entries share one message. */
-  #tellApplied(index: number): void {
+  /** The consensus thread needs only an approximate applied index, so updates are coalesced for a few milliseconds. */
+  #reportApplied(index: number): void {
     this.#appliedIndex = index;
-    this.#tellingApplied ??= this.#world.timers.after(appliedEveryMs, () => {
-      this.#tellingApplied = undefined;
+    this.#appliedReportTimer ??= this.#world.timers.after(appliedEveryMs, () => {
+      this.#appliedReportTimer = undefined;
       this.#link.post({ kind: 'applied', index: this.#appliedIndex });
     });
   }
 
-  #jumped(): void {
+  #stateReplaced(): void {
     const { machine, position } = this.replica.state;
     this.view.setConfiguration(position.configuration);
     this.view.applied(position.term);
-    this.proposer.jumped((session, sequence) => {
+    this.proposer.stateReplaced((session, sequence) => {
       const known = machine.sessions.lookup(session, sequence);
       return known.kind === 'repeated' ? known.result : undefined;
     });
@@ -261,7 +262,7 @@ export class Engine {
       await writer.sync();
       this.#link.post({ kind: 'checkpointed', index });
     } catch {
-      // The writer has told of its failure by itself, and this process is about to end.
+      // The writer has already reported its failure, and the process is about to exit.
     }
   }
 
@@ -270,8 +271,8 @@ export class Engine {
     this.#link.post({ kind: 'propose', count, packed }, [packed]);
   }
 
-  async #send(message: Parameters<SnapshotSending['carryOut']>[0]): Promise<void> {
-    await this.#sending.carryOut(message, this.replica.state, (answer) => this.#link.post(answer));
+  async #send(message: Parameters<SnapshotSending['execute']>[0]): Promise<void> {
+    await this.#sending.execute(message, this.replica.state, (answer) => this.#link.post(answer));
   }
 
   #ask(request: AdminRequest): Promise<AdminOutcome> {
@@ -283,8 +284,8 @@ export class Engine {
   }
 
   #fail(reason: string): void {
-    if (this.#over) return;
-    this.#over = true;
+    if (this.#stopped) return;
+    this.#stopped = true;
     this.#starting.reject(new Error(reason));
     this.#options.onFatal(reason);
   }

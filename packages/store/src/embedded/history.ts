@@ -13,14 +13,14 @@ import { StoreError } from '../store-error.ts';
 
 const recentBytesMax = 16 * 1024 * 1024;
 
-/** What happened, back to the compact revision: the newest part in memory, the rest on disk. */
+/** The transactions since the compact revision. The newest are in memory, the rest on disk. */
 export class History {
   readonly #database: StateDatabase;
   readonly #space: KeySpace;
   readonly #recent = new RecentHistory();
   /** First revision from which `#recent` is complete. */
   #recentFrom: number;
-  /** Raised when a record on disk turned out to be damaged: what lies at or below it cannot be told by this server. */
+  /** Raised when a corrupt record is found on disk: this server cannot serve that revision or earlier ones. */
   #damagedBelow: Revision;
   #closed = false;
 
@@ -37,7 +37,7 @@ export class History {
     return revision(Math.max(this.#damagedBelow, this.#space.compactRevision));
   }
 
-  /** Whether a client can have this revision only from the cluster as it was before a restore. */
+  /** Whether this revision was skipped by a restore, so that a client can only know it from before the restore. */
   isSkipped(at: number): boolean {
     return gapAt(this.#space.breaks.gaps, at) !== undefined;
   }
@@ -56,11 +56,11 @@ export class History {
     return this.#diskPage(from, limit);
   }
 
-  /** All keys of a range at a kept revision, ascending. */
+  /** All keys of a range at a retained revision, in ascending order. */
   async stateAt(range: BoundedRange, at: Revision): Promise<readonly KeyValue[]> {
     if (this.isSkipped(at)) throw new StoreError('compacted', `revision ${at} was lost when the cluster was restored`);
     const view = new PastView(range);
-    // The present may move on while the disk is read: what is read in the end joins without a gap.
+    // The current revision may advance while the disk is read, so loop until the in-memory history is reached.
     for (let next = at + 1; next < this.#recentFrom; ) {
       const transactions = await this.#read(next, pageTransactions);
       view.add(transactions);
@@ -70,7 +70,7 @@ export class History {
     return view.over(this.#space.present);
   }
 
-  /** The transaction of a kept revision. */
+  /** The transaction of a retained revision. */
   async at(wanted: Revision): Promise<Transaction | undefined> {
     if (wanted >= this.#recentFrom) return this.#recent.from(wanted, 1)[0];
     return (await this.#read(wanted, 1))[0];
@@ -89,7 +89,7 @@ export class History {
     return this.floor <= 1 && createdMs !== 0 && wallMs >= createdMs ? revision(1) : undefined;
   }
 
-  /** The database behind it is about to be closed: watchers that read from it shall ask its successor. */
+  /** Called before the database is closed, so that watchers that read from it retry with its replacement. */
   close(): void {
     this.#closed = true;
   }
@@ -130,7 +130,7 @@ export class History {
     return this.#guard(() => readHistory(this.#database, first, end - 1, limit));
   }
 
-  /** Damage is never answered around: from now on history begins above it. A record that was compacted meanwhile is no damage. */
+  /** Never skips a corrupt record: the history then starts after it. A record compacted meanwhile is not corruption. */
   async #guard<T>(read: () => Promise<T>): Promise<T> {
     try {
       return await read();

@@ -4,15 +4,15 @@ import type { MemberAddress } from '../store.ts';
 import { StoreError } from '../store-error.ts';
 import type { ClusterView } from './cluster-view.ts';
 
-/** A server that asks to be taken in. */
+/** A server that asks to join the cluster. */
 export interface NewMember extends Omit<MemberAddress, 'memberId'> {
   /** The UUID of its data directory, see `dataDirectoryId`. */
   readonly directory: string;
-  /** False for a learner that shall stay one. Default true. */
+  /** False for a permanent learner. Default true. */
   readonly promote?: boolean;
 }
 
-/** What a new server needs to open its store. */
+/** The identity that a new server needs to open its store. */
 export interface Admission {
   readonly clusterId: string;
   readonly groupId: string;
@@ -22,26 +22,26 @@ export interface Admission {
 export interface MemberStatus extends MemberAddress {
   readonly role: 'voter' | 'learner';
   readonly leader: boolean;
-  /** Why this server cannot reach it; undefined when it can, or when it is itself. */
+  /** Why this server cannot reach the member. Undefined if it is reachable or is this server. */
   readonly unreachable: string | undefined;
 }
 
 /**
- * The membership of the cluster. Changes are carried out by the leader, whichever server is asked, and answered when committed. They
- * are refused with `invalid` and a sentence when they make no sense or would lose the quorum, with `unavailable` when no leader can be
- * reached, or when it is not known whether they were done.
+ * Cluster membership. The leader executes changes, whichever server receives them, and they resolve when committed.
+ * They fail with `invalid` if they make no sense or would lose the quorum, and with `unavailable` if no leader is
+ * reachable or the outcome is unknown.
  */
 export interface Members {
   list(): readonly MemberStatus[];
-  /** As a learner, promoted by itself when it has caught up. The same directory gets the same answer again. */
+  /** Adds a learner, which is promoted automatically once it has caught up. Idempotent for the same directory. */
   add(member: NewMember): Promise<Admission>;
   promote(memberId: string): Promise<void>;
-  /** To a learner that stays one. */
+  /** Makes the member a permanent learner. */
   demote(memberId: string): Promise<void>;
   remove(memberId: string): Promise<void>;
-  /** Hands the leadership to this member. */
+  /** Transfers leadership to this member. */
   transfer(memberId: string): Promise<void>;
-  /** New addresses of a member. */
+  /** Changes the addresses of a member. */
   update(memberId: string, record: MemberRecord): Promise<void>;
 }
 
@@ -51,14 +51,14 @@ export interface MembersPort {
   ask(request: AdminRequest): Promise<AdminOutcome>;
 }
 
-/** Refusals after which the same request may succeed later. */
-const passing: ReadonlySet<string> = new Set(['unavailable', 'no-leader', 'pending', 'timed-out', 'aborted']);
+/** Rejection reasons after which a retry may succeed. */
+const transient: ReadonlySet<string> = new Set(['unavailable', 'no-leader', 'pending', 'timed-out', 'aborted']);
 
 export function members(port: MembersPort): Members {
   const ask = async (request: AdminRequest): Promise<Extract<AdminOutcome, { kind: 'done' }>> => {
     const outcome = await port.ask(request);
     if (outcome.kind === 'done') return outcome;
-    throw new StoreError(passing.has(outcome.reason) ? 'unavailable' : 'invalid', outcome.message);
+    throw new StoreError(transient.has(outcome.reason) ? 'unavailable' : 'invalid', outcome.message);
   };
   return {
     list: () => list(port.view),
@@ -90,6 +90,6 @@ function list(view: ClusterView): readonly MemberStatus[] {
 function numberOf(memberId: string): number {
   const id = Number(memberId);
   if (!Number.isSafeInteger(id) || id < 1)
-    throw new StoreError('invalid', `a member id is a whole number >= 1, got "${memberId}"`);
+    throw new StoreError('invalid', `a member ID must be a positive integer, got "${memberId}"`);
   return id;
 }

@@ -1,21 +1,21 @@
 import type { CoreMetrics } from '../consensus/core-metrics.ts';
 import type { ScrubReport } from './scrubber.ts';
 
-/** What a server can tell about its store; the server exports it. */
+/** Store metrics, which the server exports. */
 export interface EmbeddedMetrics {
   readonly revision: number;
   readonly compactRevision: number;
   readonly keys: number;
-  /** Of the kept history on disk. */
+  /** Size of the retained history on disk. */
   readonly historyBytes: number;
   readonly appliedIndex: number;
-  /** Applied in memory and not yet handed to the disk. */
+  /** Bytes applied in memory but not yet written to disk. */
   readonly backlogBytes: number;
   readonly watchers: number;
   readonly sessions: number;
   readonly pendingWrites: number;
   readonly pendingReads: number;
   readonly scrub: ScrubReport;
-  /** Of the consensus thread, at most about a second old; undefined right after the start. */
+  /** Metrics of the consensus thread, at most about a second old. Undefined right after startup. */
   readonly core: CoreMetrics | undefined;
 }

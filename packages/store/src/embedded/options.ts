@@ -9,48 +9,48 @@ import type { Admission } from './members.ts';
 
 export interface EmbeddedStoreOptions {
   readonly world: World;
-  /** Folder of this member, made when it does not exist. */
+  /** This member's data directory. It is created if it does not exist. */
   readonly dataDirectory: string;
-  /** How this server calls itself and where the others find it. */
+  /** This server's name and advertised addresses. */
   readonly member: Omit<MemberAddress, 'memberId'>;
-  /** `host:port` on which consensus peers are expected. Default: the member's peer address. */
+  /** `host:port` to listen on for Raft peers. Default: the member's peer address. */
   readonly listen?: string;
   readonly tls: PeerTls;
   /**
-   * What to do when the folder holds nothing yet: begin a cluster of one, or be the member that was admitted to another one. Ignored when it
-   * holds a member already; absent: then an empty folder is refused.
+   * How to initialize an empty directory: bootstrap a single-member cluster, or join as an already added member.
+   * Ignored if the directory holds a member. Without it, an empty directory is an error.
    */
   readonly found?: { readonly kind: 'bootstrap' } | { readonly kind: 'join'; readonly admission: Admission };
   /** Must be equal on all members. Default: tick 50 ms, heartbeat 100 ms, election 1,000 ms. */
   readonly timings?: Partial<CoreTimings>;
   readonly retention?: Partial<Retention>;
-  /** How long a write or a read is tried. Default 10 s. */
+  /** Timeout of a write or read, including retries. Default 10 s. */
   readonly requestTimeoutMs?: number;
-  /** How often the leader looks for history to forget and lets the members compare their state. Default 30 s. */
-  readonly choresEveryMs?: number;
-  /** Pause between two files (of 2 MiB) that are read again and verified. Default 5 s. */
+  /** How often the leader compacts history and makes the members compare their state hashes. Default 30 s. */
+  readonly maintenanceEveryMs?: number;
+  /** The scrubber's pause between two files (of 2 MiB). Default 5 s. */
   readonly scrubPauseMs?: number;
-  /** Free bytes below which writes are refused as `disk-full`. Default: 5 % of the disk, at most 1 GiB. */
+  /** Free bytes below which writes are rejected with `disk-full`. Default: 5 % of the disk, at most 1 GiB. */
   readonly diskReserveBytes?: number;
   readonly log?: Partial<LogLimits>;
   /**
-   * Called when nothing may be promised any more, e.g. after a failed write; the process must end. Default: says why on standard error and
-   * aborts.
+   * Called when durability can no longer be guaranteed, e.g. after a failed write. The process must exit. Default:
+   * prints the reason to standard error and aborts.
    */
   readonly onFatal?: (reason: string) => void;
-  /** Called once when it becomes known that this server was removed from the cluster, with a sentence for the operator. */
+  /** Called once, with a message for the operator, when this server learns that it was removed from the cluster. */
   readonly onRemoved?: (reason: string) => void;
-  /** What the consensus core has to tell, for logs. */
+  /** Receives the notices of the Raft core, for logging. */
   readonly onNotice?: (notice: Notice) => void;
-  /** A sentence about a file that a running server found damaged, once per file. Default: says it on standard error. */
+  /** Called once for each corrupt file that a running server finds. Default: prints the message to standard error. */
   readonly onDamage?: (damage: string) => void;
 }
 
 export interface LogLimits {
-  /** A checkpoint, after which the log may be shortened, at least this often. Default 10,000 entries, 64 MiB. */
+  /** Maximum distance between checkpoints, after which the log can be compacted. Default 10,000 entries, 64 MiB. */
   readonly checkpointEntries: number;
   readonly checkpointBytes: number;
-  /** Entries kept behind it for followers that lag: so many, or the checkpoints that hold so many bytes. Default 5,000, 64 MiB. */
+  /** Entries retained before the checkpoint for lagging followers, limited by count and size. Default 5,000, 64 MiB. */
   readonly trailingEntries: number;
   readonly trailingBytes: number;
   /** Default 1 MiB. */
@@ -61,7 +61,7 @@ export interface CompiledOptions {
   readonly core: CoreOptions;
   readonly retention: Retention;
   readonly requestTimeoutMs: number;
-  readonly choresEveryMs: number;
+  readonly maintenanceEveryMs: number;
   readonly scrubPauseMs: number;
   readonly onFatal: (reason: string) => void;
   readonly onRemoved: (reason: string) => void;
@@ -74,7 +74,7 @@ const MiB = 1024 * 1024;
 export function compileOptions(options: EmbeddedStoreOptions): CompiledOptions {
   const core: CoreOptions = {
     dataDirectory: options.dataDirectory,
-    founding: foundingRequest(options.found),
+    initialization: initializationRequest(options.found),
     address: encodeAddress({ ...options.member, promote: true }),
     listen: options.listen ?? options.member.peerAddress,
     tls: options.tls,
@@ -91,7 +91,7 @@ export function compileOptions(options: EmbeddedStoreOptions): CompiledOptions {
     core,
     retention: { ...defaultRetention, ...options.retention },
     requestTimeoutMs: options.requestTimeoutMs ?? 10_000,
-    choresEveryMs: options.choresEveryMs ?? 30_000,
+    maintenanceEveryMs: options.maintenanceEveryMs ?? 30_000,
     scrubPauseMs: options.scrubPauseMs ?? 5_000,
     onFatal: options.onFatal ?? abort,
     onRemoved: options.onRemoved ?? (() => undefined),
@@ -100,12 +100,12 @@ export function compileOptions(options: EmbeddedStoreOptions): CompiledOptions {
   };
 }
 
-function foundingRequest(found: EmbeddedStoreOptions['found']): CoreOptions['founding'] {
+function initializationRequest(found: EmbeddedStoreOptions['found']): CoreOptions['initialization'] {
   return found?.kind === 'join' ? { kind: 'join', ...found.admission } : found;
 }
 
-/** After a failed write the kernel may have dropped what it could not write: trying again would only hide it. */
+/** After a failed write the kernel may have dropped the unwritten pages, and a retry would only hide the loss. */
 function abort(reason: string): void {
-  process.stderr.write(`berth store: this server must end now: ${reason}\n`);
+  process.stderr.write(`berth store: fatal error, aborting: ${reason}\n`);
   process.abort();
 }

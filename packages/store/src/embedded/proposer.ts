@@ -1,4 +1,4 @@
-import type { Entry, Proposal, ProposalId, ProposalRefusal } from '@berth/raft';
+import type { Entry, Proposal, ProposalId, ProposalRejection } from '@berth/raft';
 import { entryOrigin } from '@berth/raft';
 import type { World } from '@berth/world';
 import { type Command, encodeCommand } from '../state/command.ts';
@@ -10,14 +10,14 @@ import type { ClusterView } from './cluster-view.ts';
 export interface ProposerPort {
   readonly world: World;
   readonly view: ClusterView;
-  /** One to two of these pass until a new leader is elected. */
+  /** The election timeout. Electing a new leader takes one to two times as long. */
   readonly electionMs: number;
   readonly timeoutMs: number;
   send(proposals: readonly Proposal[]): void;
 }
 
-/** What became of a command of this server. */
-export type Answer = Exclude<Outcome, { kind: 'nothing' | 'refused' | 'session-expired' }>;
+/** The result of a command that this server proposed. */
+export type Answer = Exclude<Outcome, { kind: 'nothing' | 'rejected' | 'session-expired' }>;
 
 interface Pending {
   readonly sequence: number;
@@ -25,18 +25,18 @@ interface Pending {
   readonly resolve: (answer: Answer) => void;
   readonly reject: (error: StoreError) => void;
   readonly deadline: Disposable;
-  /** How often it was handed to the core, and how often that was certainly in vain. */
+  /** How often it was sent to the core, and how many of those attempts were definitely rejected. */
   attempts: number;
-  refusals: number;
-  lastRefusal: ProposalRefusal | undefined;
-  /** The round of `#tryAgain` in which it was handed to the core last. */
+  rejections: number;
+  lastRejection: ProposalRejection | undefined;
+  /** The round of `#tryAgain` in which it was last sent to the core. */
   sentInRound: number;
 }
 
-/** Commands waiting at once; more are refused as `busy`. */
+/** Maximum number of pending commands. More are rejected with `busy`. */
 const pendingMax = 8192;
 
-const refusalCodes: Readonly<Record<ProposalRefusal, StoreErrorCode>> = {
+const rejectionCodes: Readonly<Record<ProposalRejection, StoreErrorCode>> = {
   'no-leader': 'unavailable',
   'not-leader': 'unavailable',
   transferring: 'unavailable',
@@ -44,12 +44,12 @@ const refusalCodes: Readonly<Record<ProposalRefusal, StoreErrorCode>> = {
   'too-large': 'too-large',
   'disk-full': 'disk-full',
 };
-/** They pass as soon as there is a leader, so the command waits for one. */
-const passing: ReadonlySet<ProposalRefusal> = new Set(['no-leader', 'not-leader', 'transferring']);
+/** These rejections stop once there is a leader, so the command waits for one. */
+const transient: ReadonlySet<ProposalRejection> = new Set(['no-leader', 'not-leader', 'transferring']);
 
 /**
- * Puts commands into the log and answers them when they were applied here. A command keeps its (session, sequence) however often it is
- * sent, so that it is applied once; and what is answered tells truly whether it may still happen.
+ * Proposes commands and resolves them when they are applied locally. A command keeps its (session, sequence) across
+ * retries, so it is applied at most once. An error always states accurately whether the command may still be applied.
  */
 export class Proposer {
   readonly #port: ProposerPort;
@@ -83,7 +83,7 @@ export class Proposer {
   async propose(command: Command): Promise<Answer> {
     if (this.#closed) throw new StoreError('closed', 'the store is shutting down');
     if (this.#pending.size >= pendingMax)
-      throw new StoreError('busy', `${pendingMax} writes are waiting on this server already`);
+      throw new StoreError('busy', `${pendingMax} writes are already pending on this server`);
     const endMs = this.#port.world.clock.monotonicMs() + this.#port.timeoutMs;
     while (this.#session === 0) {
       this.#opening ??= this.#openSession();
@@ -92,7 +92,7 @@ export class Proposer {
     return await this.#submit(encodeCommand(command), Math.max(1, endMs - this.#port.world.clock.monotonicMs()));
   }
 
-  /** What became of an entry; those of this server's session answer somebody. */
+  /** Handles an applied entry. An entry of this server's session resolves a pending command. */
   applied(entry: Entry, outcome: Outcome): void {
     if (outcome.kind === 'session-opened' && outcome.nonce === this.#opened?.nonce)
       this.#opened.resolve(outcome.session);
@@ -100,28 +100,28 @@ export class Proposer {
     if (session !== this.#session || session === 0) return;
     const pending = this.#take(sequence);
     if (pending === undefined) return;
-    if (outcome.kind === 'refused') pending.reject(new StoreError(outcome.code, outcome.message));
+    if (outcome.kind === 'rejected') pending.reject(new StoreError(outcome.code, outcome.message));
     else if (outcome.kind === 'session-expired') this.#expired(pending);
     else if (outcome.kind === 'nothing') pending.reject(unknownOutcome());
     else pending.resolve(outcome);
   }
 
-  /** The core certainly did not put these into the log this time. */
-  refused(ids: readonly ProposalId[], reason: ProposalRefusal, lowDisks: readonly number[] = []): void {
-    const text = reason === 'disk-full' ? this.#port.view.fullDiskReason(lowDisks) : refusalText(reason);
+  /** The core definitely did not append these proposals in this attempt. */
+  rejected(ids: readonly ProposalId[], reason: ProposalRejection, lowDisks: readonly number[] = []): void {
+    const text = reason === 'disk-full' ? this.#port.view.fullDiskReason(lowDisks) : rejectionText(reason);
     for (const { sequence } of ids) {
       const pending = this.#pending.get(sequence);
       if (pending === undefined) continue;
-      pending.refusals += 1;
-      pending.lastRefusal = reason;
-      if (passing.has(reason)) continue;
-      if (pending.refusals === pending.attempts) this.#fail(pending, refusalCodes[reason], text);
+      pending.rejections += 1;
+      pending.lastRejection = reason;
+      if (transient.has(reason)) continue;
+      if (pending.rejections === pending.attempts) this.#fail(pending, rejectionCodes[reason], text);
     }
     this.#giveUpWithoutLeader();
   }
 
-  /** The state was replaced: what was applied within it is known only by its session table. */
-  jumped(resultOf: (session: number, sequence: number) => StoredResult | undefined): void {
+  /** A snapshot replaced the state. Only its session table shows which pending commands were applied. */
+  stateReplaced(resultOf: (session: number, sequence: number) => StoredResult | undefined): void {
     for (const { sequence } of [...this.#pending.values()]) {
       const result = resultOf(this.#session, sequence);
       if (result !== undefined) this.#take(sequence)?.resolve({ kind: 'repeated', result });
@@ -138,7 +138,7 @@ export class Proposer {
     return new Promise((resolve, reject) => {
       const sequence = this.#nextSequence++;
       const deadline = this.#port.world.timers.after(timeoutMs, () => this.#late(sequence));
-      const none = { attempts: 0, refusals: 0, lastRefusal: undefined, sentInRound: 0 };
+      const none = { attempts: 0, rejections: 0, lastRejection: undefined, sentInRound: 0 };
       const pending: Pending = { sequence, payload, resolve, reject, deadline, ...none };
       this.#pending.set(sequence, pending);
       this.#send(pending);
@@ -146,7 +146,7 @@ export class Proposer {
     });
   }
 
-  /** A session is opened by a command without one; it may be opened twice, which harms nobody. */
+  /** Opens a session with a command that has no session itself. A duplicate is harmless. */
   async #openSession(): Promise<void> {
     const { world } = this.#port;
     const nonce = world.random.uuid();
@@ -162,7 +162,7 @@ export class Proposer {
       else if (!this.#port.view.hasLeader && waitedMs > 2 * this.#port.electionMs)
         reject(new StoreError('unavailable', this.#port.view.leaderlessReason()));
       else if (waitedMs > this.#port.timeoutMs)
-        reject(new StoreError('unavailable', 'the leader did not answer; nothing was sent'));
+        reject(new StoreError('unavailable', 'the leader did not respond; the write was not sent'));
       else propose();
     });
     using _role = this.#port.view.onRole(propose);
@@ -184,7 +184,10 @@ export class Proposer {
     if (this.#outbox.length === 1) setImmediate(() => this.#flush());
   }
 
-  /** What was proposed in one round of the event loop, in which many clients may be heard, travels together: a message to the other thread costs as much as many writes. */
+  /**
+   * Sends the proposals of one event loop turn together, because a message between threads costs as much as many
+   * writes.
+   */
   #flush(): void {
     const session = this.#session;
     const ackedBelow = this.#ackedBelow;
@@ -202,42 +205,42 @@ export class Proposer {
     if (leader === this.#lastLeader && term === this.#lastTerm) return;
     this.#lastLeader = leader;
     this.#lastTerm = term;
-    // The new leader may never have heard of what its predecessor was told.
+    // The new leader may not have received the proposals that were sent to its predecessor.
     if (leader !== undefined) for (const pending of this.#pending.values()) this.#send(pending);
   }
 
   /**
-   * A proposal, or the news of its refusal, may have been lost on the way. The leader appends whatever it is sent, so each attempt of which nothing was
-   * heard is given a whole round more: what is only slow shall not be written twice.
+   * Resends proposals, because a proposal or its rejection may have been lost. The leader appends every proposal it
+   * receives, so each unanswered attempt adds a round of backoff, to avoid appending a slow proposal twice.
    */
   #tryAgain(): void {
     this.#giveUpWithoutLeader();
     this.#round += 1;
     for (const pending of this.#pending.values()) {
-      const { attempts, refusals, sentInRound } = pending;
-      if (attempts > 0 && this.#round - sentInRound > attempts - refusals) this.#send(pending);
+      const { attempts, rejections, sentInRound } = pending;
+      if (attempts > 0 && this.#round - sentInRound > attempts - rejections) this.#send(pending);
     }
   }
 
-  /** Without a leader for a whole election nobody shall wait longer, unless the command may already be in the log. */
+  /** Fails pending commands after a whole election without a leader, unless they may already be in the log. */
   #giveUpWithoutLeader(): void {
     if (this.#leaderlessSinceMs === undefined) return;
     if (this.#port.world.clock.monotonicMs() - this.#leaderlessSinceMs < 2 * this.#port.electionMs) return;
     const reason = this.#port.view.leaderlessReason();
     for (const pending of [...this.#pending.values()])
-      if (pending.refusals === pending.attempts) this.#fail(pending, 'unavailable', reason);
+      if (pending.rejections === pending.attempts) this.#fail(pending, 'unavailable', reason);
   }
 
   #late(sequence: number): void {
     const pending = this.#pending.get(sequence);
     if (pending === undefined) return;
-    if (pending.refusals < pending.attempts) {
+    if (pending.rejections < pending.attempts) {
       this.#take(sequence)?.reject(unknownOutcome());
       return;
     }
-    const { lastRefusal } = pending;
-    const text = lastRefusal === undefined ? this.#port.view.leaderlessReason() : refusalText(lastRefusal);
-    this.#fail(pending, lastRefusal === undefined ? 'unavailable' : refusalCodes[lastRefusal], text);
+    const { lastRejection } = pending;
+    const text = lastRejection === undefined ? this.#port.view.leaderlessReason() : rejectionText(lastRejection);
+    this.#fail(pending, lastRejection === undefined ? 'unavailable' : rejectionCodes[lastRejection], text);
   }
 
   /** The session was evicted; whether the command was applied before cannot be known. The next one opens a new session. */
@@ -264,16 +267,16 @@ export class Proposer {
 }
 
 function unknownOutcome(): StoreError {
-  return new StoreError('timeout', 'no answer in time: the write may or may not have been, or may still be, applied');
+  return new StoreError('timeout', 'request timed out: the write may have been applied, or may still be applied');
 }
 
-function refusalText(reason: ProposalRefusal): string {
-  const texts: Readonly<Record<ProposalRefusal, string>> = {
+function rejectionText(reason: ProposalRejection): string {
+  const texts: Readonly<Record<ProposalRejection, string>> = {
     'no-leader': 'there is no leader',
-    'not-leader': 'the leader has just lost its office',
-    transferring: 'leadership is being handed over',
-    busy: 'the leader has too many writes that are not committed yet',
-    'too-large': 'the write is larger than an entry of the log may be',
+    'not-leader': 'the leader has just stepped down',
+    transferring: 'a leadership transfer is in progress',
+    busy: 'the leader has too many uncommitted writes',
+    'too-large': 'the write exceeds the maximum size of a log entry',
     'disk-full': 'the disk of the leader, or of a majority of the members, is full',
   };
   return texts[reason];

@@ -25,7 +25,7 @@ interface Round {
 export class ReadBarrier {
   readonly #port: ReadBarrierPort;
   readonly #rounds = new Map<number, Round>();
-  /** The round that reads of this turn of the event loop share; one that was asked for earlier would be too old for them. */
+  /** The round shared by the reads of this event loop turn. A round requested earlier could be stale for them. */
   #gathering: Round | undefined;
   #nextId = 1;
   #closed = false;
@@ -38,7 +38,7 @@ export class ReadBarrier {
     return this.#rounds.size;
   }
 
-  /** Resolves when local state may be read. Waits for an election, not for longer than one. */
+  /** Resolves when local state may be read. Waits for a leader for at most one election. */
   async pass(): Promise<void> {
     const { clock, timers } = this.#port.world;
     const startMs = clock.monotonicMs();

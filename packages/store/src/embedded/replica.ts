@@ -4,7 +4,7 @@ import type { Entry, LogBase } from '@berth/raft';
 import type { World } from '@berth/world';
 import { unpackFrames } from '../consensus/frame-packing.ts';
 import type { StateFound } from '../consensus/start-log.ts';
-import { defaultRetention, eraBytesOf, type Retention } from '../retention.ts';
+import { defaultRetention, type Retention, segmentBytesOf } from '../retention.ts';
 import type { ImportedState } from '../snapshot/snapshot-import.ts';
 import { type LoadedMachine, type OpenedMachine, openMachine, StateDamage, StateInUse } from '../state/load-machine.ts';
 import { StateDatabase } from '../state/state-database.ts';
@@ -13,35 +13,35 @@ import { freshStart, type StateWriterStart, startOf } from '../state/state-write
 import { WatchHub } from '../watch/watch-hub.ts';
 import { AppliedState } from './applied-state.ts';
 import { AppliedWaiters } from './applied-waiters.ts';
-import { EarlyState } from './early-state.ts';
+import { PreloadedState } from './preloaded-state.ts';
 
 /** Longest time entries are applied in one turn of the event loop. */
 const sliceMs = 5;
 /** Applied bytes that may wait for LevelDB; beyond it applying waits too. */
 const backlogBytesMax = 32 * 1024 * 1024;
-/** How long a state may be held by a process that was started at the same moment, and how often it is looked whether it has gone. */
-const contenderMsMax = 5000;
-const contenderRetryMs = 50;
+/** How long to wait for a concurrently started process to release the state's lock, and how often to retry. */
+const lockWaitMsMax = 5000;
+const lockRetryMs = 50;
 
 export interface ReplicaListener {
-  /** What became of an entry, right after it was applied. */
+  /** Called with the outcome of each entry, right after it was applied. */
   outcome(entry: Entry, outcome: Outcome): void;
   /** Everything up to `index` is applied here. */
   applied(index: number): void;
-  /** The state was replaced by a later one: what happened in between was not told. */
-  jumped(): void;
+  /** A snapshot replaced the state. The outcomes of the skipped entries were not reported. */
+  stateReplaced(): void;
   failed(error: unknown): void;
 }
 
 interface OpenedState {
-  readonly folder: string;
+  readonly directory: string;
   readonly database: StateDatabase;
   readonly loaded: LoadedMachine | undefined;
 }
 
 /**
- * The applied state of this server and its watchers. Takes committed entries in order, in slices short enough that nothing else on
- * this thread waits long.
+ * This server's applied state and its watchers. Applies committed entries in order, in time slices short enough not to
+ * block the main thread.
  */
 export class Replica {
   readonly #world: World;
@@ -49,12 +49,12 @@ export class Replica {
   readonly #listener: ReplicaListener;
   readonly watches: WatchHub;
   readonly waiters: AppliedWaiters;
-  readonly #eraBytes: number;
+  readonly #segmentBytes: number;
   readonly #staged = new Map<string, ImportedState>();
   #clusterId = '';
-  #early: EarlyState | undefined;
+  #preloaded: PreloadedState | undefined;
   #opened: OpenedState | undefined;
-  #folder = '';
+  #directory = '';
   #state: AppliedState | undefined;
   #queue: Entry[] = [];
   #next = 0;
@@ -64,7 +64,7 @@ export class Replica {
   #closed = false;
 
   constructor(world: World, path: string, listener: ReplicaListener, retention: Retention = defaultRetention) {
-    this.#eraBytes = eraBytesOf(retention);
+    this.#segmentBytes = segmentBytesOf(retention);
     this.#world = world;
     this.#path = path;
     this.#listener = listener;
@@ -82,9 +82,9 @@ export class Replica {
     });
   }
 
-  /** Name of the state folder in use. */
-  get folder(): string {
-    return this.#folder;
+  /** Name of the active state directory. */
+  get directory(): string {
+    return this.#directory;
   }
 
   get state(): AppliedState {
@@ -92,35 +92,35 @@ export class Replica {
     return this.#state;
   }
 
-  /** Begins to open the state before it is said which one it is. */
-  foresee(): void {
-    this.#early = new EarlyState(this.#path);
+  /** Starts to open the state before the consensus thread has named its directory. */
+  preload(): void {
+    this.#preloaded = new PreloadedState(this.#path);
   }
 
-  /** Opens and verifies the state in a folder; a damaged one is set aside, and an empty one takes its place. */
-  async openState(folder: string): Promise<StateFound> {
+  /** Opens and verifies the state in a directory. A corrupt state is moved aside and replaced by an empty one. */
+  async openState(directory: string): Promise<StateFound> {
     await this.#opened?.database.close();
-    const path = join(this.#path, folder);
+    const path = join(this.#path, directory);
     try {
-      const { database, loaded, salvaged } = (await this.#takeEarly(folder)) ?? (await this.#openMachine(path));
-      this.#opened = { folder, database, loaded };
+      const { database, loaded, salvaged } = (await this.#takePreloaded(directory)) ?? (await this.#openMachine(path));
+      this.#opened = { directory, database, loaded };
       if (loaded === undefined) return { kind: 'empty' };
       const whole = { kind: 'whole', base: loaded.meta.base } as const;
       return salvaged === undefined ? whole : { ...whole, salvaged };
     } catch (error) {
       if (!(error instanceof StateDamage)) throw error;
       const aside = await this.#setAside(path);
-      this.#opened = { folder, database: await StateDatabase.open(path), loaded: undefined };
-      return { kind: 'damaged', reason: `${error.message}; it was set aside as ${aside}` };
+      this.#opened = { directory, database: await StateDatabase.open(path), loaded: undefined };
+      return { kind: 'damaged', reason: `${error.message}; it was moved to ${aside}` };
     }
   }
 
-  /** Begins with what was opened last, or at `base` when that was nothing. */
+  /** Starts with the state that was opened last, or at `base` if that state was empty. */
   start(clusterId: string, base: LogBase): void {
     const opened = this.#opened;
     if (opened === undefined) throw new Error('no state was opened');
     this.#clusterId = clusterId;
-    this.#folder = opened.folder;
+    this.#directory = opened.directory;
     const { machine, start } =
       opened.loaded === undefined
         ? { machine: new StateMachine(), start: freshStart(base) }
@@ -133,28 +133,28 @@ export class Replica {
     if (!this.#busy) this.#working = this.#work();
   }
 
-  /** A verified snapshot in a folder of its own, to be switched to. */
-  stage(folder: string, imported: ImportedState): void {
-    this.#staged.set(folder, imported);
+  /** Registers a verified snapshot, in its own directory, for `switchTo`. */
+  stage(directory: string, imported: ImportedState): void {
+    this.#staged.set(directory, imported);
   }
 
-  /** From now on the state is the staged one; entries that were waiting are part of it. */
-  switchTo(folder: string): void {
-    const imported = this.#staged.get(folder);
-    if (imported === undefined) throw new Error(`state ${folder} was never staged`);
-    this.#staged.delete(folder);
+  /** Activates a staged state. Queued entries are dropped, because the snapshot includes them. */
+  switchTo(directory: string): void {
+    const imported = this.#staged.get(directory);
+    if (imported === undefined) throw new Error(`state ${directory} was never staged`);
+    this.#staged.delete(directory);
     this.#queue = [];
     this.#next = 0;
     const old = this.state;
-    const oldPath = join(this.#path, this.#folder);
-    this.#folder = folder;
+    const oldPath = join(this.#path, this.#directory);
+    this.#directory = directory;
     this.#state = this.#inUse(imported.machine, imported.database, startOf(imported));
     this.#retiring = this.#retiring
       .then(() => old.close())
       .then(() => rm(oldPath, { recursive: true, force: true }))
       .catch((error) => this.#listener.failed(error));
     this.watches.catchUpAll();
-    this.#listener.jumped();
+    this.#listener.stateReplaced();
     this.waiters.wake();
   }
 
@@ -164,34 +164,37 @@ export class Replica {
     this.waiters.close();
     await this.#working;
     await this.#retiring;
-    await this.#takeEarly('');
+    await this.#takePreloaded('');
     for (const { database } of this.#staged.values()) await database.close();
     if (this.#state === undefined) await this.#opened?.database.close();
     else await this.#state.close();
   }
 
   #inUse(machine: StateMachine, database: StateDatabase, start: StateWriterStart): AppliedState {
-    const inEras = { ...start, eraBytes: this.#eraBytes };
-    return new AppliedState(this.#world.timers, this.#clusterId, machine, database, inEras, (error) =>
+    const withSegmentSize = { ...start, segmentBytes: this.#segmentBytes };
+    return new AppliedState(this.#world.timers, this.#clusterId, machine, database, withSegmentSize, (error) =>
       this.#listener.failed(error),
     );
   }
 
-  /** Who holds the state without the log, which this server has by now, was started at the same moment and is about to be refused. */
+  /**
+   * Retries while the state is locked. This server holds the log's lock, so the other process is about to fail and
+   * exit.
+   */
   async #openMachine(path: string): Promise<OpenedMachine> {
     const { clock, timers } = this.#world;
-    const endMs = clock.monotonicMs() + contenderMsMax;
+    const endMs = clock.monotonicMs() + lockWaitMsMax;
     for (;;) {
       try {
         return await openMachine(path);
       } catch (error) {
         if (!(error instanceof StateInUse) || clock.monotonicMs() > endMs) throw error;
-        await timers.sleep(contenderRetryMs);
+        await timers.sleep(lockRetryMs);
       }
     }
   }
 
-  /** For whoever wants to look at it; the one before it goes. */
+  /** Keeps a corrupt state for inspection, replacing any earlier one. */
   async #setAside(path: string): Promise<string> {
     const aside = join(this.#path, 'damaged-state');
     await rm(aside, { recursive: true, force: true });
@@ -199,13 +202,13 @@ export class Replica {
     return aside;
   }
 
-  async #takeEarly(folder: string): Promise<OpenedMachine | undefined> {
-    const early = this.#early;
-    this.#early = undefined;
-    return await early?.take(folder);
+  async #takePreloaded(directory: string): Promise<OpenedMachine | undefined> {
+    const preloaded = this.#preloaded;
+    this.#preloaded = undefined;
+    return await preloaded?.take(directory);
   }
 
-  /** The first slice is done before this returns: a lone entry waits for nothing. */
+  /** Applies the first slice synchronously, so that a single entry is not delayed. */
   async #work(): Promise<void> {
     this.#busy = true;
     try {

@@ -3,21 +3,23 @@ import { join } from 'node:path';
 import type { World } from '@berth/world';
 import { checkTable } from '../leveldb/table-check.ts';
 
-/** What re-reading the files has shown so far. */
+/** The scrubber's results so far. */
 export interface ScrubReport {
   readonly filesChecked: number;
-  /** Newest last; what is damaged here is noticed at the next start at the latest, and then made good from the other members. */
+  /**
+   * Newest last. Corruption is handled at the next start at the latest, and is then repaired from the other members.
+   */
   readonly damage: readonly string[];
 }
 
 const damageKept = 16;
 
 /**
- * Reads the table files again, one at a time with long pauses, so that a disk that forgets is noticed while the other members still
- * remember. Tables are never changed once they are written, so they may be read while the database is in use.
+ * Rereads the table files one at a time, with long pauses, to detect disk corruption while the other members still have
+ * the data. Tables are immutable, so they can be read while the database is in use.
  */
 export class Scrubber {
-  readonly #folders: () => readonly string[];
+  readonly #directories: () => readonly string[];
   readonly #found: (damage: string) => void;
   readonly #timer: Disposable;
   readonly #damage: string[] = [];
@@ -25,9 +27,9 @@ export class Scrubber {
   #filesChecked = 0;
   #working = false;
 
-  /** `found` is told once of each damaged file. */
-  constructor(world: World, pauseMs: number, folders: () => readonly string[], found: (damage: string) => void) {
-    this.#folders = folders;
+  /** `found` is called once for each corrupt file. */
+  constructor(world: World, pauseMs: number, directories: () => readonly string[], found: (damage: string) => void) {
+    this.#directories = directories;
     this.#found = found;
     this.#timer = world.timers.every(pauseMs, () => void this.#next());
   }
@@ -44,7 +46,7 @@ export class Scrubber {
     if (this.#working) return;
     this.#working = true;
     try {
-      if (this.#queue.length === 0) this.#queue = await tablesIn(this.#folders());
+      if (this.#queue.length === 0) this.#queue = await tablesIn(this.#directories());
       const file = this.#queue.shift();
       if (file !== undefined) await this.#check(file);
     } finally {
@@ -52,7 +54,7 @@ export class Scrubber {
     }
   }
 
-  /** A table that is gone meanwhile was compacted away. */
+  /** A table that no longer exists was removed by a LevelDB compaction. */
   async #check(file: string): Promise<void> {
     const bytes = await readFile(file).catch(() => undefined);
     if (bytes === undefined) return;
@@ -65,11 +67,11 @@ export class Scrubber {
   }
 }
 
-async function tablesIn(folders: readonly string[]): Promise<string[]> {
+async function tablesIn(directories: readonly string[]): Promise<string[]> {
   const files: string[] = [];
-  for (const folder of folders) {
-    for (const name of await readdir(folder).catch(() => []))
-      if (/^\d+\.(ldb|sst)$/.test(name)) files.push(join(folder, name));
+  for (const directory of directories) {
+    for (const name of await readdir(directory).catch(() => []))
+      if (/^\d+\.(ldb|sst)$/.test(name)) files.push(join(directory, name));
   }
   return files;
 }

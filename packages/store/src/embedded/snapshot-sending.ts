@@ -6,7 +6,7 @@ import type { AppliedState } from './applied-state.ts';
 
 type SharedBytes = Uint8Array<SharedArrayBuffer>;
 
-/** What lies in a memory of an `OutgoingSnapshot` after it was filled. */
+/** The content of a buffer of an `OutgoingSnapshot`. */
 interface FilledChunk {
   readonly offset: number;
   readonly data: SharedBytes;
@@ -15,17 +15,17 @@ interface FilledChunk {
 }
 
 /**
- * A snapshot being sent: read front to back into two memories that both threads see, in turn. A chunk lies there until the one after the next is
- * asked for, should it be asked for again; while it is on its way the next is read. If the consensus thread should ever send a chunk that has been
- * overwritten, the checksum tells.
+ * A snapshot being sent. It is read sequentially into two alternating buffers that both threads share: while one chunk
+ * is in flight, the next is read ahead. A chunk stays available for retransmission until its buffer is reused. If the
+ * consensus thread ever sends an overwritten chunk, the checksum reveals it.
  */
 class OutgoingSnapshot {
   readonly #source: SnapshotSource;
   #pieces: AsyncGenerator<Uint8Array, void, undefined>;
-  /** Of the present piece; holds until the next is asked for. */
+  /** The unread part of the current piece. Valid until the next piece is requested. */
   #rest: Uint8Array = new Uint8Array(0);
   #position = 0;
-  #memories: readonly [SharedBytes, SharedBytes] = [sharedMemory(0), sharedMemory(0)];
+  #buffers: readonly [SharedBytes, SharedBytes] = [sharedBuffer(0), sharedBuffer(0)];
   #filled: FilledChunk | undefined;
   #ahead: Promise<FilledChunk> | undefined;
 
@@ -39,10 +39,10 @@ class OutgoingSnapshot {
       chunk?.offset === offset && chunk.data.length <= maxBytes;
     if (fits(this.#filled)) return this.#filled;
     const ahead = await this.#ahead;
-    if (this.#memories[0].length !== maxBytes) this.#memories = [sharedMemory(maxBytes), sharedMemory(maxBytes)];
+    if (this.#buffers[0].length !== maxBytes) this.#buffers = [sharedBuffer(maxBytes), sharedBuffer(maxBytes)];
     this.#filled = fits(ahead) ? ahead : await this.#readAt(offset);
     this.#ahead = this.#filled.last ? undefined : this.#read();
-    // Whoever asks for it is told; until then nobody is.
+    // Avoid an unhandled rejection: the caller that requests this chunk gets the error.
     this.#ahead?.catch(() => undefined);
     return this.#filled;
   }
@@ -52,7 +52,7 @@ class OutgoingSnapshot {
     await this.#source.close();
   }
 
-  /** The stream is the same every time: another place in it is reached by reading up to there. */
+  /** The stream is deterministic, so seeking is done by rereading up to the offset. */
   async #readAt(offset: number): Promise<FilledChunk> {
     if (offset !== this.#position) {
       await this.#pieces.return();
@@ -60,30 +60,30 @@ class OutgoingSnapshot {
       this.#rest = new Uint8Array(0);
       this.#position = 0;
     }
-    const [memory] = this.#memories;
+    const [buffer] = this.#buffers;
     while (this.#position < offset) {
-      const skipped = await this.#fill(memory.subarray(0, offset - this.#position));
-      if (skipped === 0) throw new Error(`the snapshot ends at ${this.#position}, offset ${offset} was asked for`);
+      const skipped = await this.#fill(buffer.subarray(0, offset - this.#position));
+      if (skipped === 0) throw new Error(`the snapshot ends at ${this.#position}, but offset ${offset} was requested`);
     }
     return await this.#read();
   }
 
-  /** The next chunk, into the memory that was filled longer ago, which is the second. */
+  /** Reads the next chunk into the second buffer, which is the least recently filled one. */
   async #read(): Promise<FilledChunk> {
-    const [other, memory] = this.#memories;
-    this.#memories = [memory, other];
+    const [other, buffer] = this.#buffers;
+    this.#buffers = [buffer, other];
     const offset = this.#position;
-    const data = memory.subarray(0, await this.#fill(memory));
+    const data = buffer.subarray(0, await this.#fill(buffer));
     const last = this.#rest.length === 0 && !(await this.#more());
     return { offset, data, checksum: crc32(data), last };
   }
 
-  /** From its beginning; tells how many bytes, which are fewer than it has room for only at the end. */
-  async #fill(memory: SharedBytes): Promise<number> {
+  /** Fills the buffer from its start and returns the byte count, which is short only at the end of the stream. */
+  async #fill(buffer: SharedBytes): Promise<number> {
     let bytes = 0;
-    while (bytes < memory.length && (this.#rest.length > 0 || (await this.#more()))) {
-      const part = this.#rest.subarray(0, memory.length - bytes);
-      memory.set(part, bytes);
+    while (bytes < buffer.length && (this.#rest.length > 0 || (await this.#more()))) {
+      const part = this.#rest.subarray(0, buffer.length - bytes);
+      buffer.set(part, bytes);
       bytes += part.length;
       this.#rest = this.#rest.subarray(part.length);
     }
@@ -99,7 +99,7 @@ class OutgoingSnapshot {
   }
 }
 
-function sharedMemory(bytes: number): SharedBytes {
+function sharedBuffer(bytes: number): SharedBytes {
   return new Uint8Array(new SharedArrayBuffer(bytes));
 }
 
@@ -107,15 +107,15 @@ function sharedMemory(bytes: number): SharedBytes {
 export class SnapshotSending {
   readonly #world: World;
   readonly #open = new Map<number, OutgoingSnapshot>();
-  /** Reads of one snapshot one after the other. */
+  /** Serializes the reads of each snapshot. */
   readonly #busy = new Map<number, Promise<unknown>>();
 
   constructor(world: World) {
     this.#world = world;
   }
 
-  /** Does what the core asks for, and hands the answer to `answer`. */
-  async carryOut(
+  /** Executes a request of the core and passes the result to `answer`. */
+  async execute(
     message: Extract<FromCore, { kind: 'open-snapshot' | 'load-chunk' | 'close-snapshot' }>,
     state: AppliedState,
     answer: (message: ToCore) => void,
@@ -172,7 +172,7 @@ export class SnapshotSending {
     const snapshot = this.#open.get(snapshotId);
     this.#open.delete(snapshotId);
     this.#busy.delete(snapshotId);
-    // The state behind it may be gone already, and the snapshot with it.
+    // The underlying state may already be closed, and the snapshot with it.
     await snapshot?.close().catch(() => undefined);
   }
 
@@ -185,12 +185,12 @@ export class SnapshotSending {
   }
 }
 
-/** The files as they are, wherever the system lets them be held. */
+/** Prefers sending the raw database files, if they can be held open. */
 async function sourceOf({ writer, database }: AppliedState): Promise<SnapshotSource | undefined> {
   try {
     return await writer.betweenWrites(() => SnapshotSource.ofFiles(database));
   } catch {
-    // Too many open files, or a folder that is not what LevelDB leaves: the slower way needs neither.
+    // Too many open files, or an unexpected directory layout: fall back to the slower record format.
     await writer.sync();
     return await SnapshotSource.ofRecords(database);
   }

@@ -1,8 +1,8 @@
 import { readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { isStateFolder, stateFolderOf, stateNumber } from '../consensus/data-directory.ts';
+import { isStateDirectory, stateDirectoryOf, stateNumber } from '../consensus/data-directory.ts';
 import type { FromCore, ToCore } from '../link/core-messages.ts';
-import { ArrivingFile } from '../snapshot/arriving-file.ts';
+import { GrowingFile } from '../snapshot/growing-file.ts';
 import { SnapshotError } from '../snapshot/snapshot-format.ts';
 import { type ImportedState, importSnapshot } from '../snapshot/snapshot-import.ts';
 import type { Replica } from './replica.ts';
@@ -10,56 +10,58 @@ import type { Replica } from './replica.ts';
 type Arriving = Extract<FromCore, { kind: 'snapshot-arriving' }>;
 type Complete = Extract<FromCore, { kind: 'stage-snapshot' }>;
 
-/** A snapshot that is made a state while it is received. */
+/** A snapshot that is imported while it is being received. */
 interface Staging {
   readonly snapshotId: number;
   readonly stateFolder: string;
-  readonly file: ArrivingFile;
+  readonly file: GrowingFile;
   readonly imported: Promise<ImportedState>;
 }
 
-/** Makes a state of a snapshot that is being received, in a folder of its own; the core decides when to switch to it. */
+/** Imports an incoming snapshot into a new state directory. The core decides when to switch to it. */
 export class SnapshotStaging {
   readonly #path: string;
   readonly #damaged: (damage: string) => void;
   #highest = 0;
   #staging: Staging | undefined;
-  /** One message after the other. */
+  /** Serializes message handling. */
   #working: Promise<unknown> = Promise.resolve();
-  #leaving: Promise<void> = Promise.resolve();
+  #cleanup: Promise<void> = Promise.resolve();
 
-  /** `damaged` is told of damage that could be read around. */
+  /** `damaged` is called for corruption that could be salvaged. */
   constructor(path: string, damaged: (damage: string) => void) {
     this.#path = path;
     this.#damaged = damaged;
   }
 
-  /** More of it has come. */
+  /** More bytes of the snapshot have arrived. */
   async arrived({ snapshotId, file, bytes }: Arriving): Promise<void> {
-    await this.#inTurn(async () => (await this.#stagingOf(snapshotId, file, bytes)).file.grown(bytes));
+    await this.#serialized(async () => (await this.#stagingOf(snapshotId, file, bytes)).file.grown(bytes));
   }
 
-  /** Not wanted any more, if this is the one. */
+  /** Abandons the import if it is of this snapshot. */
   async discarded(snapshotId: number): Promise<void> {
-    await this.#inTurn(async () => {
+    await this.#serialized(async () => {
       if (this.#staging?.snapshotId === snapshotId) this.#abandon();
     });
   }
 
-  /** All of it has come. */
+  /** Finishes the import of a completely received snapshot. */
   async stage({ snapshot, file }: Complete, replica: Replica): Promise<ToCore> {
     const { snapshotId, base } = snapshot;
     try {
-      const { stateFolder, imported: importing } = await this.#inTurn(() => this.#complete(snapshotId, file));
+      const { stateFolder, imported: importing } = await this.#serialized(() => this.#complete(snapshotId, file));
       const imported = await importing;
       if (imported.meta.base.index !== base.index || imported.meta.base.term !== base.term) {
         await imported.database.close();
         throw new SnapshotError(
-          `the snapshot stands at entry ${imported.meta.base.index}, entry ${base.index} was announced`,
+          `the snapshot is at entry ${imported.meta.base.index}, but entry ${base.index} was announced`,
         );
       }
       if (imported.salvaged !== undefined)
-        this.#damaged(`${imported.salvaged}; it came so from the leader, whose history is lost on this server, too`);
+        this.#damaged(
+          `${imported.salvaged}; the leader's snapshot contained this damage, so the history is lost on this server too`,
+        );
       replica.stage(stateFolder, imported);
       return { kind: 'snapshot-staged', snapshotId, stateFolder };
     } catch (error) {
@@ -68,13 +70,13 @@ export class SnapshotStaging {
     }
   }
 
-  /** Lets go of what is being received: the next start goes on with it. */
+  /** Abandons the import in progress. The next start resumes it. */
   async close(): Promise<void> {
-    await this.#inTurn(async () => this.#abandon());
-    await this.#leaving;
+    await this.#serialized(async () => this.#abandon());
+    await this.#cleanup;
   }
 
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
+  #serialized<T>(work: () => Promise<T>): Promise<T> {
     const done = this.#working.then(work);
     this.#working = done.catch(() => undefined);
     return done;
@@ -84,20 +86,22 @@ export class SnapshotStaging {
     const { size } = await stat(file);
     const staging = await this.#stagingOf(snapshotId, file, size);
     staging.file.complete(size);
-    // From now on it belongs to who waits for it.
+    // The caller owns the staging from now on.
     this.#staging = undefined;
     return staging;
   }
 
-  /** The one under way, or a new one when there is none, it is another one, or it has begun again from the start. */
+  /**
+   * Returns the import in progress. Starts a new one if there is none, the snapshot differs, or the transfer restarted.
+   */
   async #stagingOf(snapshotId: number, path: string, bytes: number): Promise<Staging> {
     const present = this.#staging;
     if (present?.snapshotId === snapshotId && present.file.bytes <= bytes) return present;
     this.#abandon();
-    const stateFolder = await this.#freshFolder();
-    const file = new ArrivingFile(path);
+    const stateFolder = await this.#newDirectory();
+    const file = new GrowingFile(path);
     const imported = importSnapshot(file.pieces(), join(this.#path, stateFolder));
-    // Whoever stages it is told; until then nobody is.
+    // Avoid an unhandled rejection: `stage` gets the error.
     imported.catch(() => undefined);
     this.#staging = { snapshotId, stateFolder, file, imported };
     return this.#staging;
@@ -108,10 +112,10 @@ export class SnapshotStaging {
     if (staging === undefined) return;
     this.#staging = undefined;
     staging.file.abandon();
-    this.#leaving = Promise.all([this.#leaving, this.#remove(staging)]).then(() => undefined);
+    this.#cleanup = Promise.all([this.#cleanup, this.#remove(staging)]).then(() => undefined);
   }
 
-  /** A failed import leaves nothing behind. One that came to its end all the same is of no use. */
+  /** A failed import cleans up after itself. An abandoned import that completed anyway is deleted here. */
   async #remove({ imported, stateFolder }: Staging): Promise<void> {
     const state = await imported.catch(() => undefined);
     if (state === undefined) return;
@@ -119,11 +123,11 @@ export class SnapshotStaging {
     await rm(join(this.#path, stateFolder), { recursive: true, force: true });
   }
 
-  /** Numbers are never used twice by one process: an older folder may still be on its way out. */
-  async #freshFolder(): Promise<string> {
+  /** A process never reuses a number, because an older directory may still be in the middle of deletion. */
+  async #newDirectory(): Promise<string> {
     for (const name of await readdir(this.#path))
-      if (isStateFolder(name)) this.#highest = Math.max(this.#highest, stateNumber(name));
+      if (isStateDirectory(name)) this.#highest = Math.max(this.#highest, stateNumber(name));
     this.#highest += 1;
-    return stateFolderOf(this.#highest);
+    return stateDirectoryOf(this.#highest);
   }
 }

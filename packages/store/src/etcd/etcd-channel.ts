@@ -18,26 +18,26 @@ interface Clients {
   readonly lease: etcdV3.LeaseClient;
 }
 
-/** Between two rounds over members that are all without a leader: an election is under way. */
+/** Pause between two rounds over the members while etcd is electing a leader. */
 const electionPauseMs = 100;
 
-/** What a call may do when etcd has no room left; true: try again. */
-export type MakeRoom = () => Promise<boolean>;
+/** Called when etcd has exceeded its quota. Resolves to true if the request should be retried. */
+export type FreeSpace = () => Promise<boolean>;
 
-/** Typed calls to one member of an etcd cluster, the next one when it fails; failures arrive as `StoreError`. */
+/** Typed calls to an etcd cluster, with failover to the next member. Failures are thrown as `StoreError`. */
 export class EtcdChannel {
   readonly #world: World;
   readonly #clients: readonly Clients[];
   readonly #timeoutMs: number;
-  readonly #makeRoom: MakeRoom;
-  /** Where a stream was opened. */
+  readonly #freeSpace: FreeSpace;
+  /** The member on which each stream was opened. */
   readonly #origin = new WeakMap<object, number>();
   #current = 0;
 
-  constructor(world: World, options: EtcdEndpoints, makeRoom: MakeRoom) {
+  constructor(world: World, options: EtcdEndpoints, freeSpace: FreeSpace) {
     const secure = etcdCredentials(options.tls);
     this.#world = world;
-    this.#makeRoom = makeRoom;
+    this.#freeSpace = freeSpace;
     this.#clients = options.endpoints.map((endpoint) => ({
       kv: new etcdV3.KVClient(endpoint, secure, etcdChannelOptions),
       watch: new etcdV3.WatchClient(endpoint, secure, etcdChannelOptions),
@@ -82,9 +82,9 @@ export class EtcdChannel {
     return stream;
   }
 
-  /** Leaves the member at which `stream` failed, unless somebody else has left it already. */
-  leave(stream: object): void {
-    this.#leave(this.#origin.get(stream) ?? this.#current);
+  /** Fails over from the member on which `stream` failed, unless another call has already done so. */
+  failOver(stream: object): void {
+    this.#failOver(this.#origin.get(stream) ?? this.#current);
   }
 
   close(): void {
@@ -104,7 +104,7 @@ export class EtcdChannel {
     return stream;
   }
 
-  #leave(member: number): void {
+  #failOver(member: number): void {
     if (member === this.#current) this.#current = (this.#current + 1) % this.#clients.length;
   }
 
@@ -116,14 +116,14 @@ export class EtcdChannel {
       return await this.#call('write', method, request, requireLeader());
     } catch (error) {
       const { code } = error as StoreError;
-      if (code !== 'disk-full' || !(await this.#makeRoom())) throw error;
+      if (code !== 'disk-full' || !(await this.#freeSpace())) throw error;
       return await this.#call('write', method, request, requireLeader());
     }
   }
 
   /**
-   * `unavailable` means that nothing was done: the other members are asked, each once. While one of them says that it has no leader,
-   * all are asked again: one is being elected.
+   * After `unavailable` nothing was applied, so each other member is tried once. While a member reports that it has no
+   * leader, an election is in progress and all members are tried again.
    */
   async #call<Request, Response>(
     what: 'read' | 'write',
@@ -144,7 +144,7 @@ export class EtcdChannel {
         } catch (error) {
           failure = storeErrorOf(error, what);
           if (failure.code !== 'unavailable' && failure.code !== 'timeout') throw failure;
-          this.#leave(used);
+          this.#failOver(used);
           if (failure.code === 'timeout') throw failure;
           electing ||= isLeaderless(error);
         }
@@ -155,7 +155,7 @@ export class EtcdChannel {
   }
 }
 
-/** A member that is cut off from its leader says so then, and ends its streams; otherwise it would be silent for ever. */
+/** Makes a member that has lost its leader fail requests and close streams. Otherwise they would hang forever. */
 function requireLeader(): Metadata {
   const metadata = new Metadata();
   metadata.set('hasleader', 'true');

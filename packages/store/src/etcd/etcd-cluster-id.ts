@@ -3,7 +3,7 @@ import type { EtcdChannel } from './etcd-channel.ts';
 import { asciiBytes, type EtcdKeys, noBytes } from './etcd-keys.ts';
 import { compareCreated, putOperation } from './etcd-txn.ts';
 
-/** The id that the first server wrote; all others find it. */
+/** Returns the cluster ID. The first server writes it, and all others read it. */
 export async function establishClusterId(world: World, channel: EtcdChannel, keys: EtcdKeys): Promise<string> {
   const own = world.random.uuid();
   const place = { key: asciiBytes(keys.clusterId), rangeEnd: noBytes };
@@ -16,6 +16,6 @@ export async function establishClusterId(world: World, channel: EtcdChannel, key
   if (answer.succeeded) return own;
   const found = answer.responses[0]?.response;
   const value = found?.$case === 'responseRange' ? found.value.kvs[0]?.value : undefined;
-  if (value === undefined) throw new Error(`etcd says that ${keys.clusterId} exists, but does not show it`);
+  if (value === undefined) throw new Error(`etcd reports that ${keys.clusterId} exists, but returned no value`);
   return value.toString();
 }

@@ -1,5 +1,5 @@
 import type { World } from '@berth/world';
-import { LeadershipBoard } from '../leadership-board.ts';
+import { LeadershipNotifier } from '../leadership-notifier.ts';
 import { type Revision, revision } from '../revision.ts';
 import type { MemberAddress, StoreStatus } from '../store.ts';
 import type { EtcdChannel } from './etcd-channel.ts';
@@ -8,7 +8,7 @@ import { type EtcdKeys, noBytes } from './etcd-keys.ts';
 import { EtcdLease } from './etcd-lease.ts';
 import { compareCreated, headerRevision, putOperation } from './etcd-txn.ts';
 
-interface Reign {
+interface LeaderTerm {
   readonly leader: MemberAddress;
   /** Create revision of the leader's key: the fence. */
   readonly createRevision: number;
@@ -17,18 +17,21 @@ interface Reign {
 const campaignRetryMs = 250;
 
 /**
- * One of the servers that share an etcd leads: the one whose lease holds the leader's key. Also keeps the list of living servers, one
- * key each under its lease.
+ * Leader election among the servers that share an etcd: the server whose lease holds the leader key is the leader. Also
+ * maintains the list of live servers, each with a key attached to its lease.
  */
 export class EtcdElection {
-  readonly board: LeadershipBoard = new LeadershipBoard({ kind: 'leaderless', reason: 'not yet connected to etcd' });
+  readonly notifier: LeadershipNotifier = new LeadershipNotifier({
+    kind: 'leaderless',
+    reason: 'not yet connected to etcd',
+  });
   readonly #world: World;
   readonly #channel: EtcdChannel;
   readonly #keys: EtcdKeys;
   readonly #self: MemberAddress;
   readonly #lease: EtcdLease;
   readonly #members = new Map<string, MemberAddress>();
-  #reign: Reign | undefined;
+  #term: LeaderTerm | undefined;
   #leaseId = 0;
   #registeredAt: Revision = revision(0);
   #alive = false;
@@ -62,13 +65,13 @@ export class EtcdElection {
   async close(): Promise<void> {
     this.#closed = true;
     await this.#lease.close();
-    this.board.announce({ kind: 'leaderless', reason: 'the store is shutting down' });
+    this.notifier.announce({ kind: 'leaderless', reason: 'the store is shutting down' });
   }
 
-  /** All engine keys as they stand. */
+  /** Replaces the state with the current values of all engine keys. */
   load(events: readonly EngineEvent[]): void {
     this.#members.clear();
-    this.#reign = undefined;
+    this.#term = undefined;
     for (const event of events) this.#note(event);
     this.#announce();
   }
@@ -81,7 +84,7 @@ export class EtcdElection {
   #note(event: EngineEvent): void {
     if (event.etcdKey === this.#keys.leader) {
       const leader = memberOf(event);
-      this.#reign = leader === undefined ? undefined : { leader, createRevision: event.createRevision };
+      this.#term = leader === undefined ? undefined : { leader, createRevision: event.createRevision };
     } else if (event.etcdKey.startsWith(this.#keys.members.from)) {
       const member = memberOf(event);
       if (member === undefined) this.#members.delete(event.etcdKey);
@@ -92,33 +95,35 @@ export class EtcdElection {
   async #register(lease: number): Promise<void> {
     this.#leaseId = lease;
     const key = `${this.#keys.members.from}${this.#self.memberId}`;
-    const put = putOperation(key, this.#card(), lease);
+    const put = putOperation(key, this.#encodedMember(), lease);
     const { header } = await this.#channel.txn({ compare: [], success: [put], failure: [] });
     this.#registeredAt = headerRevision(header);
     this.#announce();
   }
 
   #announce(): void {
-    const reign = this.#reign;
+    const term = this.#term;
     if (this.#closed) return;
-    if (reign === undefined) {
-      this.board.announce({ kind: 'leaderless', reason: 'no server holds the lease of the leader in etcd' });
+    if (term === undefined) {
+      this.notifier.announce({ kind: 'leaderless', reason: 'no server holds the leader lease in etcd' });
       this.#campaign();
-    } else if (reign.leader.memberId !== this.#self.memberId) {
-      this.board.announce({ kind: 'follower', leader: reign.leader });
+    } else if (term.leader.memberId !== this.#self.memberId) {
+      this.notifier.announce({ kind: 'follower', leader: term.leader });
     } else if (this.#alive) {
-      this.board.announce({ kind: 'leader', fence: { token: String(reign.createRevision) } });
+      this.notifier.announce({ kind: 'leader', fence: { token: String(term.createRevision) } });
     } else {
-      this.board.announce({ kind: 'leaderless', reason: 'this server cannot renew its lease in etcd' });
+      this.notifier.announce({ kind: 'leaderless', reason: 'this server cannot renew its lease in etcd' });
     }
   }
 
-  /** Writes the leader's key if it is still free. Who won is learned from the mirror, like everybody else does. */
+  /**
+   * Creates the leader key if it does not exist. Like all other servers, this one learns the winner from the mirror.
+   */
   #campaign(): void {
     if (this.#campaigning || !this.#alive || this.#leaseId === 0) return;
     this.#campaigning = true;
     const free = compareCreated(this.#keys.leader, 0);
-    const take = putOperation(this.#keys.leader, this.#card(), this.#leaseId);
+    const take = putOperation(this.#keys.leader, this.#encodedMember(), this.#leaseId);
     this.#channel
       .txn({ compare: [free], success: [take], failure: [] })
       .catch(() => noBytes)
@@ -130,7 +135,7 @@ export class EtcdElection {
       });
   }
 
-  #card(): Buffer {
+  #encodedMember(): Buffer {
     return Buffer.from(JSON.stringify(this.#self));
   }
 }

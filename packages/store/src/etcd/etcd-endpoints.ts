@@ -28,7 +28,7 @@ export function etcdCredentials(tls: EtcdEndpoints['tls']): ChannelCredentials {
   return credentials.createFromSecureContext(new CertificateTrust(tls).secureContext);
 }
 
-/** A generated method with one request and one answer. */
+/** A generated unary gRPC method. */
 export type Unary<Request, Response> = (
   request: Request,
   metadata: Metadata,

@@ -3,7 +3,7 @@ import { StoreError, type StoreErrorCode } from '../store-error.ts';
 
 const leaderless = /no leader/;
 
-/** etcd tells its errors apart by their text alone; the first match wins. */
+/** etcd's errors can be distinguished only by their text. The first match wins. */
 const byText: readonly (readonly [pattern: RegExp, code: StoreErrorCode])[] = [
   [/has been compacted/, 'compacted'],
   [/is a future revision/, 'future-revision'],
@@ -18,7 +18,7 @@ const byText: readonly (readonly [pattern: RegExp, code: StoreErrorCode])[] = [
 /** A request that surely never left this process. */
 const neverSent = /ECONNREFUSED|ENOTFOUND|No connection established|Name resolution failed|not connected/;
 
-/** A read may always be tried again; a write that got no answer may have been done. */
+/** A read can always be retried. A write without a response may have been applied. */
 export function storeErrorOf(error: unknown, what: 'read' | 'write'): StoreError {
   if (error instanceof StoreError) return error;
   const { code, details } = error as ServiceError;
@@ -30,7 +30,7 @@ export function storeErrorOf(error: unknown, what: 'read' | 'write'): StoreError
   return new StoreError('timeout', `etcd: ${text}; the write may still be applied`, options);
 }
 
-/** The member answers, but knows no leader: cut off, or an election is under way. */
+/** The member responds but knows no leader: it is partitioned, or an election is in progress. */
 export function isLeaderless(error: unknown): boolean {
   return leaderless.test((error as ServiceError).details ?? '');
 }

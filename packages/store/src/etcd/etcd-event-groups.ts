@@ -13,7 +13,7 @@ export interface EngineEvent {
   readonly createRevision: number;
 }
 
-/** Everything of one revision. */
+/** All events of one revision. */
 export interface EventGroup {
   readonly transaction: Transaction;
   readonly engine: readonly EngineEvent[];

@@ -3,7 +3,7 @@ import { type BoundedRange, prefixRange } from '../key-range.ts';
 import { revision } from '../revision.ts';
 import type { KeyRange, KeyValue } from '../store.ts';
 
-/** Where one cluster lives inside an etcd that it may share with others. */
+/** The key layout of one cluster in an etcd that it may share with others. */
 export class EtcdKeys {
   /** Everything of this cluster. */
   readonly all: BoundedRange;
@@ -11,14 +11,14 @@ export class EtcdKeys {
   readonly engine: BoundedRange;
   /** Written with every transaction: its wall time and cause. */
   readonly stamp: string;
-  /** Held by the leader's lease; its create revision names the reign. */
+  /** Attached to the leader's lease. Its create revision identifies the leadership term. */
   readonly leader: string;
   readonly clusterId: string;
-  /** One key per living server, held by its lease. */
+  /** One key per live server, attached to its lease. */
   readonly members: BoundedRange;
   readonly #data: string;
 
-  /** `root` begins every key, e.g. `berth/`. */
+  /** `root` is the prefix of every key, e.g. `berth/`. */
   constructor(root: string) {
     this.all = prefixRange(root);
     this.#data = `${root}data`;

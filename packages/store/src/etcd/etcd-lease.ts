@@ -1,21 +1,21 @@
 import type { World } from '@berth/world';
 import type { EtcdChannel } from './etcd-channel.ts';
 
-/** Seconds after which etcd forgets a server that no longer renews. */
+/** The lease TTL: after this time etcd deletes the keys of a server that has stopped renewing. */
 const leaseSeconds = 3;
 const renewMs = 750;
 const retryMs = 250;
 
 export interface LeaseListener {
-  /** A new lease: whatever hangs on it must be written again. */
+  /** A new lease was granted: all keys attached to the old one must be written again. */
   granted(lease: number): Promise<void>;
-  /** Renewed, or not renewed for so long that etcd may have given it up. */
+  /** True after a renewal; false once the lease may have expired in etcd. */
   alive(alive: boolean): void;
 }
 
 /**
- * Keeps one lease alive while this server runs. It is counted from when a renewal was sent, not answered: this server gives it up before
- * etcd does.
+ * Keeps one lease alive while this server runs. The TTL is counted from when a renewal was sent, not acknowledged, so
+ * that this server considers the lease expired before etcd does.
  */
 export class EtcdLease {
   readonly #world: World;
@@ -39,7 +39,7 @@ export class EtcdLease {
     this.#beat = this.#world.timers.every(renewMs, () => this.#renew());
   }
 
-  /** Gives the lease back, so that nobody has to wait for its end. */
+  /** Revokes the lease, so that other servers need not wait for it to expire. */
   async close(): Promise<void> {
     this.#closed = true;
     this.#beat?.[Symbol.dispose]();
@@ -70,7 +70,7 @@ export class EtcdLease {
     const over = (): void => {
       if (this.#stream !== stream) return;
       this.#stream = undefined;
-      if (!this.#closed) this.#channel.leave(stream);
+      if (!this.#closed) this.#channel.failOver(stream);
     };
     stream.on('data', (answer) => {
       if (this.#closed || this.#stream !== stream) return;

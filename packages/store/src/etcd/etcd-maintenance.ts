@@ -15,18 +15,18 @@ interface Clients {
   readonly maintenance: etcdV3.MaintenanceClient;
 }
 
-/** A member that is rewritten stands still meanwhile: about a second for each 100 MiB. */
+/** A member blocks during defragmentation, for about a second per 100 MiB. */
 const defragmentMs = 5 * 60_000;
 /** After an attempt that did not help, and for writes that arrive while an alarm is still being disarmed. */
-const againAfterMs = 60_000;
+const retryAfterMs = 60_000;
 const defaultQuotaBytes = 2 * 1024 ** 3;
 
 const { GET, DEACTIVATE } = etcdV3.AlarmRequest_AlarmAction;
 const { NONE, NOSPACE } = etcdV3.AlarmType;
 
 /**
- * etcd refuses writes when its files reach the quota, and goes on refusing after they shrank, until it is told otherwise: history forgotten,
- * members defragmented, alarm disarmed.
+ * Recovers from etcd's NOSPACE alarm. etcd rejects writes when its files reach the quota, and continues to do so until
+ * the history is compacted, the members are defragmented and the alarm is disarmed.
  */
 export class EtcdMaintenance {
   readonly #world: World;
@@ -34,7 +34,7 @@ export class EtcdMaintenance {
   readonly #timeoutMs: number;
   readonly #onNotice: (notice: string) => void;
   #quotaBytes = defaultQuotaBytes;
-  #making: Promise<boolean> | undefined;
+  #freeing: Promise<boolean> | undefined;
   #notBeforeMs = 0;
 
   constructor(world: World, options: EtcdEndpoints, onNotice: (notice: string) => void) {
@@ -48,28 +48,31 @@ export class EtcdMaintenance {
     this.#onNotice = onNotice;
   }
 
-  /** What members refuse writes at: as they say (since etcd 3.6), as it was met, or etcd's default. */
+  /** The backend quota: as reported (since etcd 3.6), as observed at the last alarm, or etcd's default. */
   get quotaBytes(): number {
     return this.#quotaBytes;
   }
 
-  /** Bytes that hold something, of the fullest member that answers. */
+  /** Bytes in use on the fullest responding member. */
   async usedBytes(): Promise<number> {
     const members = await this.#status();
-    const told = members.map(({ dbSizeQuota }) => dbSizeQuota).filter((bytes) => bytes > 0);
-    if (told.length > 0) this.#quotaBytes = Math.min(...told);
+    const reported = members.map(({ dbSizeQuota }) => dbSizeQuota).filter((bytes) => bytes > 0);
+    if (reported.length > 0) this.#quotaBytes = Math.min(...reported);
     return Math.max(...members.map(({ dbSizeInUse }) => dbSizeInUse));
   }
 
-  /** For a write that was refused for lack of room: true when it should be tried again. Those who ask meanwhile share one attempt. */
-  makeRoom(): Promise<boolean> {
-    if (this.#making === undefined) {
+  /**
+   * Frees space after a write hit the quota. Returns true if it should be retried. Concurrent callers share one
+   * attempt.
+   */
+  freeSpace(): Promise<boolean> {
+    if (this.#freeing === undefined) {
       if (this.#world.clock.monotonicMs() < this.#notBeforeMs) return Promise.resolve(false);
-      this.#making = this.#makeRoom().finally(() => {
-        this.#making = undefined;
+      this.#freeing = this.#freeSpace().finally(() => {
+        this.#freeing = undefined;
       });
     }
-    return this.#making;
+    return this.#freeing;
   }
 
   close(): void {
@@ -79,43 +82,43 @@ export class EtcdMaintenance {
     }
   }
 
-  async #makeRoom(): Promise<boolean> {
+  async #freeSpace(): Promise<boolean> {
     try {
       const alarms = await this.#alarms();
-      // Somebody else has made room since.
+      // Another server has already freed space.
       if (alarms.length === 0) return true;
       const before = await this.#status();
       const sizeBytes = Math.max(...before.map(({ dbSize }) => dbSize));
       this.#quotaBytes = sizeBytes;
       const revision = Math.max(...before.map(({ header }) => header?.revision ?? 0));
-      await this.#somewhere(({ kv }) => kv.compact.bind(kv), { revision, physical: true }).catch(ignoreCompacted);
+      await this.#onAnyMember(({ kv }) => kv.compact.bind(kv), { revision, physical: true }).catch(ignoreCompacted);
       for (const { maintenance } of this.#clients)
         await this.#ask(maintenance.defragment.bind(maintenance), {}, defragmentMs).catch(() => undefined);
-      for (const alarm of alarms) await this.#somewhere(alarmCall, { ...alarm, action: DEACTIVATE });
+      for (const alarm of alarms) await this.#onAnyMember(alarmCall, { ...alarm, action: DEACTIVATE });
       const after = Math.max(...(await this.#status()).map(({ dbSize }) => dbSize));
       const helped = after < sizeBytes * 0.9;
-      if (!helped) this.#notBeforeMs = this.#world.clock.monotonicMs() + againAfterMs;
+      if (!helped) this.#notBeforeMs = this.#world.clock.monotonicMs() + retryAfterMs;
       this.#onNotice(
-        `etcd had reached its quota and refused writes: its history was forgotten, its members were defragmented (${mebibytes(sizeBytes)} to ${mebibytes(after)}) and its alarm disarmed${helped ? '' : '; what is left is data: raise --quota-backend-bytes'}`,
+        `etcd had reached its quota and rejected writes: its history was compacted, its members were defragmented (${mebibytes(sizeBytes)} to ${mebibytes(after)}) and its alarm disarmed${helped ? '' : '; the remaining data is live: raise --quota-backend-bytes'}`,
       );
       return true;
     } catch (error) {
-      this.#notBeforeMs = this.#world.clock.monotonicMs() + againAfterMs;
+      this.#notBeforeMs = this.#world.clock.monotonicMs() + retryAfterMs;
       const { details } = error as { readonly details?: string };
       this.#onNotice(
-        `etcd has reached its quota and refuses writes; this server could not make room (${details ?? String(error)}): use "etcdctl compact", "etcdctl defrag" and "etcdctl alarm disarm"`,
+        `etcd has reached its quota and rejects writes; this server could not free space (${details ?? String(error)}): use "etcdctl compact", "etcdctl defrag" and "etcdctl alarm disarm"`,
       );
       return false;
     }
   }
 
-  /** One for each member that is full. */
+  /** The NOSPACE alarms, one for each member that is full. */
   async #alarms(): Promise<readonly etcdV3.AlarmMember[]> {
-    const { alarms } = await this.#somewhere(alarmCall, { action: GET, memberID: '0', alarm: NONE });
+    const { alarms } = await this.#onAnyMember(alarmCall, { action: GET, memberID: '0', alarm: NONE });
     return alarms.filter(({ alarm }) => alarm === NOSPACE);
   }
 
-  /** Of all members that answer; rejects when none does. */
+  /** The status of all responding members. Rejects if none responds. */
   async #status(): Promise<readonly etcdV3.StatusResponse[]> {
     const asked = this.#clients.map(({ maintenance }) => this.#ask(maintenance.status.bind(maintenance), {}));
     const answers = await Promise.allSettled(asked);
@@ -123,8 +126,8 @@ export class EtcdMaintenance {
     return found.length > 0 ? found : [await Promise.any(asked)];
   }
 
-  /** The answer of the first member that has one. */
-  async #somewhere<Request, Response>(
+  /** Returns the response of the first member that succeeds. */
+  async #onAnyMember<Request, Response>(
     method: (clients: Clients) => Unary<Request, Response>,
     request: Request,
   ): Promise<Response> {
@@ -152,7 +155,7 @@ function alarmCall({ maintenance }: Clients): Unary<etcdV3.AlarmRequest, etcdV3.
   return maintenance.alarm.bind(maintenance);
 }
 
-/** Somebody else was faster. */
+/** Ignores the error that another client has already compacted. */
 function ignoreCompacted(error: unknown): void {
   if (!/has been compacted/.test(String((error as { details?: string }).details))) throw error;
 }

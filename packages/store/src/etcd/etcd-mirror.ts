@@ -7,23 +7,23 @@ import { type Revision, revision } from '../revision.ts';
 import { StoreError } from '../store-error.ts';
 import type { EtcdChannel } from './etcd-channel.ts';
 import { type EngineEvent, type EventGroup, groupEvents } from './etcd-event-groups.ts';
+import { readPast } from './etcd-history.ts';
 import { asciiBytes, asciiText, type EtcdKeys } from './etcd-keys.ts';
-import { readPast } from './etcd-past.ts';
 import { decodeStamp, headerRevision } from './etcd-txn.ts';
 
-/** What the mirror tells its store. */
+/** Receives the mirror's events. */
 export interface MirrorListener {
   group(group: EventGroup): void;
-  /** The stream was away so long that history in between is gone; `kept` is where it begins now. */
+  /** The stream was disconnected until missed events were compacted. `kept` is the new start of the history. */
   gap(kept: Revision): void;
-  /** Engine keys as they stand, after the start and after a gap. */
+  /** The current engine keys, after the start and after a gap. */
   loaded(engine: readonly EngineEvent[]): void;
 }
 
 const recentBytesMax = 32 * 1024 * 1024;
 const reconnectMs = 200;
-/** How often it is looked whether the stream still tells what is known to be written. */
-const lookEveryMs = 1000;
+/** How often to check that the stream delivers revisions that are known to be written. */
+const checkEveryMs = 1000;
 
 interface Waiting {
   readonly wanted: Revision;
@@ -45,8 +45,8 @@ export class EtcdMirror {
   readonly #waiting = new Set<Waiting>();
   #stream: ClientDuplexStream<etcdV3.WatchRequest, etcdV3.WatchResponse> | undefined;
   #retry: Disposable | undefined;
-  #look: Disposable | undefined;
-  /** What the stream had told when it was last looked at. */
+  #checkTimer: Disposable | undefined;
+  /** The stream's revision at the last check. */
   #seen: Revision = revision(0);
   #revision: Revision = revision(0);
   /** First revision from which `#recent` is complete. */
@@ -54,7 +54,7 @@ export class EtcdMirror {
   #wallMs = 0;
   #closed = false;
 
-  /** `limitMs`: how long anybody waits for a revision. */
+  /** `limitMs` is the timeout for waiting for a revision. */
   constructor(world: World, channel: EtcdChannel, keys: EtcdKeys, limitMs: number, listener: MirrorListener) {
     this.#world = world;
     this.#limitMs = limitMs;
@@ -63,7 +63,7 @@ export class EtcdMirror {
     this.#listener = listener;
   }
 
-  /** Everything up to here has been told. */
+  /** All events up to this revision have been delivered. */
   get revision(): Revision {
     return this.#revision;
   }
@@ -79,10 +79,10 @@ export class EtcdMirror {
   async start(): Promise<void> {
     await this.#load();
     this.#follow();
-    this.#look = this.#world.timers.every(lookEveryMs, () => this.#lookAtWaiting());
+    this.#checkTimer = this.#world.timers.every(checkEveryMs, () => this.#checkWaiters());
   }
 
-  /** Resolves once everything up to `wanted` has been told to the listener; `timeout` when it is not told in time. */
+  /** Resolves once all events up to `wanted` have been delivered to the listener. Fails with `timeout` otherwise. */
   async reached(wanted: Revision): Promise<void> {
     if (this.#revision >= wanted) return;
     const waiting = { wanted, sinceMs: this.#world.clock.monotonicMs(), done: Promise.withResolvers<void>() };
@@ -98,13 +98,13 @@ export class EtcdMirror {
   close(): void {
     this.#closed = true;
     this.#retry?.[Symbol.dispose]();
-    this.#look?.[Symbol.dispose]();
+    this.#checkTimer?.[Symbol.dispose]();
     this.#stream?.cancel();
     for (const { done } of this.#waiting) done.resolve();
     this.#waiting.clear();
   }
 
-  /** The engine's own keys and the revision they were read at: the stream goes on right behind it. */
+  /** Reads the engine's own keys. The stream continues right after the revision of this read. */
   async #load(): Promise<void> {
     const { from, to } = this.#keys.engine;
     const answer = await this.#channel.range({
@@ -136,7 +136,7 @@ export class EtcdMirror {
     const again = (): void => {
       if (over) return;
       over = true;
-      this.#channel.leave(stream);
+      this.#channel.failOver(stream);
       this.#retry = this.#world.timers.after(reconnectMs, () => this.#follow());
     };
     stream.on('data', (response) => {
@@ -172,8 +172,10 @@ export class EtcdMirror {
     }
   }
 
-  /** Somebody waits for what is written already: a stream that told nothing since the last look is opened anew, at another member. */
-  #lookAtWaiting(): void {
+  /**
+   * Times out waiters. If they wait for a written revision and the stream has stalled, reopens it on another member.
+   */
+  #checkWaiters(): void {
     const nowMs = this.#world.clock.monotonicMs();
     const silent = this.#seen === this.#revision;
     this.#seen = this.#revision;
@@ -184,10 +186,10 @@ export class EtcdMirror {
       if (waitedMs < this.#limitMs) continue;
       this.#waiting.delete(waiting);
       const { wanted } = waiting;
-      const text = `revision ${wanted} is written, but etcd has not told this server of it in ${this.#limitMs / 1000} s`;
+      const text = `revision ${wanted} was written, but etcd did not deliver its events to this server within ${this.#limitMs / 1000} s`;
       waiting.done.reject(new StoreError('timeout', text));
     }
-    if (silent && longestMs >= lookEveryMs) this.#stream?.cancel();
+    if (silent && longestMs >= checkEveryMs) this.#stream?.cancel();
   }
 
   /** The newest transaction stays whatever its size: reading the past needs an event at or after `completeFrom`. */

@@ -7,10 +7,10 @@ import type { EtcdChannel } from './etcd-channel.ts';
 import { asciiBytes, type EtcdKeys } from './etcd-keys.ts';
 import { headerRevision } from './etcd-txn.ts';
 
-/** Keys per request: an answer stays far below what one message may carry. */
+/** Keys per request, so that a response stays far below the message size limit. */
 const pageKeys = 2_000;
 const notYetAfterMs = 3_000;
-const askAgainMs = 50;
+const pollMs = 50;
 
 /** Reads a range page by page; later pages are read at the revision of the first, so that all of it is one state. */
 export async function readRange(
@@ -41,7 +41,7 @@ export async function readRange(
   return { revision: at, kvs: kvs.map((kv) => keys.keyValue(kv)), more: page.more, count: first.count };
 }
 
-/** A serializable read of a member that is far enough; asks for at most 3 s. */
+/** A serializable read from a member that has reached `wanted`. Polls for at most 3 s. */
 export async function rangeAtLeast(
   world: World,
   channel: EtcdChannel,
@@ -64,8 +64,8 @@ export async function rangeAtLeast(
     if (world.clock.monotonicMs() - startMs > notYetAfterMs)
       throw new StoreError(
         'not-yet',
-        `revision ${wanted} was not applied in 3 s, the present is ${revision(headerRevision(present.header))}`,
+        `revision ${wanted} was not applied within 3 s; the current revision is ${revision(headerRevision(present.header))}`,
       );
-    await world.timers.sleep(askAgainMs);
+    await world.timers.sleep(pollMs);
   }
 }

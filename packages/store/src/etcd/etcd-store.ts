@@ -1,6 +1,6 @@
 import type { World } from '@berth/world';
 import type { HistoryPage } from '../mvcc/history-page.ts';
-import { checkRevision } from '../range-answer.ts';
+import { checkRevision } from '../range-response.ts';
 import { checkRange, checkTxn } from '../request-validation.ts';
 import { defaultRetention, type Retention } from '../retention.ts';
 import { type Revision, revision } from '../revision.ts';
@@ -21,9 +21,9 @@ import { StoreError } from '../store-error.ts';
 import { WatchHub } from '../watch/watch-hub.ts';
 import { EtcdChannel } from './etcd-channel.ts';
 import { establishClusterId } from './etcd-cluster-id.ts';
+import { EtcdCompactor } from './etcd-compactor.ts';
 import { EtcdElection } from './etcd-election.ts';
 import { defaultRequestTimeoutMs, type EtcdEndpoints } from './etcd-endpoints.ts';
-import { EtcdForgetting } from './etcd-forgetting.ts';
 import { EtcdKeys } from './etcd-keys.ts';
 import { EtcdMaintenance } from './etcd-maintenance.ts';
 import { EtcdMirror } from './etcd-mirror.ts';
@@ -33,20 +33,20 @@ import { sendTxn } from './etcd-txn.ts';
 
 export interface EtcdStoreOptions extends EtcdEndpoints {
   readonly world: World;
-  /** Begins every key in etcd, default `berth/`: several clusters may share one etcd. */
+  /** Prefix of every key in etcd, so that several clusters can share one etcd. Default `berth/`. */
   readonly root?: string;
-  /** This server, as the others shall find it; its `memberId` must be new with each process. */
+  /** This server's advertised addresses. Its `memberId` must be unique to each process. */
   readonly member: MemberAddress;
-  /** The size counts all that etcd holds; at most half of its quota. */
+  /** The size limit applies to all data in etcd, and is capped at half of its quota. */
   readonly retention?: Partial<Retention>;
-  /** A sentence for the operator, when etcd was full. Default: says it on standard error. */
+  /** Receives a message for the operator when etcd was full. Default: prints it to standard error. */
   readonly onNotice?: (notice: string) => void;
 }
 
 /** Opens the key space kept by an etcd v3 cluster. Thin, because the contract is etcd's own. */
 export async function openEtcdStore(options: EtcdStoreOptions): Promise<Store> {
-  const maintenance = new EtcdMaintenance(options.world, options, options.onNotice ?? sayNotice);
-  const channel = new EtcdChannel(options.world, options, () => maintenance.makeRoom());
+  const maintenance = new EtcdMaintenance(options.world, options, options.onNotice ?? printNotice);
+  const channel = new EtcdChannel(options.world, options, () => maintenance.freeSpace());
   const keys = new EtcdKeys(options.root ?? 'berth/');
   try {
     const clusterId = await establishClusterId(options.world, channel, keys);
@@ -60,7 +60,7 @@ export async function openEtcdStore(options: EtcdStoreOptions): Promise<Store> {
   }
 }
 
-function sayNotice(notice: string): void {
+function printNotice(notice: string): void {
   process.stderr.write(`${notice}\n`);
 }
 
@@ -75,7 +75,7 @@ class EtcdStore implements Store {
   readonly #watches: WatchHub;
   readonly #retention: Retention;
   #compactRevision: Revision = revision(0);
-  #forgetting: EtcdForgetting | undefined;
+  #compactor: EtcdCompactor | undefined;
   #closed = false;
 
   constructor(
@@ -97,7 +97,7 @@ class EtcdStore implements Store {
       loaded: (engine) => election.load(engine),
       group: ({ transaction, engine }) => {
         if (transaction.events.length > 0) this.#watches.publish(transaction);
-        this.#forgetting?.written(transaction.bytes);
+        this.#compactor?.written(transaction.bytes);
         election.take(engine);
       },
       gap: (kept) => {
@@ -121,8 +121,8 @@ class EtcdStore implements Store {
   async start(): Promise<void> {
     await this.#mirror.start();
     await this.#mirror.reached(await this.#election.start());
-    this.#forgetting = new EtcdForgetting(this.#world, this.#retention, {
-      leads: () => this.#election.board.present.kind === 'leader',
+    this.#compactor = new EtcdCompactor(this.#world, this.#retention, {
+      isLeader: () => this.#election.notifier.present.kind === 'leader',
       present: () => this.#mirror.revision,
       revisionAt: (wallMs) => this.revisionAt(wallMs),
       compact: (to) => this.compact(to),
@@ -163,13 +163,13 @@ class EtcdStore implements Store {
     return {
       revision: this.#mirror.revision,
       compactRevision: this.#compactRevision,
-      leadership: this.#election.board.present,
+      leadership: this.#election.notifier.present,
       members: this.#election.members,
     };
   }
 
   onLeadership(listener: (leadership: Leadership) => void): Disposable {
-    return this.#election.board.listen(listener);
+    return this.#election.notifier.listen(listener);
   }
 
   revisionAt(wallMs: number): Promise<Revision | undefined> {
@@ -185,7 +185,7 @@ class EtcdStore implements Store {
   async [Symbol.asyncDispose](): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
-    this.#forgetting?.[Symbol.dispose]();
+    this.#compactor?.[Symbol.dispose]();
     this.#watches.close();
     await this.#election.close();
     this.#mirror.close();

@@ -5,9 +5,11 @@ import { asciiBytes, type EtcdKeys, noBytes } from './etcd-keys.ts';
 import type { EtcdMirror } from './etcd-mirror.ts';
 import { decodeStamp } from './etcd-txn.ts';
 
-type Moment = { readonly wallMs: number; readonly revision: Revision } | 'before everything' | 'forgotten';
+type Moment = { readonly wallMs: number; readonly revision: Revision } | 'before everything' | 'compacted';
 
-/** Finds a moment by halving the history: the stamp key, read at an old revision, tells the wall time of the last write then. */
+/**
+ * Finds the revision for a time by binary search: the stamp key, read at an old revision, holds that write's wall time.
+ */
 export async function revisionAtWallTime(
   channel: EtcdChannel,
   keys: EtcdKeys,
@@ -22,7 +24,7 @@ export async function revisionAtWallTime(
   while (low <= high) {
     const middle = Math.floor((low + high) / 2);
     const moment = await momentOf(channel, keys, middle);
-    if (moment === 'forgotten' || moment === 'before everything' || moment.wallMs <= wallMs) {
+    if (moment === 'compacted' || moment === 'before everything' || moment.wallMs <= wallMs) {
       low = middle + 1;
       if (typeof moment === 'object') found = moment.revision;
     } else {
@@ -47,7 +49,7 @@ async function momentOf(channel: EtcdChannel, keys: EtcdKeys, at: number): Promi
     if (stamp === undefined) return 'before everything';
     return { wallMs: decodeStamp(stamp.value).wallMs, revision: revision(stamp.modRevision) };
   } catch (error) {
-    if (error instanceof StoreError && error.code === 'compacted') return 'forgotten';
+    if (error instanceof StoreError && error.code === 'compacted') return 'compacted';
     throw error;
   }
 }

@@ -6,7 +6,7 @@ import { unreachable } from '../unreachable.ts';
 import type { EtcdChannel } from './etcd-channel.ts';
 import { asciiBytes, type EtcdKeys, noBytes } from './etcd-keys.ts';
 
-/** What is written beside the caller's changes, at the same revision: when and why. */
+/** The time and cause of a transaction, written at the same revision as the caller's changes. */
 export interface Stamp {
   readonly wallMs: number;
   readonly cause: string;
@@ -25,7 +25,7 @@ const { Compare_CompareResult: result, Compare_CompareTarget: target } = etcdV3;
 /** Writes `stamp` if the operations beside it change anything. */
 type StampOf = (operations: readonly Operation[], stamp: Buffer) => readonly etcdV3.RequestOp[];
 
-/** Does the caller's transaction and writes its stamp beside it. */
+/** Executes the caller's transaction together with the write of its stamp. */
 export async function sendTxn(
   channel: EtcdChannel,
   keys: EtcdKeys,
@@ -43,14 +43,14 @@ export async function sendTxn(
   }
 }
 
-/** More deletions than fit beside the question whether there is anything to delete: etcd takes 128 parts, nested ones included. */
+/** Too many deletions to add an existence check for each: etcd allows 128 operations, including nested ones. */
 function isLongDeletion(operations: readonly Operation[]): boolean {
   return operations.length > 60 && !operations.some(({ kind }) => kind === 'put');
 }
 
 /**
- * Asks first for a key that each branch would delete. While that is there the stamp belongs to the deletion; undefined when it has gone
- * meanwhile. Deletions that find nothing leave no stamp.
+ * First reads a key that each branch would delete, then writes the stamp on condition that this key still exists.
+ * Returns undefined if it was deleted meanwhile. Deletions that match nothing write no stamp.
  */
 async function sendLongDeletion(
   channel: EtcdChannel,
@@ -99,21 +99,25 @@ function encodeTxn(keys: EtcdKeys, request: TxnRequest, stamp: Stamp, stampOf: S
   };
 }
 
-/** Inside a transaction that compares the reign: so a refused fence and a refused comparison can be told apart. */
+/**
+ * Nests the transaction in one that checks the fence, so that a failed fence and a failed comparison are
+ * distinguishable.
+ */
 function fenced(keys: EtcdKeys, { fence }: TxnRequest, txn: etcdV3.TxnRequest): etcdV3.TxnRequest {
   if (fence === undefined) return txn;
-  return { compare: [reignCompare(keys, fence.token)], success: [nested(txn)], failure: [] };
+  return { compare: [fenceCompare(keys, fence.token)], success: [nested(txn)], failure: [] };
 }
 
 function unfenced({ fence }: TxnRequest, response: etcdV3.TxnResponse): etcdV3.TxnResponse {
   if (fence === undefined) return response;
-  if (!response.succeeded) throw new StoreError('fenced', `decided in reign ${fence.token}, which has ended`);
+  if (!response.succeeded)
+    throw new StoreError('fenced', `the write is from leadership term ${fence.token}, which has ended`);
   return insideOf(response);
 }
 
 function insideOf({ responses }: etcdV3.TxnResponse): etcdV3.TxnResponse {
   const wrapped = responses[0]?.response;
-  if (wrapped?.$case !== 'responseTxn') throw new Error('etcd answered a nested transaction with something else');
+  if (wrapped?.$case !== 'responseTxn') throw new Error('etcd returned an unexpected response to a nested transaction');
   return wrapped.value;
 }
 
@@ -153,12 +157,12 @@ export function putOperation(etcdKey: string, value: Buffer, lease: number): etc
   return { request: { $case: 'requestPut', value: { key: asciiBytes(etcdKey), value, lease, prevKv: false } } };
 }
 
-/** Create revision 0 would compare as "nobody leads": no token may say that. */
-function reignCompare(keys: EtcdKeys, token: string): etcdV3.Compare {
-  const reign = Number(token);
-  if (!Number.isSafeInteger(reign) || reign < 1)
-    throw new StoreError('fenced', `"${token}" names no reign of this cluster`);
-  return compareCreated(keys.leader, reign);
+/** Rejects token 0: that create revision would match when there is no leader. */
+function fenceCompare(keys: EtcdKeys, token: string): etcdV3.Compare {
+  const term = Number(token);
+  if (!Number.isSafeInteger(term) || term < 1)
+    throw new StoreError('fenced', `the fencing token "${token}" is not a leadership term of this cluster`);
+  return compareCreated(keys.leader, term);
 }
 
 function encodeCompare(keys: EtcdKeys, compare: Compare): etcdV3.Compare {
@@ -211,7 +215,7 @@ function decodeOperation(keys: EtcdKeys, operation: etcdV3.ResponseOp | undefine
     case 'responseRange':
       return { kind: 'range', kvs: response.value.kvs.map((kv) => keys.keyValue(kv)) };
     default:
-      throw new Error('etcd left an operation without an answer');
+      throw new Error('etcd returned no response for an operation');
   }
 }
 

@@ -1,12 +1,12 @@
-/** A file of LevelDB is not what it should be. */
-export class LevelFault extends Error {
+/** A LevelDB file is corrupt or has an unexpected format. */
+export class LevelFormatError extends Error {
   constructor(message: string) {
     super(message);
-    this.name = 'LevelFault';
+    this.name = 'LevelFormatError';
   }
 }
 
-/** Reads LevelDB's building stones: little-endian numbers, variable-length numbers, byte strings. */
+/** Reads LevelDB's primitive types: little-endian numbers, varints and byte strings. */
 export class ByteCursor {
   readonly #bytes: Uint8Array;
   #at = 0;
@@ -27,7 +27,7 @@ export class ByteCursor {
     let value = 0;
     for (let factor = 1; ; factor *= 128) {
       const byte = this.#bytes[this.#at++];
-      if (byte === undefined || factor > 2 ** 49) throw new LevelFault('a length in it is damaged');
+      if (byte === undefined || factor > 2 ** 49) throw new LevelFormatError('a length field is damaged');
       value += (byte & 0x7f) * factor;
       if (byte < 0x80) return value;
     }
@@ -39,7 +39,7 @@ export class ByteCursor {
   }
 
   take(length: number): Uint8Array {
-    if (length > this.left) throw new LevelFault('it is cut off');
+    if (length > this.left) throw new LevelFormatError('the data is truncated');
     const taken = this.#bytes.subarray(this.#at, this.#at + length);
     this.#at += length;
     return taken;

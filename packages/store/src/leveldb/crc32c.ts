@@ -1,4 +1,4 @@
-/** One table per byte of two words: eight bytes are taken at a time, for files of a gigabyte are to be checked in seconds. */
+/** Slicing-by-8 tables: eight bytes are processed at a time, so that a gigabyte is checked in seconds. */
 const tables: Int32Array = makeTables();
 
 /** CRC-32C (Castagnoli, reflected polynomial 0x82f63b78), as LevelDB uses it; the platform offers only CRC-32. */

@@ -1,9 +1,9 @@
 import { crc32c, unmaskedCrc } from './crc32c.ts';
 
 /**
- * - `whole`: every record verifies.
- * - `torn`: the last record was cut off while it was being written; a write that was answered is never torn.
- * - `damaged`: a record that was completely written does not verify.
+ * - `whole`: every record is valid.
+ * - `torn`: the write of the last record was interrupted. An acknowledged write is never torn.
+ * - `damaged`: a completely written record is corrupt.
  */
 export type JournalVerdict =
   | { readonly kind: 'whole' }
@@ -23,7 +23,8 @@ export function checkJournal(bytes: Uint8Array, name: string): JournalVerdict {
       continue;
     }
     const fileLeft = bytes.length - at;
-    if (fileLeft < headerBytes) return { kind: 'torn', reason: `${name}: the last ${fileLeft} bytes are no record` };
+    if (fileLeft < headerBytes)
+      return { kind: 'torn', reason: `${name}: the last ${fileLeft} bytes are not a complete record` };
     const stored = view.getUint32(at, true);
     const length = view.getUint16(at + 4, true);
     const type = view.getUint8(at + 6);
@@ -41,7 +42,7 @@ const fullRecord = 1;
 const lastFragment = 4;
 const firstFragment = 2;
 
-/** The records that verify, put together from their fragments; what does not verify is left out up to the next block. */
+/** Yields the valid records, assembled from their fragments. After a corrupt record, skips to the next block. */
 export function* journalRecords(bytes: Uint8Array): Generator<Uint8Array, void, undefined> {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   let fragments: Uint8Array[] = [];
@@ -62,13 +63,13 @@ export function* journalRecords(bytes: Uint8Array): Generator<Uint8Array, void, 
   }
 }
 
-/** A length that was altered can make a complete record look cut off: then what is there verifies. */
+/** A corrupt length can make a complete record look truncated. In that case the remaining bytes match the checksum. */
 function cutOff(rest: Uint8Array, stored: number, name: string, at: number): JournalVerdict {
   if (unmaskedCrc(stored) === crc32c(rest.subarray(6))) return damaged(name, at, 'its length was altered');
   return { kind: 'torn', reason: `${name}: the record at ${at} was cut off while it was written` };
 }
 
-/** A crash of the machine may leave a file longer than what was written into it. */
+/** After a machine crash, a file can be longer than the data that was written to it. */
 function zeros(bytes: Uint8Array, at: number, name: string): JournalVerdict {
   for (let i = at; i < bytes.length; i++) if (bytes[i] !== 0) return damaged(name, at, 'there are zeros before it');
   return { kind: 'torn', reason: `${name}: ends in zeros from ${at} on` };

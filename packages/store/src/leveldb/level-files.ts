@@ -3,31 +3,34 @@ import { join } from 'node:path';
 import { checkJournal, type JournalVerdict } from './journal-check.ts';
 import { checkTable } from './table-check.ts';
 
-/** What the files of a LevelDB folder are worth, before LevelDB touches them. */
+/** The result of verifying a LevelDB directory before LevelDB opens it. */
 export interface LevelVerdict {
   readonly journals: JournalVerdict;
-  /** What is wrong with tables or manifest: LevelDB must not be let near them, it may end the process. */
+  /** Corruption in a table or the manifest. LevelDB must not open these files, because it may crash the process. */
   readonly damage: string | undefined;
 }
 
 /**
- * Reads all files of a closed LevelDB and verifies their checksums. LevelDB itself would drop a damaged piece of its journal without a
- * word, and with it writes that were synced and answered; and it would use damaged blocks of its tables as if they were sound. Tables in `sound`
- * were verified before.
+ * Verifies the checksums of all files of a closed LevelDB. LevelDB itself would silently drop a corrupt part of its
+ * journal, including synced and acknowledged writes, and would use corrupt table blocks. Tables in `verified` were
+ * verified earlier and are skipped.
  */
-export async function checkLevelFiles(folder: string, sound: ReadonlySet<string> = new Set()): Promise<LevelVerdict> {
-  const names = await readdir(folder).catch(() => []);
+export async function checkLevelFiles(
+  directory: string,
+  verified: ReadonlySet<string> = new Set(),
+): Promise<LevelVerdict> {
+  const names = await readdir(directory).catch(() => []);
   let journals: JournalVerdict = { kind: 'whole' };
   for (const name of names.sort()) {
-    if (sound.has(name)) continue;
+    if (verified.has(name)) continue;
     if (/^\d+\.(ldb|sst)$/.test(name)) {
-      const damage = checkTable(await readFile(join(folder, name)), name);
+      const damage = checkTable(await readFile(join(directory, name)), name);
       if (damage !== undefined) return { journals, damage };
     } else if (/^MANIFEST-\d+$/.test(name)) {
-      const verdict = checkJournal(await readFile(join(folder, name)), name);
+      const verdict = checkJournal(await readFile(join(directory, name)), name);
       if (verdict.kind === 'damaged') return { journals, damage: verdict.reason };
     } else if (/^\d+\.log$/.test(name)) {
-      journals = worse(journals, checkJournal(await readFile(join(folder, name)), name));
+      journals = worse(journals, checkJournal(await readFile(join(directory, name)), name));
     }
   }
   return { journals, damage: undefined };

@@ -1,4 +1,4 @@
-import { ByteCursor, LevelFault } from './byte-cursor.ts';
+import { ByteCursor, LevelFormatError } from './byte-cursor.ts';
 import { journalRecords } from './journal-check.ts';
 
 /** Which files make up a LevelDB. */
@@ -8,7 +8,7 @@ export interface LevelInventory {
   readonly firstJournal: number;
 }
 
-/** What an edit says of a kind of fact, by its tag (LevelDB's db/version_edit.cc). */
+/** The field tags of a version edit (LevelDB's db/version_edit.cc). */
 const tags = {
   comparator: 1,
   journal: 2,
@@ -20,7 +20,7 @@ const tags = {
   previousJournal: 9,
 } as const;
 
-/** The sum of all edits in a manifest. Throws a `LevelFault` for what is none. */
+/** Applies all edits in a manifest. Throws a `LevelFormatError` if it is malformed. */
 export function readManifest(bytes: Uint8Array): LevelInventory {
   const tables = new Set<number>();
   let firstJournal = 0;
@@ -67,6 +67,6 @@ function skip(cursor: ByteCursor, tag: number): void {
       cursor.block();
       return;
     default:
-      throw new LevelFault(`a manifest does not speak of ${tag}`);
+      throw new LevelFormatError(`unknown manifest tag ${tag}`);
   }
 }

@@ -1,11 +1,11 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { ByteCursor, LevelFault, littleEndian } from './byte-cursor.ts';
+import { ByteCursor, LevelFormatError, littleEndian } from './byte-cursor.ts';
 import { journalRecords } from './journal-check.ts';
 import { LevelTable } from './level-table.ts';
 
 const deletion = 0;
-/** Behind every key in a table: sequence number (7 bytes) and type (1). */
+/** The suffix of every key in a table: sequence number (7 bytes) and type (1). */
 const tagBytes = 8;
 
 interface Version {
@@ -15,20 +15,20 @@ interface Version {
 }
 
 /**
- * Reads what is left of a damaged LevelDB folder, without LevelDB: all blocks and journal records that verify. Of each wanted key the
- * newest version found; a newer one may have been lost, so the whole must be proven by other means. Sequence numbers above 2^53 do not
- * occur in the life of a database.
+ * Reads all valid blocks and journal records of a corrupt LevelDB directory, without LevelDB, and returns the newest
+ * version found of each wanted key. A newer version may have been lost, so the caller must verify the result. Sequence
+ * numbers above 2^53 do not occur in practice.
  */
-export async function salvage(folder: string, wanted: (key: string) => boolean): Promise<Map<string, Uint8Array>> {
+export async function salvage(directory: string, wanted: (key: string) => boolean): Promise<Map<string, Uint8Array>> {
   const newest = new Map<string, Version>();
   const note = (keyBytes: Uint8Array, sequence: number, value: Uint8Array | undefined): void => {
     const key = Buffer.from(keyBytes).toString();
     if (!wanted(key) || (newest.get(key)?.sequence ?? -1) > sequence) return;
     newest.set(key, { sequence, value: value === undefined ? undefined : new Uint8Array(value) });
   };
-  for (const name of (await readdir(folder)).sort()) {
-    if (/^\d+\.(ldb|sst)$/.test(name)) readTable(new LevelTable(await readFile(join(folder, name))), note);
-    else if (/^\d+\.log$/.test(name)) readJournal(await readFile(join(folder, name)), note);
+  for (const name of (await readdir(directory)).sort()) {
+    if (/^\d+\.(ldb|sst)$/.test(name)) readTable(new LevelTable(await readFile(join(directory, name))), note);
+    else if (/^\d+\.log$/.test(name)) readJournal(await readFile(join(directory, name)), note);
   }
   const found = new Map<string, Uint8Array>();
   for (const [key, { value }] of newest) if (value !== undefined) found.set(key, value);
@@ -37,7 +37,7 @@ export async function salvage(folder: string, wanted: (key: string) => boolean):
 
 type Note = (key: Uint8Array, sequence: number, value: Uint8Array | undefined) => void;
 
-/** Skips blocks that do not verify; without its index a table is lost as a whole. */
+/** Skips corrupt blocks. If the index is corrupt, the whole table is lost. */
 function readTable(table: LevelTable, note: Note): void {
   tolerant(() => {
     for (const handle of table.handles(table.indexes().index)) {
@@ -73,6 +73,6 @@ function tolerant(read: () => void): void {
   try {
     read();
   } catch (error) {
-    if (!(error instanceof LevelFault)) throw error;
+    if (!(error instanceof LevelFormatError)) throw error;
   }
 }

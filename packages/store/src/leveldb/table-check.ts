@@ -1,9 +1,9 @@
-import { LevelFault } from './byte-cursor.ts';
+import { LevelFormatError } from './byte-cursor.ts';
 import { LevelTable } from './level-table.ts';
 
 /**
- * Verifies a table file of LevelDB: every block that its indexes name, and the indexes themselves. LevelDB reads blocks without verifying
- * them, and a damaged one can end the whole process. Returns what is wrong, or undefined.
+ * Verifies a LevelDB table file: its indexes and every block that they point to. LevelDB reads blocks without verifying
+ * them, and a corrupt one can crash the process. Returns a description of the corruption, or undefined.
  */
 export function checkTable(bytes: Uint8Array, name: string): string | undefined {
   try {
@@ -12,7 +12,7 @@ export function checkTable(bytes: Uint8Array, name: string): string | undefined 
     for (const each of [metaIndex, index]) for (const handle of table.handles(each)) table.verify(handle);
     return undefined;
   } catch (error) {
-    if (error instanceof LevelFault) return `${name}: ${error.message}`;
+    if (error instanceof LevelFormatError) return `${name}: ${error.message}`;
     throw error;
   }
 }

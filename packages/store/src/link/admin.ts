@@ -1,12 +1,12 @@
 import type { consensusV1 } from '@berth/wire';
 import { unreachable } from '../unreachable.ts';
 
-/** What an operator, or a server that joins, wants changed. Carried out by the leader, wherever it was asked. */
+/** A change requested by an operator or a joining server. The leader executes it, whichever member received it. */
 export type AdminRequest =
-  /** A new learner; answered with its id. A directory that was added before gets its old answer. */
+  /** Adds a learner and returns its ID. For a directory that was already added, returns the existing ID. */
   | { readonly kind: 'add'; readonly directory: string; readonly address: string }
   | { readonly kind: 'promote'; readonly member: number }
-  /** Stays a learner from now on. */
+  /** Makes the member a permanent learner. */
   | { readonly kind: 'demote'; readonly member: number }
   | { readonly kind: 'remove'; readonly member: number }
   | { readonly kind: 'transfer'; readonly to: number }
@@ -15,8 +15,8 @@ export type AdminRequest =
 export type AdminOutcome =
   | { readonly kind: 'done'; readonly member: number; readonly groupId: string }
   /**
-   * `message` is for the operator. `no-leader`: nobody who could do it was found, nothing was done. `unavailable`: it is not known whether
-   * it was done.
+   * `message` is for the operator. `no-leader`: no leader was found and nothing was changed. `unavailable`: the outcome
+   * is unknown.
    */
   | { readonly kind: 'refused'; readonly reason: string; readonly message: string };
 

@@ -3,7 +3,7 @@ import type {
   LogBase,
   Notice,
   ProposalId,
-  ProposalRefusal,
+  ProposalRejection,
   ReadFailure,
   RoleKind,
   SnapshotMeta,
@@ -15,18 +15,18 @@ import type { PeerTls, RestrictedServers } from '../transport/peer-credentials.t
 import type { AdminOutcome, AdminRequest } from './admin.ts';
 import type { PackedProposals } from './proposal-packing.ts';
 
-/** What the thread of the consensus core is started with. */
+/** The options of the consensus thread. */
 export interface CoreOptions {
   readonly dataDirectory: string;
   /** Used when the directory holds nothing yet. */
-  readonly founding: FoundingRequest | undefined;
+  readonly initialization: InitializationRequest | undefined;
   /** Own member record. */
   readonly address: string;
   /** `host:port` to listen on for peers. */
   readonly listen: string;
   readonly tls: PeerTls;
   readonly timings: CoreTimings;
-  /** Free bytes below which writes are refused; undefined: 5 % of the disk, at most 1 GiB. */
+  /** Free bytes below which writes are rejected. Undefined: 5 % of the disk, at most 1 GiB. */
   readonly diskReserveBytes: number | undefined;
   readonly checkpointEntries: number;
   readonly checkpointBytes: number;
@@ -38,15 +38,15 @@ export interface CoreOptions {
 export interface CoreTimings {
   readonly tickMs: number;
   readonly heartbeatMs: number;
-  /** A voter campaigns after one to two of these without a leader. */
+  /** The election timeout. A voter campaigns after one to two times this long without a leader. */
   readonly electionMs: number;
 }
 
-export type FoundingRequest =
+export type InitializationRequest =
   | { readonly kind: 'bootstrap' }
   | { readonly kind: 'join'; readonly clusterId: string; readonly groupId: string; readonly memberId: number };
 
-/** From the main thread to the core. Bytes are handed over or shared, not copied. */
+/** From the main thread to the core. Buffers are transferred or shared, not copied. */
 export type ToCore =
   /** Answers `open-state`. */
   | { readonly kind: 'state-opened'; readonly found: StateFound }
@@ -68,13 +68,13 @@ export interface LoadedChunk {
   readonly to: number;
   readonly snapshotId: number;
   readonly offset: number;
-  /** Seen by both threads, and written anew once the chunk behind it was asked for. */
+  /** Shared between both threads, and overwritten once the following chunk has been requested. */
   readonly data: Uint8Array<SharedArrayBuffer>;
   readonly checksum: number;
   readonly last: boolean;
 }
 
-/** Who this member is, once its directory was read or founded. */
+/** This member's identity, known once its directory has been read or initialized. */
 export interface CoreIdentity {
   readonly clusterId: string;
   readonly groupId: string;
@@ -84,7 +84,7 @@ export interface CoreIdentity {
 
 /** From the core to the main thread. Order matters: a state is switched before entries that follow it arrive. */
 export type FromCore =
-  /** Open and verify the state in this folder; when it is damaged, empty it. */
+  /** Open and verify the state in this directory, and empty it if it is corrupt. */
   | { readonly kind: 'open-state'; readonly stateFolder: string }
   | {
       readonly kind: 'started';
@@ -102,14 +102,14 @@ export type FromCore =
   | { readonly kind: 'read-ready'; readonly ids: readonly number[]; readonly index: number }
   | { readonly kind: 'read-failed'; readonly ids: readonly number[]; readonly reason: ReadFailure }
   | {
-      readonly kind: 'proposals-refused';
+      readonly kind: 'proposals-rejected';
       readonly ids: readonly ProposalId[];
-      readonly reason: ProposalRefusal;
+      readonly reason: ProposalRejection;
       readonly lowDisks: readonly number[];
     }
   | { readonly kind: 'role'; readonly role: RoleKind; readonly term: number; readonly leader: number | undefined }
   | { readonly kind: 'configuration'; readonly configuration: Configuration; readonly committed: boolean }
-  /** This member was removed from the cluster. Once. */
+  /** This member was removed from the cluster. Sent once. */
   | { readonly kind: 'removed' }
   | { readonly kind: 'unreachable'; readonly peers: ReadonlyMap<number, string> }
   | { readonly kind: 'checkpoint'; readonly index: number }
@@ -122,16 +122,16 @@ export type FromCore =
       readonly maxBytes: number;
     }
   | { readonly kind: 'close-snapshot'; readonly snapshotId: number }
-  /** The first bytes of a snapshot are in the file: they may be made a state already. When it has begun again from the start, they are fewer than before. */
+  /** The first `bytes` of a snapshot are in the file and can be imported. The count drops if the transfer restarted. */
   | { readonly kind: 'snapshot-arriving'; readonly snapshotId: number; readonly file: string; readonly bytes: number }
   | { readonly kind: 'snapshot-discarded'; readonly snapshotId: number }
-  /** The file is complete: verify it and make it a state in a folder of its own. */
+  /** The file is complete: verify it and import it into a new state directory. */
   | { readonly kind: 'stage-snapshot'; readonly snapshot: SnapshotMeta; readonly file: string }
-  /** From now on the state is the one in this folder. */
+  /** Switch to the state in this directory. */
   | { readonly kind: 'switch-state'; readonly stateFolder: string; readonly snapshotId: number }
   | { readonly kind: 'administered'; readonly id: number; readonly outcome: AdminOutcome }
   | { readonly kind: 'notice'; readonly notice: Notice }
   | { readonly kind: 'metrics'; readonly metrics: CoreMetrics }
-  /** Nothing may be promised any more: the process must end. */
+  /** Durability can no longer be guaranteed: the process must exit. */
   | { readonly kind: 'fatal'; readonly reason: string }
   | { readonly kind: 'stopped' };

@@ -1,6 +1,6 @@
 import type { Proposal } from '@berth/raft';
 
-/** Proposals in one buffer that is handed over whole: an array of objects would be copied one by one on its way to the other thread. */
+/** Proposals in one transferable buffer. An array of objects would be cloned one by one for the other thread. */
 export interface PackedProposals {
   readonly count: number;
   /** Session, sequence, ackedBelow and payload length of each, as doubles of this machine, then the payloads, one after the other. */

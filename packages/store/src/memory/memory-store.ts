@@ -1,11 +1,11 @@
 import type { World } from '@berth/world';
 import { boundedRange } from '../key-range.ts';
-import { LeadershipBoard } from '../leadership-board.ts';
+import { LeadershipNotifier } from '../leadership-notifier.ts';
 import { type HistoryPage, recentPage } from '../mvcc/history-page.ts';
 import { KeySpace } from '../mvcc/key-space.ts';
 import { PastView } from '../mvcc/past-view.ts';
 import { RecentHistory } from '../mvcc/recent-history.ts';
-import { checkRevision, pastAnswer, presentAnswer } from '../range-answer.ts';
+import { checkRevision, currentRangeResponse, pastRangeResponse } from '../range-response.ts';
 import { checkRange, checkTxn } from '../request-validation.ts';
 import { defaultRetention, type Retention } from '../retention.ts';
 import { type Revision, revision } from '../revision.ts';
@@ -28,19 +28,22 @@ import { WatchHub } from '../watch/watch-hub.ts';
 export interface MemoryStoreOptions {
   /** Default: a random UUID. */
   readonly clusterId?: string;
-  /** How this only member calls itself. Default: `memory`, without addresses. */
+  /** The only member. Default: named `memory`, without addresses. */
   readonly member?: MemberAddress;
   /** Default: 24 h, 64 MiB. */
   readonly retention?: Partial<Retention>;
 }
 
-/** A store without a disk, and with a hand on its leadership, for tests and what-if runs. */
+/** An in-memory store whose leadership the caller controls, for tests and what-if runs. */
 export interface MemoryStore extends Store {
-  /** Plays an election: `lead` begins a new reign (the old fence is refused from now on), the others take it away. */
+  /**
+   * Simulates an election. `lead` starts a new term and invalidates the old fence; the other outcomes give up
+   * leadership.
+   */
   elect(outcome: 'lead' | { readonly follow: MemberAddress } | { readonly leaderless: string }): void;
 }
 
-/** The key space alone: same contract, same index, same watches as the replicated engine, nothing survives it. */
+/** A store with the same contract, index and watches as the replicated engine, but without persistence. */
 export function memoryStore(world: World, options: MemoryStoreOptions = {}): MemoryStore {
   return new InMemory(world, options);
 }
@@ -56,9 +59,9 @@ class InMemory implements MemoryStore {
   readonly #space: KeySpace;
   readonly #history = new RecentHistory();
   readonly #watches: WatchHub;
-  readonly #board: LeadershipBoard;
+  readonly #notifier: LeadershipNotifier;
   readonly #waiting = new Set<() => void>();
-  #reign = 1;
+  #term = 1;
   #closed = false;
 
   constructor(world: World, options: MemoryStoreOptions) {
@@ -85,7 +88,7 @@ class InMemory implements MemoryStore {
       },
       page: (from) => recentPage(history, from, space.revision),
     });
-    this.#board = new LeadershipBoard({ kind: 'leader', fence: { token: '1' } });
+    this.#notifier = new LeadershipNotifier({ kind: 'leader', fence: { token: '1' } });
   }
 
   async range(request: RangeRequest): Promise<RangeResponse> {
@@ -95,11 +98,11 @@ class InMemory implements MemoryStore {
     if (consistency.kind === 'linearizable') this.#checkLeader();
     if (consistency.kind === 'atLeast') await this.#reached(consistency.revision);
     const at = request.revision;
-    if (at === undefined || at === this.#space.revision) return presentAnswer(this.#space, request);
+    if (at === undefined || at === this.#space.revision) return currentRangeResponse(this.#space, request);
     checkRevision(at, this.#space);
     const view = new PastView(boundedRange(request));
     view.add(this.#history.from(at + 1, Number.POSITIVE_INFINITY));
-    return pastAnswer(at, view.over(this.#space.present), request);
+    return pastRangeResponse(at, view.over(this.#space.present), request);
   }
 
   async txn(request: TxnRequest): Promise<TxnResponse> {
@@ -107,13 +110,16 @@ class InMemory implements MemoryStore {
     this.#checkOpen();
     this.#checkLeader();
     const { fence } = request;
-    if (fence !== undefined && fence.token !== String(this.#reign))
-      throw new StoreError('fenced', `decided in reign ${fence.token}, but now is reign ${this.#reign}`);
+    if (fence !== undefined && fence.token !== String(this.#term))
+      throw new StoreError(
+        'fenced',
+        `the write is from leadership term ${fence.token}, but the current term is ${this.#term}`,
+      );
     const { response, transaction } = this.#space.apply(request, this.#world.clock.wallMs());
     if (transaction !== undefined) {
       this.#history.append(transaction);
       this.#watches.publish(transaction);
-      this.#forgetOld();
+      this.#compactOld();
       for (const wake of this.#waiting) wake();
     }
     return response;
@@ -129,7 +135,7 @@ class InMemory implements MemoryStore {
     if (to <= this.#space.compactRevision)
       throw new StoreError(
         'compacted',
-        `revision ${to} is forgotten, history begins at ${this.#space.compactRevision}`,
+        `revision ${to} has been compacted, history begins at ${this.#space.compactRevision}`,
       );
     checkRevision(to, this.#space);
     this.#compact(to);
@@ -139,24 +145,24 @@ class InMemory implements MemoryStore {
     return {
       revision: this.#space.revision,
       compactRevision: this.#space.compactRevision,
-      leadership: this.#board.present,
+      leadership: this.#notifier.present,
       members: [{ ...this.#member, role: 'voter' }],
     };
   }
 
   onLeadership(listener: (leadership: Leadership) => void): Disposable {
-    return this.#board.listen(listener);
+    return this.#notifier.listen(listener);
   }
 
   elect(outcome: Parameters<MemoryStore['elect']>[0]): void {
     if (outcome === 'lead') {
-      this.#reign += 1;
-      this.#board.announce({ kind: 'leader', fence: { token: String(this.#reign) } });
+      this.#term += 1;
+      this.#notifier.announce({ kind: 'leader', fence: { token: String(this.#term) } });
     } else if ('follow' in outcome) {
-      this.#reign += 1;
-      this.#board.announce({ kind: 'follower', leader: outcome.follow });
+      this.#term += 1;
+      this.#notifier.announce({ kind: 'follower', leader: outcome.follow });
     } else {
-      this.#board.announce({ kind: 'leaderless', reason: outcome.leaderless });
+      this.#notifier.announce({ kind: 'leaderless', reason: outcome.leaderless });
     }
   }
 
@@ -179,7 +185,7 @@ class InMemory implements MemoryStore {
     this.#watches.close();
   }
 
-  /** Resolves once `wanted` is the present or past; `not-yet` after 3 s. */
+  /** Resolves once the store has reached `wanted`. Fails with `not-yet` after 3 s. */
   async #reached(wanted: Revision): Promise<void> {
     if (this.#space.revision >= wanted) return;
     const { promise, resolve, reject } = Promise.withResolvers<void>();
@@ -189,7 +195,10 @@ class InMemory implements MemoryStore {
     this.#waiting.add(wake);
     using _timer = this.#world.timers.after(notYetAfterMs, () =>
       reject(
-        new StoreError('not-yet', `revision ${wanted} was not applied in 3 s, the present is ${this.#space.revision}`),
+        new StoreError(
+          'not-yet',
+          `revision ${wanted} was not applied within 3 s; the current revision is ${this.#space.revision}`,
+        ),
       ),
     );
     try {
@@ -199,7 +208,7 @@ class InMemory implements MemoryStore {
     }
   }
 
-  #forgetOld(): void {
+  #compactOld(): void {
     const { historyBytes, historyMs } = this.#retention;
     const horizonMs = this.#world.clock.wallMs() - historyMs;
     let target: Revision | undefined;
@@ -223,7 +232,7 @@ class InMemory implements MemoryStore {
   }
 
   #checkLeader(): void {
-    const leadership = this.#board.present;
+    const leadership = this.#notifier.present;
     if (leadership.kind === 'leaderless') throw new StoreError('unavailable', leadership.reason);
   }
 }

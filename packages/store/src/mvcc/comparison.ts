@@ -1,7 +1,7 @@
 import type { Compare, KeyValue } from '../store.ts';
 import { unreachable } from '../unreachable.ts';
 
-/** A key that does not exist compares as revisions and version 0, which is how "must not exist" is asked. */
+/** A missing key compares with revisions and version 0, which is how "must not exist" is expressed. */
 export function holds(compare: Compare, kv: KeyValue | undefined): boolean {
   switch (compare.target) {
     case 'mod':

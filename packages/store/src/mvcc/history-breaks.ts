@@ -1,4 +1,4 @@
-/** Revisions, both included, that this store never had: a restore or a recovery has skipped them. */
+/** An inclusive range of revisions that a restore or recovery skipped. */
 export interface RevisionGap {
   readonly from: number;
   readonly to: number;
@@ -20,7 +20,7 @@ export const noBreaks: HistoryBreaks = { gaps: [], clockResets: [] };
  */
 export const clockResetCause = 'server:clock-reset';
 
-/** Older resets are forgotten; a search by time may then miss revisions from before them. */
+/** Older resets are dropped. A search by time may then miss revisions from before them. */
 export const clockResetsMax = 16;
 
 export function gapAt(gaps: readonly RevisionGap[], revision: number): RevisionGap | undefined {

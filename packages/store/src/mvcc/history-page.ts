@@ -4,7 +4,7 @@ import type { Transaction } from './transaction.ts';
 /** A watcher that catches up gets this many transactions per turn of the event loop. */
 export const pageTransactions = 256;
 
-/** A piece of history without a gap. */
+/** A contiguous part of the history. */
 export interface HistoryPage {
   /** Oldest first. */
   readonly transactions: readonly Transaction[];
@@ -12,7 +12,7 @@ export interface HistoryPage {
   readonly through: number;
 }
 
-/** The piece of `history` from `from` on; `history` must reach back that far. */
+/** The page of `history` that starts at `from`. `history` must reach back that far. */
 export function recentPage(
   history: RecentHistory,
   from: number,

@@ -11,9 +11,9 @@ import type {
 } from '../store.ts';
 import { unreachable } from '../unreachable.ts';
 import { holds } from './comparison.ts';
+import { HashedKeyValue } from './hashed-key-value.ts';
 import { clockResetCause, clockResetsMax, type HistoryBreaks, noBreaks } from './history-breaks.ts';
 import { OrderedMap } from './ordered-map.ts';
-import { PrintedKeyValue } from './printed-key-value.ts';
 import { StateHash } from './state-hash.ts';
 import { type Transaction, transactionBytes } from './transaction.ts';
 
@@ -23,7 +23,7 @@ export interface Applied {
   readonly transaction: Transaction | undefined;
 }
 
-/** Everything needed to stand where another key space stood. */
+/** Everything needed to restore a key space. */
 export interface KeySpaceState {
   readonly revision: Revision;
   readonly compactRevision: Revision;
@@ -34,11 +34,11 @@ export interface KeySpaceState {
 }
 
 /**
- * The present state of all keys, changed only by `apply`. A pure function of the requests it was given: no clock, no randomness, no
- * failure. What it was before lives in the transactions it returns; who calls keeps them as history.
+ * The current state of all keys, changed only by `apply`. It is a pure function of the requests: no clock, no
+ * randomness, no failure. Earlier states are in the returned transactions, which the caller keeps as history.
  */
 export class KeySpace {
-  readonly present: OrderedMap<PrintedKeyValue> = new OrderedMap();
+  readonly present: OrderedMap<HashedKeyValue> = new OrderedMap();
   readonly #hash = new StateHash();
   #revision: Revision = revision(1);
   #compactRevision: Revision = revision(0);
@@ -46,7 +46,7 @@ export class KeySpace {
   #createdMs = 0;
   #breaks = noBreaks;
 
-  /** When the empty store, revision 1, came to be; 0 while nobody has said. */
+  /** When the empty store, revision 1, was created; 0 until `begin` is called. */
   get createdMs(): number {
     return this.#createdMs;
   }
@@ -59,7 +59,7 @@ export class KeySpace {
     return this.#compactRevision;
   }
 
-  /** Wall time of the present revision. */
+  /** Wall time of the current revision. */
   get wallMs(): number {
     return this.#wallMs;
   }
@@ -72,7 +72,7 @@ export class KeySpace {
     return this.#hash.digest;
   }
 
-  /** Tells when it came to be; only the first time counts. */
+  /** Sets the creation time. Only the first call has an effect. */
   begin(wallMs: number): void {
     if (this.#createdMs !== 0) return;
     this.#createdMs = wallMs;
@@ -83,7 +83,7 @@ export class KeySpace {
     this.present.clear();
     this.#hash.clear();
     for (const each of state.kvs) {
-      const kv = PrintedKeyValue.of(each);
+      const kv = HashedKeyValue.of(each);
       this.present.set(kv.key, kv);
       this.#hash.add(kv);
     }
@@ -125,7 +125,7 @@ export class KeySpace {
     return { response: { succeeded, revision: next, responses }, transaction };
   }
 
-  /** Marks history below `to` as forgotten; `to` must lie within the kept history. */
+  /** Marks history below `to` as compacted. `to` must be within the retained history. */
   compact(to: Revision): void {
     this.#compactRevision = to;
   }
@@ -147,7 +147,7 @@ export class KeySpace {
     const previous = this.present.get(key);
     const kv =
       previous === undefined
-        ? PrintedKeyValue.of({ key, value, createRevision: next, modRevision: next, version: 1 })
+        ? HashedKeyValue.of({ key, value, createRevision: next, modRevision: next, version: 1 })
         : previous.next(value, next);
     if (previous !== undefined) this.#hash.remove(previous);
     this.present.set(kv.key, kv);

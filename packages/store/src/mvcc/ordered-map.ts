@@ -16,7 +16,7 @@ interface Chunk<V> {
 export class OrderedMap<V> {
   readonly #chunks: Chunk<V>[] = [];
   #size = 0;
-  /** Chunk and place of what was asked for last, whether it is still there or not. */
+  /** Chunk and position of the last lookup, whether or not that key still exists. */
   #index = 0;
   #at = 0;
 
@@ -97,8 +97,8 @@ export class OrderedMap<V> {
   }
 
   /**
-   * The chunk that holds `key` or would, undefined when there is none; `#index` and `#at` tell where. A key that is read is often written next, and
-   * then the one behind it is: those are found where they should be, without a search.
+   * Returns the chunk for `key`, or undefined if the map is empty, and sets `#index` and `#at`. A read is often
+   * followed by a write of the same key and then of the next one, so those two positions are tried before searching.
    */
   #find(key: string): Chunk<V> | undefined {
     const last = this.#chunks[this.#index];

@@ -4,8 +4,8 @@ import type { OrderedMap } from './ordered-map.ts';
 import { eventKey, type Transaction } from './transaction.ts';
 
 /**
- * The state of a range at an old revision: the present, with every key that changed since put back to what it was before its first
- * change. Feed it all transactions after that revision, oldest first.
+ * The state of a range at an old revision: the current state, with each key that has changed since reverted to its
+ * earlier value. Add all transactions after that revision, oldest first.
  */
 export class PastView {
   readonly #range: BoundedRange;

@@ -5,7 +5,7 @@ import type { Transaction } from './transaction.ts';
  * so that both ends cost O(1).
  */
 export class RecentHistory {
-  /** Undefined before `#start`: what was dropped must not be held by its empty place. */
+  /** Slots before `#start` are undefined, so that dropped transactions can be garbage collected. */
   #transactions: (Transaction | undefined)[] = [];
   #start = 0;
   #bytes = 0;

@@ -1,21 +1,21 @@
-import type { PrintedKeyValue } from './printed-key-value.ts';
+import type { HashedKeyValue } from './hashed-key-value.ts';
 
 /**
- * A fingerprint of the present key space that does not depend on the order of insertion, kept up to date by adding what comes and
- * subtracting what goes. Equal on all members at the same applied index; 64 bits against damage and divergence, not against malice.
+ * An order-independent hash of the current key space, updated incrementally. It is equal on all members at the same
+ * applied index. Its 64 bits detect corruption and divergence, not tampering.
  */
 export class StateHash {
   #low = 0;
   #high = 0;
 
-  add(kv: PrintedKeyValue): void {
-    const crc = kv.print;
+  add(kv: HashedKeyValue): void {
+    const crc = kv.checksum;
     this.#low = (this.#low + mix(crc ^ kv.modRevision)) >>> 0;
     this.#high = (this.#high + mix(Math.imul(crc, 0x9e3779b1) ^ kv.version)) >>> 0;
   }
 
-  remove(kv: PrintedKeyValue): void {
-    const crc = kv.print;
+  remove(kv: HashedKeyValue): void {
+    const crc = kv.checksum;
     this.#low = (this.#low - mix(crc ^ kv.modRevision)) >>> 0;
     this.#high = (this.#high - mix(Math.imul(crc, 0x9e3779b1) ^ kv.version)) >>> 0;
   }

@@ -9,7 +9,7 @@ export interface Transaction {
   readonly cause: string;
   /** In the order of the operations; each key at most once. */
   readonly events: readonly StoreEvent[];
-  /** Keys and values, for the bounds of the history. */
+  /** Size of keys and values, for the history limits. */
   readonly bytes: number;
 }
 

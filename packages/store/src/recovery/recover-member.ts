@@ -15,18 +15,20 @@ import {
 
 export interface RecoverOptions {
   readonly world: World;
-  /** Of a stopped member. */
+  /** The data directory of a stopped member. */
   readonly dataDirectory: string;
-  /** The server that will run on it, when it has moved; else what the log knows of it holds. A server that starts corrects it. */
+  /**
+   * The server's new name and addresses, if it has moved. Default: those in the log. A starting server corrects them.
+   */
   readonly member?: Omit<MemberAddress, 'memberId'>;
-  /** Goes on although something that was acknowledged is missing here. */
+  /** Proceeds even if this member has lost acknowledged data. */
   readonly acceptLoss?: boolean;
 }
 
 /**
- * Makes a stopped member the only one of its cluster, for when the quorum is lost for good. Everything in its log counts as committed. What
- * only other members held is lost; should they come back, they are kept away by a new group id. The recovery itself is recorded
- * below `recoveryPrefix`.
+ * Makes a stopped member the only member of its cluster, after permanent quorum loss. Everything in its log counts as
+ * committed. Entries that only other members had are lost, and a new group ID keeps those members from rejoining. The
+ * recovery is recorded under `recoveryPrefix`.
  */
 export async function recoverMember(options: RecoverOptions): Promise<MemberInspection> {
   const { world, dataDirectory } = options;
@@ -35,20 +37,20 @@ export async function recoverMember(options: RecoverOptions): Promise<MemberInsp
     const inspection = inspectionOf(opened);
     if (inspection.storage.verdict === 'quarantined' && options.acceptLoss !== true)
       throw new Error(
-        `this member has lost something that was acknowledged (${inspection.storage.reasons.join('; ')}): ` +
+        `this member has lost acknowledged data (${inspection.storage.reasons.join('; ')}): ` +
           'recover from another survivor or from a snapshot, or accept the loss',
       );
     await replay(opened);
     const { identity } = opened.promises;
     const member = options.member ?? inspection.members.find(({ memberId }) => memberId === inspection.memberId);
     if (member === undefined)
-      throw new Error('its log does not say under which name this member ran: it must be named');
+      throw new Error("the log does not contain this member's name and addresses: specify them");
     const survivor = { memberId: identity.memberId, directory: identity.directory, member };
     const base = soloBase(await recorded(opened, inspection, world.clock.wallMs()), survivor);
     opened.state.position = base;
     opened.state.persist();
     await opened.state.writer.sync();
-    await takeOffice(opened, base, world.random.uuid());
+    await startNewGroup(opened, base, world.random.uuid());
     return inspection;
   } finally {
     await closeStopped(opened);
@@ -58,7 +60,7 @@ export async function recoverMember(options: RecoverOptions): Promise<MemberInsp
 /** Where recoveries are recorded; the value of each is the JSON of a `MemberInspection`, its key ends with the wall time. */
 export const recoveryPrefix = '/berth/recoveries/';
 
-/** One more step of the history, which tells what was done; its place in the log is the one behind the last entry. */
+/** Records the recovery as a transaction, at the log index after the last entry. */
 async function recorded({ state }: StoppedMember, inspection: MemberInspection, wallMs: number): Promise<LogBase> {
   const key = `${recoveryPrefix}${String(wallMs).padStart(15, '0')}`;
   const value = Buffer.from(JSON.stringify(inspection));
@@ -67,8 +69,12 @@ async function recorded({ state }: StoppedMember, inspection: MemberInspection, 
   return { ...state.position, index: indexAfter(state.position.index) };
 }
 
-/** The log begins anew behind the state, in a group of its own. */
-async function takeOffice({ directory, promises, log }: StoppedMember, base: LogBase, groupId: string): Promise<void> {
+/** Restarts the log after the applied state, with a new group ID. */
+async function startNewGroup(
+  { directory, promises, log }: StoppedMember,
+  base: LogBase,
+  groupId: string,
+): Promise<void> {
   const { storedBase, hardStateSeq } = log.writerStart;
   const hardState = { term: log.stored.hardState.term, vote: undefined, quarantinedUpTo: undefined };
   const batch = log.database.batch();

@@ -1,7 +1,7 @@
 import { initialHardState } from '@berth/raft';
 import type { World } from '@berth/world';
-import { DataDirectory, dataDirectoryId, firstStateFolder } from '../consensus/data-directory.ts';
-import { writeFirstLog, writeFirstPromises } from '../consensus/founding.ts';
+import { DataDirectory, dataDirectoryId, firstStateDirectory } from '../consensus/data-directory.ts';
+import { writeFirstLog, writeFirstPromises } from '../consensus/initialization.ts';
 import { PromiseFile } from '../consensus/promise-file.ts';
 import { AppliedState } from '../embedded/applied-state.ts';
 import { boundedRange } from '../key-range.ts';
@@ -17,7 +17,7 @@ export interface RestoreOptions {
   readonly world: World;
   /** A snapshot file. */
   readonly snapshot: string;
-  /** An empty folder. */
+  /** An empty directory. */
   readonly dataDirectory: string;
   /** The server that will run on it. */
   readonly member: Omit<MemberAddress, 'memberId'>;
@@ -26,9 +26,9 @@ export interface RestoreOptions {
 }
 
 export interface Restored {
-  /** Of the snapshot. The restored store continues far above it. */
+  /** The snapshot's revision. The restored store continues far above it. */
   readonly revision: Revision;
-  /** What is there now, ascending by key. */
+  /** The restored values, ascending by key. */
   valuesIn(range: KeyRange): readonly KeyValue[];
 }
 
@@ -36,8 +36,8 @@ export interface Restored {
 const lastRestoreKey = '/berth/last-restore';
 
 /**
- * Makes a data directory of a snapshot: the only member of a new cluster with the old cluster id, which other members then join. Members
- * of the old cluster are kept away by a new group id. Throws an error with a sentence for the operator.
+ * Creates a data directory from a snapshot: the only member of a new cluster with the old cluster ID, which other
+ * members then join. A new group ID keeps members of the old cluster out. Errors are worded for the operator.
  */
 export async function restoreSnapshot(options: RestoreOptions): Promise<Restored> {
   const { world, member } = options;
@@ -45,8 +45,8 @@ export async function restoreSnapshot(options: RestoreOptions): Promise<Restored
   await directory.make();
   const { promises, damaged } = await PromiseFile.read(directory.path);
   if (promises !== undefined || damaged > 0)
-    throw new Error(`${directory.path} holds a member already: a snapshot is restored into an empty folder`);
-  const imported = await importSnapshot(snapshotFile(options.snapshot), directory.state(firstStateFolder));
+    throw new Error(`${directory.path} already contains a member: restore the snapshot into an empty directory`);
+  const imported = await importSnapshot(snapshotFile(options.snapshot), directory.state(firstStateDirectory));
   const { database, machine, meta } = imported;
   const memberId = meta.base.configuration.nextMemberId;
   const id = await dataDirectoryId(directory.path, world.random);
@@ -65,9 +65,9 @@ export async function restoreSnapshot(options: RestoreOptions): Promise<Restored
   await applyAtRaisedRevision(state, { compare: [], success, cause: 'operator:restore' }, world.clock.wallMs());
   state.persist();
   await state.close();
-  await writeFirstLog(directory.log, base, firstStateFolder);
+  await writeFirstLog(directory.log, base, firstStateDirectory);
   const identity = { clusterId: meta.clusterId, groupId: world.random.uuid(), memberId, directory: id };
   const hardState = { ...initialHardState, term: base.term };
-  await writeFirstPromises(directory.path, identity, { index: base.index, chain: 0 }, hardState, firstStateFolder);
+  await writeFirstPromises(directory.path, identity, { index: base.index, chain: 0 }, hardState, firstStateDirectory);
   return { revision: meta.revision, valuesIn };
 }

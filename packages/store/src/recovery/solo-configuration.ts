@@ -2,7 +2,7 @@ import { type Configuration, type LogBase, memberId } from '@berth/raft';
 import { encodeAddress } from '../member-record.ts';
 import type { MemberAddress } from '../store.ts';
 
-/** The only voter of a cluster that is made of what another one left. */
+/** The only voter of a restored or recovered cluster. */
 export interface SoloMember {
   readonly memberId: number;
   /** UUID of its data directory. */
@@ -10,7 +10,7 @@ export interface SoloMember {
   readonly member: Omit<MemberAddress, 'memberId'>;
 }
 
-/** The same place in the log, with this member alone deciding. Ids that were given away stay given away. */
+/** The same log position with this member as the only voter. Member IDs that were assigned are not reused. */
 export function soloBase(base: LogBase, survivor: SoloMember): LogBase {
   const id = memberId(survivor.memberId);
   const address = encodeAddress({ ...survivor.member, promote: true });

@@ -11,16 +11,16 @@ import { memberAddress } from '../member-record.ts';
 import type { Revision } from '../revision.ts';
 import type { KeyRange, KeyValue, MemberAddress } from '../store.ts';
 
-/** What a stopped member holds; of several survivors the one with the highest (last term, last index) holds most. */
+/** The state of a stopped member. The survivor with the highest (last term, last index) is the most up to date. */
 export interface MemberInspection {
   readonly clusterId: string;
   readonly memberId: string;
   readonly lastIndex: number;
   readonly lastTerm: number;
-  /** Of the applied state; entries behind it may or may not have been acknowledged. */
+  /** Entries after the applied index may or may not have been acknowledged. */
   readonly appliedIndex: number;
   readonly revision: Revision;
-  /** As its log last knew them; itself is among them. */
+  /** The members in the log's latest configuration, including this one. */
   readonly members: readonly MemberAddress[];
   readonly storage: StorageReport;
 }
@@ -38,17 +38,17 @@ export interface StoppedMember {
 export async function openStopped(world: World, dataDirectory: string): Promise<StoppedMember> {
   const directory = new DataDirectory(dataDirectory);
   const { promises } = await PromiseFile.read(directory.path);
-  if (promises === undefined) throw new Error(`${dataDirectory} holds no member that can be read`);
+  if (promises === undefined) throw new Error(`${dataDirectory} does not contain readable member data`);
   const findings = new StorageFindings();
   const replica = new Replica(world, dataDirectory, {
     applied: () => undefined,
     outcome: () => undefined,
-    jumped: () => undefined,
+    stateReplaced: () => undefined,
     failed: (error) => {
       throw error;
     },
   });
-  const openState = (folder: string): ReturnType<Replica['openState']> => replica.openState(folder);
+  const openState = (directory: string): ReturnType<Replica['openState']> => replica.openState(directory);
   const log = await startLog({ directory, promises, findings, wallMs: world.clock.wallMs(), openState });
   replica.start(promises.identity.clusterId, log.stored.base);
   return { directory, promises, findings, log, replica, state: replica.state };
@@ -70,7 +70,7 @@ export function inspectionOf({ promises, log, state, findings }: StoppedMember):
 
 const replayBytes = 1024 * 1024;
 
-/** Applies what lies in the log behind the state. */
+/** Applies the log entries after the applied index. */
 export async function replay({ log, state }: StoppedMember): Promise<void> {
   const { lastIndex } = log.stored.log;
   const { generation } = log.writerStart.storedBase;
@@ -87,7 +87,7 @@ export async function closeStopped({ log, replica }: StoppedMember): Promise<voi
   await replica.close();
 }
 
-/** Looks at the directory of a stopped member. Verifies it as a start would, and like a start sets a damaged part aside. */
+/** Inspects the directory of a stopped member. Like a start, it verifies the files and moves corrupt parts aside. */
 export async function inspectMember(world: World, dataDirectory: string): Promise<MemberInspection> {
   const opened = await openStopped(world, dataDirectory);
   try {
@@ -98,8 +98,8 @@ export async function inspectMember(world: World, dataDirectory: string): Promis
 }
 
 /**
- * Lets `read` look at the applied state of a stopped member, which may lack the last entries of its log. Resolves to undefined when the directory holds no
- * member.
+ * Calls `read` with the applied state of a stopped member, which may lack the last entries of its log. Resolves to
+ * undefined if the directory contains no member.
  */
 export async function readStoppedMember<T>(
   world: World,

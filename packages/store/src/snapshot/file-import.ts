@@ -1,35 +1,35 @@
 import { type FileHandle, mkdir, open, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { syncFolder } from '../codec/sync-folder.ts';
+import { syncDirectory } from '../codec/sync-directory.ts';
 import { checkTable } from '../leveldb/table-check.ts';
 import { type OpenedMachine, openMachine, StateDamage } from '../state/load-machine.ts';
 import { SnapshotError } from './snapshot-format.ts';
 import type { ImportedState, SnapshotImport } from './snapshot-import.ts';
 
-/** Nothing else belongs into the folder, and nothing outside of it is written. */
+/** The allowed file names. This also prevents writes outside the directory. */
 const fileName = /^(CURRENT|MANIFEST-\d+|\d+\.(log|ldb|sst))$/;
 const tableName = /\.(ldb|sst)$/;
 
 /**
- * Writes the files of a database as they come. The one that makes them a database comes last; then they are verified and opened like those of a
- * server that starts, for they are worth no more than the disk they come from.
+ * Writes the database files as they arrive; `CURRENT` comes last. They are then verified and opened as at startup,
+ * because the sender's disk may be corrupt.
  */
 export class FileImport implements SnapshotImport {
-  readonly #folder: string;
+  readonly #directory: string;
   #name = '';
   #file: FileHandle | undefined;
   /** One file is synced and verified while the next is written. */
   #settling: Promise<void> = Promise.resolve();
-  readonly #sound = new Set<string>();
+  readonly #verified = new Set<string>();
   #opened: OpenedMachine | undefined;
 
-  private constructor(folder: string) {
-    this.#folder = folder;
+  private constructor(directory: string) {
+    this.#directory = directory;
   }
 
-  static async begin(folder: string): Promise<FileImport> {
-    await mkdir(folder);
-    return new FileImport(folder);
+  static async begin(directory: string): Promise<FileImport> {
+    await mkdir(directory);
+    return new FileImport(directory);
   }
 
   async record(name: string, piece: Uint8Array): Promise<void> {
@@ -40,9 +40,9 @@ export class FileImport implements SnapshotImport {
   async finish(): Promise<ImportedState> {
     await this.#endFile();
     await this.#settling;
-    await syncFolder(this.#folder);
+    await syncDirectory(this.#directory);
     try {
-      this.#opened = await openMachine(this.#folder, this.#sound);
+      this.#opened = await openMachine(this.#directory, this.#verified);
     } catch (error) {
       if (!(error instanceof StateDamage)) throw error;
       throw new SnapshotError(`the state in the snapshot is damaged: ${error.message}`, { cause: error });
@@ -59,10 +59,10 @@ export class FileImport implements SnapshotImport {
   }
 
   async #next(name: string): Promise<void> {
-    if (!fileName.test(name)) throw new SnapshotError(`a state has no file ${JSON.stringify(name)}`);
+    if (!fileName.test(name)) throw new SnapshotError(`unexpected file ${JSON.stringify(name)} in the snapshot`);
     await this.#endFile();
     this.#name = name;
-    this.#file = await open(join(this.#folder, name), 'ax', 0o600);
+    this.#file = await open(join(this.#directory, name), 'ax', 0o600);
   }
 
   async #endFile(): Promise<void> {
@@ -71,7 +71,7 @@ export class FileImport implements SnapshotImport {
     await this.#settling;
     if (file === undefined) return;
     this.#settling = this.#settle(file, this.#name);
-    // Whoever waits for it next is told; until then nobody is.
+    // Avoid an unhandled rejection: the next `await` gets the error.
     this.#settling.catch(() => undefined);
   }
 
@@ -82,7 +82,7 @@ export class FileImport implements SnapshotImport {
       await file.close();
     }
     if (!tableName.test(name)) return;
-    const bytes = await readFile(join(this.#folder, name));
-    if (checkTable(bytes, name) === undefined) this.#sound.add(name);
+    const bytes = await readFile(join(this.#directory, name));
+    if (checkTable(bytes, name) === undefined) this.#verified.add(name);
   }
 }

@@ -9,7 +9,7 @@ type Batch = ReturnType<StateDatabase['level']['batch']>;
 
 const batchBytesMax = 1024 * 1024;
 
-/** Writes records into a new database. The meta record goes last, in a synced write: a folder without it is no state. */
+/** Writes records into a new database. The meta record is written last and synced: without it the state is invalid. */
 export class RecordImport implements SnapshotImport {
   readonly #database: StateDatabase;
   #batch: Batch;
@@ -23,8 +23,8 @@ export class RecordImport implements SnapshotImport {
     this.#batch = database.level.batch();
   }
 
-  static async begin(folder: string): Promise<RecordImport> {
-    return new RecordImport(await StateDatabase.open(folder));
+  static async begin(directory: string): Promise<RecordImport> {
+    return new RecordImport(await StateDatabase.open(directory));
   }
 
   record(key: string, value: Uint8Array): void | Promise<void> {
@@ -57,12 +57,12 @@ export class RecordImport implements SnapshotImport {
     this.#bytes = 0;
     await this.#writing;
     this.#writing = full.write();
-    // Whoever waits for it next is told; until then nobody is.
+    // Avoid an unhandled rejection: the next `await` gets the error.
     this.#writing.catch(() => undefined);
   }
 }
 
-/** Every record is as it was sent, and yet they are no state: it was damaged where it came from. */
+/** The records arrived intact but do not form a valid state, so the sender's state was corrupt. */
 function asSnapshotError(error: unknown): never {
   if (error instanceof CodecError) throw new SnapshotError(error.message, { cause: error });
   throw error;

@@ -7,35 +7,35 @@ import { type SnapshotDescription, saveSnapshot } from './snapshot-file.ts';
 export interface ScheduledSnapshotsOptions {
   readonly world: World;
   readonly store: Pick<EmbeddedStore, 'snapshot' | 'status'>;
-  /** Made when it does not exist. Best on another disk than the store's. */
+  /** Created if it does not exist. Preferably on a different disk than the store. */
   readonly folder: string;
-  /** Time from one snapshot to the next, counted from the newest file in the folder, also across restarts. */
+  /** Interval between snapshots, counted from the newest file in the directory, so that it survives restarts. */
   readonly everyMs: number;
-  /** So many of the newest are kept, at least 1. */
+  /** Number of snapshots to retain, at least 1. */
   readonly keep: number;
   readonly saved?: (path: string, description: SnapshotDescription) => void;
-  /** The next one is tried after a tenth of the time. */
+  /** After a failure, the next attempt follows after a tenth of the interval. */
   readonly failed?: (error: unknown) => void;
 }
 
 export interface ScheduledSnapshots extends AsyncDisposable {
-  /** Of the last one saved since the start; undefined before. */
+  /** The last snapshot saved since the start, if any. */
   readonly last: { readonly path: string; readonly description: SnapshotDescription } | undefined;
   readonly failures: number;
-  /** Saves one now, out of turn. */
+  /** Saves a snapshot immediately. */
   now(): Promise<string>;
 }
 
 const namePattern = /^berth-(\d{4}-\d\d-\d\dT\d\d-\d\d-\d\dZ)-r\d+\.snapshot$/;
 const partialPattern = /^berth-.*\.snapshot\.partial$/;
-/** A clock that was set is noticed within this time. */
-const lookAgainMs = 60_000;
+/** A change of the wall clock is noticed within this time. */
+const recheckMs = 60_000;
 /** A snapshot dated further ahead than this does not count for the schedule. */
 const toleranceMs = 60_000;
 
 /**
- * Saves snapshots regularly and forgets old ones. Each server saves its own: whichever machine is lost, another one has them. Without a leader
- * what this server has applied is saved.
+ * Saves snapshots periodically and deletes old ones. Each server saves its own, so that they survive the loss of any
+ * machine. Without a leader, the local applied state is saved.
  */
 export function scheduledSnapshots(options: ScheduledSnapshotsOptions): ScheduledSnapshots {
   return new Schedule(options);
@@ -87,7 +87,7 @@ class Schedule implements ScheduledSnapshots {
         notBeforeMs = done ? 0 : world.clock.wallMs() + everyMs / 10;
         continue;
       }
-      const waitMs = Math.min(dueMs - wallMs, lookAgainMs);
+      const waitMs = Math.min(dueMs - wallMs, recheckMs);
       await world.timers.sleep(waitMs, this.#closing.signal).catch(() => undefined);
     }
   }
@@ -111,15 +111,15 @@ class Schedule implements ScheduledSnapshots {
     const description = await saveSnapshot(store.snapshot(consistency), path);
     this.last = { path, description };
     saved?.(path, description);
-    await this.#forgetOld();
+    await this.#deleteOld();
     return path;
   }
 
   /**
-   * Whatever else is in the folder is left alone. Snapshots dated in the future are counted apart: they must not displace new ones, and when the
-   * clock is behind they are the good ones.
+   * Leaves other files alone. Snapshots dated in the future are counted separately: they must not displace new ones,
+   * and they are the valid ones if the clock is behind.
    */
-  async #forgetOld(): Promise<void> {
+  async #deleteOld(): Promise<void> {
     const { folder, keep, world } = this.#options;
     const limitMs = world.clock.wallMs() + toleranceMs;
     const groups = Map.groupBy(await snapshotsIn(folder), ({ savedMs }) => savedMs > limitMs);

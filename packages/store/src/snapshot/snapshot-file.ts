@@ -3,20 +3,20 @@ import { open, rename, rm, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { CodecError } from '../codec/byte-reader.ts';
 import { unsealed } from '../codec/checksum.ts';
-import { syncFolder } from '../codec/sync-folder.ts';
+import { syncDirectory } from '../codec/sync-directory.ts';
 import { memberAddress } from '../member-record.ts';
+import { HashedKeyValue } from '../mvcc/hashed-key-value.ts';
 import { revisionFrom } from '../mvcc/history-breaks.ts';
-import { PrintedKeyValue } from '../mvcc/printed-key-value.ts';
 import { StateHash } from '../mvcc/state-hash.ts';
 import type { Revision } from '../revision.ts';
-import { PresentValues } from '../state/present-values.ts';
+import { CurrentValues } from '../state/current-values.ts';
 import type { StateMeta } from '../state/state-meta.ts';
 import { decodeTransaction, decodeValue, recordKeys } from '../state/state-records.ts';
 import type { KeyValue, MemberAddress } from '../store.ts';
 import { SnapshotError } from './snapshot-format.ts';
 import { readSnapshot, readSnapshotHead, type SnapshotSummary, snapshotFile } from './snapshot-reading.ts';
 
-/** What a snapshot says of itself. */
+/** The metadata of a snapshot. */
 export interface SnapshotDescription {
   readonly clusterId: string;
   readonly revision: Revision;
@@ -33,10 +33,10 @@ export interface SnapshotDescription {
   readonly bytes: number;
 }
 
-/** What a snapshot says of itself; only its head is read, nothing is proven. */
+/** The metadata in a snapshot's header, without verification. */
 export type SnapshotHeadline = Omit<SnapshotDescription, 'records'>;
 
-/** Writes a snapshot to a file that is complete or not there at all: beside it first, then synced, then renamed. */
+/** Writes a snapshot atomically: to a temporary file, which is synced, verified and renamed. */
 export async function saveSnapshot(pieces: AsyncIterable<Uint8Array>, path: string): Promise<SnapshotDescription> {
   const partial = `${path}.partial`;
   const file = await open(partial, 'w', 0o600);
@@ -46,7 +46,7 @@ export async function saveSnapshot(pieces: AsyncIterable<Uint8Array>, path: stri
     await file.close();
     const description = await verifySnapshot(partial);
     await rename(partial, path);
-    await syncFolder(dirname(path));
+    await syncDirectory(dirname(path));
     return description;
   } catch (error) {
     await file.close().catch(() => undefined);
@@ -55,21 +55,22 @@ export async function saveSnapshot(pieces: AsyncIterable<Uint8Array>, path: stri
   }
 }
 
-/** Reads a snapshot file to its end and proves that it is whole: checksums of all records, state hash, history without a hole. */
+/** Reads and verifies a whole snapshot file: the checksums of all records, the state hash, and a contiguous history. */
 export async function verifySnapshot(path: string): Promise<SnapshotDescription> {
-  let prover: SnapshotProver | undefined;
+  let verifier: SnapshotVerifier | undefined;
   const summary = await readSnapshot(snapshotFile(path), {
     head: ({ form, meta }) => {
-      if (form !== 'records') throw new SnapshotError('this is a snapshot on its way between servers, none of a file');
-      prover = new SnapshotProver(meta);
+      if (form !== 'records')
+        throw new SnapshotError('this snapshot is in the format used between servers, not in the snapshot file format');
+      verifier = new SnapshotVerifier(meta);
     },
-    record: (key, value) => prover?.record(key, value),
+    record: (key, value) => verifier?.record(key, value),
   });
-  prover?.prove();
+  verifier?.verify();
   return describe(summary);
 }
 
-/** Looks at the head of a snapshot file, at once whatever its size. `verifySnapshot` proves that the rest keeps what it says. */
+/** Reads only the header of a snapshot file, so it is fast for any size. `verifySnapshot` checks the rest. */
 export async function inspectSnapshot(path: string): Promise<SnapshotHeadline> {
   const stream = createReadStream(path);
   try {
@@ -91,14 +92,14 @@ function headline(meta: StateMeta, bytes: number): SnapshotHeadline {
   return { clusterId, revision, compactRevision, wallMs, keys, index, term, members, bytes };
 }
 
-class SnapshotProver {
+class SnapshotVerifier {
   readonly #meta: StateMeta;
-  readonly #present: PresentValues;
+  readonly #present: CurrentValues;
   #lastHistory: number | undefined;
 
   constructor(meta: StateMeta) {
     this.#meta = meta;
-    this.#present = new PresentValues(meta.settledRevision);
+    this.#present = new CurrentValues(meta.settledRevision);
   }
 
   record(key: string, value: Uint8Array): void {
@@ -116,15 +117,18 @@ class SnapshotProver {
     if (key.startsWith('e')) this.#history(recordKeys.revisionOf(key));
   }
 
-  prove(): void {
+  verify(): void {
     const { revision, keys, stateHash } = this.#meta;
     if (this.#lastHistory !== undefined && this.#lastHistory !== revision)
-      throw new SnapshotError(`the history ends at ${this.#lastHistory}, the state is of ${revision}`);
+      throw new SnapshotError(
+        `the history ends at revision ${this.#lastHistory}, but the state is at revision ${revision}`,
+      );
     const kvs = this.#presentAt(revision);
     const hash = new StateHash();
-    for (const kv of kvs.values()) hash.add(PrintedKeyValue.of(kv));
-    if (kvs.size !== keys) throw new SnapshotError(`there are ${kvs.size} keys, the head says ${keys}`);
-    if (hash.digest !== stateHash) throw new SnapshotError('the state hash is not the one in the head');
+    for (const kv of kvs.values()) hash.add(HashedKeyValue.of(kv));
+    if (kvs.size !== keys)
+      throw new SnapshotError(`the snapshot has ${kvs.size} keys, but its header declares ${keys}`);
+    if (hash.digest !== stateHash) throw new SnapshotError('the state hash does not match the snapshot header');
   }
 
   #presentAt(revision: number): ReadonlyMap<string, KeyValue> {

@@ -2,12 +2,12 @@ import { ByteWriter } from '../codec/byte-writer.ts';
 import { type MetaText, metaOf, metaText, type StateMeta } from '../state/state-meta.ts';
 
 /**
- * A snapshot is a stream of bytes: magic, length and text of the head (JSON), then records (length of key, length of value, key, value), then the
- * end mark, the number of records and the SHA-256 of everything before it.
+ * A snapshot is a byte stream: the magic, the length and JSON text of the header, the records (key length, value length,
+ * key, value), the end mark, the number of records, and the SHA-256 of everything before it.
  *
- * What the records are is told by the magic, which has the same length for all forms. `records`: those of the state database; this form lies in
- * files. `files`: the pieces of the database's own files, in order, each under its file's name; it travels between members, which so need
- * neither take a database apart nor put it together (decision 0023).
+ * The magic, which has the same length for all forms, identifies the form. `records` holds the records of the state
+ * database and is used for snapshot files. `files` holds the pieces of the database's own files, in order and keyed by
+ * file name. It is sent between members, which then need not iterate over or rebuild a database (decision 0023).
  */
 export type SnapshotForm = 'records' | 'files';
 
@@ -33,20 +33,20 @@ export function encodeHead({ form, meta }: SnapshotHead): Uint8Array {
   return new ByteWriter(magicBytes + 4 + text.length).raw(magics[form]).block(text).finish();
 }
 
-/** Undefined when no snapshot begins so. */
+/** Returns undefined for an unknown magic. */
 export function formOf(magic: Uint8Array): SnapshotForm | undefined {
   const bytes = Buffer.from(magic.buffer, magic.byteOffset, magic.length);
   if (bytes.equals(magics.records)) return 'records';
   return bytes.equals(magics.files) ? 'files' : undefined;
 }
 
-/** Of the text behind magic and length. */
+/** Decodes the header text that follows the magic and the length. */
 export function decodeMetaText(text: Uint8Array): StateMeta {
   const { meta } = JSON.parse(new TextDecoder().decode(text)) as { meta: MetaText };
   return metaOf(meta);
 }
 
-/** The stream is not what it claims to be. */
+/** The snapshot is corrupt, incomplete or not a snapshot. */
 export class SnapshotError extends Error {
   constructor(message: string, options?: ErrorOptions) {
     super(message, options);

@@ -1,6 +1,6 @@
 import { rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { syncFolder } from '../codec/sync-folder.ts';
+import { syncDirectory } from '../codec/sync-directory.ts';
 import type { LoadedMachine } from '../state/load-machine.ts';
 import type { StateDatabase } from '../state/state-database.ts';
 import { FileImport } from './file-import.ts';
@@ -10,41 +10,41 @@ import { readSnapshot } from './snapshot-reading.ts';
 
 export interface ImportedState extends LoadedMachine {
   readonly database: StateDatabase;
-  /** What was damaged where the snapshot was taken, and could be read around at the price of the history. */
+  /** Corruption in the sender's state that was repaired by dropping the history. */
   readonly salvaged: string | undefined;
 }
 
-/** Makes a state database of the records of one form of snapshot. */
+/** Builds a state database from the records of one snapshot form. */
 export interface SnapshotImport {
   /** See `SnapshotVisitor`. */
   record(key: string, value: Uint8Array): void | Promise<void>;
-  /** Called once the snapshot has proven to be whole. The state is durable and was loaded once when it resolves. */
+  /** Called once the snapshot has been verified. When it resolves, the state is durable and has been loaded. */
   finish(): Promise<ImportedState>;
-  /** Lets go of the folder, also after a failure of `finish`. */
+  /** Releases the directory. May be called after `finish` has failed. */
   abandon(): Promise<void>;
 }
 
 /**
- * Makes a state database of a snapshot, in a folder of its own. The result was loaded once and so is known to be whole. On failure nothing is
- * left, and a crash leaves a folder that is no state.
+ * Imports a snapshot into a new state directory, and verifies the result by loading it. A failure leaves nothing
+ * behind, and a crash leaves a directory that is not a valid state.
  */
-export async function importSnapshot(pieces: AsyncIterable<Uint8Array>, folder: string): Promise<ImportedState> {
-  await rm(folder, { recursive: true, force: true });
+export async function importSnapshot(pieces: AsyncIterable<Uint8Array>, directory: string): Promise<ImportedState> {
+  await rm(directory, { recursive: true, force: true });
   let into: SnapshotImport | undefined;
   try {
     await readSnapshot(pieces, {
       head: async ({ form }) => {
-        into = form === 'files' ? await FileImport.begin(folder) : await RecordImport.begin(folder);
+        into = form === 'files' ? await FileImport.begin(directory) : await RecordImport.begin(directory);
       },
       record: (key, value) => into?.record(key, value),
     });
-    if (into === undefined) throw new SnapshotError('the snapshot has no head');
+    if (into === undefined) throw new SnapshotError('the snapshot has no header');
     const imported = await into.finish();
-    await syncFolder(dirname(folder));
+    await syncDirectory(dirname(directory));
     return imported;
   } catch (error) {
     await into?.abandon();
-    await rm(folder, { recursive: true, force: true });
+    await rm(directory, { recursive: true, force: true });
     throw error;
   }
 }

@@ -14,7 +14,7 @@ import {
 
 /** Longest record; far above what a transaction may hold. */
 const recordBytesMax = 64 * 1024 * 1024;
-/** Two lengths; what follows the last record is longer, too. */
+/** Two length fields. The trailer after the last record is at least this long too. */
 const recordHeadBytes = 8;
 
 const pieceBytes = 1024 * 1024;
@@ -24,12 +24,12 @@ export function snapshotFile(path: string): AsyncIterable<Uint8Array> {
   return createReadStream(path, { highWaterMark: pieceBytes });
 }
 
-/** What is done with the contents of a snapshot while it is being verified. */
+/** Receives the contents of a snapshot while it is being verified. */
 export interface SnapshotVisitor {
   head(head: SnapshotHead): void | Promise<void>;
   /**
-   * `value` is a view that holds only until the call, or what it promises, is over. In the form of files, where only their order counts, a record may come
-   * in parts, one call for each.
+   * `value` is a view that is valid only until the call, or its promise, completes. In the `files` form, where only the
+   * order matters, a record may arrive in several calls.
    */
   record(key: string, value: Uint8Array): void | Promise<void>;
 }
@@ -40,8 +40,8 @@ export interface SnapshotSummary extends SnapshotHead {
 }
 
 /**
- * Reads a snapshot to its end. Throws a `SnapshotError` for anything that is not exactly a snapshot; until it resolves, nothing that was
- * visited may be relied on. Waits only where it must: a snapshot may have millions of records.
+ * Reads a whole snapshot. Throws a `SnapshotError` if it is invalid in any way, so visited data is unreliable until
+ * this resolves. Awaits only when necessary, because a snapshot can have millions of records.
  */
 export async function readSnapshot(
   pieces: AsyncIterable<Uint8Array>,
@@ -57,7 +57,7 @@ export async function readSnapshot(
     if (keyBytes === endMark) break;
     const valueBytes = input.uint32();
     if (keyBytes + valueBytes > recordBytesMax)
-      throw new SnapshotError(`record ${records} claims ${keyBytes + valueBytes} bytes`);
+      throw new SnapshotError(`record ${records} declares an implausible length of ${keyBytes + valueBytes} bytes`);
     if (head.form === 'files') await readParts(input, visitor, keyBytes, valueBytes);
     else {
       if (!input.holds(keyBytes + valueBytes)) await input.gather(keyBytes + valueBytes);
@@ -69,16 +69,17 @@ export async function readSnapshot(
   }
   await input.gather(8);
   const counted = readCount(input.take(8));
-  if (counted !== records) throw new SnapshotError(`there are ${records} records, the end says ${counted}`);
+  if (counted !== records)
+    throw new SnapshotError(`the snapshot has ${records} records, but its trailer declares ${counted}`);
   const digest = input.digest();
   await input.gather(digestBytes);
   if (!timingSafeEqual(digest, input.take(digestBytes)))
-    throw new SnapshotError('the checksum over the whole is wrong: the snapshot is damaged');
-  if (!(await input.atEnd())) throw new SnapshotError('there are bytes behind the end');
+    throw new SnapshotError('checksum mismatch: the snapshot is damaged');
+  if (!(await input.atEnd())) throw new SnapshotError('unexpected data after the end of the snapshot');
   return { ...head, records, bytes: input.position };
 }
 
-/** As they lie in the pieces that are read. */
+/** Passes a record to the visitor in parts, split at the boundaries of the input pieces. */
 async function readParts(
   input: PieceReader,
   visitor: SnapshotVisitor,
@@ -98,13 +99,13 @@ async function readParts(
 
 function readCount(bytes: Uint8Array): number {
   try {
-    return new ByteReader(bytes).whole();
+    return new ByteReader(bytes).safeInteger();
   } catch (error) {
     throw new SnapshotError('the number of records cannot be read: the snapshot is damaged', { cause: error });
   }
 }
 
-/** Only what the snapshot says of itself. */
+/** Reads only the header. */
 export async function readSnapshotHead(pieces: AsyncIterable<Uint8Array>): Promise<SnapshotHead> {
   return await readHead(new PieceReader(pieces));
 }
@@ -112,23 +113,23 @@ export async function readSnapshotHead(pieces: AsyncIterable<Uint8Array>): Promi
 async function readHead(input: PieceReader): Promise<SnapshotHead> {
   await input.gather(magicBytes);
   const form = formOf(input.take(magicBytes));
-  if (form === undefined) throw new SnapshotError('this is no snapshot of a Berth store');
+  if (form === undefined) throw new SnapshotError('this is not a snapshot of a Berth store');
   await input.gather(4);
   const length = input.uint32();
-  if (length > headBytesMax) throw new SnapshotError(`the head claims ${length} bytes`);
+  if (length > headBytesMax) throw new SnapshotError(`the header declares an implausible length of ${length} bytes`);
   await input.gather(length);
   try {
     return { form, meta: decodeMetaText(input.take(length)) };
   } catch (error) {
-    throw new SnapshotError('the head cannot be read: the snapshot is damaged', { cause: error });
+    throw new SnapshotError('the header cannot be read: the snapshot is damaged', { cause: error });
   }
 }
 
 const nothing = Buffer.alloc(0);
 
 /**
- * Takes exact numbers of bytes from pieces of any size, and hashes what it takes. A piece holds until the next one is asked for, and views that
- * are handed out until the next `gather`. Only what lies across pieces is copied.
+ * Reads exact byte counts from pieces of any size, and hashes what it reads. A piece is valid until the next one is
+ * requested, and returned views until the next `gather`. Only data that spans pieces is copied.
  */
 class PieceReader {
   readonly #pieces: AsyncIterator<Uint8Array>;
@@ -138,7 +139,7 @@ class PieceReader {
   /** Up to here the piece is part of the hash. */
   #hashed = 0;
   #before = 0;
-  /** What follows the piece, of which a part was put together with what came before. */
+  /** The remainder of an input piece whose start was joined to the previous data. */
   #following: Buffer = nothing;
 
   constructor(pieces: AsyncIterable<Uint8Array>) {
@@ -185,7 +186,7 @@ class PieceReader {
     return this.take(Math.min(length, this.#piece.length - this.#at));
   }
 
-  /** Of everything taken so far. */
+  /** The digest of all bytes read so far. */
   digest(): Buffer {
     this.#hashTaken();
     return this.#hash.copy().digest();
@@ -217,7 +218,7 @@ class PieceReader {
     this.#following = nothing;
     if (following.length > 0) return following;
     const { done, value } = await this.#pieces.next();
-    if (done === true) throw new SnapshotError('the snapshot is cut off');
+    if (done === true) throw new SnapshotError('the snapshot is truncated');
     return Buffer.from(value.buffer, value.byteOffset, value.length);
   }
 

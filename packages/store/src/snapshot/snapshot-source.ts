@@ -1,26 +1,26 @@
 import { createHash, type Hash } from 'node:crypto';
 import { ByteWriter } from '../codec/byte-writer.ts';
-import { FrozenLevel } from '../leveldb/frozen-level.ts';
+import { PinnedLevelFiles } from '../leveldb/pinned-level-files.ts';
 import { readBlocks } from '../state/level-blocks.ts';
 import type { StateDatabase } from '../state/state-database.ts';
 import { decodeMeta, type StateMeta } from '../state/state-meta.ts';
 import { recordKeys } from '../state/state-records.ts';
 import { encodeHead, endMark, type SnapshotForm } from './snapshot-format.ts';
 
-/** Also history that is forgotten and not yet deleted: what is kept may refer to it. */
+/** Includes history that is compacted but not yet deleted, because retained records may refer to it. */
 const allRecords = { gte: '', lt: '\u007f' };
 /** Bytes gathered before a piece is handed out. */
 const pieceBytes = 64 * 1024;
 
-/** Some records, one behind the other in the form of a snapshot. */
+/** Consecutive records in snapshot encoding. */
 interface Piece {
   readonly records: number;
   readonly bytes: Uint8Array;
 }
 
 /**
- * One moment of a state database, readable for as long as it is held, while the database goes on. The stream is the same every time
- * it is read.
+ * A point-in-time view of a state database, readable until it is closed while writes continue. The stream is the same
+ * every time it is read.
  */
 export class SnapshotSource {
   readonly form: SnapshotForm;
@@ -58,22 +58,22 @@ export class SnapshotSource {
   }
 
   /**
-   * To be called while nothing is written to the database. Undefined while nothing ever was; throws when the files cannot be held, see
-   * `FrozenLevel`.
+   * Must be called between writes. Returns undefined if nothing was ever written. Throws if the files cannot be held
+   * open; see `PinnedLevelFiles`.
    */
   static async ofFiles({ level }: StateDatabase): Promise<SnapshotSource | undefined> {
     const record = await level.get(recordKeys.meta);
     if (record === undefined) return undefined;
-    const frozen = await FrozenLevel.open(level.location);
+    const pinned = await PinnedLevelFiles.open(level.location);
     return new SnapshotSource(
       'files',
       decodeMeta(record),
-      () => filePieces(frozen),
-      () => frozen.close(),
+      () => filePieces(pinned),
+      () => pinned.close(),
     );
   }
 
-  /** A piece holds until the next is asked for. */
+  /** A piece is valid until the next one is requested. */
   async *stream(): AsyncGenerator<Uint8Array, void, undefined> {
     const hash = createHash('sha256');
     yield hashed(hash, encodeHead(this));
@@ -82,7 +82,7 @@ export class SnapshotSource {
       count += records;
       yield hashed(hash, bytes);
     }
-    yield hashed(hash, new ByteWriter(16).uint32(endMark).whole(count).finish());
+    yield hashed(hash, new ByteWriter(16).uint32(endMark).safeInteger(count).finish());
     yield hash.digest();
   }
 
@@ -108,9 +108,9 @@ async function* recordPieces(blocks: AsyncIterable<[string, Uint8Array][]>): Asy
   if (records > 0) yield { records, bytes: writer.finish() };
 }
 
-/** The head of a record goes before it as a piece of its own: what was read is not copied. */
-async function* filePieces(frozen: FrozenLevel): AsyncGenerator<Piece, void, undefined> {
-  for await (const [name, bytes] of frozen.pieces()) {
+/** Yields each record header as a separate piece, so that the file content is not copied. */
+async function* filePieces(pinned: PinnedLevelFiles): AsyncGenerator<Piece, void, undefined> {
+  for await (const [name, bytes] of pinned.pieces()) {
     const nameBytes = Buffer.from(name);
     const head = new ByteWriter(8 + nameBytes.length).uint32(nameBytes.length).uint32(bytes.length).raw(nameBytes);
     yield { records: 1, bytes: head.finish() };

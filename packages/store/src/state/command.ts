@@ -6,20 +6,23 @@ import { type Revision, revision } from '../revision.ts';
 import type { Compare, Operation, TxnRequest } from '../store.ts';
 import { unreachable } from '../unreachable.ts';
 
-/** What a log entry asks of the state machine. Everything that could differ between members was chosen by the proposer. */
+/** A state machine command in a log entry. The proposer chooses everything that could differ between members. */
 export type Command =
   | {
       readonly kind: 'txn';
-      /** Of the proposer's clock. */
+      /** The proposer's wall clock. */
       readonly wallMs: number;
       /** Only to be applied in this term; undefined: in any. */
       readonly fenceTerm: number | undefined;
       readonly request: TxnRequest;
     }
   | { readonly kind: 'compact'; readonly to: Revision }
-  /** Makes a session that is named after the index of this entry. `nonce` tells the proposer which one is its own. The first one also dates the cluster. */
+  /**
+   * Opens a session whose ID is this entry's index. The proposer recognizes it by `nonce`. The first session also sets
+   * the cluster's creation time.
+   */
   | { readonly kind: 'open-session'; readonly nonce: string; readonly wallMs: number }
-  /** What the state hash was on the leader after `index`; each member compares it with its own. */
+  /** The leader's state hash after `index`. Each member compares it with its own. */
   | { readonly kind: 'check-hash'; readonly index: number; readonly hash: string };
 
 const layoutVersion = 1;
@@ -36,13 +39,13 @@ export function encodeCommand(command: Command): Uint8Array {
       writeTxn(writer, command);
       break;
     case 'compact':
-      writer.whole(command.to);
+      writer.safeInteger(command.to);
       break;
     case 'open-session':
-      writer.text(command.nonce).whole(command.wallMs);
+      writer.text(command.nonce).safeInteger(command.wallMs);
       break;
     case 'check-hash':
-      writer.whole(command.index).text(command.hash);
+      writer.safeInteger(command.index).text(command.hash);
       break;
     default:
       unreachable(command);
@@ -68,11 +71,11 @@ function readCommand(reader: ByteReader, kind: Command['kind'], slab: ValueSlab)
     case 'txn':
       return readTxn(reader, slab);
     case 'compact':
-      return { kind, to: revision(reader.whole()) };
+      return { kind, to: revision(reader.safeInteger()) };
     case 'open-session':
-      return { kind, nonce: reader.text(), wallMs: reader.whole() };
+      return { kind, nonce: reader.text(), wallMs: reader.safeInteger() };
     case 'check-hash':
-      return { kind, index: reader.whole(), hash: reader.text() };
+      return { kind, index: reader.safeInteger(), hash: reader.text() };
     default:
       return unreachable(kind);
   }
@@ -80,21 +83,21 @@ function readCommand(reader: ByteReader, kind: Command['kind'], slab: ValueSlab)
 
 function writeTxn(writer: ByteWriter, { wallMs, fenceTerm, request }: Extract<Command, { kind: 'txn' }>): void {
   writer
-    .whole(wallMs)
-    .whole(fenceTerm ?? 0)
+    .safeInteger(wallMs)
+    .safeInteger(fenceTerm ?? 0)
     .text(request.cause ?? '');
   writer.uint32(request.compare.length);
   for (const compare of request.compare) {
     writer.byte(targets.indexOf(compare.target)).byte(signs.indexOf(compare.is)).text(compare.key);
-    writer.whole(compare.target === 'version' ? compare.version : compare.revision);
+    writer.safeInteger(compare.target === 'version' ? compare.version : compare.revision);
   }
   writeOperations(writer, request.success);
   writeOperations(writer, request.failure ?? []);
 }
 
 function readTxn(reader: ByteReader, slab: ValueSlab): Command {
-  const wallMs = reader.whole();
-  const fenceTerm = reader.whole();
+  const wallMs = reader.safeInteger();
+  const fenceTerm = reader.safeInteger();
   const cause = reader.text();
   const compare = list(reader, readCompare);
   const operation = (): Operation => readOperation(reader, slab);
@@ -108,7 +111,7 @@ function readCompare(reader: ByteReader): Compare {
   const target = pick(targets, reader.byte(), 'comparison');
   const is = pick(signs, reader.byte(), 'comparison sign');
   const key = reader.text();
-  const value = reader.whole();
+  const value = reader.safeInteger();
   return target === 'version' ? { key, target, is, version: value } : { key, target, is, revision: revision(value) };
 }
 

@@ -5,48 +5,48 @@ import type { KeyValue } from '../store.ts';
 import type { HistorySlice, LastChange, StateDatabase } from './state-database.ts';
 import { type Change, countChanges, decodeChanges, recordKeys } from './state-records.ts';
 
-/** Keys remembered at once: some tens of megabytes. */
+/** Keys held in memory at once: some tens of megabytes. */
 const keysMax = 250_000;
-/** Revisions looked at together. */
+/** Revisions processed together. */
 const revisionsMax = 1_000_000;
-/** Records deleted by one write: a crash right after it leaves the size of the history told too large by so many. */
+/** Records deleted per write. A crash right after it makes the recorded history size too large by this many records. */
 export const deletedAtOnce = 512;
 
-/** What forgetting needs of the state that it works on. */
-export interface ForgettingPort {
+/** What a history purge needs from the state. */
+export interface PurgePort {
   readonly database: StateDatabase;
-  /** What is there now. */
+  /** The current values. */
   present(): OrderedMap<KeyValue>;
-  /** Does `work` while nobody else writes. */
+  /** Runs `work` while no other write is in progress. */
   exclusively(work: () => Promise<void>): Promise<void>;
-  /** So many bytes of records are gone. */
+  /** Reports the size of deleted records. */
   deleted(bytes: number): void;
 }
 
 /**
- * Deletes the history from `from`, its beginning, to below `below`, but not the last value of each key, which the rest may refer to. A key that
- * changed often is not written more often for it: what is to be forgotten is read from its end, so that the last change is met first, and deleted
- * from its beginning when all that lasts is written. What a crash leaves is the end, which tells the same when it is read again.
+ * Deletes the history from its start, `from`, up to `below` (exclusive), but retains the last value of each key, which
+ * later records may refer to. The range is read backwards, so that each key is written once however often it changed.
+ * It is then deleted forwards, so a crash leaves a suffix that gives the same result when it is read again.
  */
-export async function forgetHistory(
-  port: ForgettingPort,
+export async function purgeHistory(
+  port: PurgePort,
   from: number,
   below: number,
   keysAtOnce: number = keysMax,
 ): Promise<void> {
-  if (from < below) await new Forgetting(port, keysAtOnce).part(from, below);
+  if (from < below) await new HistoryPurge(port, keysAtOnce).part(from, below);
 }
 
-class Forgetting {
-  readonly #port: ForgettingPort;
+class HistoryPurge {
+  readonly #port: PurgePort;
   readonly #keysMax: number;
 
-  constructor(port: ForgettingPort, keysMax: number) {
+  constructor(port: PurgePort, keysMax: number) {
     this.#port = port;
     this.#keysMax = keysMax;
   }
 
-  /** Everything from `from` on and below `below`; nothing older is there. */
+  /** Purges `[from, below)`. No older history exists. */
   async part(from: number, below: number): Promise<void> {
     if (below - from > revisionsMax) return await this.#inParts(from, below - revisionsMax, below);
     const last = new LastChanges(from, below);
@@ -60,7 +60,7 @@ class Forgetting {
     await this.#delete(records.reverse());
   }
 
-  /** What is older goes first, for the last change of a key must be the last to be written. */
+  /** The older part goes first, because the last change of a key must be written last. */
   async #inParts(from: number, middle: number, below: number): Promise<void> {
     await this.part(from, middle);
     await this.part(middle, below);
@@ -82,11 +82,11 @@ class Forgetting {
   }
 }
 
-/** Finds the last change of each key in records from `from` on and below `below`, told from the last record to the first. */
+/** Finds the last change of each key in the records of `[from, below)`, which must be passed newest first. */
 class LastChanges {
   readonly #from: number;
   readonly #seen = new Set<string>();
-  /** Of each revision, how many of its changes were replaced by later ones: of all means that there is nothing in it to be looked for. */
+  /** For each revision, how many of its changes were superseded. If all were, the record need not be decoded. */
   readonly #replaced: Uint32Array;
 
   constructor(from: number, below: number) {
@@ -94,7 +94,7 @@ class LastChanges {
     this.#replaced = new Uint32Array(below - from);
   }
 
-  /** How many are remembered. */
+  /** The number of keys seen. */
   get keys(): number {
     return this.#seen.size;
   }
@@ -103,7 +103,7 @@ class LastChanges {
     const at = recordKeys.revisionOf(recordKey);
     const count = unlessDamaged(() => countChanges(recordKey, record, (revision) => this.#replace(revision)));
     if (count === this.#replaced[at - this.#from]) return [];
-    // What a damaged record changed cannot be told. Who is referred to it will notice.
+    // The changes in a corrupt record are unknown. A reader that follows a reference to it detects the loss.
     const changes = count === undefined ? presentAt(present, at) : decodeChanges(record, (key) => !this.#seen.has(key));
     const last: LastChange[] = [];
     for (const change of changes.toReversed()) {
@@ -120,7 +120,7 @@ class LastChanges {
   }
 }
 
-/** What is present since a revision, told without its history. */
+/** The current values that were last changed at a revision, found without reading the history. */
 function presentAt(present: OrderedMap<KeyValue>, at: number): readonly Change[] {
   const kvs = present.slice(prefixRange(''), Number.POSITIVE_INFINITY);
   return kvs.filter(({ modRevision }) => modRevision === at).map((kv) => ({ key: kv.key, kv }));

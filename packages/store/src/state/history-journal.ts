@@ -5,7 +5,7 @@ import { writeTransaction } from './state-records.ts';
 /** Memory kept for the next round. */
 const keptBytes = 4 * 1024 * 1024;
 
-/** Sealed records of the history that wait to be written, one behind the other in memory that is used again and again. */
+/** Sealed history records that wait to be written, in a reusable buffer. */
 export class HistoryJournal {
   #writer = new ByteWriter(64 * 1024);
   /** Revision, and where its record ends. */
@@ -21,7 +21,7 @@ export class HistoryJournal {
     this.#records.push([transaction.revision, this.#writer.length]);
   }
 
-  /** Hands out everything, as views that hold only during the call of `take`, and begins anew. */
+  /** Passes all records to `take`, as views that are valid only during the call, and empties the buffer. */
   drain(take: (at: number, record: Uint8Array) => void): void {
     const all = this.#writer.finish();
     let start = 0;

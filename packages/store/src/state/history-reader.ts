@@ -1,10 +1,10 @@
 import { CodecError } from '../codec/byte-reader.ts';
 import type { Transaction } from '../mvcc/transaction.ts';
-import { completed } from './previous-values.ts';
+import { resolvePreviousValues } from './previous-values.ts';
 import type { StateDatabase } from './state-database.ts';
 import { decodeTransaction, recordKeys } from './state-records.ts';
 
-/** A piece of the history on disk is missing or altered: nothing at or below `revision` can be told from here. */
+/** History on disk is missing or corrupt: this server cannot serve `revision` or earlier revisions. */
 export class HistoryDamage extends Error {
   readonly revision: number;
 
@@ -19,8 +19,8 @@ export class HistoryDamage extends Error {
 const pageBytes = 1024 * 1024;
 
 /**
- * Transactions `from` to `to` (inclusive), as many as fit a page but at least one; both must lie within the kept history. Revisions are
- * consecutive, so a hole is noticed: throws `HistoryDamage` rather than leaving something out.
+ * Reads transactions `from` to `to` (inclusive), as many as fit a page but at least one. Both must be within the
+ * retained history. Revisions are consecutive, so a missing one is detected and throws `HistoryDamage`.
  */
 export async function readHistory(
   database: StateDatabase,
@@ -40,7 +40,7 @@ export async function readHistory(
   } finally {
     await iterator.close();
   }
-  return await completed(database, transactions, (at, error) => {
+  return await resolvePreviousValues(database, transactions, (at, error) => {
     throw new HistoryDamage(at, error);
   }).catch((error) => corrupt(from, error));
 }
@@ -52,7 +52,7 @@ export async function wallMsAt(database: StateDatabase, at: number): Promise<num
   return decodeAt(at, record === undefined ? undefined : [key, record]).wallMs;
 }
 
-/** What LevelDB itself finds damaged. Other failures are none of the history. */
+/** Converts LevelDB's corruption errors to `HistoryDamage`, and rethrows other errors. */
 function corrupt(at: number, error: unknown): never {
   if ((error as { code?: string }).code === 'LEVEL_CORRUPTION') throw new HistoryDamage(at, error);
   throw error;
@@ -63,7 +63,7 @@ function decodeAt(wanted: number, entry: [string, Uint8Array] | undefined): Tran
     if (entry === undefined) throw new CodecError('the record is missing');
     const [key, record] = entry;
     if (recordKeys.revisionOf(key) !== wanted)
-      throw new CodecError(`the next record is of ${recordKeys.revisionOf(key)}`);
+      throw new CodecError(`the next record is for revision ${recordKeys.revisionOf(key)}`);
     return decodeTransaction(key, record);
   } catch (error) {
     throw new HistoryDamage(wanted, error);

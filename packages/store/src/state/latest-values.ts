@@ -1,12 +1,12 @@
 import { CodecError } from '../codec/byte-reader.ts';
 import { ValueSlab } from '../codec/value-slab.ts';
 import type { KeyValue } from '../store.ts';
-import { type Change, liesElsewhere } from './state-records.ts';
+import { type Change, isReference } from './state-records.ts';
 
 /**
- * The present, put together from its two parts like in `PresentValues`, but from the end: the last change of a key is its present, and
- * everything before it need not even be looked at. Values are copied. Checksums of the records are left to the state hash, which covers all that is
- * kept of them.
+ * Assembles the current values like `CurrentValues`, but reads the history backwards: the last change of a key is its
+ * current value, so earlier ones are skipped. Values are copied. Record checksums are not verified, because the state
+ * hash covers everything that is kept.
  */
 export class LatestValues {
   readonly kvs: KeyValue[] = [];
@@ -22,7 +22,10 @@ export class LatestValues {
     this.#next = revision;
   }
 
-  /** All transactions after the settled revision, the last one first; a `CodecError` when one is left out. Of their changes only those of keys that are lacking count. */
+  /**
+   * Call for each transaction after the settled revision, newest first. Throws a `CodecError` if one is missing. Only
+   * changes of keys not yet seen count.
+   */
   change(revision: number, changes: readonly Change[]): void {
     if (revision !== this.#next) throw missing(this.#next);
     this.#next -= 1;
@@ -38,14 +41,14 @@ export class LatestValues {
     if (this.#next !== settledRevision) throw missing(this.#next);
   }
 
-  /** Whether the history does not tell what became of this key. */
+  /** Whether the unsettled history has no change of this key. */
   lacks(key: string): boolean {
     return !this.unsettled.has(key);
   }
 
-  /** What a record of the present says of a key that the history lacks. */
+  /** Adds the current-value record of a key that the unsettled history does not mention. */
   addPresent(kv: KeyValue): void {
-    if (liesElsewhere(kv)) this.references.push(kv);
+    if (isReference(kv)) this.references.push(kv);
     else this.add(kv);
   }
 

@@ -1,13 +1,16 @@
 import type { ClassicLevel } from 'classic-level';
 
-/** LevelDB as it keeps a state. */
+/** The LevelDB instance of a state database. */
 export type StateLevel = ClassicLevel<string, Uint8Array>;
 
-/** Records and bytes per read of an iterator: some milliseconds of work for who takes them. */
+/** Records and bytes per iterator read: a few milliseconds of work for the consumer. */
 const readAtOnce = 1000;
 const readBytesAtOnce = 512 * 1024;
 
-/** Entries of a range, in blocks: waiting for each of millions would take longer than reading them. While one is being used the next is read. */
+/**
+ * Yields the entries of a range in blocks, and reads one block ahead. Awaiting each of millions would be slower than
+ * reading them.
+ */
 export async function* readBlocks(
   level: StateLevel,
   range: { readonly gte: string; readonly lt: string },
@@ -23,7 +26,7 @@ export async function* readBlocks(
       yield entries;
     }
   } finally {
-    // Nobody wants to know any more what became of the one that was read ahead.
+    // The result of the read-ahead is no longer needed.
     await next.catch(() => undefined);
     await iterator.close();
   }

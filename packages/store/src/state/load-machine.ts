@@ -9,7 +9,7 @@ import type { StateMeta } from './state-meta.ts';
 export interface LoadedMachine {
   readonly machine: StateMachine;
   readonly meta: StateMeta;
-  /** Keys whose present values lie in the history only. */
+  /** Keys whose current values are only in the history. */
   readonly unsettled: ReadonlySet<string>;
 }
 
@@ -32,32 +32,33 @@ export class StateInUse extends Error {
 export interface OpenedMachine {
   readonly database: StateDatabase;
   readonly loaded: LoadedMachine | undefined;
-  /** What was damaged and could be read around, at the price of the history. */
+  /** Corruption that was repaired by dropping the history. */
   readonly salvaged: string | undefined;
 }
 
 /**
- * Opens the state in a folder, which is made when it does not exist. Its files are verified before LevelDB reads them, what it holds
- * afterwards. Throws `StateDamage`, with the database closed again, or `StateInUse`; any other error is none of the state's. Tables in `sound` were verified before.
+ * Opens the state in a directory, creating it if needed. The files are verified before LevelDB reads them, and the
+ * content afterwards. Throws `StateDamage` (with the database closed) or `StateInUse`; other errors do not indicate
+ * corruption. Tables in `verified` were verified earlier.
  */
-export async function openMachine(path: string, sound?: ReadonlySet<string>): Promise<OpenedMachine> {
-  const { damage } = await checkLevelFiles(path, sound);
-  if (damage === undefined) return await openSound(path, undefined);
+export async function openMachine(path: string, verified?: ReadonlySet<string>): Promise<OpenedMachine> {
+  const { damage } = await checkLevelFiles(path, verified);
+  if (damage === undefined) return await openVerified(path, undefined);
   try {
     await salvageState(path);
   } catch (error) {
-    throw new StateDamage(`${damage}; and nothing could be saved of it: ${String(error)}`, { cause: error });
+    throw new StateDamage(`${damage}; salvaging it failed: ${String(error)}`, { cause: error });
   }
-  return await openSound(path, damage);
+  return await openVerified(path, damage);
 }
 
-/** Undefined, and untouched, when its files are damaged; throws `StateDamage` when what they hold is. */
-export async function openSoundMachine(path: string): Promise<OpenedMachine | undefined> {
+/** Returns undefined, without changing anything, if the files are corrupt. Throws `StateDamage` if their content is. */
+export async function openIntactMachine(path: string): Promise<OpenedMachine | undefined> {
   const { damage } = await checkLevelFiles(path);
-  return damage === undefined ? await openSound(path, undefined) : undefined;
+  return damage === undefined ? await openVerified(path, undefined) : undefined;
 }
 
-async function openSound(path: string, salvaged: string | undefined): Promise<OpenedMachine> {
+async function openVerified(path: string, salvaged: string | undefined): Promise<OpenedMachine> {
   const database = await open(path);
   try {
     return { database, loaded: await loadMachine(database), salvaged };
@@ -68,8 +69,8 @@ async function openSound(path: string, salvaged: string | undefined): Promise<Op
 }
 
 /**
- * The state machine as it was written, proven by its hash to be complete and unaltered. Undefined for an empty database; throws a
- * `CodecError` that says what is wrong.
+ * Loads the state machine and verifies it against its hash. Returns undefined for an empty database. Throws a
+ * `CodecError` that describes any corruption.
  */
 export async function loadMachine(database: StateDatabase): Promise<LoadedMachine | undefined> {
   const loaded = await database.load();
@@ -78,7 +79,7 @@ export async function loadMachine(database: StateDatabase): Promise<LoadedMachin
   const machine = new StateMachine();
   machine.space.restore({ ...meta, kvs });
   if (machine.space.stateHash !== meta.stateHash)
-    throw new CodecError(`the hash of the state is ${machine.space.stateHash}, it should be ${meta.stateHash}`);
+    throw new CodecError(`the state hash is ${machine.space.stateHash}, expected ${meta.stateHash}`);
   for (const [id, record] of sessions) machine.sessions.restore(id, record);
   return { machine, meta, unsettled };
 }

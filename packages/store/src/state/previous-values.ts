@@ -8,10 +8,10 @@ import { decodeTransaction, decodeValue, recordKeys, referredTo, withPrevious } 
 const readAtOnce = 64;
 
 /**
- * Gives transactions of the history the previous values that their records only refer to. `damaged` is told at which revision a value cannot
- * be found, and must throw.
+ * Resolves the references to previous values in history transactions. `damaged` is called with the revision of a value
+ * that cannot be found, and must throw.
  */
-export async function completed(
+export async function resolvePreviousValues(
   database: StateDatabase,
   transactions: readonly Transaction[],
   damaged: (revision: number, error: unknown) => never,
@@ -55,7 +55,7 @@ function note(
   }
 }
 
-/** Those that are there and sound. */
+/** Reads the transactions that exist and are intact. */
 async function read({ level }: StateDatabase, revisions: readonly number[]): Promise<Transaction[]> {
   const keys = revisions.map(recordKeys.history);
   const records = await level.getMany(keys);
@@ -65,7 +65,7 @@ async function read({ level }: StateDatabase, revisions: readonly number[]): Pro
   });
 }
 
-/** The rest was kept when its history was deleted. */
+/** Looks up the remaining values in the previous-value records, which a history purge retained. */
 async function addKept(
   { level }: StateDatabase,
   transactions: readonly Transaction[],
@@ -84,7 +84,7 @@ async function addKept(
   }
 }
 
-/** No key holds a space before its end that could be mistaken: the revision has none. */
+/** Unambiguous, because the revision contains no space. */
 function nameOf({ key, modRevision }: KeyValue): string {
   return `${modRevision} ${key}`;
 }

@@ -3,17 +3,17 @@ import type { KeyValue } from '../store.ts';
 import { readBlocks, type StateLevel } from './level-blocks.ts';
 import { decodeChanges, decodeUnverified, recordKeys } from './state-records.ts';
 
-/** Records asked for one by one, together: some megabytes at most are held at once. */
+/** Records per `getMany`, so that at most a few megabytes are held at once. */
 const askedAtOnce = 64;
-/** So many records are read on the way to the next one that is wanted: looking for it would take longer. */
+/** Up to this many unneeded records are read sequentially, because seeking past them would take longer. */
 const readOverMax = 4;
 /** Below this it is not worth opening an iterator. */
 const runMin = 8;
 
 /**
- * Finds the values of present keys that lie elsewhere: in the history at their revision or, when that was deleted since, in the record of the
- * previous value. `found` is told each once, in no order, and the value holds only during the call. A `CodecError` when one is missing. Nothing is
- * verified, like in `LatestValues`.
+ * Resolves current values that are stored as references: in the history at their revision or, if that was purged, in
+ * the previous-value record. `found` is called once for each, in any order, with a value that is valid only during the
+ * call. Throws a `CodecError` if one is missing. As in `LatestValues`, checksums are not verified.
  */
 export async function readReferred(
   level: StateLevel,
@@ -46,7 +46,7 @@ class Search {
     }
   }
 
-  /** Of what was not found yet, ascending. */
+  /** The revisions still to be read, ascending. */
   get revisions(): number[] {
     return [...this.#wanted.keys()].sort((a, b) => a - b);
   }
@@ -62,7 +62,7 @@ class Search {
       if (record !== undefined) this.#take(revisions[nth] as number, record);
   }
 
-  /** What the history does not hold any more. */
+  /** Reads the values whose history was purged from the previous-value records. */
   async kept(level: StateLevel): Promise<void> {
     for (const { key, modRevision } of [...this.#wanted.values()].flat()) {
       const record = await level.get(recordKeys.previous(key));
@@ -77,7 +77,7 @@ class Search {
     const references = this.#wanted.get(revision);
     if (references === undefined) return;
     const keys = new Set(references.map(({ key }) => key));
-    // The last change of a key counts; what a damaged record holds is missing.
+    // The last change of a key counts. The values in a corrupt record are treated as missing.
     const changes = unlessDamaged(() => decodeChanges(record)) ?? [];
     for (const { kv } of changes.toReversed()) if (kv !== undefined && keys.delete(kv.key)) this.#found(kv);
     if (keys.size === 0) this.#wanted.delete(revision);
@@ -89,7 +89,7 @@ class Search {
   }
 }
 
-/** Pieces of ascending revisions, cut where the way to the next is long. */
+/** Splits ascending revisions into runs wherever the distance to the next one is large. */
 function runsOf(revisions: readonly number[]): number[][] {
   const runs: number[][] = [];
   let last = Number.NEGATIVE_INFINITY;

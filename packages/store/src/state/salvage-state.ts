@@ -5,11 +5,11 @@ import { salvage } from '../leveldb/salvage.ts';
 import type { KeyValue } from '../store.ts';
 import { StateDatabase } from './state-database.ts';
 import { decodeMeta, encodeMeta, type StateMeta } from './state-meta.ts';
-import { decodeValue, encodeValue, liesElsewhere, recordKeys, verifiedChanges } from './state-records.ts';
+import { decodeValue, encodeValue, isReference, recordKeys, verifiedChanges } from './state-records.ts';
 
 /**
- * Makes a sound state of a damaged folder, without its settled history, by reading around the damage. Whether the present is complete is for the
- * caller to prove by its hash. Throws a `CodecError` when not even the meta record is left.
+ * Rebuilds a corrupt state directory from its readable records, without the settled history. The caller must verify
+ * with the state hash that the current values are complete. Throws a `CodecError` if the meta record is lost.
  */
 export async function salvageState(path: string): Promise<void> {
   const record = (await salvage(path, (key) => key === recordKeys.meta)).get(recordKeys.meta);
@@ -20,7 +20,7 @@ export async function salvageState(path: string): Promise<void> {
     path,
     (key) => key.startsWith('c') || key.startsWith('s') || (key >= unsettled.gte && key < unsettled.lt),
   );
-  await bringValues(path, records);
+  await inlineValues(path, records);
   const beside = `${path}-salvaged`;
   await rm(beside, { recursive: true, force: true });
   await write(beside, records, { ...meta, historyFrom: meta.revision + 1, historyBytes: 0, eras: [] });
@@ -28,25 +28,27 @@ export async function salvageState(path: string): Promise<void> {
   await rename(beside, path);
 }
 
-/** The history that present values refer to does not stay. A value that cannot be found leaves a record that says so. */
-async function bringValues(path: string, records: Map<string, Uint8Array>): Promise<void> {
+/**
+ * Inlines referenced values, because the history is dropped. A value that cannot be found remains a dangling reference.
+ */
+async function inlineValues(path: string, records: Map<string, Uint8Array>): Promise<void> {
   const references = new Map<string, KeyValue>();
   for (const [key, record] of records) {
     const kv = key.startsWith('c') ? unlessDamaged(() => decodeValue(key, record)) : undefined;
-    if (kv !== undefined && liesElsewhere(kv)) references.set(kv.key, kv);
+    if (kv !== undefined && isReference(kv)) references.set(kv.key, kv);
   }
   const wanted = new Set<string>();
   for (const { key, modRevision } of references.values())
     wanted.add(recordKeys.history(modRevision)).add(recordKeys.previous(key));
-  const told = await salvage(path, (key) => wanted.has(key));
-  const bring = (kv: KeyValue | undefined): void => {
+  const salvaged = await salvage(path, (key) => wanted.has(key));
+  const inline = (kv: KeyValue | undefined): void => {
     if (kv === undefined || references.get(kv.key)?.modRevision !== kv.modRevision) return;
     const key = recordKeys.present(kv.key);
     records.set(key, encodeValue(key, kv, new ByteWriter()));
   };
-  for (const [key, record] of told) {
-    if (key.startsWith('p')) bring(unlessDamaged(() => decodeValue(key, record)));
-    else for (const { kv } of unlessDamaged(() => verifiedChanges(key, record)) ?? []) bring(kv);
+  for (const [key, record] of salvaged) {
+    if (key.startsWith('p')) inline(unlessDamaged(() => decodeValue(key, record)));
+    else for (const { kv } of unlessDamaged(() => verifiedChanges(key, record)) ?? []) inline(kv);
   }
 }
 

@@ -2,7 +2,7 @@ import { ByteReader } from '../codec/byte-reader.ts';
 import { ByteWriter } from '../codec/byte-writer.ts';
 import type { StoreErrorCode } from '../store-error.ts';
 
-/** What is remembered of a command: enough to answer its repetition like the first time. */
+/** The stored result of a command: enough to respond to a duplicate in the same way. */
 export interface StoredResult {
   readonly outcome: 'succeeded' | 'failed' | StoreErrorCode;
   /** Revision after it. */
@@ -10,25 +10,25 @@ export interface StoredResult {
 }
 
 interface Session {
-  /** Of the last entry that used it; decides who is evicted. */
+  /** Index of the last entry that used the session. Decides the eviction order. */
   lastIndex: number;
   ackedBelow: number;
   readonly results: Map<number, StoredResult>;
 }
 
-/** Sessions kept at once; a server uses one for each of its lives. */
+/** Maximum number of sessions. A server uses one per process start. */
 const sessionsMax = 256;
 
 export type Lookup =
   | { readonly kind: 'new' }
   | { readonly kind: 'repeated'; readonly result: StoredResult }
-  /** Already answered and forgotten: nobody waits for it. */
-  | { readonly kind: 'forgotten' }
+  /** Already acknowledged and dropped: no client waits for it. */
+  | { readonly kind: 'acknowledged' }
   | { readonly kind: 'expired' };
 
 /**
- * Which commands were applied already, so that a retry after a change of leader is applied once. Part of the replicated state: every
- * decision here follows from the entries alone, also who is evicted.
+ * Records which commands were applied, so that a retry after a leader change is applied only once. It is part of the
+ * replicated state: every decision, including eviction, depends only on the entries.
  */
 export class SessionTable {
   readonly #sessions = new Map<number, Session>();
@@ -38,7 +38,7 @@ export class SessionTable {
     return this.#sessions.size;
   }
 
-  /** Makes session `index`; the one unused for longest goes when there are too many. */
+  /** Opens session `index`, and evicts the least recently used one if there are too many. */
   open(index: number): void {
     this.#sessions.set(index, { lastIndex: index, ackedBelow: 1, results: new Map() });
     this.#touched.add(index);
@@ -56,7 +56,7 @@ export class SessionTable {
     if (session === undefined) return { kind: 'expired' };
     const result = session.results.get(sequence);
     if (result !== undefined) return { kind: 'repeated', result };
-    return sequence < session.ackedBelow ? { kind: 'forgotten' } : { kind: 'new' };
+    return sequence < session.ackedBelow ? { kind: 'acknowledged' } : { kind: 'new' };
   }
 
   record(id: number, sequence: number, index: number, result: StoredResult): void {
@@ -89,10 +89,10 @@ export class SessionTable {
 
   restore(id: number, record: Uint8Array): void {
     const reader = new ByteReader(record);
-    const session: Session = { lastIndex: reader.whole(), ackedBelow: reader.whole(), results: new Map() };
+    const session: Session = { lastIndex: reader.safeInteger(), ackedBelow: reader.safeInteger(), results: new Map() };
     for (let left = reader.uint32(); left > 0; left--) {
-      const sequence = reader.whole();
-      const revision = reader.whole();
+      const sequence = reader.safeInteger();
+      const revision = reader.safeInteger();
       session.results.set(sequence, { outcome: reader.text() as StoredResult['outcome'], revision });
     }
     reader.end();
@@ -103,9 +103,9 @@ export class SessionTable {
     const session = this.#sessions.get(id);
     if (session === undefined) return undefined;
     const writer = new ByteWriter(32 + session.results.size * 32);
-    writer.whole(session.lastIndex).whole(session.ackedBelow).uint32(session.results.size);
+    writer.safeInteger(session.lastIndex).safeInteger(session.ackedBelow).uint32(session.results.size);
     for (const [sequence, { outcome, revision }] of session.results)
-      writer.whole(sequence).whole(revision).text(outcome);
+      writer.safeInteger(sequence).safeInteger(revision).text(outcome);
     return writer.finish();
   }
 }

@@ -3,13 +3,14 @@ import type { OrderedMap } from '../mvcc/ordered-map.ts';
 import type { Revision } from '../revision.ts';
 import type { KeyValue } from '../store.ts';
 
-/** Values settled with one batch, and keys looked at for them: some milliseconds of this thread. */
+/** Values written and keys scanned per batch, which takes a few milliseconds. */
 const keysPerBatch = 4000;
-const looksPerBatch = 40_000;
+const scansPerBatch = 40_000;
 
 /**
- * Brings present values to where the history is: one walk over all keys, in their order, which LevelDB takes most easily. What changes while
- * it is under way may be written as it was before or as it is then: the history after `through` tells what became of it.
+ * Settles the state: updates the current-value records to match the history, in one scan in key order, which suits
+ * LevelDB best. A key that changes during the scan may be written with either value, because the history after
+ * `through` records the change.
  */
 export class SettlingPass {
   /** Everything up to here is settled when the pass is over. */
@@ -20,7 +21,7 @@ export class SettlingPass {
   readonly #removed: IterableIterator<string>;
   #next: string | undefined = everything.from;
 
-  /** `removed`: keys that were deleted after `after`, also those that have come again. It must not change any more. */
+  /** `removed`: keys deleted after `after`, including recreated ones. The set must not change afterwards. */
   constructor(present: OrderedMap<KeyValue>, after: Revision, through: Revision, removed: ReadonlySet<string>) {
     this.#present = present;
     this.#after = after;
@@ -29,25 +30,25 @@ export class SettlingPass {
   }
 
   /** Nothing is left to be taken. */
-  get over(): boolean {
+  get done(): boolean {
     return this.#next === undefined;
   }
 
   /** The next keys to be written, and their values as they are now; undefined for a key that is gone. */
   take(): (readonly [string, KeyValue | undefined])[] {
     const taken: (readonly [string, KeyValue | undefined])[] = [];
-    let looks = 0;
+    let scanned = 0;
     // The iterator of a set goes on where it was left.
     for (const key of this.#removed) {
-      // Those that have come again are met on the walk.
+      // Recreated keys are found by the scan.
       if (this.#present.get(key) === undefined) taken.push([key, undefined]);
-      looks += 1;
-      if (taken.length >= keysPerBatch || looks >= looksPerBatch) return taken;
+      scanned += 1;
+      if (taken.length >= keysPerBatch || scanned >= scansPerBatch) return taken;
     }
-    while (this.#next !== undefined && looks < looksPerBatch && taken.length < keysPerBatch) {
+    while (this.#next !== undefined && scanned < scansPerBatch && taken.length < keysPerBatch) {
       const kvs = this.#present.slice({ from: this.#next, to: everything.to }, keysPerBatch - taken.length);
       for (const kv of kvs) if (kv.modRevision > this.#after) taken.push([kv.key, kv]);
-      looks += kvs.length;
+      scanned += kvs.length;
       const last = kvs.at(-1);
       this.#next = last === undefined ? undefined : keyAfter(last.key);
     }

@@ -21,14 +21,14 @@ import {
 /** Records of the history. */
 export type HistorySlice = readonly (readonly [key: string, record: Uint8Array])[];
 
-/** The last change of a key that goes with its history. */
+/** The last change of a key within the history that is being purged. */
 export interface LastChange extends Change {
   readonly at: number;
 }
 
 type Batch = ReturnType<StateLevel['batch']>;
 
-/** Everything a database holds but its older history, verified as a whole. */
+/** The verified content of a database, except for its older history. */
 export interface LoadedState {
   readonly meta: StateMeta;
   readonly kvs: Iterable<KeyValue>;
@@ -40,7 +40,7 @@ export interface LoadedState {
 /** One atomic step of the database. */
 export interface StateBatch {
   readonly meta: StateMeta;
-  /** Present values to write; undefined deletes the key. */
+  /** Current values to write; undefined deletes the key. */
   readonly present: Iterable<readonly [key: string, kv: KeyValue | undefined]>;
   /** First revision from which on the history is complete. */
   readonly referFrom: number;
@@ -53,21 +53,25 @@ export interface StateBatch {
 const writeBufferSize = 16 * 1024 * 1024;
 
 /**
- * The applied state on disk. Written without syncing, because the log holds everything again; synced before the log is shortened.
- * Batches are atomic and in order, so whatever survives a crash is a state that once was.
+ * The applied state on disk. Writes are not synced, because the log can replay them; the database is synced before the
+ * log is compacted. Batches are atomic and ordered, so a crash always leaves a consistent earlier state.
  */
 export class StateDatabase {
   readonly level: StateLevel;
-  /** LevelDB takes a copy of every record at once, so one piece of memory serves all of them. */
+  /** LevelDB copies each record immediately, so one buffer serves all of them. */
   readonly #scratch = new ByteWriter(4096);
 
   private constructor(level: StateLevel) {
     this.level = level;
   }
 
-  /** Makes the folder when it does not exist. A second process on the same folder is refused by LevelDB's lock. */
-  static async open(folder: string): Promise<StateDatabase> {
-    const level: StateLevel = new ClassicLevel(folder, { keyEncoding: 'utf8', valueEncoding: 'view', writeBufferSize });
+  /** Creates the directory if needed. LevelDB's lock rejects a second process. */
+  static async open(directory: string): Promise<StateDatabase> {
+    const level: StateLevel = new ClassicLevel(directory, {
+      keyEncoding: 'utf8',
+      valueEncoding: 'view',
+      writeBufferSize,
+    });
     await level.open();
     return new StateDatabase(level);
   }
@@ -81,7 +85,7 @@ export class StateDatabase {
     }
     const meta = decodeMeta(record);
     const { kvs, unsettled } = await this.#loadPresent(meta);
-    if (kvs.length !== meta.keys) throw new CodecError(`the state has ${kvs.length} keys, it should have ${meta.keys}`);
+    if (kvs.length !== meta.keys) throw new CodecError(`the state has ${kvs.length} keys, expected ${meta.keys}`);
     const sessions: (readonly [number, Uint8Array])[] = [];
     for await (const block of readBlocks(this.level, recordKeys.allSessions))
       for (const [key, value] of block)
@@ -89,7 +93,7 @@ export class StateDatabase {
     return { meta, kvs, unsettled, sessions };
   }
 
-  /** History first, for most of the present values on disk may be older than it. */
+  /** Reads the history first, because it may supersede most current-value records. */
   async #loadPresent({ settledRevision, revision }: StateMeta): Promise<LatestValues> {
     const latest = new LatestValues(revision);
     const history = recordKeys.historyBetween(settledRevision + 1, revision);
@@ -132,8 +136,8 @@ export class StateDatabase {
   }
 
   /**
-   * Writes what the history will not tell any more. A value that is still `present` moves to the record of its key; one that is there no more is
-   * kept for the history that refers to it.
+   * Preserves values whose history is about to be purged. A value that is still current moves into its key's record. A
+   * superseded one goes into a previous-value record, for the history that refers to it.
    */
   async keepLast(changes: readonly LastChange[], present: OrderedMap<KeyValue>): Promise<void> {
     const chain = this.level.batch();
@@ -152,7 +156,7 @@ export class StateDatabase {
     await chain.write();
   }
 
-  /** Nothing refers any more to what `keepLast` has kept. */
+  /** Deletes the previous-value records of `keepLast`, once nothing refers to them. */
   async clearPrevious(): Promise<void> {
     await this.level.clear(recordKeys.allPrevious);
   }
@@ -180,9 +184,9 @@ export class StateDatabase {
     this.#scratch.reset();
   }
 
-  /** Without a meta record there must be nothing at all: otherwise it was lost. */
+  /** A database without a meta record must be empty. Otherwise the record was lost. */
   async #mustBeEmpty(): Promise<void> {
     const keys = await this.level.keys({ limit: 1 }).all();
-    if (keys.length > 0) throw new CodecError('the meta record is missing from a state that has others');
+    if (keys.length > 0) throw new CodecError('the meta record is missing, but the state has other records');
   }
 }

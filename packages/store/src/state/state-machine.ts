@@ -9,15 +9,15 @@ import { unreachable } from '../unreachable.ts';
 import { type Command, decodeCommand } from './command.ts';
 import { SessionTable, type StoredResult } from './session-table.ts';
 
-/** What became of one entry. */
+/** The result of applying one entry. */
 export type Outcome =
-  /** An entry of the log's own, or a repetition nobody waits for. */
+  /** An internal Raft entry, or a duplicate that no client waits for. */
   | { readonly kind: 'nothing' }
   | { readonly kind: 'txn'; readonly response: TxnResponse; readonly transaction: Transaction | undefined }
   | { readonly kind: 'compacted'; readonly to: Revision }
   | { readonly kind: 'session-opened'; readonly session: number; readonly nonce: string }
   | { readonly kind: 'hash-checked'; readonly expected: string; readonly found: string | undefined }
-  | { readonly kind: 'refused'; readonly code: StoreErrorCode; readonly message: string }
+  | { readonly kind: 'rejected'; readonly code: StoreErrorCode; readonly message: string }
   /** Was applied before with this result. */
   | { readonly kind: 'repeated'; readonly result: StoredResult }
   /** Its session is gone, so whether it was applied before cannot be known: it was not applied now. */
@@ -34,8 +34,8 @@ export interface HashMark {
 const hashesKept = 64;
 
 /**
- * The replicated state: key space and sessions. `apply` is a pure function of state and entry; it fails for bytes it does not know,
- * and then this server must stop, for it must not skip.
+ * The replicated state machine: key space and sessions. `apply` is a pure function of state and entry. It throws on an
+ * entry that it cannot decode, and the server must then stop, because it must not skip entries.
  */
 export class StateMachine {
   readonly space: KeySpace = new KeySpace();
@@ -52,14 +52,14 @@ export class StateMachine {
     const known = this.sessions.lookup(session, sequence);
     if (known.kind === 'repeated') return known;
     if (known.kind === 'expired') return { kind: 'session-expired' };
-    if (known.kind === 'forgotten') return nothing;
+    if (known.kind === 'acknowledged') return nothing;
     this.sessions.acknowledge(session, ackedBelow);
     const outcome = this.#execute(command, entry);
     this.sessions.record(session, sequence, entry.index, resultOf(outcome, this.space.revision));
     return outcome;
   }
 
-  /** What the last `check-hash` found here; the next one carries the leader's. */
+  /** The local hash at the last `check-hash`. The next `check-hash` carries the leader's. */
   get lastHash(): HashMark {
     return this.#lastHash;
   }
@@ -94,19 +94,23 @@ export class StateMachine {
 
   #txn({ wallMs, fenceTerm, request }: Extract<Command, { kind: 'txn' }>, term: number): Outcome {
     if (fenceTerm !== undefined && fenceTerm !== term)
-      return { kind: 'refused', code: 'fenced', message: `decided in reign ${fenceTerm}, but now is reign ${term}` };
+      return {
+        kind: 'rejected',
+        code: 'fenced',
+        message: `the write is from leadership term ${fenceTerm}, but the current term is ${term}`,
+      };
     return { kind: 'txn', ...this.space.apply(request, wallMs) };
   }
 
   #compact(to: Revision): Outcome {
     const { revision, compactRevision } = this.space;
     if (to <= compactRevision) {
-      const message = `revision ${to} is forgotten, history begins at ${compactRevision}`;
-      return { kind: 'refused', code: 'compacted', message };
+      const message = `revision ${to} has been compacted, history begins at ${compactRevision}`;
+      return { kind: 'rejected', code: 'compacted', message };
     }
     if (to > revision) {
-      const message = `revision ${to} does not exist yet, the present is ${revision}`;
-      return { kind: 'refused', code: 'future-revision', message };
+      const message = `revision ${to} does not exist yet, the current revision is ${revision}`;
+      return { kind: 'rejected', code: 'future-revision', message };
     }
     this.space.compact(to);
     return { kind: 'compacted', to };
@@ -114,7 +118,7 @@ export class StateMachine {
 }
 
 function resultOf(outcome: Outcome, revision: Revision): StoredResult {
-  if (outcome.kind === 'refused') return { outcome: outcome.code, revision };
+  if (outcome.kind === 'rejected') return { outcome: outcome.code, revision };
   if (outcome.kind === 'txn' && !outcome.response.succeeded) return { outcome: 'failed', revision };
   return { outcome: 'succeeded', revision };
 }

@@ -3,38 +3,40 @@ import { CodecError } from '../codec/byte-reader.ts';
 import { sealed, unsealed } from '../codec/checksum.ts';
 import type { HistoryBreaks } from '../mvcc/history-breaks.ts';
 import { type Revision, revision } from '../revision.ts';
-import type { HistoryEra } from './history-eras.ts';
+import type { HistorySegment } from './history-segments.ts';
 import { recordKeys } from './state-records.ts';
 
-/** What a state database, or a snapshot of it, stands for. Written in the same atomic batch as the changes it describes. */
+/**
+ * The metadata of a state database or snapshot, stored as JSON in the same atomic batch as the changes it describes.
+ */
 export interface StateMeta {
   readonly clusterId: string;
-  /** Last entry applied, and the membership in force there. */
+  /** Last entry applied, and the membership in effect there. */
   readonly base: LogBase;
   readonly revision: Revision;
   readonly compactRevision: Revision;
-  /** The records of present values hold everything up to here; what changed since then lies in the history only. */
+  /** The current-value records include all changes up to this revision. Later changes are only in the history. */
   readonly settledRevision: Revision;
-  /** Wall time of the present revision. */
+  /** Wall time of the current revision. */
   readonly wallMs: number;
-  /** When the cluster was made. */
+  /** When the cluster was created. */
   readonly createdMs: number;
-  /** Absent in what earlier versions wrote. */
+  /** Absent in data written by earlier versions. */
   readonly breaks?: HistoryBreaks;
-  /** Of all present keys; proves on loading that none is missing or altered. */
+  /** Hash of all current keys. Loading uses it to verify that none is missing or corrupt. */
   readonly stateHash: string;
   readonly keys: number;
   /** Bytes of the kept history. */
   readonly historyBytes: number;
-  /** See `HistoryEras`; what they say together is `historyBytes`, or else they do not count. */
-  readonly eras: readonly HistoryEra[];
+  /** The history segments; see `HistorySegments`. Ignored unless their sizes add up to `historyBytes`. */
+  readonly eras: readonly HistorySegment[];
   /** First revision of which this database still has the history, when some of it was lost; 0 otherwise. */
   readonly historyFrom: number;
 }
 
 export interface MetaText extends Omit<StateMeta, 'base' | 'settledRevision' | 'eras'> {
   readonly settledRevision?: Revision;
-  readonly eras?: readonly HistoryEra[];
+  readonly eras?: readonly HistorySegment[];
   /** Base64. */
   readonly base: string;
 }
@@ -58,7 +60,7 @@ export function metaOf(text: MetaText): StateMeta {
     base: baseOf(text.base),
     revision: revision(text.revision),
     compactRevision: revision(text.compactRevision),
-    // Folders and snapshots of before there was a difference do not say.
+    // Older directories and snapshots have no settled revision, because they were always fully settled.
     settledRevision: revision(text.settledRevision ?? text.revision),
     eras: text.eras ?? [],
   };

@@ -11,10 +11,10 @@ import type { KeyValue, StoreEvent } from '../store.ts';
  *
  * | key | value |
  * | --- | --- |
- * | `c<key>` | a key at the settled revision or later, its value or where the history holds it; what changed after that revision is in the history |
- * | `e<revision, 16 hex digits>` | everything that changed at a revision, and where to find what was there before |
- * | `m` | what the database stands for: applied index, revision, settled revision, state hash |
- * | `p<key>` | the last value whose record of the history was deleted, while the kept history still refers to it |
+ * | `c<key>` | current value, or a reference to it in the history, as of the settled revision or later |
+ * | `e<revision, 16 hex digits>` | the changes of a revision, with the previous values or references to them |
+ * | `m` | metadata: applied index, revision, settled revision, state hash |
+ * | `p<key>` | previous value: its history record was purged, but the retained history still refers to it |
  * | `s<session, 16 hex digits>` | results of a session |
  */
 export const recordKeys = {
@@ -47,15 +47,15 @@ export function encodeValue(recordKey: string, kv: KeyValue, writer: ByteWriter)
   return writer.seal(recordKey, start).since(start);
 }
 
-/** Like `encodeValue`, but what the history tells from `referFrom` on is not said again. */
+/** Like `encodeValue`, but writes a reference if the value is in the history at `referFrom` or later. */
 export function encodePresent(recordKey: string, kv: KeyValue, referFrom: number, writer: ByteWriter): Uint8Array {
-  if (!isReferred(kv, referFrom)) return encodeValue(recordKey, kv, writer);
+  if (!storesReference(kv, referFrom)) return encodeValue(recordKey, kv, writer);
   const start = writer.length;
-  writeNumbers(writer.whole(referenceMark), kv);
+  writeNumbers(writer.safeInteger(referenceMark), kv);
   return writer.seal(recordKey, start).since(start);
 }
 
-/** The value is a view of the record, or lies elsewhere. */
+/** The value is a view of the record, or a reference (see `isReference`). */
 export function decodeValue(recordKey: string, record: Uint8Array): KeyValue {
   return presentValue(recordKey.slice(1), unsealed(recordKey, record));
 }
@@ -67,39 +67,42 @@ export function decodeUnverified(key: string, record: Uint8Array): KeyValue {
 
 function presentValue(key: string, body: Uint8Array): KeyValue {
   const reader = new ByteReader(body);
-  const first = reader.whole();
-  const createRevision = revision(first === referenceMark ? reader.whole() : first);
-  const modRevision = revision(reader.whole());
-  const version = reader.whole();
+  const first = reader.safeInteger();
+  const createRevision = revision(first === referenceMark ? reader.safeInteger() : first);
+  const modRevision = revision(reader.safeInteger());
+  const version = reader.safeInteger();
   if (first !== referenceMark) return { key, createRevision, modRevision, version, value: reader.raw(reader.left) };
   reader.end();
-  return { key, createRevision, modRevision, version, value: elsewhere };
+  return { key, createRevision, modRevision, version, value: referencePlaceholder };
 }
 
 const eventKinds = { put: 1, delete: 2 } as const;
-/** What is told of a version. */
+/** How a version of a key is stored. */
 const versionForms = { none: 0, whole: 1, reference: 2 } as const;
-/** A value that lies elsewhere: in the history at the version's revision, or in the record of the previous value. */
-const elsewhere = new Uint8Array(0);
+/** Marks a reference: the value is in the history at the version's revision, or in the previous-value record. */
+const referencePlaceholder = new Uint8Array(0);
 /** Below this a reference saves too little. */
 const referenceBytesMin = 64;
-/** Where a record of a value begins with the revision that made the key, which is never 0. */
+/** Takes the place of the create revision, which is never 0, at the start of a value record. */
 const referenceMark = 0;
 
 /** Whether the value is to be looked up: in the history at its revision, or in the record of the previous value. */
-export function liesElsewhere({ value }: KeyValue): boolean {
-  return value === elsewhere;
+export function isReference({ value }: KeyValue): boolean {
+  return value === referencePlaceholder;
 }
 
-/** Whether a record says where the value is instead of the value, when it may refer to `referFrom` and later. */
-export function isReferred({ modRevision, value }: KeyValue, referFrom: number): boolean {
+/** Whether to store a reference instead of the value, if references may point to `referFrom` and later. */
+export function storesReference({ modRevision, value }: KeyValue, referFrom: number): boolean {
   return modRevision >= referFrom && value.length >= referenceBytesMin;
 }
 
-/** Appends the sealed record of a transaction to `writer`. What was changed at `referFrom` or later is not said again: that is where its era begins. */
+/**
+ * Appends the sealed record of a transaction to `writer`. Previous values from `referFrom`, the start of the segment,
+ * or later are stored as references.
+ */
 export function writeTransaction(writer: ByteWriter, transaction: Transaction, referFrom: number): void {
   const start = writer.length;
-  writer.whole(transaction.wallMs).text(transaction.cause).uint32(transaction.events.length);
+  writer.safeInteger(transaction.wallMs).text(transaction.cause).uint32(transaction.events.length);
   for (const event of transaction.events) {
     writer.byte(eventKinds[event.kind]).text(eventKey(event));
     writePrevious(writer, event.previous, referFrom);
@@ -108,11 +111,11 @@ export function writeTransaction(writer: ByteWriter, transaction: Transaction, r
   writer.seal(recordKeys.history(transaction.revision), start);
 }
 
-/** Previous values that lie elsewhere are to be looked up with `withPrevious`. */
+/** Previous values that are references must be resolved with `withPrevious`. */
 export function decodeTransaction(recordKey: string, record: Uint8Array): Transaction {
   const reader = new ByteReader(unsealed(recordKey, record));
   const at = revision(recordKeys.revisionOf(recordKey));
-  const wallMs = reader.whole();
+  const wallMs = reader.safeInteger();
   const cause = reader.text();
   const events: StoreEvent[] = [];
   for (let left = reader.uint32(); left > 0; left--) {
@@ -128,30 +131,32 @@ export function decodeTransaction(recordKey: string, record: Uint8Array): Transa
   return { revision: at, wallMs, cause, events, bytes: transactionBytes(events) };
 }
 
-/** What became of a key. The value is a view of the record. */
+/** The change of one key. The value is a view of the record. */
 export interface Change {
   readonly key: string;
   /** Undefined: deleted. */
   readonly kv: KeyValue | undefined;
 }
 
-/** What a transaction left behind, in its order, without what was there before, of keys that are wanted. Not verified: see `LatestValues`. */
+/**
+ * A transaction's changes to the wanted keys, in order and without previous values. Not verified: see `LatestValues`.
+ */
 export function decodeChanges(record: Uint8Array, wanted?: (key: string) => boolean): readonly Change[] {
   return changes(unverified(record), wanted);
 }
 
-/** Like `decodeChanges`, but a `CodecError` when the record is not what was written. */
+/** Like `decodeChanges`, but throws a `CodecError` if the record is corrupt. */
 export function verifiedChanges(recordKey: string, record: Uint8Array): readonly Change[] {
   return changes(unsealed(recordKey, record));
 }
 
 /**
- * How many changes a record holds. `replaced` is told the revision of each version that one of them replaced; keys and values are not even looked
- * at. A `CodecError` when the record is not what was written.
+ * Counts the changes in a record without decoding keys or values. Calls `replaced` with the revision of each version
+ * that they replace. Throws a `CodecError` if the record is corrupt.
  */
 export function countChanges(recordKey: string, record: Uint8Array, replaced: (revision: number) => void): number {
   const reader = new ByteReader(unsealed(recordKey, record));
-  reader.whole();
+  reader.safeInteger();
   reader.skip(reader.uint32());
   const count = reader.uint32();
   for (let left = count; left > 0; left--) {
@@ -160,7 +165,7 @@ export function countChanges(recordKey: string, record: Uint8Array, replaced: (r
     const form = versionForm(reader);
     if (form !== versionForms.none) {
       reader.skip(8);
-      replaced(reader.whole());
+      replaced(reader.safeInteger());
       reader.skip(8);
       if (form === versionForms.whole) reader.skip(reader.uint32());
     }
@@ -173,7 +178,7 @@ export function countChanges(recordKey: string, record: Uint8Array, replaced: (r
 
 function changes(body: Uint8Array, wanted: (key: string) => boolean = () => true): readonly Change[] {
   const reader = new ByteReader(body);
-  reader.whole();
+  reader.safeInteger();
   reader.skip(reader.uint32());
   const found: Change[] = [];
   for (let left = reader.uint32(); left > 0; left--) {
@@ -189,12 +194,12 @@ function changes(body: Uint8Array, wanted: (key: string) => boolean = () => true
   return found;
 }
 
-/** What was there before, when its value lies elsewhere. */
+/** The event's previous version, if its value is a reference. */
 export function referredTo(event: StoreEvent): KeyValue | undefined {
-  return event.previous !== undefined && liesElsewhere(event.previous) ? event.previous : undefined;
+  return event.previous !== undefined && isReference(event.previous) ? event.previous : undefined;
 }
 
-/** The transaction with all previous values, those that lie elsewhere told by `lookUp`. */
+/** Returns the transaction with references to previous values resolved by `lookUp`. */
 export function withPrevious(transaction: Transaction, lookUp: (kv: KeyValue) => Uint8Array): Transaction {
   if (!transaction.events.some(referredTo)) return transaction;
   const events = transaction.events.map((event) => {
@@ -206,7 +211,7 @@ export function withPrevious(transaction: Transaction, lookUp: (kv: KeyValue) =>
 
 function writePrevious(writer: ByteWriter, kv: KeyValue | undefined, referFrom: number): void {
   if (kv === undefined) writer.byte(versionForms.none);
-  else if (!isReferred(kv, referFrom)) writeVersion(writer, kv);
+  else if (!storesReference(kv, referFrom)) writeVersion(writer, kv);
   else writeNumbers(writer.byte(versionForms.reference), kv);
 }
 
@@ -225,15 +230,15 @@ function skipVersion(reader: ByteReader): void {
 function readVersion(reader: ByteReader, key: string): KeyValue | undefined {
   const form = versionForm(reader);
   if (form === versionForms.none) return undefined;
-  const createRevision = revision(reader.whole());
-  const modRevision = revision(reader.whole());
-  const version = reader.whole();
-  const value = form === versionForms.reference ? elsewhere : reader.block();
+  const createRevision = revision(reader.safeInteger());
+  const modRevision = revision(reader.safeInteger());
+  const version = reader.safeInteger();
+  const value = form === versionForms.reference ? referencePlaceholder : reader.block();
   return { key, createRevision, modRevision, version, value };
 }
 
 function writeNumbers(writer: ByteWriter, { createRevision, modRevision, version }: KeyValue): ByteWriter {
-  return writer.whole(createRevision).whole(modRevision).whole(version);
+  return writer.safeInteger(createRevision).safeInteger(modRevision).safeInteger(version);
 }
 
 function versionForm(reader: ByteReader): number {
@@ -242,12 +247,12 @@ function versionForm(reader: ByteReader): number {
   return form;
 }
 
-/** For what outlives the record. */
+/** Copies the value, so that it can outlive the record. */
 function owned(kv: KeyValue | undefined): KeyValue | undefined {
-  return kv === undefined || liesElsewhere(kv) ? kv : { ...kv, value: new Uint8Array(kv.value) };
+  return kv === undefined || isReference(kv) ? kv : { ...kv, value: new Uint8Array(kv.value) };
 }
 
 function present(kv: KeyValue | undefined): KeyValue {
-  if (kv === undefined || liesElsewhere(kv)) throw new CodecError('a put without a value');
+  if (kv === undefined || isReference(kv)) throw new CodecError('a put without a value');
   return kv;
 }

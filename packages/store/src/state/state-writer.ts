@@ -3,11 +3,11 @@ import type { Timers } from '@berth/world';
 import type { Transaction } from '../mvcc/transaction.ts';
 import { type Revision, revision } from '../revision.ts';
 import type { KeyValue } from '../store.ts';
-import { forgetEras } from './era-forgetting.ts';
-import { forgetHistory } from './forgetting.ts';
-import { type HistoryEra, HistoryEras } from './history-eras.ts';
+import { purgeHistory } from './forgetting.ts';
 import { HistoryJournal } from './history-journal.ts';
+import { type HistorySegment, HistorySegments } from './history-segments.ts';
 import type { LoadedMachine } from './load-machine.ts';
+import { purgeSegments } from './segment-purge.ts';
 import { SettlingPass } from './settling-pass.ts';
 import type { StateBatch, StateDatabase } from './state-database.ts';
 import type { StateMachine } from './state-machine.ts';
@@ -17,25 +17,25 @@ import type { StateMeta } from './state-meta.ts';
 const gatherMs = 100;
 const gatherBytes = 1024 * 1024;
 /**
- * Present values are settled once this much history was written since. More would save writing keys that change often, and cost time at a start
- * after a crash, which reads the history behind the settled revision.
+ * Current values are settled after this much history. A larger value would save writes of frequently changed keys, but
+ * slow down a start after a crash, which reads the history after the settled revision.
  */
 const settleBytes = 256 * 1024 * 1024;
 
-/** Something to be done between two writes; never rejects. */
-type Visit = () => Promise<void>;
+/** A task that runs between two writes. It never rejects. */
+type ExclusiveTask = () => Promise<void>;
 
-/** Where a writer goes on. */
+/** The state from which a writer continues. */
 export interface StateWriterStart {
   readonly base: LogBase;
   readonly historyBytes: number;
-  readonly eras: readonly HistoryEra[];
+  readonly eras: readonly HistorySegment[];
   readonly historyFrom: number;
   readonly settledRevision: Revision;
   /** Keys that changed after it. */
   readonly unsettled: ReadonlySet<string>;
-  /** See `eraBytesOf`; that of the default retention if undefined. */
-  readonly eraBytes?: number;
+  /** See `segmentBytesOf`; that of the default retention if undefined. */
+  readonly segmentBytes?: number;
 }
 
 export function startOf({ meta, unsettled }: LoadedMachine): StateWriterStart {
@@ -43,15 +43,15 @@ export function startOf({ meta, unsettled }: LoadedMachine): StateWriterStart {
   return { base, historyBytes, eras, historyFrom, settledRevision, unsettled };
 }
 
-/** Of an empty state. */
+/** The start for an empty state. */
 export function freshStart(base: LogBase): StateWriterStart {
   return { base, historyBytes: 0, eras: [], historyFrom: 0, settledRevision: revision(1), unsettled: new Set() };
 }
 
 /**
- * Brings the state machine's changes to disk, one batch after the other: while one is being written the next one gathers. What changed is
- * written at once as history. Present values follow much later, so that keys that change often are written rarely; until then the history tells
- * what they are.
+ * Writes the state machine's changes to disk in sequential batches: the next one accumulates while one is being
+ * written. Changes are written immediately as history. The current-value records are updated ("settled") much later, so
+ * that frequently changed keys are written rarely; until then the history holds their values.
  */
 export class StateWriter {
   readonly #timers: Timers;
@@ -60,24 +60,24 @@ export class StateWriter {
   readonly #clusterId: string;
   readonly #failed: (error: unknown) => void;
   readonly #journal = new HistoryJournal();
-  readonly #eras: HistoryEras;
-  /** Keys that were deleted since the last settling began, and may have come again. */
+  readonly #segments: HistorySegments;
+  /** Keys deleted since the last settling pass began. They may have been recreated. */
   #removed: Set<string>;
   #unsettledBytes = 0;
   #settledRevision: Revision;
   #settling: SettlingPass | undefined;
-  /** Somebody waits until everything up to here is settled. */
+  /** A caller waits for everything up to this revision to be settled. */
   #settleTo = 0;
   readonly #historyFrom: number;
   #base: LogBase;
   #dirty = false;
-  #forgetBelow: number;
-  /** Where the history on disk begins, once that is known: looking for it means to read over all that was deleted. */
+  #purgedBelow: number;
+  /** The cached start of the history on disk. Finding it requires scanning over all tombstones. */
   #oldest: number | undefined;
-  #forgetting = false;
-  #forgotten: Promise<void> = Promise.resolve();
+  #purging = false;
+  #purged: Promise<void> = Promise.resolve();
   #syncWaiting: PromiseWithResolvers<void>[] = [];
-  #visits: Visit[] = [];
+  #tasks: ExclusiveTask[] = [];
   #broken: Error | undefined;
   #writing: Promise<void> | undefined;
   /** The last batch that was handed to LevelDB; rejects when it could not be written. */
@@ -98,11 +98,11 @@ export class StateWriter {
     this.#clusterId = clusterId;
     this.#failed = failed;
     this.#base = start.base;
-    this.#eras = new HistoryEras(start.eras, start.historyBytes, start.eraBytes);
+    this.#segments = new HistorySegments(start.eras, start.historyBytes, start.segmentBytes);
     this.#historyFrom = start.historyFrom;
     this.#settledRevision = start.settledRevision;
     this.#removed = new Set(start.unsettled);
-    this.#forgetBelow = machine.space.compactRevision;
+    this.#purgedBelow = machine.space.compactRevision;
   }
 
   /** Bytes applied in memory and not yet handed to LevelDB. */
@@ -112,20 +112,20 @@ export class StateWriter {
 
   /** Bytes of the kept history. */
   get historyBytes(): number {
-    return this.#eras.bytes;
+    return this.#segments.bytes;
   }
 
   /** Compacted history is being deleted, and counts until it is gone. */
-  get forgetting(): boolean {
-    return this.#forgetting;
+  get purging(): boolean {
+    return this.#purging;
   }
 
   /** See `HistoryEras.keeping`. */
-  eraKeeping(least: number, most: number): number | undefined {
-    return this.#eras.keeping(least, most);
+  segmentKeeping(least: number, most: number): number | undefined {
+    return this.#segments.keeping(least, most);
   }
 
-  /** Last entry applied, as the next batch will say. */
+  /** The last applied entry, which the next batch records. */
   get base(): LogBase {
     return this.#base;
   }
@@ -133,19 +133,22 @@ export class StateWriter {
   /** Notes what an entry changed; nothing is written before `advance`. */
   note(transaction: Transaction): void {
     const before = this.#journal.bytes;
-    this.#journal.append(transaction, Math.max(this.#referFrom, this.#eras.at(transaction.revision)));
+    this.#journal.append(transaction, Math.max(this.#referFrom, this.#segments.at(transaction.revision)));
     const bytes = this.#journal.bytes - before;
-    this.#eras.add(bytes);
+    this.#segments.add(bytes);
     this.#unsettledBytes += bytes;
     for (const event of transaction.events) if (event.kind === 'delete') this.#removed.add(event.key);
   }
 
-  /** Everything up to `base.index` is applied and noted. Written a little later, together with what comes meanwhile: nobody waits for it. */
+  /**
+   * Marks everything up to `base.index` as applied. It is written in the background shortly afterwards, batched with
+   * later changes.
+   */
   advance(base: LogBase): void {
     this.#base = base;
     this.#dirty = true;
     if (this.#writing === undefined) this.#gather();
-    if (!this.#forgetting && this.#machine.space.compactRevision > this.#forgetBelow) this.#forgotten = this.#forget();
+    if (!this.#purging && this.#machine.space.compactRevision > this.#purgedBelow) this.#purged = this.#purge();
   }
 
   /** Everything noted so far is durable when it resolves; rejects when a write has failed, now or before. */
@@ -157,19 +160,22 @@ export class StateWriter {
     await waiting.promise;
   }
 
-  /** Does `work` once everything noted so far is handed to LevelDB; what follows is not written before it has ended. Rejects also when a write has failed. */
+  /**
+   * Runs `work` after all noted changes are written to LevelDB and before any later ones. Also rejects if a write has
+   * failed.
+   */
   betweenWrites<T>(work: () => Promise<T>): Promise<T> {
     const { promise, resolve, reject } = Promise.withResolvers<T>();
-    this.#visits.push(async () => {
+    this.#tasks.push(async () => {
       if (this.#broken === undefined) await work().then(resolve, reject);
       else reject(this.#broken);
     });
     if (this.#broken === undefined) this.#begin();
-    else void this.#receive(this.#takeVisits());
+    else void this.#runTasks(this.#takeTasks());
     return promise;
   }
 
-  /** All changes up to now lie in present values, too, when it resolves; rejects when a write has failed, now or before. */
+  /** Resolves when the current-value records include all changes so far. Rejects if any write has failed. */
   async settle(): Promise<void> {
     const to = this.#machine.space.revision;
     this.#settleTo = Math.max(this.#settleTo, to);
@@ -189,18 +195,18 @@ export class StateWriter {
     this.#settledRevision = to;
   }
 
-  /** Present values on disk hold everything up to `to`: history up to there may go, also from a disk that a crash leaves in the middle. */
+  /** Waits until the current-value records on disk include `to`, so that deleting history up to there is crash-safe. */
   async #settled(to: Revision): Promise<void> {
     if (to > this.#settledRevision) await this.settle();
     else await this.#batch;
   }
 
-  /** Everything noted is handed to LevelDB, and no write is under way, when it resolves. */
+  /** Everything noted is handed to LevelDB, and no write is in flight, when it resolves. */
   async idle(): Promise<void> {
     for (;;) {
       if (this.#dirty) this.#begin();
-      if (this.#writing === undefined && !this.#forgetting) break;
-      await (this.#writing ?? this.#forgotten);
+      if (this.#writing === undefined && !this.#purging) break;
+      await (this.#writing ?? this.#purged);
     }
     this.#gathering?.[Symbol.dispose]();
   }
@@ -218,13 +224,13 @@ export class StateWriter {
       breaks: space.breaks,
       stateHash: space.stateHash,
       keys: space.present.size,
-      historyBytes: this.#eras.bytes,
-      eras: this.#eras.all,
+      historyBytes: this.#segments.bytes,
+      eras: this.#segments.all,
       historyFrom: this.#historyFrom,
     };
   }
 
-  /** The records of what was compacted, or lost, are not there to be referred to. */
+  /** The first revision that may be referenced. Compacted or lost records cannot be. */
   get #referFrom(): number {
     return Math.max(this.#machine.space.compactRevision, this.#historyFrom);
   }
@@ -241,53 +247,53 @@ export class StateWriter {
     if (this.#broken === undefined) this.#writing ??= this.#drain();
   }
 
-  /** Strictly one write at a time: two under way could reach LevelDB in the wrong order. */
+  /** Strictly one write at a time: two in flight could reach LevelDB in the wrong order. */
   async #drain(): Promise<void> {
     let waiting: PromiseWithResolvers<void>[] = [];
-    let visits: Visit[] = [];
+    let tasks: ExclusiveTask[] = [];
     try {
       do {
         waiting = this.#syncWaiting;
         this.#syncWaiting = [];
-        visits = this.#takeVisits();
+        tasks = this.#takeTasks();
         this.#batch = this.#database.write(this.#takeBatch(), { sync: waiting.length > 0 });
         await this.#batch;
         for (const { resolve } of waiting) resolve();
-        if (visits.length > 0) await this.#receive(visits);
+        if (tasks.length > 0) await this.#runTasks(tasks);
       } while (
         this.#syncWaiting.length > 0 ||
-        this.#visits.length > 0 ||
+        this.#tasks.length > 0 ||
         this.#journal.bytes > gatherBytes ||
         this.#settledRevision < this.#settleTo
       );
     } catch (error) {
-      this.#break(error, waiting, visits);
+      this.#break(error, waiting, tasks);
     } finally {
       this.#writing = undefined;
     }
     if (this.#dirty) this.#gather();
   }
 
-  /** Counts as a batch: who waits for the last one waits for this, too. */
-  #receive(visits: readonly Visit[]): Promise<void> {
+  /** The tasks count as a batch, so that waiting for the last batch includes them. */
+  #runTasks(tasks: readonly ExclusiveTask[]): Promise<void> {
     this.#batch = (async () => {
-      for (const visit of visits) await visit();
+      for (const task of tasks) await task();
     })();
     return this.#batch;
   }
 
-  #takeVisits(): Visit[] {
-    const visits = this.#visits;
-    this.#visits = [];
-    return visits;
+  #takeTasks(): ExclusiveTask[] {
+    const tasks = this.#tasks;
+    this.#tasks = [];
+    return tasks;
   }
 
   /** After a failed write nothing is tried any more. */
-  #break(error: unknown, waiting: readonly PromiseWithResolvers<void>[], visits: readonly Visit[]): void {
+  #break(error: unknown, waiting: readonly PromiseWithResolvers<void>[], tasks: readonly ExclusiveTask[]): void {
     this.#broken = error instanceof Error ? error : new Error(String(error));
     for (const { reject } of [...waiting, ...this.#syncWaiting]) reject(this.#broken);
     this.#syncWaiting = [];
-    void this.#receive([...visits, ...this.#takeVisits()]);
+    void this.#runTasks([...tasks, ...this.#takeTasks()]);
     this.#failed(error);
   }
 
@@ -309,7 +315,7 @@ export class StateWriter {
     if (this.#settledRevision < this.#settleTo || this.#unsettledBytes > settleBytes) this.#beginSettling();
     if (this.#settling === undefined) return [];
     const taken = this.#settling.take();
-    if (this.#settling.over) {
+    if (this.#settling.done) {
       this.#settledRevision = this.#settling.through;
       this.#settling = undefined;
     }
@@ -325,36 +331,36 @@ export class StateWriter {
   }
 
   /**
-   * Deletes forgotten history aside of the writes, once it is of no use for present values either; what a crash leaves behind is deleted at
-   * the next compaction.
+   * Deletes compacted history in the background, once current values no longer depend on it. The next compaction
+   * deletes whatever a crash leaves behind.
    */
-  async #forget(): Promise<void> {
-    this.#forgetting = true;
+  async #purge(): Promise<void> {
+    this.#purging = true;
     const port = {
       database: this.#database,
       present: () => this.#machine.space.present,
       exclusively: (work: () => Promise<void>) => this.betweenWrites(work),
-      deleted: (bytes: number) => this.#eras.deleted(bytes),
+      deleted: (bytes: number) => this.#segments.deleted(bytes),
     };
     try {
-      while (this.#machine.space.compactRevision > this.#forgetBelow) {
+      while (this.#machine.space.compactRevision > this.#purgedBelow) {
         const { breaks, compactRevision } = this.#machine.space;
         await this.#settled(compactRevision);
         const from = this.#oldest ?? (await this.#database.oldestHistory()) ?? compactRevision;
         // Deleting takes time in proportion to the range of revisions, so each side of a gap gets a round of its own.
         const gap = breaks.gaps.find((each) => from <= each.to && each.from <= compactRevision);
         const below = gap?.from ?? compactRevision;
-        const era = this.#eras.beginningUpTo(below);
-        if (from < era) await forgetEras(port, from, era, this.#eras.bytesBelow(era));
-        this.#eras.endBelow(era);
-        await forgetHistory(port, Math.max(from, era), below);
+        const segment = this.#segments.beginningUpTo(below);
+        if (from < segment) await purgeSegments(port, from, segment, this.#segments.bytesBelow(segment));
+        this.#segments.endBelow(segment);
+        await purgeHistory(port, Math.max(from, segment), below);
         this.#oldest = gap === undefined ? below : gap.to + 1;
-        this.#forgetBelow = this.#oldest;
+        this.#purgedBelow = this.#oldest;
       }
     } catch (error) {
       this.#failed(error);
     } finally {
-      this.#forgetting = false;
+      this.#purging = false;
     }
   }
 }

@@ -1,10 +1,10 @@
 import { channelOptions } from '@berth/wire';
 import type { ChannelOptions } from '@grpc/grpc-js';
 
-/** One message holds at most one append or one snapshot chunk, with room to spare. */
+/** A message holds at most one append or one snapshot chunk. The limit leaves a margin. */
 const messageBytesMax = 8 * 1024 * 1024;
 
-/** News within seconds when the other side has vanished. */
+/** Keepalives detect a dead peer within seconds. */
 export const peerServerOptions: ChannelOptions = {
   'grpc.max_receive_message_length': messageBytesMax,
   'grpc.max_send_message_length': messageBytesMax,
@@ -14,8 +14,8 @@ export const peerServerOptions: ChannelOptions = {
 };
 
 /**
- * A connection of its own for every channel. The name of the server is asked for in TLS, since peers are known by name and not by
- * address (which may be one, and then must not be asked for).
+ * Gives every channel its own connection. TLS uses the server's name, because peers are identified by name, and an IP
+ * address is not allowed in SNI.
  */
 export function peerChannelOptions(serverName: string | undefined): ChannelOptions {
   return channelOptions({

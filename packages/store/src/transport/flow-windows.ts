@@ -2,14 +2,14 @@ import { subscribe } from 'node:diagnostics_channel';
 import type { ServerHttp2Session, ServerHttp2Stream } from 'node:http2';
 
 /**
- * What a caller may have under way without being told that some of it was read. HTTP/2 begins with 64 KiB: that is a message back for every few
- * appends, and on a link with a round trip of 100 ms no more than 640 KiB a second. What one peer can make this member hold is bounded by it.
+ * The HTTP/2 flow control window. The default of 64 KiB needs a window update every few appends, and limits a link with
+ * a 100 ms round trip to 640 KiB/s. The window also bounds the memory that one peer can make this member hold.
  */
 export const flowWindowBytes: number = 4 * 1024 * 1024;
 
 const widened = new WeakSet<ServerHttp2Session>();
 
-/** Gives wide windows to everybody who calls this thread by HTTP/2. gRPC sets them for its clients only. */
+/** Enlarges the windows of all incoming HTTP/2 sessions of this thread. gRPC sets them only for its clients. */
 export function widenFlowWindows(): void {
   subscribe('http2.server.stream.created', onStream);
 }

@@ -2,8 +2,8 @@ import { subscribe } from 'node:diagnostics_channel';
 import type { Socket } from 'node:net';
 
 /**
- * Every TCP socket of this thread. gRPC leaves some behind when it is closed: connections that are still in their handshake, attempts
- * to connect that go on for a while. They would keep the thread alive, and their peers in the belief that somebody is there.
+ * Tracks every TCP socket of this thread. Closing gRPC leaves some open: connections in their handshake and pending
+ * connection attempts. They would keep the thread alive and make peers think that this member is still up.
  */
 export class OpenSockets {
   readonly #sockets = new Set<Socket>();

@@ -12,30 +12,30 @@ export interface OutgoingLinkOptions {
   readonly credentials: PeerCredentials;
   /** `host:port`. */
   readonly address: string;
-  /** Whose certificate is expected there, when known. */
+  /** The server name expected in the peer's certificate, if known. */
   readonly serverName: string | undefined;
   /** Bytes handed to the connection and not yet taken by the kernel; beyond it messages are dropped. */
   readonly queuedBytesMax: number;
   readonly reconnectMsMax: number;
-  /** Messages wait until everything that has arrived at this thread was looked at, and go as one. */
-  readonly gathers: boolean;
+  /** Whether messages wait until the thread has processed all pending input, and are then sent as one frame. */
+  readonly batches: boolean;
   hello(): consensusV1.PeerHello;
-  /** How late the own thread is, said along with the messages. */
+  /** This thread's event loop lag, which is sent with the messages. */
   loopLagMs(): number;
-  /** The callee showed who it is: a sentence when it is the wrong one. */
+  /** Checks the peer's identity. Returns an error message if it is the wrong peer. */
   checkWelcome(welcome: consensusV1.PeerHello): string | undefined;
   up(): void;
   /** The connection is lost or could not be made; reported when the reason is a new one. */
   down(reason: string): void;
-  /** The callee says that this member was removed from the cluster. The link does not try again. */
-  expelled(reason: string): void;
+  /** The peer reports that this member was removed from the cluster. The link stops reconnecting. */
+  onRemoved(reason: string): void;
 }
 
 const reconnectMsMin = 50;
 /** A connection that gets no welcome in this time is given up. */
 const welcomeMs = 2_000;
 
-/** One channel to one peer: connects again and again, and drops what cannot be sent at once. */
+/** One channel to one peer. It reconnects indefinitely, and drops messages that cannot be sent immediately. */
 export class OutgoingLink {
   readonly #options: OutgoingLinkOptions;
   #client: consensusV1.ConsensusServiceClient | undefined;
@@ -46,7 +46,7 @@ export class OutgoingLink {
   #outbox: MessagePieces[] = [];
   #reconnectMs = reconnectMsMin;
   #retry: Disposable | undefined;
-  #patience: Disposable | undefined;
+  #handshakeTimer: Disposable | undefined;
   #closed = false;
   #reportedDown: string | undefined;
   dropped = 0;
@@ -60,7 +60,10 @@ export class OutgoingLink {
     return this.#open;
   }
 
-  /** Sends soon, together with what else is handed over in this turn, or, when the link gathers, in this round of the event loop; or drops. */
+  /**
+   * Queues a message, or drops it. The queue is flushed in a microtask or, if the link batches, after this event loop
+   * turn.
+   */
   send(message: MessagePieces): void {
     const bytes = bytesOf(message);
     if (!this.#open || this.#queuedBytes + bytes > this.#options.queuedBytesMax) {
@@ -70,16 +73,18 @@ export class OutgoingLink {
     this.#queuedBytes += bytes;
     this.#outbox.push(message);
     if (this.#outbox.length > 1) return;
-    if (this.#options.gathers) setImmediate(() => this.#flush());
+    if (this.#options.batches) setImmediate(() => this.#flush());
     else queueMicrotask(() => this.#flush());
   }
 
-  /** The callee shows signs of life: what is put off until later is tried now. Does nothing while the link is open, or about to be. */
-  hurry(): void {
+  /**
+   * Skips the reconnect backoff, because the peer is known to be up. Does nothing if the link is open or connecting.
+   */
+  reconnectNow(): void {
     this.#reconnectMs = reconnectMsMin;
     if (this.#closed || this.#stream !== undefined) return;
     this.#retry?.[Symbol.dispose]();
-    // The present client may be waiting for a time of its own before it tries again.
+    // The current client may be in its own backoff.
     this.#client?.close();
     this.#client = undefined;
     this.#connect();
@@ -110,12 +115,12 @@ export class OutgoingLink {
     const { path, responseDeserialize } = consensusV1.ConsensusServiceService.converse;
     const stream = this.#presentClient().makeBidiStreamRequest(path, encodePeerFrame, responseDeserialize);
     this.#stream = stream;
-    stream.on('data', (frame) => this.#answered(stream, frame));
+    stream.on('data', (frame) => this.#onFrame(stream, frame));
     stream.on('error', (error) => this.#lost(stream, error.message));
-    stream.on('end', () => this.#lost(stream, 'the peer ended the connection'));
+    stream.on('end', () => this.#lost(stream, 'the peer closed the connection'));
     stream.write({ $case: 'hello', value: this.#options.hello() });
-    this.#patience = world.timers.after(welcomeMs, () =>
-      this.#lost(stream, `no answer from ${address} in ${welcomeMs} ms`),
+    this.#handshakeTimer = world.timers.after(welcomeMs, () =>
+      this.#lost(stream, `no response from ${address} within ${welcomeMs} ms`),
     );
   }
 
@@ -137,18 +142,18 @@ export class OutgoingLink {
     return this.#client;
   }
 
-  #answered(stream: Stream, { frame }: consensusV1.PeerFrame): void {
+  #onFrame(stream: Stream, { frame }: consensusV1.PeerFrame): void {
     if (this.#stream !== stream || this.#open) return;
-    const fault = this.#faultOf(frame);
+    const problem = this.#errorOf(frame);
     if (frame?.$case === 'refusal' && frame.value.removed) {
       this.#closed = true;
-      this.#options.expelled(frame.value.message);
+      this.#options.onRemoved(frame.value.message);
     }
-    if (fault !== undefined) {
-      this.#lost(stream, fault);
+    if (problem !== undefined) {
+      this.#lost(stream, problem);
       return;
     }
-    this.#patience?.[Symbol.dispose]();
+    this.#handshakeTimer?.[Symbol.dispose]();
     this.#open = true;
     this.#queuedBytes = 0;
     this.#reconnectMs = reconnectMsMin;
@@ -156,9 +161,9 @@ export class OutgoingLink {
     this.#options.up();
   }
 
-  #faultOf(frame: consensusV1.PeerFrame['frame']): string | undefined {
+  #errorOf(frame: consensusV1.PeerFrame['frame']): string | undefined {
     if (frame?.$case === 'refusal') return frame.value.message;
-    if (frame?.$case !== 'welcome') return 'the peer did not answer the handshake';
+    if (frame?.$case !== 'welcome') return 'the peer did not complete the handshake';
     return this.#options.checkWelcome(frame.value);
   }
 
@@ -173,12 +178,12 @@ export class OutgoingLink {
   }
 
   #drop(): void {
-    this.#patience?.[Symbol.dispose]();
+    this.#handshakeTimer?.[Symbol.dispose]();
     const stream = this.#stream;
     this.#stream = undefined;
     this.#open = false;
     this.#outbox = [];
-    // A cancelled stream reports its end as an error, which nobody wants to hear any more.
+    // A cancelled stream emits an error, which is no longer of interest.
     stream?.removeAllListeners('error').on('error', () => undefined);
     stream?.cancel();
   }

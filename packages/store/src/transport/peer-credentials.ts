@@ -11,8 +11,8 @@ export interface PeerTls {
 }
 
 /**
- * Servers of which not every certificate is good: by name, the SHA-256 hashes (over the SubjectPublicKeyInfo in DER, hexadecimal) of the keys
- * that are. Of a server that was shut out there is none.
+ * Servers that may use only certain keys: the allowed keys' SHA-256 hashes (of the DER SubjectPublicKeyInfo, in
+ * hexadecimal) by server name. The list is empty for a revoked server.
  */
 export type RestrictedServers = ReadonlyMap<string, readonly string[]>;
 
@@ -35,7 +35,7 @@ export class PeerCredentials {
     this.#tls = tls;
   }
 
-  /** Counts the certificates. */
+  /** Incremented whenever the certificate is replaced. */
   get generation(): number {
     return this.#generation;
   }
@@ -51,15 +51,15 @@ export class PeerCredentials {
     this.#restricted = servers;
   }
 
-  /** Why a verified certificate of a server is not good any more; undefined when it is. */
-  faultOf(certificate: PeerCertificate): string | undefined {
-    const shown = new X509Certificate(certificate.raw);
-    if (!certificatesIn(this.#tls.ca).some((authority) => shown.verify(authority.publicKey)))
-      return 'the authority of this certificate has ended';
+  /** Returns why a verified server certificate is no longer accepted, or undefined if it is. */
+  errorOf(certificate: PeerCertificate): string | undefined {
+    const presented = new X509Certificate(certificate.raw);
+    if (!certificatesIn(this.#tls.ca).some((ca) => presented.verify(ca.publicKey)))
+      return 'the CA of this certificate is no longer trusted';
     const name = serverName(certificate) ?? '';
     const good = this.#restricted.get(name);
     if (good === undefined || good.includes(keyHash(certificate))) return undefined;
-    return `this certificate of server ${name} was struck out: it was removed from the cluster, or another machine has its name`;
+    return `this certificate of server ${name} was revoked: the server was removed from the cluster, or another machine now has its name`;
   }
 
   /** For one connection to the server of that name, or to any server of the cluster while its name is not known. */
@@ -68,18 +68,20 @@ export class PeerCredentials {
     return credentials.createSsl(Buffer.from(ca), Buffer.from(key), Buffer.from(cert), {
       checkServerIdentity: (_host, certificate) => {
         const found = serverName(certificate);
-        const fault = this.faultOf(certificate);
-        if (fault !== undefined) return new Error(fault);
+        const problem = this.errorOf(certificate);
+        if (problem !== undefined) return new Error(problem);
         if (found !== undefined && (name === undefined || found === name)) return undefined;
         const subject = JSON.stringify(certificate.subject);
         return new Error(
-          `the peer should be server ${name ?? '(any)'} of this cluster, its certificate says ${subject}`,
+          `the peer should be server ${name ?? '(any)'} of this cluster, but its certificate has the subject ${subject}`,
         );
       },
     });
   }
 
-  /** The server begins to listen to its credentials only after it has registered: what is told at once would be lost. */
+  /**
+   * gRPC handles credential updates only after it has registered its listeners, so a synchronous call would be lost.
+   */
   forServer(): ServerCredentials {
     const provider: Provider = {
       addCaCertificateListener: (listener) => {
@@ -115,7 +117,7 @@ function keyHash({ raw }: PeerCertificate): string {
   return createHash('sha256').update(key).digest('hex');
 }
 
-/** Which server a verified certificate belongs to; undefined when it is none of a server. */
+/** The server name in a verified certificate. Undefined if it is not a server certificate. */
 export function serverName(certificate: PeerCertificate): string | undefined {
   const { O: organisations, CN: commonName } = certificate.subject ?? {};
   const isServer = Array.isArray(organisations)

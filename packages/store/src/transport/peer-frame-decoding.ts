@@ -1,18 +1,18 @@
 import { consensusV1 } from '@berth/wire';
 import { loopLagTag, messagesTag, messageTag } from './peer-frame-tags.ts';
 
-/** Memory that belongs to others as well has at least so much more. */
+/** A buffer whose backing store is larger by at least this much is assumed to be shared. */
 const foreignBytesMin = 1024;
 
 /**
- * A frame from its wire form. Frames of messages are nearly all that comes, and large: their messages are views of the frame's memory, which is theirs
- * alone, where the general decoder would copy each of them.
+ * Decodes a frame. Message frames are large and make up nearly all traffic, so their messages are returned as views of
+ * the frame's own buffer, where the generated decoder would copy each one.
  */
 export function decodePeerFrame(bytes: Buffer): consensusV1.PeerFrame {
   return decodeMessages(bytes) ?? consensusV1.PeerFrame.decode(bytes);
 }
 
-/** Undefined for whatever else `bytes` may be, also for messages in a form that a member of this version does not send. */
+/** Returns undefined for other frames, and for message frames in a layout that this version does not send. */
 function decodeMessages(bytes: Buffer): consensusV1.PeerFrame | undefined {
   const cursor = { bytes: ownMemory(bytes), at: 0 };
   if (varint(cursor) !== messagesTag) return undefined;
@@ -32,7 +32,7 @@ function decodeMessages(bytes: Buffer): consensusV1.PeerFrame | undefined {
   return { frame: { $case: 'messages', value: { messages, loopLagMs } } };
 }
 
-/** What lives on must not hold memory of others: a small frame lies in a pool of buffers. */
+/** Copies a small frame out of Node's buffer pool, so that long-lived messages do not retain the pool. */
 function ownMemory(bytes: Buffer): Buffer {
   if (bytes.buffer.byteLength - bytes.length < foreignBytesMin) return bytes;
   const own = Buffer.allocUnsafeSlow(bytes.length);

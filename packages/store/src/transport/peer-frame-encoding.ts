@@ -1,17 +1,17 @@
 import { consensusV1 } from '@berth/wire';
 import { messagesTag, messageTag } from './peer-frame-tags.ts';
 
-/** Of one message; see `encodeInPieces`. */
+/** The parts of one encoded message; see `encodeInPieces`. */
 export type MessagePieces = readonly Uint8Array[];
 
-/** What a caller sends. */
+/** A frame that the dialing side sends. */
 export type OutgoingFrame =
   | { readonly $case: 'hello'; readonly value: consensusV1.PeerHello }
   | { readonly $case: 'messages'; readonly messages: readonly MessagePieces[]; readonly loopLagMs: number };
 
 /**
- * The wire form of a frame. Frames of messages are nearly all that is sent, and large: they are written at once into memory of their size, where the
- * general encoder would grow its memory step by step and copy the result twice.
+ * Encodes a frame. Message frames are large and make up nearly all traffic, so they are written directly into a buffer
+ * of the right size, where the generated encoder would grow its buffer and copy the result twice.
  */
 export function encodePeerFrame(frame: OutgoingFrame): Buffer {
   if (frame.$case === 'hello') return Buffer.from(consensusV1.PeerFrame.encode({ frame }).finish());
@@ -47,7 +47,7 @@ function varintBytes(value: number): number {
   return bytes;
 }
 
-/** Where it ends. */
+/** Returns the offset after the varint. */
 function writeVarint(bytes: Uint8Array, offset: number, value: number): number {
   let at = offset;
   let rest = value;

@@ -11,8 +11,8 @@ type AdministerCall = ServerUnaryCall<consensusV1.AdministerRequest, consensusV1
 type AdministerAnswer = sendUnaryData<consensusV1.AdministerResponse>;
 
 export interface PeerServerHandlers {
-  /** Why the caller may not talk to this member, for its operator. `name` comes from its certificate. */
-  refuse(hello: consensusV1.PeerHello, name: string): consensusV1.PeerRefusal | undefined;
+  /** Returns why the caller is rejected, for its operator. `name` comes from its certificate. */
+  checkHello(hello: consensusV1.PeerHello, name: string): consensusV1.PeerRefusal | undefined;
   welcome(hello: consensusV1.PeerHello): consensusV1.PeerHello;
   messages(hello: consensusV1.PeerHello, messages: consensusV1.PeerMessages): void;
   /** A stream of this peer ended. */
@@ -25,15 +25,15 @@ const service: typeof consensusV1.ConsensusServiceService = {
   converse: { ...consensusV1.ConsensusServiceService.converse, requestDeserialize: decodePeerFrame },
 };
 
-/** A caller that does not say who it is in this time is cut off. */
+/** A caller that sends no hello within this time is disconnected. */
 const helloMs = 5_000;
 
-/** Where the other members call. Only servers of the cluster get beyond the certificate check. */
+/** Accepts connections from other members. Only servers of this cluster pass the certificate check. */
 export class PeerServer {
   readonly #world: World;
   readonly #handlers: PeerServerHandlers;
   readonly #server: Server;
-  /** And who is on the other side, once it was welcomed. */
+  /** Open streams, with the peer's hello once it has been accepted. */
   readonly #streams = new Map<Stream, consensusV1.PeerHello | undefined>();
   #credentials: PeerCredentials | undefined;
 
@@ -63,19 +63,19 @@ export class PeerServer {
     this.#server.forceShutdown();
   }
 
-  /** Ends what these callers have open; when they call again they are asked anew who they are. */
-  hangUpOn(unwanted: (hello: consensusV1.PeerHello) => boolean): void {
+  /** Closes the streams of matching peers. They must repeat the handshake when they reconnect. */
+  disconnect(unwanted: (hello: consensusV1.PeerHello) => boolean): void {
     for (const [stream, hello] of this.#streams) if (hello !== undefined && unwanted(hello)) stream.end();
   }
 
-  /** Ends what is open under certificates that are not good any more. */
-  hangUpOnRefused(): void {
-    for (const stream of this.#streams.keys()) if (this.#faultOf(stream) !== undefined) stream.end();
+  /** Closes the streams whose certificates are no longer accepted. */
+  disconnectRevoked(): void {
+    for (const stream of this.#streams.keys()) if (this.#errorOf(stream) !== undefined) stream.end();
   }
 
-  #faultOf(call: Pick<Stream, 'getAuthContext'>): string | undefined {
+  #errorOf(call: Pick<Stream, 'getAuthContext'>): string | undefined {
     const certificate = call.getAuthContext().sslPeerCertificate;
-    return certificate === undefined ? undefined : this.#credentials?.faultOf(certificate);
+    return certificate === undefined ? undefined : this.#credentials?.errorOf(certificate);
   }
 
   #converse(stream: Stream): void {
@@ -86,16 +86,16 @@ export class PeerServer {
     }
     let hello: consensusV1.PeerHello | undefined;
     this.#streams.set(stream, undefined);
-    const patience = this.#world.timers.after(helloMs, () => stream.end());
+    const handshakeTimer = this.#world.timers.after(helloMs, () => stream.end());
     const over = (): void => {
-      patience[Symbol.dispose]();
+      handshakeTimer[Symbol.dispose]();
       if (!this.#streams.delete(stream)) return;
       stream.end();
       if (hello !== undefined) this.#handlers.gone(hello);
     };
     stream.on('data', ({ frame }: consensusV1.PeerFrame) => {
       if (hello === undefined) {
-        patience[Symbol.dispose]();
+        handshakeTimer[Symbol.dispose]();
         hello = this.#greet(stream, frame, name);
         if (hello !== undefined) this.#streams.set(stream, hello);
       } else if (frame?.$case === 'messages') {
@@ -105,12 +105,12 @@ export class PeerServer {
     for (const event of ['end', 'error', 'cancelled']) stream.on(event, over);
   }
 
-  /** Answers the first frame; the stream ends unless it was a hello of a welcome peer. */
+  /** Responds to the first frame, and closes the stream unless it is an acceptable hello. */
   #greet(stream: Stream, frame: consensusV1.PeerFrame['frame'], name: string): consensusV1.PeerHello | undefined {
-    const fault = this.#faultOf(stream);
-    // A member that was removed has to hear that first: then it does not call again.
+    const problem = this.#errorOf(stream);
+    // Removal takes precedence over a certificate error, so that a removed member stops reconnecting.
     const refusal =
-      this.#refusalOf(frame, name) ?? (fault === undefined ? undefined : { message: fault, removed: false });
+      this.#rejectionOf(frame, name) ?? (problem === undefined ? undefined : { message: problem, removed: false });
     if (frame?.$case !== 'hello' || refusal !== undefined) {
       stream.write({ frame: { $case: 'refusal', value: refusal ?? { message: '', removed: false } } });
       stream.end();
@@ -120,13 +120,13 @@ export class PeerServer {
     return frame.value;
   }
 
-  /** What a caller says of itself may be anything: nonsense is a reason to refuse like any other. */
-  #refusalOf(frame: consensusV1.PeerFrame['frame'], name: string): consensusV1.PeerRefusal | undefined {
+  /** The hello is untrusted input. A malformed one is rejected like any other. */
+  #rejectionOf(frame: consensusV1.PeerFrame['frame'], name: string): consensusV1.PeerRefusal | undefined {
     if (frame?.$case !== 'hello') return { message: 'the first frame must be a hello', removed: false };
     try {
-      return this.#handlers.refuse(frame.value, name);
+      return this.#handlers.checkHello(frame.value, name);
     } catch (error) {
-      return { message: `the hello cannot be understood: ${String(error)}`, removed: false };
+      return { message: `the hello is malformed: ${String(error)}`, removed: false };
     }
   }
 
@@ -135,9 +135,9 @@ export class PeerServer {
       answer({ code: status.PERMISSION_DENIED, details: notAServer });
       return;
     }
-    const fault = this.#faultOf(call);
-    if (fault !== undefined) {
-      answer({ code: status.PERMISSION_DENIED, details: fault });
+    const problem = this.#errorOf(call);
+    if (problem !== undefined) {
+      answer({ code: status.PERMISSION_DENIED, details: problem });
       return;
     }
     this.#handlers.administer(call.request).then(
@@ -147,7 +147,7 @@ export class PeerServer {
   }
 }
 
-const notAServer = 'only servers of this cluster may speak here: the certificate is none of a server';
+const notAServer = 'only servers of this cluster may connect: the certificate is not a server certificate';
 
 function callerName(call: Pick<Stream, 'getAuthContext'>): string | undefined {
   const certificate = call.getAuthContext().sslPeerCertificate;

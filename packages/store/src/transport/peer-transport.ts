@@ -17,8 +17,8 @@ import type { World } from '@berth/world';
 import { type ClientUnaryCall, Metadata } from '@grpc/grpc-js';
 import { decodeAddress } from '../member-record.ts';
 import { peerChannelOptions } from './channel-options.ts';
+import { DelayedMessages } from './delayed-messages.ts';
 import { OutgoingLink } from './outgoing-link.ts';
-import { PatientNews } from './patient-news.ts';
 import type { PeerCredentials, PeerTls, RestrictedServers } from './peer-credentials.ts';
 import { PeerServer } from './peer-server.ts';
 
@@ -32,11 +32,11 @@ export interface PeerTransportOptions {
   readonly address: string;
   readonly reconnectMsMax: number;
   configuration(): Configuration;
-  /** Whether this id is no member any more, and never will be. */
+  /** Whether the member with this ID was permanently removed. */
   wasRemoved(id: MemberId): boolean;
-  /** Others say so of this member. */
-  expelled(reason: string): void;
-  /** Of the own thread, for the others. */
+  /** A peer reports that this member was removed. */
+  onRemoved(reason: string): void;
+  /** This thread's event loop lag, which is reported to peers. */
   loopLagMs(): number;
   message(message: Message): void;
   peerDown(peer: MemberId): void;
@@ -50,7 +50,7 @@ interface Peer {
   readonly links: ReadonlyMap<Channel, OutgoingLink>;
 }
 
-/** Longer than a leader tries by itself. */
+/** Longer than the leader's own timeout for a change. */
 const administerMs = 15_000;
 const MiB = 1024 * 1024;
 const queuedBytesMax: Readonly<Record<Channel, number>> = { urgent: 256 * 1024, log: 16 * MiB, snapshot: 4 * MiB };
@@ -60,23 +60,25 @@ export class PeerTransport {
   readonly #options: PeerTransportOptions;
   readonly #server: PeerServer;
   readonly #peers = new Map<MemberId, Peer>();
-  /** Where peers said they can be called back, when the configuration says otherwise, and what it said then. */
-  readonly #told = new Map<MemberId, { readonly address: string; readonly recorded: string | undefined }>();
+  /**
+   * Addresses that peers advertised and that differ from the configuration, with the configured address at that time.
+   */
+  readonly #advertised = new Map<MemberId, { readonly address: string; readonly recorded: string | undefined }>();
   readonly #unreachable = new Map<MemberId, string>();
-  /** Known to be removed when that was last looked at. */
+  /** Peers that were known to be removed at the last check. */
   #departed: ReadonlySet<MemberId> = new Set();
   readonly #loopLags = new Map<MemberId, number>();
   readonly #calls = new Set<ClientUnaryCall>();
-  readonly #news: PatientNews;
+  readonly #delayed: DelayedMessages;
   messagesIn = 0;
   messagesOut = 0;
   badMessages = 0;
 
   constructor(options: PeerTransportOptions) {
     this.#options = options;
-    this.#news = new PatientNews(options.world, (message) => this.#sendNow(message));
+    this.#delayed = new DelayedMessages(options.world, (message) => this.#sendNow(message));
     this.#server = new PeerServer(options.world, {
-      refuse: (hello, name) => this.#refuse(hello, name),
+      checkHello: (hello, name) => this.#checkHello(hello, name),
       welcome: (hello) => this.#hello(memberId(hello.member)),
       messages: (hello, { messages, loopLagMs }) => {
         this.#loopLags.set(memberId(hello.member), loopLagMs);
@@ -97,14 +99,14 @@ export class PeerTransport {
     return dropped;
   }
 
-  /** Soon, or, when it `mayWait`, a little later, unless an append says the same before. */
+  /** Sends promptly. A message that `mayWait` is delayed, and dropped if an append supersedes it. */
   send(message: Message, mayWait: boolean): void {
-    if (mayWait) this.#news.keep(message);
+    if (mayWait) this.#delayed.keep(message);
     else this.#sendNow(message);
   }
 
   #sendNow(message: Message): void {
-    if (message.kind === 'append') this.#news.forgetIfToldBy(message);
+    if (message.kind === 'append') this.#delayed.dropIfSupersededBy(message);
     const link = this.#peers.get(message.to)?.links.get(channelOf(message));
     if (link === undefined) return;
     this.messagesOut += 1;
@@ -112,62 +114,62 @@ export class PeerTransport {
   }
 
   /**
-   * Connects to everybody in the configuration but ourselves. Those who are no longer in it stay connected until it is final: a leader that
-   * removes itself has to hear who agrees.
+   * Connects to all other members of the configuration. Removed members stay connected until the removal is committed,
+   * because a leader that removes itself needs the acknowledgements.
    */
   follow(configuration: Configuration): void {
     for (const { id, address } of configuration.members) {
       if (id === this.#options.self.member) continue;
-      const told = this.#told.get(id);
-      // What the cluster decided later than a peer spoke is the newer word.
-      if (told !== undefined && told.recorded !== address) this.#told.delete(id);
-      this.#connect(id, this.#told.get(id)?.address ?? address);
+      const advertised = this.#advertised.get(id);
+      // A configuration change made after the peer advertised its address takes precedence.
+      if (advertised !== undefined && advertised.recorded !== address) this.#advertised.delete(id);
+      this.#connect(id, this.#advertised.get(id)?.address ?? address);
     }
     for (const id of this.#peers.keys()) {
-      const known = configuration.members.some((member) => member.id === id) || this.#told.has(id);
-      if (!known && id >= configuration.nextMemberId) this.#leave(id);
+      const known = configuration.members.some((member) => member.id === id) || this.#advertised.has(id);
+      if (!known && id >= configuration.nextMemberId) this.#disconnect(id);
     }
   }
 
   /**
-   * To be called now and then: parts with members that were removed some time ago, so that all was said that had to be said. One that has
-   * missed it calls again and is told.
+   * Call periodically. Disconnects members that were already removed at the previous call, which leaves time for final
+   * messages. A member that missed them is notified when it reconnects.
    */
-  dismissRemoved(): void {
-    this.#server.hangUpOn(({ member }) => this.#departed.has(memberId(member)));
-    for (const id of this.#departed) this.#leave(id);
+  disconnectRemoved(): void {
+    this.#server.disconnect(({ member }) => this.#departed.has(memberId(member)));
+    for (const id of this.#departed) this.#disconnect(id);
     this.#departed = new Set([...this.#peers.keys()].filter((id) => this.#options.wasRemoved(id)));
   }
 
-  /** New connections use this certificate; those end whose authority is trusted no more. */
+  /** New connections use this certificate. Connections whose CA is no longer trusted are closed. */
   replaceCredentials(tls: PeerTls): void {
     this.#options.credentials.replace(tls);
-    this.#server.hangUpOnRefused();
+    this.#server.disconnectRevoked();
   }
 
-  /** Ends the connections of servers that were shut out. */
+  /** Closes the connections of revoked servers. */
   restrict(servers: RestrictedServers): void {
     this.#options.credentials.restrict(servers);
-    this.#server.hangUpOnRefused();
+    this.#server.disconnectRevoked();
   }
 
-  /** How late the thread of a peer was when it last said something; undefined when it has not spoken yet. */
+  /** The event loop lag that a peer last reported. Undefined if it has not reported any. */
   loopLagMsOf(peer: MemberId): number | undefined {
     return this.#loopLags.get(peer);
   }
 
   /**
-   * A peer called and said where it can be called back. That wins over the configuration: a server that has moved can be reached again only
-   * so, and one that is about to add us is not yet in it.
+   * Records the address that a connecting peer advertised. It overrides the configuration: a server that has moved is
+   * reachable only this way, and a leader that is about to add this member is not in the configuration yet.
    */
   learn(id: MemberId, address: string): void {
     if (id === this.#options.self.member) return;
     const recorded = findMember(this.#options.configuration(), id)?.address;
-    if (recorded === address) this.#told.delete(id);
-    else this.#told.set(id, { address, recorded });
+    if (recorded === address) this.#advertised.delete(id);
+    else this.#advertised.set(id, { address, recorded });
     this.#connect(id, address);
-    // It is there: a server that starts again shall not wait for us, who may have put off the next attempt to reach it.
-    for (const link of this.#peers.get(id)?.links.values() ?? []) link.hurry();
+    // The peer is up, so skip the reconnect backoff: a restarted server should not have to wait for it.
+    for (const link of this.#peers.get(id)?.links.values() ?? []) link.reconnectNow();
   }
 
   /** Asks the member at `address` to change the membership. */
@@ -191,9 +193,9 @@ export class PeerTransport {
   }
 
   close(): void {
-    this.#news.close();
+    this.#delayed.close();
     for (const call of this.#calls) call.cancel();
-    for (const id of [...this.#peers.keys()]) this.#leave(id);
+    for (const id of [...this.#peers.keys()]) this.#disconnect(id);
     this.#server.close();
   }
 
@@ -212,31 +214,31 @@ export class PeerTransport {
         serverName: name,
         queuedBytesMax: queuedBytesMax[channel],
         reconnectMsMax: this.#options.reconnectMsMax,
-        gathers: channel !== 'urgent',
+        batches: channel !== 'urgent',
         hello: () => this.#hello(id),
-        checkWelcome: (welcome) => this.#faultOf(welcome)?.message,
+        checkWelcome: (welcome) => this.#errorOf(welcome)?.message,
         up: () => this.#changed(id, channel, undefined),
         down: (reason) => this.#changed(id, channel, reason),
-        expelled: (reason) => this.#options.expelled(reason),
+        onRemoved: (reason) => this.#options.onRemoved(reason),
         loopLagMs: () => this.#options.loopLagMs(),
       });
       links.set(channel, link);
     }
   }
 
-  #leave(id: MemberId): void {
+  #disconnect(id: MemberId): void {
     for (const link of this.#peers.get(id)?.links.values() ?? []) link.close();
     this.#peers.delete(id);
-    this.#told.delete(id);
+    this.#advertised.delete(id);
     this.#loopLags.delete(id);
     if (this.#unreachable.delete(id)) this.#options.reachability(this.#unreachable);
   }
 
-  #changed(id: MemberId, channel: Channel, fault: string | undefined): void {
-    if (fault !== undefined) this.#options.peerDown(id);
+  #changed(id: MemberId, channel: Channel, problem: string | undefined): void {
+    if (problem !== undefined) this.#options.peerDown(id);
     if (channel !== 'urgent') return;
-    if (fault === undefined) this.#unreachable.delete(id);
-    else this.#unreachable.set(id, fault);
+    if (problem === undefined) this.#unreachable.delete(id);
+    else this.#unreachable.set(id, problem);
     this.#options.reachability(this.#unreachable);
   }
 
@@ -245,13 +247,13 @@ export class PeerTransport {
     return { groupId, member, peer, directory, incarnation, protocolMin, protocolMax, address: this.#options.address };
   }
 
-  /** Tells the caller why it may not talk here. A directory under a known name must show the certificate of that name. */
-  #refuse(hello: consensusV1.PeerHello, name: string): consensusV1.PeerRefusal | undefined {
-    const fault = this.#faultOf(hello);
-    if (fault !== undefined) return { message: fault.message, removed: false };
+  /** Returns why the caller is rejected, if it is. The name that it claims must match its certificate. */
+  #checkHello(hello: consensusV1.PeerHello, name: string): consensusV1.PeerRefusal | undefined {
+    const problem = this.#errorOf(hello);
+    if (problem !== undefined) return { message: problem.message, removed: false };
     const { name: claimed } = decodeAddress(hello.address);
     if (claimed !== name) {
-      const message = `member ${hello.member} says it is server ${claimed}, its certificate says ${name}`;
+      const message = `member ${hello.member} claims to be server ${claimed}, but its certificate is for ${name}`;
       return { message, removed: false };
     }
     if (this.#options.wasRemoved(memberId(hello.member)))
@@ -260,7 +262,7 @@ export class PeerTransport {
     return undefined;
   }
 
-  #faultOf(hello: consensusV1.PeerHello): ReturnType<typeof checkHandshake> {
+  #errorOf(hello: consensusV1.PeerHello): ReturnType<typeof checkHandshake> {
     const { groupId, member, peer, ...rest } = hello;
     const theirs = { ...rest, clusterId: groupId, member: memberId(member), peer: memberId(peer) };
     const mine = { ...this.#options.self, peer: theirs.member };

@@ -9,8 +9,8 @@ interface Group {
 }
 
 /**
- * Watchers that have seen everything up to the present, grouped by range: the events of a transaction are filtered once per
- * distinct range, and a thousand watchers of one range cost a thousand calls with the same array.
+ * Watchers that are up to date, grouped by range. A transaction's events are filtered once per distinct range, and all
+ * watchers of a range receive the same array.
  */
 export class LiveWatchers {
   readonly #groups = new Map<string, Group>();

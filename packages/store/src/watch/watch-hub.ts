@@ -2,7 +2,7 @@ import type { World } from '@berth/world';
 import { boundedRange } from '../key-range.ts';
 import type { HistoryPage } from '../mvcc/history-page.ts';
 import type { Transaction } from '../mvcc/transaction.ts';
-import { firstChange } from '../range-answer.ts';
+import { firstChange } from '../range-response.ts';
 import { checkWatch } from '../request-validation.ts';
 import type { Revision } from '../revision.ts';
 import type { WatchEnd, WatchRequest, WatchSink } from '../store.ts';
@@ -17,7 +17,10 @@ export interface WatchHistory {
   readonly compactRevision: Revision;
   /** Whether a restore has skipped this revision. */
   isSkipped?(revision: number): boolean;
-  /** What happened from `from` on, which is not above the present: at once when it is in memory, a promise when it must be read. */
+  /**
+   * The transactions from `from` on, which must not be a future revision. Returns a promise only if the disk must be
+   * read.
+   */
   page(from: number): HistoryPage | Promise<HistoryPage>;
 }
 
@@ -45,7 +48,7 @@ export class WatchHub {
     return size;
   }
 
-  /** The sink hears nothing before this has returned. */
+  /** The sink is never called before this returns. */
   watch(request: WatchRequest, sink: WatchSink): Disposable {
     checkWatch(request);
     const next = Math.max(firstChange, request.startRevision ?? this.#history.revision + 1);
@@ -59,13 +62,13 @@ export class WatchHub {
     }
     return {
       [Symbol.dispose]: () => {
-        watcher.silence();
-        this.#forget(watcher);
+        watcher.cancel();
+        this.#remove(watcher);
       },
     };
   }
 
-  /** To be called once for each transaction, in order, right after it became the present. */
+  /** Must be called once for each transaction, in order, right after it was applied. */
   publish(transaction: Transaction): void {
     this.#live.publish(transaction);
   }
@@ -75,7 +78,7 @@ export class WatchHub {
     for (const watcher of [...this.#live.all(), ...this.#catchingUp]) this.#end(watcher, reason);
   }
 
-  /** Sends every watcher back to the history: the present has moved on by a jump, not by transactions. */
+  /** Makes all watchers catch up from the history, after a snapshot has replaced the state. */
   catchUpAll(): void {
     for (const watcher of [...this.#live.all()]) {
       if (watcher.next > this.#history.revision) continue;
@@ -107,7 +110,7 @@ export class WatchHub {
       if (watcher.next <= this.#history.revision) {
         const page = this.#history.page(watcher.next);
         const { transactions, through } = page instanceof Promise ? await page : page;
-        if (!watcher.replay(transactions, through)) return this.#forget(watcher);
+        if (!watcher.replay(transactions, through)) return this.#remove(watcher);
       }
       if (watcher.next > this.#history.revision) {
         this.#catchingUp.delete(watcher);
@@ -127,18 +130,18 @@ export class WatchHub {
     return { kind: 'failed', error: error instanceof Error ? error : new Error(String(error)) };
   }
 
-  /** A watcher that is still catching up has not been told everything up to the present: it gets no bookmark. */
+  /** A watcher that is still catching up has not received all events, so it gets no bookmark. */
   #bookmark(watcher: Watcher): void {
     if (this.#catchingUp.has(watcher)) return;
-    if (!watcher.bookmark(this.#history.revision)) this.#forget(watcher);
+    if (!watcher.bookmark(this.#history.revision)) this.#remove(watcher);
   }
 
   #end(watcher: Watcher, reason: WatchEnd): void {
-    this.#forget(watcher);
+    this.#remove(watcher);
     watcher.end(reason);
   }
 
-  #forget(watcher: Watcher): void {
+  #remove(watcher: Watcher): void {
     this.#live.delete(watcher);
     this.#catchingUp.delete(watcher);
     this.#bookmarks.delete(watcher);

@@ -4,7 +4,7 @@ import type { Revision } from '../revision.ts';
 import type { StoreEvent, WatchEnd, WatchSink } from '../store.ts';
 import { eventsIn } from './event-filter.ts';
 
-/** One receiver: which revision it needs next and how its sink is spoken to. After `end` the sink hears nothing more. */
+/** One watch: the next revision it needs, and the calls to its sink. The sink is not called after `end`. */
 export class Watcher {
   readonly range: BoundedRange;
   /** First revision not yet delivered. */
@@ -22,12 +22,14 @@ export class Watcher {
     return this.#ended;
   }
 
-  /** False when the watcher is over. `events` are those of the range at `revision`, shared with other watchers. */
+  /**
+   * Returns false if the watch has ended. `events` are the range's events at `revision`, shared with other watchers.
+   */
   deliver(events: readonly StoreEvent[], revision: Revision): boolean {
-    return this.#speak(() => this.#sink.events(events, revision)) && this.#advance(revision);
+    return this.#callSink(() => this.#sink.events(events, revision)) && this.#advance(revision);
   }
 
-  /** Delivers older transactions one by one; `through` is where their piece of history ends. False when the watcher is over. */
+  /** Delivers a page of history that ends at `through`. Returns false if the watch has ended. */
   replay(transactions: readonly Transaction[], through: number): boolean {
     for (const transaction of transactions) {
       if (transaction.revision < this.next) continue;
@@ -41,7 +43,7 @@ export class Watcher {
   bookmark(revision: Revision): boolean {
     const { bookmark } = this.#sink;
     if (bookmark === undefined || revision < this.next - 1) return !this.#ended;
-    return this.#speak(() => bookmark.call(this.#sink, revision));
+    return this.#callSink(() => bookmark.call(this.#sink, revision));
   }
 
   end(reason: WatchEnd): void {
@@ -50,8 +52,8 @@ export class Watcher {
     this.#sink.end(reason);
   }
 
-  /** Ends without a word: the receiver itself went away. */
-  silence(): void {
+  /** Ends the watch without calling the sink, because the receiver cancelled it. */
+  cancel(): void {
     this.#ended = true;
   }
 
@@ -60,8 +62,8 @@ export class Watcher {
     return !this.#ended;
   }
 
-  /** A sink that throws must not harm the others nor the store; it alone is over. */
-  #speak(call: () => boolean): boolean {
+  /** A sink that throws ends only its own watch, and affects neither other watchers nor the store. */
+  #callSink(call: () => boolean): boolean {
     if (this.#ended) return false;
     try {
       if (call()) return !this.#ended;

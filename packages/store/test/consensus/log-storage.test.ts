@@ -12,13 +12,13 @@ import type { CoreOptions } from '../../src/link/core-messages.ts';
 import { encodeAddress } from '../../src/member-record.ts';
 import { testFolder } from '../test-folder.ts';
 
-let folder: string;
+let directory: string;
 beforeEach(async () => {
-  folder = await testFolder('log');
+  directory = await testFolder('log');
 });
-afterEach(() => rm(folder, { recursive: true, force: true }));
+afterEach(() => rm(directory, { recursive: true, force: true }));
 
-test('entries and hard state are there again after a restart', async () => {
+test('entries and hard state survive a restart', async () => {
   const member = await Member.open();
   await member.write({
     entries: entries(1, 1, 5),
@@ -45,7 +45,7 @@ test('entries that a new leader replaced do not come back', async () => {
   await again.close();
 });
 
-test('a log that was shortened begins behind its base', async () => {
+test('a compacted log starts after its base', async () => {
   const member = await Member.open();
   await member.write({ entries: entries(1, 1, 20), hardState: hardState(1) });
   const base = { ...member.opened.log.stored.base, index: logIndex(12), term: term(1) };
@@ -71,7 +71,7 @@ test('rule 57: a torn tail is discarded, a damaged entry quarantines', async () 
   await again.crash();
   const path = await journal();
   const bytes = await readFile(path);
-  // The last byte of the last record: whole, synced, and no longer what was written.
+  // Corrupt the last byte of the last record, which is complete and synced.
   bytes[bytes.length - 1] = (bytes.at(-1) as number) ^ 1;
   await writeFile(path, bytes);
   const third = await Member.open();
@@ -86,15 +86,15 @@ test.each([
     keys: ['l000000010000000000000004', 'l000000010000000000000005'],
     says: 'entry 5 was made durable',
   },
-  { lost: 'the record of where the log begins', keys: ['b'], says: 'lost the record of where it begins' },
+  { lost: 'the record of where the log begins', keys: ['b'], says: 'the base record of the log is missing' },
   { lost: 'both hard states', keys: ['h0', 'h1'], says: 'was made durable' },
 ])(
-  'rule 56: every single corruption starts in a named state: $lost lost is a quarantine that outlives a restart',
+  'rule 56: every single corruption starts in a named state: losing $lost causes a quarantine that survives a restart',
   async ({ keys, says }) => {
     const member = await Member.open();
     await member.write({ entries: entries(1, 1, 5), hardState: hardState(3) });
     await member.close();
-    const level = new ClassicLevel(join(folder, 'log'));
+    const level = new ClassicLevel(join(directory, 'log'));
     for (const key of keys) await level.del(key);
     await level.close();
     const again = await Member.open();
@@ -108,27 +108,27 @@ test.each([
   },
 );
 
-test('a log that was put back from an old copy is noticed', async () => {
+test('a log that was restored from an old copy is detected', async () => {
   const member = await Member.open();
   await member.write({ entries: entries(1, 1, 5), hardState: hardState(1) });
   await member.close();
-  const old = join(folder, 'old-log');
-  await cp(join(folder, 'log'), old, { recursive: true });
+  const old = join(directory, 'old-log');
+  await cp(join(directory, 'log'), old, { recursive: true });
   const later = await Member.open();
   await later.write({ entries: entries(2, 6, 7), hardState: hardState(2) });
   await later.close();
-  await rm(join(folder, 'log'), { recursive: true });
-  await cp(old, join(folder, 'log'), { recursive: true });
+  await rm(join(directory, 'log'), { recursive: true });
+  await cp(old, join(directory, 'log'), { recursive: true });
   const again = await Member.open();
   expect(again.opened.report.verdict).toBe('quarantined');
   await again.close();
 });
 
-test('a directory without its promise files is refused with a sentence', async () => {
+test('a directory without its promise files is rejected with an explanation', async () => {
   const member = await Member.open();
   await member.write({ entries: entries(1, 1, 2), hardState: hardState(1) });
   await member.close();
-  for (const name of ['promise-0', 'promise-1']) await rm(join(folder, name));
+  for (const name of ['promise-0', 'promise-1']) await rm(join(directory, name));
   await expect(Member.open()).rejects.toThrow(/has lost its promise files.*Remove the member/);
 });
 
@@ -160,7 +160,7 @@ class Member {
   }
 
   static async open(state: StateFound = { kind: 'empty' }): Promise<Member> {
-    const options = { dataDirectory: folder, founding: { kind: 'bootstrap' }, address } as CoreOptions;
+    const options = { dataDirectory: directory, initialization: { kind: 'bootstrap' }, address } as CoreOptions;
     return new Member(await openDirectory(realWorld, options, async () => state));
   }
 
@@ -186,7 +186,7 @@ class Member {
     await this.crash();
   }
 
-  /** Without telling anybody: nothing more is written. */
+  /** Simulates a crash: nothing more is written. */
   async crash(): Promise<void> {
     this.#isCrashed = true;
     await this.opened.promises.close();
@@ -216,12 +216,12 @@ function entries(inTerm: number, from: number, to: number): Entry[] {
 }
 
 async function journal(): Promise<string> {
-  const names = (await readdir(join(folder, 'log'))).filter((name) => name.endsWith('.log')).sort();
-  return join(folder, 'log', names.at(-1) ?? '');
+  const names = (await readdir(join(directory, 'log'))).filter((name) => name.endsWith('.log')).sort();
+  return join(directory, 'log', names.at(-1) ?? '');
 }
 
 async function storedKeys(): Promise<string[]> {
-  const level = new ClassicLevel(join(folder, 'log'));
+  const level = new ClassicLevel(join(directory, 'log'));
   const keys = await level.keys().all();
   await level.close();
   return keys;

@@ -11,19 +11,19 @@ beforeEach(() => {
   health = new LoopHealth(world, 50);
 });
 
-describe('how late a thread is', () => {
-  test('nothing, while its ticks are in time', () => {
+describe('event loop lag', () => {
+  test('is zero while ticks are on time', () => {
     ticks(200, 0);
     expect(health.p99Ms).toBe(0);
   });
 
-  test('nothing, when it paused twice in ten seconds: that is the collection of garbage', () => {
+  test('is zero after two pauses in ten seconds, such as garbage collections', () => {
     ticks(2, 400);
     ticks(180, 0);
     expect(health.p99Ms).toBe(0);
   });
 
-  test('the third longest delay, when it lags again and again', () => {
+  test('is the third longest delay when the thread lags repeatedly', () => {
     for (const lagMs of [300, 500, 400, 350]) {
       ticks(1, lagMs);
       ticks(20, 0);
@@ -31,7 +31,7 @@ describe('how late a thread is', () => {
     expect(health.p99Ms).toBe(350);
   });
 
-  test('a pause of half a second in every second is no sustained lag, one in every 700 ms is', () => {
+  test('is not sustained with a half-second pause every second, but is with one every 700 ms', () => {
     for (let i = 0; i < 100; i++) {
       ticks(1, 450);
       ticks(10, 0);
@@ -44,17 +44,17 @@ describe('how late a thread is', () => {
     expect(health.sustainedMs).toBe(350);
   });
 
-  test('a thread that is late with every tick lags by as much', () => {
+  test('equals the delay when every tick is late', () => {
     ticks(20, 300);
     expect(health.sustainedMs).toBe(300);
   });
 
-  test('the first ticks of a process prove nothing', () => {
+  test('ignores the first few ticks of a process', () => {
     ticks(4, 2_000);
     expect(health.sustainedMs).toBe(0);
   });
 
-  test('what was ten seconds ago is forgotten', () => {
+  test('ignores ticks older than ten seconds', () => {
     ticks(5, 400);
     expect(health.p99Ms).toBe(400);
     ticks(201, 0);

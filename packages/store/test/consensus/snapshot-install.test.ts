@@ -53,12 +53,12 @@ async function twoMoments(): Promise<{ before: string; later: string }> {
   return { before, later };
 }
 
-/** Carries out the install of `later`'s state in the directory `path`, and lets the machine crash after every step. */
+/** Installs the state of `later` in the directory `path`, and simulates a crash after every step. */
 async function install(path: string, later: string, crashNow: (step: string) => Promise<void>): Promise<void> {
   const directory = new DataDirectory(path);
   const replica = new Replica(realWorld, path, quiet);
-  const opened = await openDirectory(realWorld, { dataDirectory: path } as CoreOptions, (folder) =>
-    replica.openState(folder),
+  const opened = await openDirectory(realWorld, { dataDirectory: path } as CoreOptions, (directory) =>
+    replica.openState(directory),
   );
   const source = await openStopped(realWorld, later);
   const snapshot = await SnapshotSource.ofRecords(source.state.database);
@@ -77,7 +77,7 @@ async function install(path: string, later: string, crashNow: (step: string) => 
     installed: () => undefined,
   });
   const { base } = staged.meta;
-  writer.stagedFolders.set(7, 'state-2');
+  writer.stagedDirectories.set(7, 'state-2');
   const nothing = { hardState: undefined, truncateFrom: undefined, entries: [], base: undefined };
   writer.submit({
     kind: 'persist',
@@ -95,7 +95,7 @@ async function install(path: string, later: string, crashNow: (step: string) => 
   await replica.close();
 }
 
-/** The promise files are written before and after the one write that counts: copies are taken before each time. */
+/** Simulates a crash before each update of the promise files, which are written before and after the deciding write. */
 function crashingBeforeUpdates(file: PromiseFile, crashNow: (step: string) => Promise<void>): PromiseFile {
   let updates = 0;
   const update: PromiseFile['update'] = async (change) => {
@@ -124,7 +124,7 @@ async function keysAfterStart(path: string): Promise<string> {
 const quiet: ConstructorParameters<typeof Replica>[2] = {
   applied: () => undefined,
   outcome: () => undefined,
-  jumped: () => undefined,
+  stateReplaced: () => undefined,
   failed: (error) => {
     throw error;
   },

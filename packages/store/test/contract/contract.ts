@@ -3,15 +3,15 @@ import { history } from './history.ts';
 import { leadership } from './leadership.ts';
 import { pages } from './pages.ts';
 import { reads } from './reads.ts';
-import { Place, type Subject } from './subject.ts';
+import { Scope, type Subject } from './subject.ts';
 import { transactions } from './transactions.ts';
 import { watches } from './watches.ts';
 
-const chapters = { reads, transactions, watches, history, pages, leadership };
+const suites = { reads, transactions, watches, history, pages, leadership };
 
-/** The contract of `Store`, told once and asked of every engine. */
+/** The contract tests of `Store`, which run against every engine. */
 export function storeContract(engine: string, open: () => Promise<Subject>, openLimitMs = 30_000): void {
-  describe(`the contract of the store, kept by ${engine}`, () => {
+  describe(`the store contract, implemented by ${engine}`, () => {
     let subject: Subject;
     beforeAll(async () => {
       subject = await open();
@@ -19,11 +19,11 @@ export function storeContract(engine: string, open: () => Promise<Subject>, open
     afterAll(async () => {
       await subject?.close();
     });
-    for (const [chapter, cases] of Object.entries(chapters)) {
-      describe(chapter, () => {
+    for (const [suite, cases] of Object.entries(suites)) {
+      describe(suite, () => {
         for (const [index, { title, run }] of cases.entries()) {
           test(title, async () => {
-            await run(new Place(subject, `/contract/${chapter}/${index}/`));
+            await run(new Scope(subject, `/contract/${suite}/${index}/`));
           });
         }
       });

@@ -1,120 +1,120 @@
 import { expect } from 'vitest';
 import { prefixRange, revision } from '../../src/index.ts';
-import { type ContractCase, refused } from './subject.ts';
+import { type ContractCase, expectError } from './subject.ts';
 
 const farFuture = 10_000;
 
 export const history: readonly ContractCase[] = [
   {
-    title: 'compaction forgets what is older, not what is present',
-    async run(place) {
-      const old = await place.put('a', '1');
-      const kept = await place.put('a', '2');
-      await place.put('a', '3');
-      await place.put('b', '1');
-      await place.store.compact(kept);
-      await refused('compacted', place.all(old));
-      expect(await place.all(kept)).toEqual(['a=2']);
-      expect(await place.all()).toEqual(['a=3', 'b=1']);
+    title: 'compaction drops old revisions and keeps current values',
+    async run(scope) {
+      const old = await scope.put('a', '1');
+      const kept = await scope.put('a', '2');
+      await scope.put('a', '3');
+      await scope.put('b', '1');
+      await scope.store.compact(kept);
+      await expectError('compacted', scope.all(old));
+      expect(await scope.all(kept)).toEqual(['a=2']);
+      expect(await scope.all()).toEqual(['a=3', 'b=1']);
     },
   },
   {
-    title: 'compaction is refused for what is forgotten already and for the future',
-    async run(place) {
-      const first = await place.put('a', '1');
-      const second = await place.put('a', '2');
-      await place.store.compact(second);
-      await refused('compacted', place.store.compact(second));
-      await refused('compacted', place.store.compact(first));
-      await refused('future-revision', place.store.compact(revision(second + farFuture)));
+    title: 'compaction is rejected for compacted and future revisions',
+    async run(scope) {
+      const first = await scope.put('a', '1');
+      const second = await scope.put('a', '2');
+      await scope.store.compact(second);
+      await expectError('compacted', scope.store.compact(second));
+      await expectError('compacted', scope.store.compact(first));
+      await expectError('future-revision', scope.store.compact(revision(second + farFuture)));
     },
   },
   {
-    title: 'a watch from before the kept history ends and says where history begins',
-    async run(place) {
-      const old = await place.put('a', '1');
-      await place.put('a', '2');
-      const kept = await place.put('a', '3');
-      await place.store.compact(kept);
-      using watch = place.watch({ startRevision: old });
+    title: 'a watch from a compacted revision ends and reports the compact revision',
+    async run(scope) {
+      const old = await scope.put('a', '1');
+      await scope.put('a', '2');
+      const kept = await scope.put('a', '3');
+      await scope.store.compact(kept);
+      using watch = scope.watch({ startRevision: old });
       await watch.until((recorder) => recorder.ended !== undefined);
       expect(watch.ended).toEqual({ kind: 'compacted', compactRevision: kept });
-      expect(watch.told).toEqual([]);
+      expect(watch.received).toEqual([]);
     },
   },
   {
-    title: 'a watch may begin where the kept history begins',
-    async run(place) {
-      await place.put('a', '1');
-      const kept = await place.put('a', '2');
-      await place.put('a', '3');
-      await place.store.compact(kept);
-      using watch = place.watch({ startRevision: revision(kept + 1) });
+    title: 'a watch may start at the beginning of the retained history',
+    async run(scope) {
+      await scope.put('a', '1');
+      const kept = await scope.put('a', '2');
+      await scope.put('a', '3');
+      await scope.store.compact(kept);
+      using watch = scope.watch({ startRevision: revision(kept + 1) });
       await watch.count(1);
-      expect(watch.told).toEqual(['a=3 (was 2)']);
+      expect(watch.received).toEqual(['a=3 (was 2)']);
     },
   },
   {
-    title: 'a live watch does not feel a compaction',
-    async run(place) {
-      using watch = place.watch();
-      await place.put('a', '1');
-      await place.store.compact(await place.put('a', '2'));
-      await place.put('a', '3');
-      expect((await watch.count(3)).told).toEqual(['a=1', 'a=2 (was 1)', 'a=3 (was 2)']);
+    title: 'a live watch is unaffected by compaction',
+    async run(scope) {
+      using watch = scope.watch();
+      await scope.put('a', '1');
+      await scope.store.compact(await scope.put('a', '2'));
+      await scope.put('a', '3');
+      expect((await watch.count(3)).received).toEqual(['a=1', 'a=2 (was 1)', 'a=3 (was 2)']);
       expect(watch.ended).toBeUndefined();
     },
   },
   {
     title: 'pages of a list stay in one revision while the keys change',
-    async run(place) {
-      for (const name of ['a', 'b', 'c', 'd']) await place.put(name, '1');
-      const range = { ...prefixRange(place.prefix), limit: 2, consistency: { kind: 'linearizable' } as const };
-      const first = await place.store.range(range);
-      await place.txn(place.putting('c', '2'), { kind: 'delete', from: place.key('d') }, place.putting('e', '1'));
-      const rest = await place.store.range({ ...range, from: `${place.key('b')}\u0001`, revision: first.revision });
-      expect([...first.kvs, ...rest.kvs].map((kv) => place.show(kv))).toEqual(['a=1', 'b=1', 'c=1', 'd=1']);
+    async run(scope) {
+      for (const name of ['a', 'b', 'c', 'd']) await scope.put(name, '1');
+      const range = { ...prefixRange(scope.prefix), limit: 2, consistency: { kind: 'linearizable' } as const };
+      const first = await scope.store.range(range);
+      await scope.txn(scope.putting('c', '2'), { kind: 'delete', from: scope.key('d') }, scope.putting('e', '1'));
+      const rest = await scope.store.range({ ...range, from: `${scope.key('b')}\u0001`, revision: first.revision });
+      expect([...first.kvs, ...rest.kvs].map((kv) => scope.show(kv))).toEqual(['a=1', 'b=1', 'c=1', 'd=1']);
     },
   },
   {
-    title: 'the history tells what happened, by whom and when, with what was there before',
-    async run(place) {
-      const first = await place.put('a', '1');
+    title: 'the history reports each change with its cause, time and previous value',
+    async run(scope) {
+      const first = await scope.put('a', '1');
       const cause = 'user:alice';
-      await place.store.txn({ compare: [], success: [place.putting('a', '2'), place.putting('b', '1')], cause });
-      const last = await place.delete('a');
-      const told: string[] = [];
+      await scope.store.txn({ compare: [], success: [scope.putting('a', '2'), scope.putting('b', '1')], cause });
+      const last = await scope.delete('a');
+      const received: string[] = [];
       for (let from = first; from <= last; ) {
-        const { transactions, through } = await place.store.history({ from, limit: 1 });
+        const { transactions, through } = await scope.store.history({ from, limit: 1 });
         expect(transactions.length).toBeLessThanOrEqual(1);
         for (const { cause: by, events, revision: at } of transactions) {
-          expect(await place.store.revisionAt(transactions[0]?.wallMs ?? 0)).toBeGreaterThanOrEqual(at);
-          told.push(`${by}: ${events.map((event) => place.showEvent(event)).join(', ')}`);
+          expect(await scope.store.revisionAt(transactions[0]?.wallMs ?? 0)).toBeGreaterThanOrEqual(at);
+          received.push(`${by}: ${events.map((event) => scope.showEvent(event)).join(', ')}`);
         }
         from = revision(through + 1);
       }
-      expect(told).toEqual([': a=1', 'user:alice: a=2 (was 1), b=1', ': -a (was 2)']);
-      await refused('future-revision', place.store.history({ from: revision(last + farFuture) }));
-      await place.store.compact(last);
-      await refused('compacted', place.store.history({ from: first }));
-      expect((await place.store.history({ from: last })).transactions[0]?.revision).toBe(last);
+      expect(received).toEqual([': a=1', 'user:alice: a=2 (was 1), b=1', ': -a (was 2)']);
+      await expectError('future-revision', scope.store.history({ from: revision(last + farFuture) }));
+      await scope.store.compact(last);
+      await expectError('compacted', scope.store.history({ from: first }));
+      expect((await scope.store.history({ from: last })).transactions[0]?.revision).toBe(last);
     },
   },
   {
-    title: 'a moment of the past is found again by its wall time',
-    async run(place) {
-      const first = await place.put('a', '1');
+    title: 'a past revision is found by its wall time',
+    async run(scope) {
+      const first = await scope.put('a', '1');
       const beforeMs = Date.now();
       await nextMillisecond(beforeMs);
-      const second = await place.put('a', '2');
-      expect(await place.store.revisionAt(beforeMs)).toBe(first);
-      expect(await place.store.revisionAt(Date.now() + 1000)).toBe(second);
-      expect(await place.store.revisionAt(1000)).toBeUndefined();
+      const second = await scope.put('a', '2');
+      expect(await scope.store.revisionAt(beforeMs)).toBe(first);
+      expect(await scope.store.revisionAt(Date.now() + 1000)).toBe(second);
+      expect(await scope.store.revisionAt(1000)).toBeUndefined();
     },
   },
 ];
 
-/** The clock is data here: two writes must differ in it, however fast they are. */
+/** Waits for the clock to advance, so that two writes get different wall times however fast they are. */
 async function nextMillisecond(afterMs: number): Promise<void> {
   while (Date.now() <= afterMs) await new Promise((resolve) => setImmediate(resolve));
 }

@@ -1,26 +1,26 @@
 import { expect } from 'vitest';
 import type { Fence, Leadership, Store } from '../../src/index.ts';
-import { type ContractCase, refused } from './subject.ts';
+import { type ContractCase, expectError } from './subject.ts';
 
 export const leadership: readonly ContractCase[] = [
   {
-    title: 'every server learns who leads',
-    async run(place) {
-      const leaders = await Promise.all([place.store, place.other].map(settled));
+    title: 'every server learns the leader',
+    async run(scope) {
+      const leaders = await Promise.all([scope.store, scope.other].map(settled));
       expect(leaders.filter((seen) => seen.kind === 'leaderless')).toEqual([]);
-      expect(place.store.status().members.filter((member) => member.role === 'voter').length).toBeGreaterThan(0);
-      expect(place.store.clusterId).toBe(place.other.clusterId);
+      expect(scope.store.status().members.filter((member) => member.role === 'voter').length).toBeGreaterThan(0);
+      expect(scope.store.clusterId).toBe(scope.other.clusterId);
     },
   },
   {
-    title: 'a write under the present leadership is accepted, under any other refused',
-    async run(place) {
-      const { store, fence } = await leader([place.store, place.other]);
-      const put = place.putting('a', '1');
+    title: 'a write with the current fence is accepted, and one with any other fence is rejected',
+    async run(scope) {
+      const { store, fence } = await leader([scope.store, scope.other]);
+      const put = scope.putting('a', '1');
       expect(await store.txn({ compare: [], success: [put], fence })).toMatchObject({ succeeded: true });
       const stale: Fence = { token: '0' };
-      await refused('fenced', store.txn({ compare: [], success: [place.putting('a', '2')], fence: stale }));
-      expect(await place.all()).toEqual(['a=1']);
+      await expectError('fenced', store.txn({ compare: [], success: [scope.putting('a', '2')], fence: stale }));
+      expect(await scope.all()).toEqual(['a=1']);
     },
   },
 ];
@@ -33,7 +33,7 @@ async function settled(store: Store): Promise<Leadership> {
   return await promise;
 }
 
-/** Which of the servers leads; waits until one of them does. */
+/** Waits until one of the servers is the leader, and returns it. */
 async function leader(stores: readonly Store[]): Promise<{ store: Store; fence: Fence }> {
   const { promise, resolve } = Promise.withResolvers<{ store: Store; fence: Fence }>();
   const listening = stores.map((store) =>

@@ -12,7 +12,7 @@ import type {
 } from '../../src/index.ts';
 import { prefixRange, StoreError } from '../../src/index.ts';
 
-/** An engine under test. `stores` are doors to the same cluster; with one server there is one. */
+/** An engine under test. `stores` has one store for each server of the cluster. */
 export interface Subject {
   readonly stores: readonly [Store, ...Store[]];
   close(): Promise<void>;
@@ -20,11 +20,11 @@ export interface Subject {
 
 export interface ContractCase {
   readonly title: string;
-  run(place: Place): Promise<void>;
+  run(scope: Scope): Promise<void>;
 }
 
-/** One test's own corner of the key space, with short words for what tests do there. */
-export class Place {
+/** One test's own key prefix, with shorthands for common operations. */
+export class Scope {
   readonly store: Store;
   /** Another server of the same cluster, or the same one again. */
   readonly other: Store;
@@ -82,9 +82,9 @@ export class Place {
   }
 }
 
-/** Remembers what a watch was told and lets a test wait for it. */
+/** Records what a watch delivers and lets a test wait for it. */
 export class Recorder {
-  readonly told: string[] = [];
+  readonly received: string[] = [];
   readonly events: StoreEvent[] = [];
   readonly revisions: Revision[] = [];
   readonly bookmarks: Revision[] = [];
@@ -134,7 +134,7 @@ export class Recorder {
 
   #note(event: StoreEvent): void {
     this.events.push(event);
-    this.told.push(eventLine(event, this.#skip));
+    this.received.push(eventLine(event, this.#skip));
   }
 }
 
@@ -152,7 +152,7 @@ export function text(value: Uint8Array): string {
   return new TextDecoder().decode(value);
 }
 
-export async function refused(code: StoreErrorCode, attempt: Promise<unknown>): Promise<void> {
+export async function expectError(code: StoreErrorCode, attempt: Promise<unknown>): Promise<void> {
   const outcome = await attempt.then(
     () => 'was accepted',
     (error: unknown) => error,

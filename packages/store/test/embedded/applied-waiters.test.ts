@@ -2,7 +2,7 @@ import { realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
 import { AppliedWaiters } from '../../src/embedded/applied-waiters.ts';
 
-test('nobody is asked any more who has stopped waiting, for whatever reason', async () => {
+test('a waiter that has stopped waiting, for any reason, is no longer evaluated', async () => {
   const waiters = new AppliedWaiters(realWorld.timers);
   let applied = 0;
   const asked: string[] = [];

@@ -20,7 +20,7 @@ beforeAll(async () => {
   scratch = await testFolder('damage');
   cluster = await EmbeddedCluster.start(1, { log: { checkpointEntries: 60, trailingEntries: 20 } });
   await write(0, 90);
-  // A restart moves what is in LevelDB's journals to tables: now both kinds of files are there.
+  // A restart moves LevelDB's journals into tables, so that both kinds of files exist.
   await cluster.stop(0);
   await cluster.restart(0);
   last = await write(90, 140);
@@ -37,7 +37,7 @@ afterAll(async () => {
 });
 
 const runs = Number(process.env['BERTH_DAMAGE_RUNS'] ?? 40);
-/** For more of them than usual. */
+/** Grows with the number of runs. */
 const limitMs = 180_000 + runs * 250;
 
 describe('a member that was stopped or killed', { timeout: limitMs }, () => {
@@ -45,39 +45,39 @@ describe('a member that was stopped or killed', { timeout: limitMs }, () => {
     expect(await verdictOf(await copyOf(kind), false)).toBe('ok');
   });
 
-  test.each(['stopped', 'killed'])('%s, never answers wrongly after a flipped bit in any file', async (kind) => {
+  test.each(['stopped', 'killed'])('%s, never returns wrong data after a bit flip in any file', async (kind) => {
     await fc.assert(
       fc.asyncProperty(fc.nat(), fc.nat(), fc.nat(7), async (file, offset, bit) => {
-        const folder = await copyOf(kind);
-        const path = await pick(folder, file);
+        const directory = await copyOf(kind);
+        const path = await pick(directory, file);
         const { size } = await stat(path);
         if (size === 0) return;
         await flip(path, offset % size, bit);
-        await verdictOf(folder, true);
+        await verdictOf(directory, true);
       }),
       { numRuns: runs },
     );
   });
 
-  test('stopped, never answers wrongly after the end of any file was lost', async () => {
+  test('stopped, never returns wrong data after any file was truncated', async () => {
     await fc.assert(
       fc.asyncProperty(fc.nat(), fc.nat(), async (file, offset) => {
-        const folder = await copyOf('stopped');
-        const path = await pick(folder, file);
+        const directory = await copyOf('stopped');
+        const path = await pick(directory, file);
         const { size } = await stat(path);
         if (size > 0) await truncate(path, offset % size);
-        await verdictOf(folder, true);
+        await verdictOf(directory, true);
       }),
       { numRuns: runs },
     );
   });
 });
 
-/** Opens the folder as a start would. Sound members must hold everything; others must say that they are not. */
-async function verdictOf(folder: string, damaged: boolean): Promise<string> {
+/** Opens the directory as a start would. An intact member must hold everything; any other must report the damage. */
+async function verdictOf(directory: string, damaged: boolean): Promise<string> {
   let member: Awaited<ReturnType<typeof openStopped>>;
   try {
-    member = await openStopped(realWorld, folder);
+    member = await openStopped(realWorld, directory);
   } catch (error) {
     expect(damaged, `refused without damage: ${String(error)}`).toBe(true);
     return 'refused';
@@ -99,7 +99,7 @@ async function verdictOf(folder: string, damaged: boolean): Promise<string> {
     return verdict;
   } finally {
     await closeStopped(member);
-    await rm(folder, { recursive: true, force: true });
+    await rm(directory, { recursive: true, force: true });
   }
 }
 
@@ -127,13 +127,13 @@ async function write(from: number, to: number): Promise<Revision> {
 
 let copies = 0;
 async function copyOf(kind: string): Promise<string> {
-  const folder = join(scratch, `copy-${copies++}`);
-  await cp(kind === 'killed' ? killed : stopped, folder, { recursive: true });
-  return folder;
+  const directory = join(scratch, `copy-${copies++}`);
+  await cp(kind === 'killed' ? killed : stopped, directory, { recursive: true });
+  return directory;
 }
 
-async function pick(folder: string, number: number): Promise<string> {
-  const entries = await readdir(folder, { recursive: true, withFileTypes: true });
+async function pick(directory: string, number: number): Promise<string> {
+  const entries = await readdir(directory, { recursive: true, withFileTypes: true });
   const files = entries
     .filter((entry) => entry.isFile())
     .map((entry) => join(entry.parentPath, entry.name))

@@ -21,18 +21,18 @@ afterEach(async () => {
   await rm(disk, { recursive: true, force: true });
 });
 
-test('rule 55: a full disk refuses writes, accepts deletions and recovers when space returns', async () => {
+test('rule 55: a full disk rejects writes, accepts deletions and recovers when space returns', async () => {
   await startMember(16 * MiB);
   let written = 0;
   for (; written < 20; written++) expect(await put(written)).toBe('done');
   await fill(8 * MiB);
-  let refusal = await put(written);
-  while (refusal === 'done') {
+  let rejection = await put(written);
+  while (rejection === 'done') {
     written += 1;
     await realWorld.timers.sleep(50);
-    refusal = await put(written);
+    rejection = await put(written);
   }
-  expect(refusal).toBe('disk-full');
+  expect(rejection).toBe('disk-full');
   expect(await count()).toBe(written);
   await expect(member.ask({ kind: 'put', key: '/t/more', value: '' })).rejects.toThrow(
     /^the disk of server-1 \(\S+\) is almost full: only deletions are accepted/,
@@ -44,18 +44,18 @@ test('rule 55: a full disk refuses writes, accepts deletions and recovers when s
   expect(await count()).toBe(written);
 });
 
-test('rule 54: a failed write ends the process, and nothing acknowledged is missing afterwards', async () => {
+test('rule 54: a failed write terminates the process, and nothing acknowledged is missing afterwards', async () => {
   await startMember(1);
   let written = 0;
   for (; written < 20; written++) expect(await put(written)).toBe('done');
   await fill(256 * 1024);
   while ((await put(written, 300_000)) === 'done') written += 1;
-  // Its launcher has made space and started it again.
+  // Its launcher has freed space and restarted it.
   while ((await member.ask({ kind: 'leads' })) !== 'leader') await realWorld.timers.sleep(20);
   expect(await count()).toBeGreaterThanOrEqual(written);
 });
 
-/** On a small file system of its own, in a namespace that ends with it: nothing is left behind whatever happens. */
+/** Runs the member on a small file system in its own mount namespace, so that nothing is left behind. */
 async function startMember(diskReserveBytes: number): Promise<void> {
   const name = 'server-1';
   const authority = await TestAuthority.create();

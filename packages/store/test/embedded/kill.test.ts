@@ -27,13 +27,13 @@ test('members that are killed under a stream of writes lose nothing that was ack
 
 type Row = [key: string, value: string, version: number];
 
-/** Writes to one member, one key after the other, and knows for each attempt what may have become of it. */
+/** Writes keys to one member in sequence, and records the possible outcome of each attempt. */
 class Writer {
   readonly member: MemberProcess;
   readonly prefix: string;
   readonly #acknowledged = new Set<string>();
   readonly #unknown = new Set<string>();
-  readonly #refused = new Set<string>();
+  readonly #rejected = new Set<string>();
   #stopped = false;
 
   constructor(member: MemberProcess, prefix: string) {
@@ -54,7 +54,7 @@ class Writer {
       } catch (error) {
         if (!(error instanceof StoreError)) throw error;
         if (error.code === 'timeout') this.#unknown.add(key);
-        else this.#refused.add(key);
+        else this.#rejected.add(key);
         await realWorld.timers.sleep(20);
       }
     }
@@ -64,11 +64,11 @@ class Writer {
     this.#stopped = true;
   }
 
-  /** Every acknowledged key is there, none that was refused, and none was written twice. */
+  /** Every acknowledged key exists, no rejected key does, and none was written twice. */
   check(rows: readonly Row[]): void {
     const found = new Set(rows.map(([key]) => key));
     expect([...this.#acknowledged].filter((key) => !found.has(key))).toEqual([]);
-    expect([...this.#refused].filter((key) => found.has(key))).toEqual([]);
+    expect([...this.#rejected].filter((key) => found.has(key))).toEqual([]);
     expect(rows.filter(([, , version]) => version !== 1)).toEqual([]);
     const known = (key: string): boolean => this.#acknowledged.has(key) || this.#unknown.has(key);
     expect([...found].filter((key) => !known(key))).toEqual([]);

@@ -5,7 +5,7 @@ import { EmbeddedCluster, until } from '../embedded-cluster.ts';
 const cluster = await EmbeddedCluster.start(3);
 afterAll(() => cluster[Symbol.asyncDispose]());
 
-test('rule 42: a leader removes itself, hears that it is done, and nobody waits for an election', async () => {
+test('rule 42: a leader removes itself, gets the confirmation, and no election timeout is needed', async () => {
   await cluster.settled();
   const leader = await cluster.leader();
   const others = cluster.stores.filter((store) => store !== leader);
@@ -21,9 +21,9 @@ test('rule 42: a leader removes itself, hears that it is done, and nobody waits 
   });
 });
 
-/** Campaigns because nobody led, as the consensus threads have told them, later than now. */
+/** The number of campaigns caused by election timeouts, from the next metrics of the consensus threads. */
 async function timeouts(stores: readonly EmbeddedStore[]): Promise<number> {
-  const told = stores.map((store) => store.metrics().core);
-  await until(() => stores.every((store, index) => store.metrics().core !== told[index]));
+  const reported = stores.map((store) => store.metrics().core);
+  await until(() => stores.every((store, index) => store.metrics().core !== reported[index]));
   return stores.reduce((sum, store) => sum + (store.metrics().core?.notices['campaign-started timeout'] ?? 0), 0);
 }

@@ -9,21 +9,21 @@ import {
   StoreError,
 } from '../../src/index.ts';
 
-/** What a test asks of a member that runs as a process of its own. */
+/** A test's request to a member that runs in its own process. */
 export type MemberRequest =
   | { readonly kind: 'put'; readonly key: string; readonly value: string }
-  /** Answered with the key's value and mod revision, and the revision of the whole. */
+  /** Returns the key's value and mod revision, and the store's revision. */
   | { readonly kind: 'read'; readonly key: string }
   | { readonly kind: 'delete'; readonly key: string }
   | { readonly kind: 'list'; readonly prefix: string }
   | { readonly kind: 'add'; readonly member: Parameters<EmbeddedStore['members']['add']>[0] }
-  /** Writes a file that leaves only this much of the disk it is on; undefined removes it. */
+  /** Writes a file that leaves only this many bytes free on its disk; undefined removes the file. */
   | { readonly kind: 'fill'; readonly file: string; readonly leftBytes: number | undefined }
   | { readonly kind: 'leads' }
   | { readonly kind: 'voters' }
-  /** Answered with the term in which it leads; undefined when it does not. */
+  /** Returns the term in which it is the leader; undefined if it is not. */
   | { readonly kind: 'term' }
-  /** How often it has handed over because it lagged. */
+  /** Returns how often it has transferred leadership because of lag. */
   | { readonly kind: 'lag-abdications' };
 
 export interface ReadAnswer {
@@ -36,7 +36,7 @@ export type MemberAnswer =
   | { readonly kind: 'done'; readonly value: unknown }
   | { readonly kind: 'failed'; readonly code: string; readonly message: string };
 
-// The program of `MemberProcess`: a store behind the channel to its parent, to be killed at any moment.
+// The entry point of `MemberProcess`: a store that is controlled over IPC and can be killed at any moment.
 if (process.argv[2] === 'serve' && process.send !== undefined) await serve(JSON.parse(process.argv[3] ?? ''));
 
 async function serve(options: Omit<EmbeddedStoreOptions, 'world'>): Promise<void> {
@@ -50,14 +50,14 @@ async function serve(options: Omit<EmbeddedStoreOptions, 'world'>): Promise<void
 
 async function answer(store: EmbeddedStore, request: MemberRequest): Promise<MemberAnswer> {
   try {
-    return { kind: 'done', value: await carryOut(store, request) };
+    return { kind: 'done', value: await execute(store, request) };
   } catch (error) {
     const { message } = error as Error;
     return { kind: 'failed', code: error instanceof StoreError ? error.code : 'error', message };
   }
 }
 
-async function carryOut(store: EmbeddedStore, request: MemberRequest): Promise<unknown> {
+async function execute(store: EmbeddedStore, request: MemberRequest): Promise<unknown> {
   switch (request.kind) {
     case 'put': {
       const put = { kind: 'put', key: request.key, value: Buffer.from(request.value) } as const;

@@ -11,7 +11,7 @@ afterAll(() => cluster[Symbol.asyncDispose]());
 
 // The tests build on each other: one cluster goes through the changes that an operator makes.
 describe('a cluster', () => {
-  test('knows its members, their addresses and who leads', async () => {
+  test('lists its members, their addresses and the leader', async () => {
     await cluster.settled();
     const list = cluster.at(1).members.list();
     expect(list.map(({ name, role }) => [name, role])).toEqual([
@@ -23,7 +23,7 @@ describe('a cluster', () => {
     expect(list.map(({ apiAddress }) => apiAddress)).toEqual(['server-1:6443', 'server-2:6443', 'server-3:6443']);
   });
 
-  test('does not listen to a server whose certificate was struck out', async () => {
+  test('rejects a server whose certificate was revoked', async () => {
     const [one, other] = [cluster.at(0), cluster.at(1)];
     const answer = (): string | undefined =>
       other.members.list().find(({ memberId }) => memberId === one.memberId)?.unreachable;
@@ -36,7 +36,7 @@ describe('a cluster', () => {
     await cluster.settled();
   });
 
-  test('gives a directory that asks twice the same admission', async () => {
+  test('returns the same identity when a directory is added twice', async () => {
     const { member } = cluster.optionsOf(2);
     const asked = { ...member, directory: realWorld.random.uuid(), promote: false };
     const first = await cluster.at(1).members.add(asked);
@@ -45,7 +45,7 @@ describe('a cluster', () => {
     expect(cluster.at(1).members.list()).toHaveLength(3);
   });
 
-  test('keeps a learner that shall stay one, and does not promote it', async () => {
+  test('does not promote a permanent learner', async () => {
     const learner = await cluster.join(false);
     await leadershipOf(learner, 'follower');
     await put(cluster.at(0), '/m/a', '1');
@@ -64,10 +64,10 @@ describe('a cluster', () => {
     expect(roleOf(cluster.at(0), fourth)).toBe('learner');
   });
 
-  test('hands its leadership over to a named member', async () => {
+  test('transfers leadership to a named member', async () => {
     for (const next of [cluster.at(1), cluster.at(0)]) {
       if (next.status().leadership.kind === 'leader') continue;
-      // On a busy machine the next one may not be quick enough at the first attempt.
+      // On a busy machine the transferee may be too slow on the first attempt.
       const asked = (): Promise<boolean> =>
         cluster
           .at(2)
@@ -95,7 +95,7 @@ describe('a cluster', () => {
     await until(() => caughtUp(moved.memberId));
   });
 
-  test('refuses a removal that would lose the quorum, and says so', async () => {
+  test('rejects a removal that would lose the quorum, and explains why', async () => {
     await cluster.stop(2);
     const gone = cluster.at(0).members.list()[2]?.memberId ?? '';
     await until(() => cluster.at(0).members.list()[2]?.unreachable !== undefined);
@@ -110,7 +110,7 @@ describe('a cluster', () => {
     await until(() => cluster.at(0).members.list().length === 3);
   });
 
-  test('a learner that was away while it was removed learns of it from the others, once', async () => {
+  test('a learner that was removed while it was down learns of it from its peers, once', async () => {
     const said: string[] = [];
     const learner = await cluster.join(false);
     await until(() => caughtUp(learner.memberId));
@@ -122,7 +122,7 @@ describe('a cluster', () => {
     expect(said[0]).toContain('was removed from the cluster: stop it');
   });
 
-  test('one that runs while it is removed learns of it at once, and at each start', async () => {
+  test('a member that is removed while running learns of it immediately, and at each start', async () => {
     const learner = await cluster.join(false);
     await until(() => caughtUp(learner.memberId));
     await cluster.at(0).members.remove(learner.memberId);
@@ -131,7 +131,7 @@ describe('a cluster', () => {
     expect(await removalOf(await cluster.restart(5))).toContain('was removed from the cluster');
   });
 
-  test('rule 44: a wiped directory is refused under its old id', async () => {
+  test('rule 44: a wiped directory is rejected under its old id', async () => {
     const options = cluster.optionsOf(1);
     const { memberId } = cluster.at(1);
     const { clusterId } = cluster.at(1);
@@ -140,19 +140,19 @@ describe('a cluster', () => {
     const groupId = options.found?.kind === 'join' ? options.found.admission.groupId : '';
     const admission = { clusterId, groupId, memberId: Number(memberId) };
     await using impostor = await openEmbeddedStore({ ...options, found: { kind: 'join', admission } });
-    const refusal = (): string => (impostor.status().leadership.kind === 'leaderless' ? reasonOf(impostor) : '');
-    await until(() => refusal().includes('may not come back under its old id'));
-    expect(refusal()).toContain('remove the member and join again as a new one');
+    const rejection = (): string => (impostor.status().leadership.kind === 'leaderless' ? reasonOf(impostor) : '');
+    await until(() => rejection().includes('may not come back under its old id'));
+    expect(rejection()).toContain('remove the member and join again as a new one');
   });
 
-  test('speaks with nobody whose certificate is none of a server', async () => {
+  test('rejects peers without a server certificate', async () => {
     const options = cluster.optionsOf(0);
     const tls = await cluster.authority.sign('CN=system:node:agent-1, O=system:nodes');
     const member = { ...options.member, name: 'server-9', peerAddress: `127.0.0.1:${await freePort()}` };
     const admission = { clusterId: cluster.at(0).clusterId, groupId: '', memberId: 99 };
     await using stranger = await openEmbeddedStore({
       ...options,
-      dataDirectory: `${cluster.folder}/stranger`,
+      dataDirectory: `${cluster.directory}/stranger`,
       member,
       tls,
       found: { kind: 'join', admission },
@@ -167,7 +167,7 @@ describe('a cluster', () => {
   });
 });
 
-/** What the server says once it knows. */
+/** The server's message once it has learned of its removal. */
 async function removalOf(store: EmbeddedStore): Promise<string> {
   const known = (): string | undefined => {
     const { leadership } = store.status();
@@ -181,7 +181,7 @@ function roleOf(store: EmbeddedStore, member: EmbeddedStore): string | undefined
   return store.status().members.find(({ memberId }) => memberId === member.memberId)?.role;
 }
 
-/** As the leader sees it, whoever that is. */
+/** The peer's status on the current leader. */
 function peerOf(memberId: string): PeerStatus | undefined {
   const seen = cluster.stores.flatMap((store) => store.metrics().core?.status.peers ?? []);
   return seen.find(({ id }) => String(id) === memberId);

@@ -22,9 +22,9 @@ type Options = Omit<EmbeddedStoreOptions, 'world'>;
 
 const program = fileURLToPath(new URL('./member-process.ts', import.meta.url));
 
-const lastWordsMax = 4096;
+const stderrTailMax = 4096;
 
-/** Starts a program in surroundings of its own: the command line that ends in the one given. */
+/** Wraps a command line, to start a program in its own environment. */
 export type Launcher = (commandLine: readonly string[]) => readonly [command: string, ...args: string[]];
 
 /** A member in a process of its own. */
@@ -32,7 +32,7 @@ export class MemberProcess {
   readonly options: Options;
   readonly #launch: Launcher;
   #child: ChildProcess | undefined;
-  /** Why it ended, when nobody asked it to. */
+  /** Why the process exited, if it did so unexpectedly. */
   #died: string | undefined;
   readonly #waiting = new Map<number, (answer: MemberAnswer) => void>();
   #nextId = 1;
@@ -42,27 +42,27 @@ export class MemberProcess {
     this.#launch = launch;
   }
 
-  /** Resolves when it takes part. */
+  /** Resolves when the member has opened its store. */
   async start(found?: Options['found']): Promise<void> {
     const options = found === undefined ? this.options : { ...this.options, found };
     const [command, ...args] = this.#launch([process.execPath, program, 'serve', JSON.stringify(options)]);
     const child = spawn(command, args, { stdio: ['ignore', 'ignore', 'pipe', 'ipc'] });
     this.#child = child;
-    let words = '';
+    let stderrTail = '';
     child.stderr?.setEncoding('utf8').on('data', (text: string) => {
-      words = (words + text).slice(-lastWordsMax);
+      stderrTail = (stderrTail + text).slice(-stderrTailMax);
     });
     const started = new Promise<MemberAnswer>((resolve) => this.#waiting.set(0, resolve));
     child.on('message', ({ id, answer }: { id: number; answer: MemberAnswer }) => {
-      // Started again by its launcher: the one before has taken its answers along.
+      // Its launcher restarted it, so the pending requests of the previous process are lost.
       if (id === 0 && !this.#waiting.has(0)) this.#lost();
       this.#waiting.get(id)?.(answer);
       this.#waiting.delete(id);
     });
     child.on('exit', (code, signal) => {
       this.#lost();
-      // Whoever waits for such a member to go on would wait for ever.
-      if (this.#child === child) this.#died = `the member ended by itself (${code ?? signal}): ${words}`;
+      // Otherwise, callers that wait for this member would wait forever.
+      if (this.#child === child) this.#died = `the member exited unexpectedly (${code ?? signal}): ${stderrTail}`;
     });
     const answer = await started;
     if (answer.kind === 'failed') throw new Error(`the member did not start: ${this.#died ?? answer.message}`);
@@ -112,7 +112,7 @@ export class MemberProcess {
   }
 }
 
-/** Where a member of a cluster lives. */
+/** The network address and launcher of a member. */
 export interface Dwelling {
   /** Address at which the others reach it. Default: the loopback one. */
   readonly host?: string;
@@ -120,7 +120,7 @@ export interface Dwelling {
 }
 
 export interface ProcessClusterOptions {
-  /** Default: quick ones. */
+  /** Default: `testTimings`. */
   readonly timings?: Partial<CoreTimings>;
   readonly log?: Options['log'];
   dwelling?(index: number): Dwelling;
@@ -129,12 +129,12 @@ export interface ProcessClusterOptions {
 /** A cluster of real processes. */
 export class ProcessCluster implements AsyncDisposable {
   readonly members: MemberProcess[] = [];
-  readonly #folder: string;
+  readonly #directory: string;
   readonly #authority: TestAuthority;
   readonly #options: ProcessClusterOptions;
 
-  private constructor(folder: string, authority: TestAuthority, options: ProcessClusterOptions) {
-    this.#folder = folder;
+  private constructor(directory: string, authority: TestAuthority, options: ProcessClusterOptions) {
+    this.#directory = directory;
     this.#authority = authority;
     this.#options = options;
   }
@@ -150,12 +150,12 @@ export class ProcessCluster implements AsyncDisposable {
       const asked = await first.ask({ kind: 'add', member: { ...member.options.member, directory } });
       await member.start({ kind: 'join', admission: asked as Admission });
     }
-    // A member that is still learning cannot stand in for one that is killed.
+    // A learner cannot replace a voter that is killed.
     while ((await first.ask({ kind: 'voters' })) !== size) await realWorld.timers.sleep(20);
     return cluster;
   }
 
-  /** The first of these that leads. */
+  /** Waits until one of these members is the leader, and returns it. */
   async leader(among: readonly MemberProcess[] = this.members): Promise<MemberProcess> {
     for (;;) {
       for (const member of among) {
@@ -167,7 +167,7 @@ export class ProcessCluster implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.members.map((member) => member.kill()));
-    await rm(this.#folder, { recursive: true, force: true });
+    await rm(this.#directory, { recursive: true, force: true });
   }
 
   async #member(): Promise<MemberProcess> {
@@ -176,7 +176,7 @@ export class ProcessCluster implements AsyncDisposable {
     const { timings = testTimings, log } = this.#options;
     const member = new MemberProcess(
       {
-        dataDirectory: join(this.#folder, name),
+        dataDirectory: join(this.#directory, name),
         member: { name, apiAddress: '', gatewayAddress: '', peerAddress: `${host}:${await freePort()}` },
         tls: await this.#authority.server(name),
         timings,

@@ -7,63 +7,63 @@ import { ClusterView } from '../../src/embedded/cluster-view.ts';
 import { type Answer, Proposer } from '../../src/embedded/proposer.ts';
 import { revision } from '../../src/revision.ts';
 
-test('what is only slow is not sent again before it had a whole round, and then more and more rarely', async () => {
-  const scene = await Scene.withSession();
-  void scene.propose();
+test('an unanswered proposal is resent only after a whole round, and then with growing backoff', async () => {
+  const fixture = await Fixture.withSession();
+  void fixture.propose();
   const sentPerRound = [];
   for (let round = 0; round < 8; round++) {
-    sentPerRound.push((await scene.sent()).length);
-    scene.nextRound();
+    sentPerRound.push((await fixture.sent()).length);
+    fixture.nextRound();
   }
   expect(sentPerRound).toEqual([1, 0, 1, 0, 0, 1, 0, 0]);
 });
 
-test('what was refused for a reason that passes is sent again in the next round', async () => {
-  const scene = await Scene.withSession();
-  void scene.propose();
-  const [{ session, sequence } = none] = await scene.sent();
-  scene.proposer.refused([{ session, sequence }], 'transferring');
-  scene.nextRound();
-  expect(await scene.sent()).toMatchObject([{ session, sequence }]);
+test('a proposal with a transient rejection is resent in the next round', async () => {
+  const fixture = await Fixture.withSession();
+  void fixture.propose();
+  const [{ session, sequence } = none] = await fixture.sent();
+  fixture.proposer.rejected([{ session, sequence }], 'transferring');
+  fixture.nextRound();
+  expect(await fixture.sent()).toMatchObject([{ session, sequence }]);
 });
 
-test('a new leader is sent at once what waits, under the same name', async () => {
-  const scene = await Scene.withSession();
-  const answer = scene.propose();
-  const [{ session, sequence } = none] = await scene.sent();
-  scene.view.setRole({ role: 'follower', term: 2, leader: 3 });
-  expect(await scene.sent()).toMatchObject([{ session, sequence }]);
-  scene.compacted(session, sequence);
+test('pending proposals are resent to a new leader immediately, with the same session and sequence', async () => {
+  const fixture = await Fixture.withSession();
+  const answer = fixture.propose();
+  const [{ session, sequence } = none] = await fixture.sent();
+  fixture.view.setRole({ role: 'follower', term: 2, leader: 3 });
+  expect(await fixture.sent()).toMatchObject([{ session, sequence }]);
+  fixture.compacted(session, sequence);
   expect(await answer).toEqual({ kind: 'compacted', to: 5 });
 });
 
-test('what one round of the event loop brings is sent together', async () => {
-  const scene = await Scene.withSession();
+test('the proposals of one event loop turn are sent together', async () => {
+  const fixture = await Fixture.withSession();
   for (let each = 0; each < 3; each++) {
-    void scene.propose();
+    void fixture.propose();
     await undefined;
   }
-  await scene.sent();
-  expect(scene.batches.at(-1)).toBe(3);
+  await fixture.sent();
+  expect(fixture.batches.at(-1)).toBe(3);
 });
 
-test('what was given up before it was sent is not sent', async () => {
-  const scene = await Scene.withSession();
-  const first = scene.propose();
-  const [{ sequence } = none] = await scene.sent();
-  const second = scene.propose();
+test('a proposal that failed before it was sent is not sent', async () => {
+  const fixture = await Fixture.withSession();
+  const first = fixture.propose();
+  const [{ sequence } = none] = await fixture.sent();
+  const second = fixture.propose();
   await undefined;
-  scene.proposer.applied(entryOf(ownSession, sequence), { kind: 'session-expired' });
+  fixture.proposer.applied(entryOf(ownSession, sequence), { kind: 'session-expired' });
   await expect(first).rejects.toThrow('may or may not have been');
   await expect(second).rejects.toThrow('may or may not have been');
-  expect(await scene.sent()).toEqual([]);
+  expect(await fixture.sent()).toEqual([]);
 });
 
 const none = { session: 0, sequence: 0 };
 const ownSession = 7;
 
-/** A proposer whose rounds come when the test says so, and what it sends. */
-class Scene {
+/** A proposer whose retry rounds the test triggers, and a record of what it sends. */
+class Fixture {
   readonly view = new ClusterView();
   readonly proposer: Proposer;
   /** How many proposals were sent each time. */
@@ -86,15 +86,15 @@ class Scene {
     });
   }
 
-  static async withSession(): Promise<Scene> {
-    const scene = new Scene();
-    const first = scene.propose();
-    await scene.sent();
-    scene.proposer.applied(entryOf(0, 0), { kind: 'session-opened', session: ownSession, nonce: 'nonce' });
-    const [{ session, sequence } = none] = await scene.sent();
-    scene.compacted(session, sequence);
+  static async withSession(): Promise<Fixture> {
+    const fixture = new Fixture();
+    const first = fixture.propose();
+    await fixture.sent();
+    fixture.proposer.applied(entryOf(0, 0), { kind: 'session-opened', session: ownSession, nonce: 'nonce' });
+    const [{ session, sequence } = none] = await fixture.sent();
+    fixture.compacted(session, sequence);
     await first;
-    return scene;
+    return fixture;
   }
 
   propose(): Promise<Answer> {
@@ -111,7 +111,7 @@ class Scene {
 
   /** Since the last call. */
   async sent(): Promise<Proposal[]> {
-    // What is proposed in one round of the event loop is sent at its end.
+    // The proposals of one event loop turn are sent at its end.
     for (let round = 0; round < 2; round++) await nextRoundOfEventLoop();
     const sent = this.#sent;
     this.#sent = [];

@@ -2,7 +2,7 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { prefixRange, type Revision, revision, type Store } from '../../src/index.ts';
-import { Recorder, refused } from '../contract/subject.ts';
+import { Recorder, expectError } from '../contract/subject.ts';
 import { EmbeddedCluster, leadershipOf, until } from '../embedded-cluster.ts';
 
 const cluster = await EmbeddedCluster.start(3, {
@@ -10,7 +10,7 @@ const cluster = await EmbeddedCluster.start(3, {
 });
 afterAll(() => cluster[Symbol.asyncDispose]());
 
-// The tests share one cluster and leave it whole.
+// The tests share one cluster and leave all its members running.
 describe('three servers', () => {
   test('go on writing when the leader stops', async () => {
     const leader = await indexOfLeader();
@@ -24,7 +24,7 @@ describe('three servers', () => {
     await cluster.restart(leader);
   });
 
-  test('bring one that was away up to date, and its watchers miss nothing', async () => {
+  test('catch up a member that was down, and its watchers miss nothing', async () => {
     await cluster.settled();
     const [away, other] = others(await indexOfLeader());
     const start = await put(cluster.at(other), 'two/a', '0');
@@ -34,19 +34,19 @@ describe('three servers', () => {
     await cluster.settled();
     using watch = new Recorder(returned, { ...prefixRange('/t/two/'), startRevision: start }, 7);
     await watch.count(21);
-    expect(watch.told.at(0)).toBe('a=0');
-    expect(watch.told.at(-1)).toBe('a=20 (was 19)');
+    expect(watch.received.at(0)).toBe('a=0');
+    expect(watch.received.at(-1)).toBe('a=20 (was 19)');
     expect(await all(returned, 'two')).toEqual(['a=20']);
   });
 
-  test('send a snapshot with the history to one that missed more than the log keeps', async () => {
+  test('send a snapshot with the history to a member that missed more than the log retains', async () => {
     await cluster.settled();
     const [away, other] = others(await indexOfLeader());
     const store = cluster.at(other);
     const old = await put(store, 'three/a', 'old');
     using watch = new Recorder(store, prefixRange('/t/three/'), 9);
     await cluster.stop(away);
-    // The log is kept for a while for one that may only be slow, so it takes more writes than its limits say.
+    // The log is retained for a follower that may only be slow, so this takes more writes than the limits suggest.
     const leader = cluster.at(await indexOfLeader());
     const base = leader.metrics().core?.status.baseIndex ?? 0;
     for (let round = 0; (leader.metrics().core?.status.baseIndex ?? 0) < base + 200; round++)
@@ -60,7 +60,7 @@ describe('three servers', () => {
     expect(past.kvs.map((kv) => kv.key)).toEqual(['/t/three/a']);
     using replay = new Recorder(returned, { ...prefixRange('/t/three/'), startRevision: old }, 9);
     await replay.count(watch.events.length + 1);
-    expect(replay.told.slice(1)).toEqual(watch.told);
+    expect(replay.received.slice(1)).toEqual(watch.received);
     await until(() => notices() === 1);
     await expect.poll(() => readdir(join(cluster.optionsOf(away).dataDirectory, 'incoming'))).toEqual([]);
   });
@@ -82,17 +82,17 @@ describe('three servers', () => {
     expect(cluster.stores.map((store) => store.storage.verdict)).toEqual(['ok', 'ok', 'ok']);
   });
 
-  test('refuse writes and linearizable reads soon without a majority, and name the missing', async () => {
+  test('reject writes and linearizable reads quickly without a majority, and name the missing members', async () => {
     await cluster.settled();
     const left = cluster.at(2);
     await put(left, 'five/a', '1');
     await Promise.all([cluster.stop(0), cluster.stop(1)]);
     await leadershipOf(left, 'leaderless');
-    await refused('unavailable', put(left, 'five/a', '2'));
+    await expectError('unavailable', put(left, 'five/a', '2'));
     const error = await put(left, 'five/a', '2').catch((reason: Error) => reason);
     expect(String(error)).toMatch(/server-1 .* does not answer/);
     expect(String(error)).toMatch(/server-2 .* does not answer/);
-    await refused('unavailable', left.range({ from: '/t/five/a', consistency: { kind: 'linearizable' } }));
+    await expectError('unavailable', left.range({ from: '/t/five/a', consistency: { kind: 'linearizable' } }));
     const local = await left.range({ from: '/t/five/a', consistency: { kind: 'local' } });
     expect(local.kvs).toHaveLength(1);
     await Promise.all([cluster.restart(0), cluster.restart(1)]);
@@ -101,13 +101,13 @@ describe('three servers', () => {
     expect(await all(left, 'five')).toEqual(['a=3']);
   });
 
-  test('rule 65: a fence of an ended leadership is refused', async () => {
+  test('rule 65: a fence of an ended leadership term is rejected', async () => {
     await cluster.settled();
     const leader = cluster.at(await indexOfLeader());
     const leadership = await leadershipOf(leader, 'leader');
     if (leadership.kind !== 'leader') throw new Error('no leader');
     const next = cluster.at(others(await indexOfLeader())[0]);
-    // On a busy machine the next one may not be quick enough at the first attempt.
+    // On a busy machine the transferee may be too slow on the first attempt.
     const asked = (): Promise<boolean> =>
       leader.members.transfer(next.memberId).then(
         () => true,
@@ -116,7 +116,7 @@ describe('three servers', () => {
     while (!(await asked()));
     await leadershipOf(next, 'leader');
     const put = { kind: 'put', key: '/t/six/a', value: Buffer.from('x') } as const;
-    await refused('fenced', leader.txn({ compare: [], success: [put], fence: leadership.fence }));
+    await expectError('fenced', leader.txn({ compare: [], success: [put], fence: leadership.fence }));
     expect(await all(leader, 'six')).toEqual([]);
   });
 });
@@ -135,8 +135,8 @@ async function put(store: Store, name: string, value: string): Promise<Revision>
   return (await store.txn({ compare: [], success: [operation] })).revision;
 }
 
-async function all(store: Store, chapter: string): Promise<string[]> {
-  const prefix = `/t/${chapter}/`;
+async function all(store: Store, group: string): Promise<string[]> {
+  const prefix = `/t/${group}/`;
   const { kvs } = await store.range({ ...prefixRange(prefix), consistency: { kind: 'linearizable' } });
   return kvs.map((kv) => `${kv.key.slice(prefix.length)}=${Buffer.from(kv.value).toString()}`);
 }

@@ -4,13 +4,13 @@ import { afterAll, expect, test } from 'vitest';
 import { type EmbeddedStore, prefixRange, type Revision } from '../../src/index.ts';
 import { LevelTable } from '../../src/leveldb/level-table.ts';
 import { recordKeys } from '../../src/state/state-records.ts';
-import { refused } from '../contract/subject.ts';
+import { expectError } from '../contract/subject.ts';
 import { EmbeddedCluster, leadershipOf, until } from '../embedded-cluster.ts';
 
 const cluster = await EmbeddedCluster.start(1, { log: { checkpointEntries: 20, trailingEntries: 5 } });
 afterAll(() => cluster[Symbol.asyncDispose]());
 
-test('a damaged piece of the history that is past costs the history of this server, not its present', async () => {
+test("corruption in old history loses this server's history but not its current values", async () => {
   const old = await put(cluster.at(0), 'a', 'old');
   for (const round of ['past', 'present'])
     for (let i = 0; i < 100; i++) await put(cluster.at(0), `k${i}`, `${round} ${i} `.repeat(20));
@@ -19,14 +19,14 @@ test('a damaged piece of the history that is past costs the history of this serv
   await cluster.stop(0);
   await cluster.restart(0);
   await cluster.stop(0);
-  const folder = join(cluster.optionsOf(0).dataDirectory, 'state-1');
-  await damageHistory(folder, old + 100);
+  const directory = join(cluster.optionsOf(0).dataDirectory, 'state-1');
+  await damageHistory(directory, old + 100);
   const store = await cluster.restart(0);
   await leadershipOf(store, 'leader');
   expect(store.storage.verdict).toBe('ok');
-  expect(store.storage.reasons.join()).toContain('the present could be saved, its history on this server is lost');
+  expect(store.storage.reasons.join()).toContain("the current values were salvaged, but this server's history is lost");
   expect(await all(store)).toEqual(present);
-  await refused('compacted', store.range({ from: '/t/a', revision: old, consistency: { kind: 'local' } }));
+  await expectError('compacted', store.range({ from: '/t/a', revision: old, consistency: { kind: 'local' } }));
   const later = await put(store, 'a', 'new');
   await put(store, 'a', 'newer');
   const past = await store.range({ from: '/t/a', revision: later, consistency: { kind: 'local' } });
@@ -39,25 +39,25 @@ test('a damaged piece of the history that is past costs the history of this serv
   expect(again.storage).toEqual({ verdict: 'ok', reasons: [] });
 });
 
-test('a state that is lost altogether is made again from a log that reaches back to the beginning', async () => {
+test('a completely lost state is rebuilt from a complete log', async () => {
   await using young = await EmbeddedCluster.start(1);
   for (let i = 0; i < 10; i++) await put(young.at(0), `k${i}`, String(i));
   const present = await all(young.at(0));
   await young.stop(0);
-  const folder = join(young.optionsOf(0).dataDirectory, 'state-1');
-  for (const name of await readdir(folder))
-    if (name.startsWith('MANIFEST')) await writeFile(join(folder, name), 'nonsense');
-  for (const name of await readdir(folder)) if (/\.(log|ldb)$/.test(name)) await rm(join(folder, name));
+  const directory = join(young.optionsOf(0).dataDirectory, 'state-1');
+  for (const name of await readdir(directory))
+    if (name.startsWith('MANIFEST')) await writeFile(join(directory, name), 'nonsense');
+  for (const name of await readdir(directory)) if (/\.(log|ldb)$/.test(name)) await rm(join(directory, name));
   const store = await young.restart(0);
   await leadershipOf(store, 'leader');
-  expect(store.storage.reasons.join()).toContain('it is made again from the log');
+  expect(store.storage.reasons.join()).toContain('it is rebuilt from the log');
   expect(await all(store)).toEqual(present);
 });
 
-test('a present that cannot be proven is set aside, and nobody leads without it', async () => {
+test('a state whose current values cannot be verified is moved aside, and the member does not become leader', async () => {
   await using lone = await EmbeddedCluster.start(1, { log: { checkpointEntries: 20, trailingEntries: 5 } });
   for (let i = 0; i < 100; i++) await put(lone.at(0), `k${i}`, `value ${i} `.repeat(20));
-  // As long as the log is complete, the state can be made again from it.
+  // As long as the log is complete, the state can be rebuilt from it.
   await until(() => (lone.at(0).metrics().core?.status.baseIndex ?? 0) > 0);
   for (const again of [true, false]) {
     await lone.stop(0);
@@ -67,22 +67,22 @@ test('a present that cannot be proven is set aside, and nobody leads without it'
   await damageHistory(join(dataDirectory, 'state-1'), Number.POSITIVE_INFINITY);
   const store = await lone.restart(0);
   expect(store.storage.verdict).not.toBe('ok');
-  expect(store.storage.reasons.join()).toContain(`it was set aside as ${join(dataDirectory, 'damaged-state')}`);
+  expect(store.storage.reasons.join()).toContain(`it was moved to ${join(dataDirectory, 'damaged-state')}`);
   expect(await readdir(join(dataDirectory, 'damaged-state'))).toContain('CURRENT');
   expect(store.status()).toMatchObject({ leadership: { kind: 'leaderless' }, revision: 1 });
 });
 
 /** Flips a byte in a block that holds nothing but history up to a revision. */
-async function damageHistory(folder: string, upTo: number): Promise<void> {
-  for (const name of (await readdir(folder)).filter((each) => each.endsWith('.ldb'))) {
-    const bytes = await readFile(join(folder, name));
+async function damageHistory(directory: string, upTo: number): Promise<void> {
+  for (const name of (await readdir(directory)).filter((each) => each.endsWith('.ldb'))) {
+    const bytes = await readFile(join(directory, name));
     const table = new LevelTable(bytes);
     for (const handle of table.handles(table.indexes().index)) {
       const keys = [...table.entries(handle)].map(([key]) => Buffer.from(key).toString('latin1', 0, key.length - 8));
       if (!keys.every((key) => key.startsWith('e') && recordKeys.revisionOf(key) <= upTo)) continue;
       const at = handle.offset + Math.floor(handle.size / 2);
       bytes[at] = (bytes[at] as number) ^ 0x10;
-      await writeFile(join(folder, name), bytes);
+      await writeFile(join(directory, name), bytes);
       return;
     }
   }

@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { EmbeddedCluster, until } from '../embedded-cluster.ts';
 
-test('a file that rots under a running server is told of once, in words and in the metrics', async () => {
-  const told: string[] = [];
-  const onDamage = (damage: string): void => void told.push(damage);
+test('a file that is corrupted under a running server is reported once, in a message and in the metrics', async () => {
+  const reported: string[] = [];
+  const onDamage = (damage: string): void => void reported.push(damage);
   await using cluster = await EmbeddedCluster.start(1, { scrubPauseMs: 10, onDamage });
   for (let i = 0; i < 20; i++) {
     const put = { kind: 'put', key: `/t/${i}`, value: Buffer.from('x') } as const;
@@ -14,18 +14,18 @@ test('a file that rots under a running server is told of once, in words and in t
   // A restart moves what is in LevelDB's journal to a table.
   await cluster.stop(0);
   const store = await cluster.restart(0);
-  const folder = join(cluster.optionsOf(0).dataDirectory, 'log');
-  const [table] = (await readdir(folder)).filter((name) => name.endsWith('.ldb'));
-  const path = join(folder, table as string);
+  const directory = join(cluster.optionsOf(0).dataDirectory, 'log');
+  const [table] = (await readdir(directory)).filter((name) => name.endsWith('.ldb'));
+  const path = join(directory, table as string);
   const passes = (rounds: number): number => store.metrics().scrub.filesChecked + rounds * 4;
   await until(() => store.metrics().scrub.filesChecked > 0);
   expect(store.metrics().scrub.damage).toEqual([]);
   const file = await open(path, 'r+');
   await file.write(Buffer.from([0xff, 0xff, 0xff]), 0, 3, 20);
   await file.close();
-  await until(() => told.length > 0);
+  await until(() => reported.length > 0);
   const goal = passes(2);
   await until(() => store.metrics().scrub.filesChecked >= goal);
-  expect(told).toEqual([expect.stringContaining(path)]);
-  expect(store.metrics().scrub.damage).toEqual(told);
+  expect(reported).toEqual([expect.stringContaining(path)]);
+  expect(store.metrics().scrub.damage).toEqual(reported);
 });

@@ -7,17 +7,17 @@ import { SnapshotSource } from '../../src/snapshot/snapshot-source.ts';
 import { openState } from '../state-in-use.ts';
 import { testFolder } from '../test-folder.ts';
 
-const folder = await testFolder('snapshot-sending');
+const directory = await testFolder('snapshot-sending');
 const maxBytes = 1000;
 
-test('a snapshot is sent chunk by chunk, each with its checksum; one that is asked for again, earlier or first of all is the same', async () => {
-  const { state, write } = await openState(`${folder}/state`);
+test('a snapshot is sent in checksummed chunks, which are the same when requested again or out of order', async () => {
+  const { state, write } = await openState(`${directory}/state`);
   write(1);
   await state.writer.sync();
   const sending = new SnapshotSending(realWorld);
-  const answerTo = async (message: Parameters<SnapshotSending['carryOut']>[0]): Promise<ToCore> => {
+  const answerTo = async (message: Parameters<SnapshotSending['execute']>[0]): Promise<ToCore> => {
     const answers: ToCore[] = [];
-    await sending.carryOut(message, state, (answer) => answers.push(answer));
+    await sending.execute(message, state, (answer) => answers.push(answer));
     return answers[0] as ToCore;
   };
   const open = async (): Promise<number> => {

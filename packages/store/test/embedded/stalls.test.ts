@@ -2,24 +2,24 @@ import { afterAll, expect, test } from 'vitest';
 import type { EmbeddedStore } from '../../src/index.ts';
 import { EmbeddedCluster, testTimings, until } from '../embedded-cluster.ts';
 
-// All three members have their main side on the one thread of this test: when it is busy, all are.
+// All three members share this test's thread as their main thread, so blocking it blocks all of them.
 const cluster = await EmbeddedCluster.start(3);
 afterAll(() => cluster[Symbol.asyncDispose]());
 
-test('main threads that are busy for longer than an election takes cause none', async () => {
+test('main threads that are blocked for longer than the election timeout cause no election', async () => {
   await cluster.settled();
-  const before = await heard();
+  const before = await nextMetrics();
   const writing = Array.from({ length: 20 }, (_, i) => put(cluster.at(i % 3), `/busy/${i}`));
   beBusy(3 * testTimings.electionMs);
   await Promise.all(writing);
   beBusy(3 * testTimings.electionMs);
   await put(cluster.at(0), '/after');
-  expect(await heard()).toEqual(before);
+  expect(await nextMetrics()).toEqual(before);
 });
 
-test('collecting the garbage of a big heap on the main thread causes none either', async () => {
+test('garbage collection of a large heap on the main thread causes no election', async () => {
   await cluster.settled();
-  const before = await heard();
+  const before = await nextMetrics();
   let objects: unknown[] = [];
   for (let round = 0; round < 3; round++) {
     objects = [];
@@ -27,13 +27,13 @@ test('collecting the garbage of a big heap on the main thread causes none either
     await put(cluster.at(round), `/garbage/${round}`);
   }
   expect(objects).toHaveLength(300_000);
-  expect(await heard()).toEqual(before);
+  expect(await nextMetrics()).toEqual(before);
 });
 
-/** Leader, term and campaigns as all consensus threads have told them, later than now. */
-async function heard(): Promise<unknown[]> {
-  const told = cluster.stores.map((store) => store.metrics().core);
-  await until(() => cluster.stores.every((store, index) => store.metrics().core !== told[index]));
+/** Leader, term and campaigns, from the next metrics of all consensus threads. */
+async function nextMetrics(): Promise<unknown[]> {
+  const reported = cluster.stores.map((store) => store.metrics().core);
+  await until(() => cluster.stores.every((store, index) => store.metrics().core !== reported[index]));
   return cluster.stores.map((store) => {
     const { status, notices } = store.metrics().core ?? {};
     const campaigns = Object.entries(notices ?? {}).filter(([notice]) => notice.includes('campaign'));

@@ -7,21 +7,21 @@ import { startEtcd } from '../etcd-server.ts';
 
 const mebibyte = 1024 ** 2;
 
-test('a server whose member is cut off from the others goes on at another one', async () => {
+test('a server whose etcd member is partitioned fails over to another one', async () => {
   await using cluster = await startEtcdCluster(3);
   await using store = await openAt({ endpoints: endpointsOf(cluster) });
   using watch = new Recorder(store, prefixRange('/a'), 1);
   await put(store, '/a', 'before');
   cluster.cutOff(0);
-  // What was under way when the member was cut off may be refused as unknown; nothing hangs, and soon all is well.
+  // Requests in flight during the partition may fail with an unknown outcome, but none hangs and later ones succeed.
   await eventually(() => put(store, '/a', 'after'));
-  await watch.until(({ told }) => told.some((text) => text.startsWith('a=after')));
+  await watch.until(({ received }) => received.some((text) => text.startsWith('a=after')));
   await put(store, '/a', 'last');
-  await watch.until(({ told }) => told.some((text) => text.startsWith('a=last')));
+  await watch.until(({ received }) => received.some((text) => text.startsWith('a=last')));
   expect(watch.ended).toBeUndefined();
 });
 
-test('a server starts although the first member it is told of is cut off', async () => {
+test('a server starts although its first endpoint is partitioned', async () => {
   await using cluster = await startEtcdCluster(3);
   await using before = await openAt({ endpoints: endpointsOf(cluster) });
   cluster.cutOff(0);
@@ -30,7 +30,7 @@ test('a server starts although the first member it is told of is cut off', async
   expect(store.clusterId).toBe(before.clusterId);
 });
 
-test('an etcd with a small quota takes many times as much as it can hold', async () => {
+test('an etcd with a small quota accepts writes of many times that size', async () => {
   await using server = await startEtcd({ 'quota-backend-bytes': String(32 * mebibyte) });
   const notices: string[] = [];
   const options = { endpoints: [server.endpoint] as const, onNotice: (notice: string) => void notices.push(notice) };
@@ -38,12 +38,12 @@ test('an etcd with a small quota takes many times as much as it can hold', async
   for (let round = 0; round < 600; round++) await put(store, '/a', `${round} ${'x'.repeat(mebibyte / 10)}`);
   const { kvs } = await store.range({ from: '/a', consistency: { kind: 'linearizable' } });
   expect(Buffer.from(kvs[0]?.value ?? []).toString('latin1', 0, 4)).toBe('599 ');
-  expect(notices.join('\n')).toMatch(/etcd had reached its quota and refused writes/);
-  // The first time tells where the quota is: from then on history is forgotten before it is reached.
+  expect(notices.join('\n')).toMatch(/etcd had reached its quota and rejected writes/);
+  // The first alarm reveals the quota. From then on, history is compacted before the quota is reached.
   expect(notices.length).toBeLessThan(3);
 });
 
-test('a server starts at an etcd that is full of history', async () => {
+test('a server starts with an etcd that is full of history', async () => {
   await using server = await startEtcd({ 'quota-backend-bytes': String(16 * mebibyte) });
   const fill = async (): Promise<void> => {
     const value = Buffer.alloc(mebibyte).toString('base64');

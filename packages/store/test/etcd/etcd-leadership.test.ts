@@ -1,10 +1,10 @@
 import { realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
 import { type Leadership, openEtcdStore, type Store } from '../../src/index.ts';
-import { refused } from '../contract/subject.ts';
+import { expectError } from '../contract/subject.ts';
 import { startEtcd } from '../etcd-server.ts';
 
-test('leadership passes on when its server leaves, and old decisions are refused', async () => {
+test('leadership moves when its server leaves, and writes with the old fence are rejected', async () => {
   await using server = await startEtcd();
   const first = await openAt(server.endpoint, 'server-1');
   const leadership = await reached(first, 'leader');
@@ -22,7 +22,7 @@ test('leadership passes on when its server leaves, and old decisions are refused
   await reached(second, 'leader');
   if (leadership.kind !== 'leader') throw new Error('server-1 never led');
   const put = { kind: 'put', key: '/a', value: Buffer.from('x') } as const;
-  await refused('fenced', second.txn({ compare: [], success: [put], fence: leadership.fence }));
+  await expectError('fenced', second.txn({ compare: [], success: [put], fence: leadership.fence }));
 });
 
 test('two clusters share one etcd without seeing each other', async () => {
@@ -35,13 +35,13 @@ test('two clusters share one etcd without seeing each other', async () => {
   expect(one.clusterId).not.toBe(two.clusterId);
 });
 
-test('an etcd that does not answer is said to be away', async () => {
+test('an unreachable etcd is reported as unavailable', async () => {
   const server = await startEtcd();
   await using store = await openAt(server.endpoint, 'server-1');
   await server[Symbol.asyncDispose]();
-  await refused('unavailable', store.range({ from: '/a', consistency: { kind: 'linearizable' } }));
+  await expectError('unavailable', store.range({ from: '/a', consistency: { kind: 'linearizable' } }));
   const put = { kind: 'put', key: '/a', value: Buffer.from('x') } as const;
-  await refused('unavailable', store.txn({ compare: [], success: [put] }));
+  await expectError('unavailable', store.txn({ compare: [], success: [put] }));
 });
 
 function openAt(endpoint: string, name: string, root = 'berth/'): Promise<Store> {

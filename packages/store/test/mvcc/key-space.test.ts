@@ -27,16 +27,16 @@ const request: fc.Arbitrary<TxnRequest> = fc.record({
   failure: fc.array(operation, { maxLength: 2 }),
 });
 
-test('every past state can be told from the present and what happened since', () => {
+test('every past state can be derived from the current state and the later transactions', () => {
   fc.assert(
     fc.property(fc.array(request, { maxLength: 40 }), (requests) => {
       const space = new KeySpace();
       const transactions: Transaction[] = [];
-      const pictures = new Map([[space.revision as number, picture(space)]]);
+      const pictures = new Map([[space.revision as number, contentOf(space)]]);
       for (const each of requests.filter(legal)) {
         const { transaction } = space.apply(each, 0);
         if (transaction !== undefined) transactions.push(transaction);
-        pictures.set(space.revision, picture(space));
+        pictures.set(space.revision, contentOf(space));
       }
       for (const [at, expected] of pictures) {
         const view = new PastView(prefixRange(''));
@@ -47,13 +47,13 @@ test('every past state can be told from the present and what happened since', ()
   );
 });
 
-test('the state hash depends on what is there, not on how it came to be', () => {
+test('the state hash depends on the content, not on the order of changes', () => {
   fc.assert(
     fc.property(fc.array(request, { maxLength: 30 }), (requests) => {
       const space = new KeySpace();
       for (const each of requests.filter(legal)) space.apply(each, 0);
       const copy = new KeySpace();
-      const kvs = picture(space).toReversed();
+      const kvs = contentOf(space).toReversed();
       const { revision, compactRevision, wallMs, createdMs, stateHash } = space;
       copy.restore({ revision, compactRevision, wallMs, createdMs, kvs });
       expect(copy.stateHash).toBe(stateHash);
@@ -64,14 +64,14 @@ test('the state hash depends on what is there, not on how it came to be', () => 
   );
 });
 
-test('time never goes back along the history, whatever the clocks of the proposers say', () => {
+test("time never goes back along the history, whatever the proposers' clocks show", () => {
   const space = new KeySpace();
   const put = { compare: [], success: [{ kind: 'put', key: 'a', value: new Uint8Array(0) } as const] };
   const walls = [1000, 5000, 2000, 6000].map((wallMs) => space.apply(put, wallMs).transaction?.wallMs);
   expect(walls).toEqual([1000, 5000, 5000, 6000]);
 });
 
-function picture(space: KeySpace): ReturnType<typeof space.present.slice> {
+function contentOf(space: KeySpace): ReturnType<typeof space.present.slice> {
   return space.present.slice(prefixRange(''), Number.POSITIVE_INFINITY);
 }
 

@@ -5,7 +5,7 @@ import { OrderedMap } from '../../src/mvcc/ordered-map.ts';
 const key = fc.string({ unit: fc.constantFrom('a', 'b', 'c', '/'), minLength: 1, maxLength: 4 });
 const step = fc.record({ kind: fc.constantFrom('set', 'set', 'delete'), key, value: fc.nat() });
 
-test('an ordered map holds what a map and a sort would hold', () => {
+test('an ordered map behaves like a sorted Map', () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 300 }), key, key, fc.nat(20), (steps, from, to, limit) => {
       const map = new OrderedMap<number>();
@@ -32,7 +32,7 @@ test('an ordered map holds what a map and a sort would hold', () => {
 test('an ordered map stays in order over many chunks', () => {
   const map = new OrderedMap<number>();
   const count = 20_000;
-  // A walk that meets every number once, far from any order.
+  // Visits every number once, in scrambled order.
   for (let i = 0; i < count; i++) map.set(name((i * 7919) % count), (i * 7919) % count);
   expect(map.slice({ from: 'k', to: 'l' }, Number.POSITIVE_INFINITY)).toEqual(
     Array.from({ length: count }, (_, i) => i),

@@ -58,19 +58,19 @@ test('a hundred watchers that are stuck hold no memory, however much is written'
 
 test('a receiver that throws loses its own watch only', async () => {
   await using store = memoryStore(realWorld);
-  const told: string[] = [];
+  const reported: string[] = [];
   store.watch(prefixRange('/'), {
     events: () => {
       throw new Error('broken receiver');
     },
-    end: (reason) => void told.push(reason.kind === 'failed' ? reason.error.message : reason.kind),
+    end: (reason) => void reported.push(reason.kind === 'failed' ? reason.error.message : reason.kind),
   });
-  store.watch(prefixRange('/'), { events: () => told.push('sound') > 0, end: () => undefined });
+  store.watch(prefixRange('/'), { events: () => reported.push('healthy') > 0, end: () => undefined });
   await store.txn({ compare: [], success: [{ kind: 'put', key: '/a', value: new Uint8Array(0) }] });
-  expect(told).toEqual(['broken receiver', 'sound']);
+  expect(reported).toEqual(['broken receiver', 'healthy']);
 });
 
-test('a closed store ends its watches and says so', async () => {
+test('a closed store ends its watches with the reason "closed"', async () => {
   const store = memoryStore(realWorld);
   const ends: string[] = [];
   store.watch(prefixRange('/'), { events: () => true, end: ({ kind }) => void ends.push(kind) });
@@ -79,7 +79,7 @@ test('a closed store ends its watches and says so', async () => {
   await expect(store.txn({ compare: [], success: [] })).rejects.toMatchObject({ code: 'closed' });
 });
 
-test('the memory store forgets history beyond its bounds', async () => {
+test('the memory store compacts history beyond its limits', async () => {
   await using store = memoryStore(realWorld, { retention: { historyBytes: 2000 } });
   const put = { kind: 'put', key: '/a', value: new Uint8Array(300) } as const;
   for (let i = 0; i < 20; i++) await store.txn({ compare: [], success: [put] });
@@ -88,7 +88,7 @@ test('the memory store forgets history beyond its bounds', async () => {
   expect(revision).toBe(21);
 });
 
-test('an election begins a new reign: what was decided before is refused', async () => {
+test('an election starts a new term, and writes with the old fence are rejected', async () => {
   await using store = memoryStore(realWorld);
   const { leadership } = store.status();
   if (leadership.kind !== 'leader') throw new Error('a memory store leads at first');
@@ -101,7 +101,7 @@ test('an election begins a new reign: what was decided before is refused', async
   await expect(store.txn({ compare: [], success: [put] })).rejects.toMatchObject({ code: 'unavailable' });
 });
 
-/** What is still in use once the garbage is gone. */
+/** The memory in use after garbage collection. */
 async function memoryBytes(): Promise<number> {
   setFlagsFromString('--expose-gc');
   const collect = runInNewContext('gc') as () => void;

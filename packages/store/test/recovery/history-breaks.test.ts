@@ -56,19 +56,19 @@ async function watchAfter(store: Store, seen: Revision): Promise<string> {
 async function open(name: string): Promise<EmbeddedStore> {
   const options = cluster.optionsOf(0);
   const member = { ...options.member, peerAddress: '127.0.0.1:0' };
-  const store = await openEmbeddedStore({ ...options, dataDirectory: join(cluster.folder, name), member });
+  const store = await openEmbeddedStore({ ...options, dataDirectory: join(cluster.directory, name), member });
   await leadershipOf(store, 'leader');
   return store;
 }
 
 async function restore(snapshot: string, name: string): Promise<EmbeddedStore> {
   const { member } = cluster.optionsOf(0);
-  await restoreSnapshot({ world, snapshot, dataDirectory: join(cluster.folder, name), member });
+  await restoreSnapshot({ world, snapshot, dataDirectory: join(cluster.directory, name), member });
   return await open(name);
 }
 
 async function save(store: EmbeddedStore, name: string): Promise<string> {
-  const file = join(cluster.folder, `${name}.snapshot`);
+  const file = join(cluster.directory, `${name}.snapshot`);
   await saveSnapshot(store.snapshot(), file);
   return file;
 }
@@ -111,7 +111,7 @@ test('the history on both sides of a restore can be read, saved, restored again 
   await save(reopened, 'third');
 });
 
-test('after a clock reset, writes are dated by the present and found by their time, also after a restart', async () => {
+test('after a clock reset, writes get the current time and are found by it, also after a restart', async () => {
   const before = await put(cluster.at(0), 'before');
   const beforeMs = wallMs;
   wallMs += 400 * dayMs;

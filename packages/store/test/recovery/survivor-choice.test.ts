@@ -5,10 +5,10 @@ test('the survivor with the latest entry is recommended: its term counts before 
   const choice = chooseSurvivor([survivor('long', 3, 900), survivor('late', 4, 20), survivor('early', 4, 10)]);
   expect(choice.recommended).toBe('late');
   expect(choice.ranking.map(({ name }) => name)).toEqual(['late', 'early', 'long']);
-  expect(choice.reason).toBe('late holds the latest entry, index 20 of term 4, and nothing of it is damaged');
+  expect(choice.reason).toBe('late holds the latest entry, index 20 of term 4, and its data is not damaged');
 });
 
-test('one that lost a promise is recommended to nobody', () => {
+test('a survivor that lost acknowledged data is never recommended', () => {
   const damaged = survivor('damaged', 9, 999, 'quarantined');
   expect(chooseSurvivor([damaged, survivor('whole', 2, 5)]).recommended).toBe('whole');
   const hopeless = chooseSurvivor([damaged]);

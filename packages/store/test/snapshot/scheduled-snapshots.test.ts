@@ -11,7 +11,7 @@ const cluster = await EmbeddedCluster.start(1);
 const scratch = await testFolder('schedule');
 afterAll(() => cluster[Symbol.asyncDispose]());
 
-/** A clock that stands still until it is told to go on. */
+/** A clock that advances only when the test advances it. */
 class SlowWorld {
   wallMs = Date.parse('2026-01-01T00:00:00Z');
   #wake: () => void = () => undefined;
@@ -30,7 +30,7 @@ class SlowWorld {
     },
   };
 
-  /** Lets so much time pass, and all that it brings about happen. */
+  /** Advances the clock and waits for the resulting work. */
   async pass(ms: number): Promise<void> {
     await until(() => this.asleep);
     this.asleep = false;
@@ -40,7 +40,7 @@ class SlowWorld {
   }
 }
 
-test('snapshots are saved on time, verified, and the oldest are forgotten', async () => {
+test('snapshots are saved on time and verified, and the oldest are deleted', async () => {
   const slow = new SlowWorld();
   const folder = join(scratch, 'regular');
   await mkdir(folder);
@@ -59,7 +59,7 @@ test('snapshots are saved on time, verified, and the oldest are forgotten', asyn
   expect(schedule.last?.description).toEqual(await verifySnapshot(join(folder, kept[1] as string)));
 });
 
-test('a restart does not save again what is still fresh', async () => {
+test('a restart does not save a snapshot while the last one is recent', async () => {
   const slow = new SlowWorld();
   const folder = join(scratch, 'restart');
   await put('b');
@@ -90,10 +90,10 @@ test('snapshots from a clock that was ahead neither delay nor displace new ones'
   expect(kept.map((name) => name.slice(0, 26))).toEqual(['berth-2026-01-01T01-00-00Z', 'berth-2027-02-05T00-00-00Z']);
 });
 
-test('a folder that cannot be written is reported and tried again soon', async () => {
+test('an unwritable directory is reported and retried soon', async () => {
   const slow = new SlowWorld();
   const folder = join(scratch, 'file');
-  await writeFile(folder, 'not a folder');
+  await writeFile(folder, 'not a directory');
   const failures: unknown[] = [];
   const failed = (error: unknown): void => void failures.push(error);
   const options = { world: slow.world, store: cluster.at(0), folder, everyMs: hour, keep: 1, failed };

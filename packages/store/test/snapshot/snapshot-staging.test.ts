@@ -7,13 +7,13 @@ import type { ImportedState } from '../../src/snapshot/snapshot-import.ts';
 import { fillState, keysInUse, sentFiles } from '../state-in-use.ts';
 import { testFolder } from '../test-folder.ts';
 
-const folder = await testFolder('staging');
-await fillState(join(folder, 'sender'));
-const { bytes, base } = await sentFiles(join(folder, 'sender'));
+const directory = await testFolder('staging');
+await fillState(join(directory, 'sender'));
+const { bytes, base } = await sentFiles(join(directory, 'sender'));
 const half = Math.round(bytes.length / 2);
 let members = 0;
 
-test('a snapshot is made a state while it arrives, and switched to when all of it has proven whole', async () => {
+test('a snapshot is imported while it arrives, and activated once it is completely verified', async () => {
   const member = await Member.make();
   await member.arrives(1, half);
   await expect.poll(() => member.states()).toEqual(['state-1']);
@@ -23,7 +23,7 @@ test('a snapshot is made a state while it arrives, and switched to when all of i
   await member.close();
 });
 
-test('one that came before a restart is taken up from its beginning', async () => {
+test('a snapshot received before a restart is imported from its beginning', async () => {
   const before = await Member.make();
   await before.arrives(1, half);
   await before.close();
@@ -34,7 +34,7 @@ test('one that came before a restart is taken up from its beginning', async () =
   await after.close();
 });
 
-test('one that is discarded leaves nothing, and the next one is not mistaken for it', async () => {
+test('a discarded snapshot leaves nothing, and the next one is not mistaken for it', async () => {
   const member = await Member.make();
   await member.arrives(1, half);
   await member.staging.discarded(1);
@@ -44,7 +44,7 @@ test('one that is discarded leaves nothing, and the next one is not mistaken for
   expect(await member.states()).toHaveLength(1);
 });
 
-test('one that begins again is read again', async () => {
+test('a restarted transfer is read again', async () => {
   const member = await Member.make();
   await writeFile(member.file(1), Buffer.alloc(half));
   await member.arrived(1, half);
@@ -58,8 +58,8 @@ test('one that begins again is read again', async () => {
 test.each([
   { what: 'is damaged', content: bytes.map((byte, at) => (at === half ? byte ^ 0x10 : byte)) },
   { what: 'is cut off', content: bytes.subarray(0, bytes.length - 1) },
-  { what: 'is nothing of the kind', content: Buffer.alloc(5000) },
-])('one that $what is refused and leaves nothing', async ({ content }) => {
+  { what: 'is not a snapshot', content: Buffer.alloc(5000) },
+])('a snapshot that $what is rejected and leaves nothing', async ({ content }) => {
   const member = await Member.make();
   await writeFile(member.file(1), content);
   await member.arrived(1, content.length - 100);
@@ -68,7 +68,7 @@ test.each([
   expect(await member.states()).toEqual([]);
 });
 
-/** What a member needs to be sent a state. */
+/** The parts of a member that receive a snapshot. */
 class Member {
   readonly path: string;
   readonly staging: SnapshotStaging;
@@ -88,7 +88,7 @@ class Member {
 
   static async make(): Promise<Member> {
     members += 1;
-    const path = join(folder, `member-${members}`);
+    const path = join(directory, `member-${members}`);
     await mkdir(path);
     return new Member(path);
   }
@@ -97,7 +97,7 @@ class Member {
     return join(this.path, `${snapshotId}.part`);
   }
 
-  /** The first bytes of what was sent lie in the file. */
+  /** Writes the first bytes of the snapshot to the file. */
   async arrives(snapshotId: number, length: number): Promise<void> {
     await this.#grow(this.file(snapshotId), length);
     await this.arrived(snapshotId, length);
@@ -121,7 +121,7 @@ class Member {
     return await this.staging.stage(this.complete(snapshotId), this.replica);
   }
 
-  /** What is there stays as it is, like with the receiver of a snapshot: somebody reads it already. */
+  /** Leaves existing bytes unchanged, as the real receiver does, because the import is already reading them. */
   async #grow(file: string, length: number): Promise<void> {
     const held = await stat(file).then(
       ({ size }) => size,

@@ -21,13 +21,13 @@ import { EmbeddedCluster, leadershipOf, until } from '../embedded-cluster.ts';
 import { testFolder } from '../test-folder.ts';
 
 let cluster: EmbeddedCluster;
-let folder: string;
+let directory: string;
 let file: string;
 let old: Revision;
 
 beforeAll(async () => {
-  folder = await testFolder('snapshots');
-  file = join(folder, 'store.snapshot');
+  directory = await testFolder('snapshots');
+  file = join(directory, 'store.snapshot');
   cluster = await EmbeddedCluster.start(3);
   old = await put(cluster.at(0), 'a', 'old');
   for (let i = 0; i < 50; i++) await put(cluster.at(0), `k${i}`, String(i));
@@ -36,10 +36,10 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await cluster[Symbol.asyncDispose]();
-  await rm(folder, { recursive: true, force: true });
+  await rm(directory, { recursive: true, force: true });
 });
 
-test('a snapshot is saved whole and tells what it holds', async () => {
+test('a snapshot is saved completely and describes its content', async () => {
   const saved = await saveSnapshot(cluster.at(1).snapshot(), file);
   expect(saved).toMatchObject({ clusterId: cluster.at(0).clusterId, keys: 51 });
   expect(saved.members.map(({ name }) => name)).toEqual(['server-1', 'server-2', 'server-3']);
@@ -49,18 +49,18 @@ test('a snapshot is saved whole and tells what it holds', async () => {
   expect(await inspectSnapshot(file)).toEqual(headline);
 });
 
-test('a snapshot whose number of records is none is refused', async () => {
+test('a snapshot with an invalid record count is rejected', async () => {
   const bytes = await readFile(file);
-  const altered = join(folder, 'altered-count');
+  const altered = join(directory, 'altered-count');
   // The count and the digest are the last 40 bytes.
   bytes[bytes.length - 40] = 0xff;
   await writeFile(altered, bytes);
   await expect(verifySnapshot(altered)).rejects.toThrow(SnapshotError);
 });
 
-test('a snapshot that was altered anywhere is refused', async () => {
+test('a snapshot that was altered anywhere is rejected', async () => {
   const bytes = await readFile(file);
-  const altered = join(folder, 'altered');
+  const altered = join(directory, 'altered');
   await fc.assert(
     fc.asyncProperty(fc.nat(bytes.length - 1), fc.integer({ min: 1, max: 255 }), async (offset, flip) => {
       const copy = Buffer.from(bytes);
@@ -74,8 +74,8 @@ test('a snapshot that was altered anywhere is refused', async () => {
   await expect(verifySnapshot(altered)).rejects.toThrow('cut off');
 });
 
-test('a restored snapshot is a cluster of one with state and history, and takes members in', async () => {
-  const options = { ...cluster.optionsOf(0), dataDirectory: join(folder, 'restored') };
+test('a restored snapshot is a single-member cluster with state and history, and accepts new members', async () => {
+  const options = { ...cluster.optionsOf(0), dataDirectory: join(directory, 'restored') };
   const member = { ...options.member, peerAddress: '127.0.0.1:0' };
   await restoreSnapshot({ world: realWorld, snapshot: file, dataDirectory: options.dataDirectory, member });
   await using store = await openEmbeddedStore({ ...options, member });
@@ -91,18 +91,18 @@ test('a restored snapshot is a cluster of one with state and history, and takes 
 
 test('a snapshot is not restored over a member, and a damaged one leaves nothing behind', async () => {
   const { member } = cluster.optionsOf(0);
-  const over = { world: realWorld, snapshot: file, dataDirectory: join(folder, 'restored'), member };
-  await expect(restoreSnapshot(over)).rejects.toThrow('holds a member already');
-  const damaged = join(folder, 'damaged');
+  const over = { world: realWorld, snapshot: file, dataDirectory: join(directory, 'restored'), member };
+  await expect(restoreSnapshot(over)).rejects.toThrow('already contains a member');
+  const damaged = join(directory, 'damaged');
   const handle = await open(damaged, 'w');
   await handle.write((await readFile(file)).subarray(0, 2000));
   await handle.close();
-  const fresh = { ...over, snapshot: damaged, dataDirectory: join(folder, 'fresh') };
+  const fresh = { ...over, snapshot: damaged, dataDirectory: join(directory, 'fresh') };
   await expect(restoreSnapshot(fresh)).rejects.toThrow(SnapshotError);
-  await expect(inspectMember(realWorld, fresh.dataDirectory)).rejects.toThrow('holds no member');
+  await expect(inspectMember(realWorld, fresh.dataDirectory)).rejects.toThrow('does not contain readable member data');
 });
 
-test('rule 46: recover makes a cluster of one from a survivor, and says so', async () => {
+test('rule 46: recover makes a single-member cluster from a survivor, and records it', async () => {
   await put(cluster.at(0), 'last', 'word');
   await until(() => cluster.at(2).status().revision === cluster.at(0).status().revision);
   await Promise.all([cluster.stop(0), cluster.stop(1), cluster.stop(2)]);

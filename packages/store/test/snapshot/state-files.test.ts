@@ -4,17 +4,17 @@ import { ClassicLevel } from 'classic-level';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { SnapshotError, verifySnapshot } from '../../src/index.ts';
-import { FrozenLevel } from '../../src/leveldb/frozen-level.ts';
 import { readManifest } from '../../src/leveldb/manifest.ts';
+import { PinnedLevelFiles } from '../../src/leveldb/pinned-level-files.ts';
 import { type ImportedState, importSnapshot } from '../../src/snapshot/snapshot-import.ts';
 import { SnapshotSource } from '../../src/snapshot/snapshot-source.ts';
 import { fillState, keysInUse, openState, sentFiles } from '../state-in-use.ts';
 import { testFolder } from '../test-folder.ts';
 
-const folder = await testFolder('state-files');
-let folders = 0;
+const directory = await testFolder('state-files');
+let directories = 0;
 
-test('files held while a database is written and merged are a database of an unbroken beginning of what was written', async () => {
+test('files pinned during writes and compactions form a database with a contiguous prefix of the writes', async () => {
   const path = fresh();
   const level = new ClassicLevel<string, string>(path, { writeBufferSize: 64 * 1024 });
   await level.open();
@@ -30,12 +30,12 @@ test('files held while a database is written and merged are a database of an unb
     const before = written;
     while (written < before + 300) await level.get('a0');
     const least = written;
-    const frozen = await FrozenLevel.open(path);
+    const pinned = await PinnedLevelFiles.open(path);
     const most = written + 1;
     const held = written;
     while (written < held + 300) await level.get('a0');
-    const copied = await copyOf(frozen);
-    await frozen.close();
+    const copied = await copyOf(pinned);
+    await pinned.close();
     const numbers = async (half: string): Promise<number[]> =>
       (await copied.keys({ gte: half, lt: `${half}~` }).all())
         .map((key) => Number(key.slice(1)))
@@ -52,7 +52,7 @@ test('files held while a database is written and merged are a database of an unb
   await level.close();
 });
 
-test('a manifest names the tables there are', async () => {
+test('a manifest lists the existing tables', async () => {
   const path = fresh();
   const level = new ClassicLevel(path, { writeBufferSize: 64 * 1024 });
   await level.open();
@@ -68,7 +68,7 @@ test('a manifest names the tables there are', async () => {
   expect(numbered('.log')).toContain(firstJournal);
 });
 
-test('a state that was sent as files and altered anywhere is refused, and leaves nothing behind', async () => {
+test('a state that was sent as files and altered anywhere is rejected, and leaves nothing behind', async () => {
   const bytes = await sent(await filledState());
   await fc.assert(
     fc.asyncProperty(fc.nat(bytes.length - 1), fc.integer({ min: 1, max: 255 }), async (offset, flip) => {
@@ -83,7 +83,7 @@ test('a state that was sent as files and altered anywhere is refused, and leaves
   await expect(received(bytes.subarray(0, bytes.length - 1), fresh())).rejects.toThrow('cut off');
 });
 
-test('a state arrives whole, in whatever pieces it comes', async () => {
+test('a state arrives intact however it is split into pieces', async () => {
   const bytes = await sent(await filledState());
   const present = async (pieceBytes: readonly number[]): Promise<string> => {
     const { database, meta } = await received(bytes, fresh(), pieceBytes);
@@ -102,7 +102,7 @@ test('a state arrives whole, in whatever pieces it comes', async () => {
   );
 });
 
-test('a table that was damaged where it comes from costs the history, not the present', async () => {
+test('a table that is corrupt on the sender loses the history, but not the current values', async () => {
   const path = await filledState();
   const table = (await readdir(path)).find((name) => name.endsWith('.ldb')) ?? '';
   const bytes = await readFile(join(path, table));
@@ -116,13 +116,13 @@ test('a table that was damaged where it comes from costs the history, not the pr
   await imported.database.close();
 });
 
-test('a state on its way between servers is not taken for a snapshot file', async () => {
+test('the format used between servers is not accepted as a snapshot file', async () => {
   const file = `${fresh()}.snapshot`;
   await writeFile(file, await sent(await filledState()));
-  await expect(verifySnapshot(file)).rejects.toThrow('on its way between servers');
+  await expect(verifySnapshot(file)).rejects.toThrow('format used between servers');
 });
 
-test('what is done between writes sees no write, and who waits for writes waits for it', async () => {
+test('a task between writes sees no write, and waiting for writes includes it', async () => {
   const { state, write } = await openState(fresh());
   write(1);
   const done: string[] = [];
@@ -143,14 +143,14 @@ test('what is done between writes sees no write, and who waits for writes waits 
 });
 
 function fresh(): string {
-  folders += 1;
-  return join(folder, String(folders));
+  directories += 1;
+  return join(directory, String(directories));
 }
 
-async function copyOf(frozen: FrozenLevel): Promise<ClassicLevel<string, string>> {
+async function copyOf(pinned: PinnedLevelFiles): Promise<ClassicLevel<string, string>> {
   const path = fresh();
   const files = new Map<string, Uint8Array[]>();
-  for await (const [name, piece] of frozen.pieces()) files.set(name, [...(files.get(name) ?? []), Buffer.from(piece)]);
+  for await (const [name, piece] of pinned.pieces()) files.set(name, [...(files.get(name) ?? []), Buffer.from(piece)]);
   const copied = new ClassicLevel<string, string>(path, { createIfMissing: true });
   await copied.open();
   await copied.close();
@@ -179,7 +179,7 @@ async function received(
   return await importSnapshot(inPieces(bytes, pieceBytes), into);
 }
 
-/** Of these lengths in turn, all in the same memory, as they are read from a file that is being received. */
+/** Yields pieces of these lengths in turn, reusing one buffer as the reader of an incoming file does. */
 async function* inPieces(bytes: Uint8Array, lengths: readonly number[]): AsyncGenerator<Uint8Array, void, undefined> {
   const memory = new Uint8Array(Math.max(...lengths));
   for (let at = 0, turn = 0; at < bytes.length; turn++) {

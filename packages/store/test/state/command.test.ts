@@ -5,19 +5,19 @@ import { revision } from '../../src/index.ts';
 import { type Command, decodeCommand, encodeCommand } from '../../src/state/command.ts';
 
 const key = fc.string({ unit: 'binary-ascii', minLength: 1, maxLength: 12 });
-const whole = fc.maxSafeNat();
+const integer = fc.maxSafeNat();
 const compare = fc.oneof(
   fc.record({
     key,
     target: fc.constantFrom('mod' as const, 'create' as const),
     is: fc.constantFrom('=' as const, '<' as const),
-    revision: whole.map(revision),
+    revision: integer.map(revision),
   }),
   fc.record({
     key,
     target: fc.constant('version' as const),
     is: fc.constantFrom('>' as const, '!=' as const),
-    version: whole,
+    version: integer,
   }),
 );
 const operation = fc.oneof(
@@ -28,7 +28,7 @@ const operation = fc.oneof(
 const command: fc.Arbitrary<Command> = fc.oneof(
   fc.record({
     kind: fc.constant('txn' as const),
-    wallMs: whole,
+    wallMs: integer,
     fenceTerm: fc.option(fc.integer({ min: 1 }), { nil: undefined }),
     request: fc.record({
       compare: fc.array(compare, { maxLength: 3 }),
@@ -37,12 +37,12 @@ const command: fc.Arbitrary<Command> = fc.oneof(
       cause: fc.string({ maxLength: 20 }),
     }),
   }),
-  fc.record({ kind: fc.constant('compact' as const), to: whole.map(revision) }),
-  fc.record({ kind: fc.constant('open-session' as const), nonce: fc.uuid(), wallMs: whole }),
-  fc.record({ kind: fc.constant('check-hash' as const), index: whole, hash: fc.string() }),
+  fc.record({ kind: fc.constant('compact' as const), to: integer.map(revision) }),
+  fc.record({ kind: fc.constant('open-session' as const), nonce: fc.uuid(), wallMs: integer }),
+  fc.record({ kind: fc.constant('check-hash' as const), index: integer, hash: fc.string() }),
 );
 
-test('a command survives its way through the log', () => {
+test('a command survives encoding and decoding', () => {
   fc.assert(
     fc.property(command, (each) => {
       expect(decodeCommand(encodeCommand(each))).toEqual(each);
@@ -50,7 +50,7 @@ test('a command survives its way through the log', () => {
   );
 });
 
-test('bytes that are no command are refused, not misread', () => {
+test('malformed commands are rejected, not misread', () => {
   fc.assert(
     fc.property(command, fc.nat(), (each, cut) => {
       const bytes = encodeCommand(each);

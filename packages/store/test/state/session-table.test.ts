@@ -3,7 +3,7 @@ import { SessionTable } from '../../src/state/session-table.ts';
 
 const result = { outcome: 'succeeded', revision: 7 } as const;
 
-test('a command is new once, and answered like the first time afterwards', () => {
+test('a command is new once, and its duplicates get the first result', () => {
   const table = new SessionTable();
   table.open(10);
   expect(table.lookup(10, 1)).toEqual({ kind: 'new' });
@@ -11,18 +11,18 @@ test('a command is new once, and answered like the first time afterwards', () =>
   expect(table.lookup(10, 1)).toEqual({ kind: 'repeated', result });
 });
 
-test('what was acknowledged is forgotten, and never done again', () => {
+test('an acknowledged result is dropped, and its command is never applied again', () => {
   const table = new SessionTable();
   table.open(10);
   table.record(10, 1, 11, result);
   table.record(10, 3, 12, result);
   table.acknowledge(10, 3);
-  expect(table.lookup(10, 1)).toEqual({ kind: 'forgotten' });
-  expect(table.lookup(10, 2)).toEqual({ kind: 'forgotten' });
+  expect(table.lookup(10, 1)).toEqual({ kind: 'acknowledged' });
+  expect(table.lookup(10, 2)).toEqual({ kind: 'acknowledged' });
   expect(table.lookup(10, 3)).toEqual({ kind: 'repeated', result });
 });
 
-test('a session that nobody opened, or that was evicted, is expired', () => {
+test('an unknown or evicted session is expired', () => {
   const table = new SessionTable();
   expect(table.lookup(10, 1)).toEqual({ kind: 'expired' });
   for (let index = 1; index <= 256; index++) table.open(index);
@@ -33,7 +33,7 @@ test('a session that nobody opened, or that was evicted, is expired', () => {
   expect(table.size).toBe(256);
 });
 
-test('the table comes back from its records', () => {
+test('the table is restored from its records', () => {
   const table = new SessionTable();
   table.open(10);
   table.open(11);
@@ -42,7 +42,7 @@ test('the table comes back from its records', () => {
   const copy = new SessionTable();
   for (const [id, record] of table.takeChanges()) if (record !== undefined) copy.restore(id, record);
   expect(copy.lookup(10, 5)).toEqual({ kind: 'repeated', result: { outcome: 'fenced', revision: 3 } });
-  expect(copy.lookup(10, 3)).toEqual({ kind: 'forgotten' });
+  expect(copy.lookup(10, 3)).toEqual({ kind: 'acknowledged' });
   expect(copy.lookup(11, 1)).toEqual({ kind: 'new' });
   expect(table.takeChanges()).toEqual([]);
 });

@@ -15,13 +15,13 @@ test('takes every key that changed since the last settling once, in order, a few
   expect(Math.max(...batches.map(({ length }) => length))).toBe(4000);
 });
 
-test('looks for few changes among many keys in several steps', () => {
+test('scans for few changes among many keys in several steps', () => {
   const present = presentKeys((number) => (number === keys - 1 ? 20 : 10));
   const batches = takeAll(new SettlingPass(present, revision(10), revision(20), new Set()));
   expect(batches.map(({ length }) => length)).toEqual([0, 1]);
 });
 
-test('takes keys that were deleted: without a value, or with that of their next life', () => {
+test('takes deleted keys without a value, or with the new value if they were recreated', () => {
   const present = presentKeys(() => 10);
   const again = kv(keyOf(3), 15);
   present.delete(keyOf(2));
@@ -33,14 +33,14 @@ test('takes keys that were deleted: without a value, or with that of their next 
   ]);
 });
 
-test('goes on with what was deleted where the last batch ended', () => {
+test('continues with deleted keys where the last batch ended', () => {
   const gone = Array.from({ length: 9000 }, (_, number) => keyOf(number));
   const batches = takeAll(new SettlingPass(new OrderedMap(), revision(10), revision(20), new Set(gone)));
   expect(batches.map(({ length }) => length)).toEqual([4000, 4000, 1000]);
   expect(batches.flat().map(([key]) => key)).toEqual(gone);
 });
 
-test('takes what changes while it is under way as it is when its turn comes, and misses nothing else', () => {
+test('takes a concurrently changed key with its value at that time, and misses no other key', () => {
   const present = presentKeys(() => 20);
   const pass = new SettlingPass(present, revision(10), revision(20), new Set());
   const first = pass.take();
@@ -55,7 +55,7 @@ test('takes what changes while it is under way as it is when its turn comes, and
 
 function takeAll(pass: SettlingPass): (readonly [string, KeyValue | undefined])[][] {
   const batches = [];
-  while (!pass.over) batches.push(pass.take());
+  while (!pass.done) batches.push(pass.take());
   return batches;
 }
 

@@ -5,7 +5,7 @@ import { revision } from '../../src/index.ts';
 import { type Command, encodeCommand } from '../../src/state/command.ts';
 import { StateMachine } from '../../src/state/state-machine.ts';
 
-test('a command that is in the log twice is applied once and answered the same', () => {
+test('a command that is in the log twice is applied once and gets the same result', () => {
   const log = new TestLog();
   const session = log.openSession();
   const first = log.apply(put('a', '1'), { session, sequence: 1, ackedBelow: 1 });
@@ -20,17 +20,17 @@ test('rule 28: an entry that cannot be applied fails identically everywhere and 
   const session = log.openSession();
   const stale: Command = { ...put('a', '1'), fenceTerm: 7 };
   const origin = { session, sequence: 1, ackedBelow: 1 };
-  expect(log.apply(stale, origin)).toMatchObject({ kind: 'refused', code: 'fenced' });
+  expect(log.apply(stale, origin)).toMatchObject({ kind: 'rejected', code: 'fenced' });
   log.term = 7;
   expect(log.apply(stale, origin)).toEqual({ kind: 'repeated', result: { outcome: 'fenced', revision: 1 } });
 });
 
-test('a fenced write is applied only in the reign it was decided in', () => {
+test('a fenced write is applied only in the term in which it was decided', () => {
   const log = new TestLog();
   log.term = 4;
   expect(log.apply({ ...put('a', '1'), fenceTerm: 4 })).toMatchObject({ kind: 'txn' });
   log.term = 5;
-  expect(log.apply({ ...put('a', '2'), fenceTerm: 4 })).toMatchObject({ kind: 'refused', code: 'fenced' });
+  expect(log.apply({ ...put('a', '2'), fenceTerm: 4 })).toMatchObject({ kind: 'rejected', code: 'fenced' });
 });
 
 test('a command of a session that is gone is not applied', () => {
@@ -39,21 +39,21 @@ test('a command of a session that is gone is not applied', () => {
   expect(log.machine.space.revision).toBe(1);
 });
 
-test('members whose states differ find out', () => {
-  const [leader, sound, odd] = [new TestLog(), new TestLog(), new TestLog()];
-  for (const log of [leader, sound, odd]) log.apply(put('a', log === odd ? 'wrong' : 'right'));
+test('members detect that their states differ', () => {
+  const [leader, healthy, odd] = [new TestLog(), new TestLog(), new TestLog()];
+  for (const log of [leader, healthy, odd]) log.apply(put('a', log === odd ? 'wrong' : 'right'));
   const check = (): Command => ({ kind: 'check-hash', ...leader.machine.lastHash });
   const first = check();
-  for (const log of [leader, sound, odd]) log.apply(first);
+  for (const log of [leader, healthy, odd]) log.apply(first);
   const second = check();
-  const agrees = [sound, odd].map((log) => {
+  const agrees = [healthy, odd].map((log) => {
     const outcome = log.apply(second);
     return outcome.kind === 'hash-checked' && outcome.found === outcome.expected;
   });
   expect(agrees).toEqual([true, false]);
 });
 
-test('the first session dates the cluster, later ones do not', () => {
+test('only the first session sets the creation time of the cluster', () => {
   const log = new TestLog();
   log.openSession(1000);
   log.openSession(2000);
@@ -87,10 +87,10 @@ function put(key: string, value: string): Extract<Command, { kind: 'txn' }> {
   return { kind: 'txn', wallMs: 1000, fenceTerm: undefined, request };
 }
 
-test('compaction beyond the present or behind the past is refused', () => {
+test('compaction to a future or compacted revision is rejected', () => {
   const log = new TestLog();
   for (let i = 0; i < 5; i++) log.apply(put('a', String(i)));
   expect(log.apply({ kind: 'compact', to: revision(4) })).toEqual({ kind: 'compacted', to: 4 });
-  expect(log.apply({ kind: 'compact', to: revision(4) })).toMatchObject({ kind: 'refused', code: 'compacted' });
-  expect(log.apply({ kind: 'compact', to: revision(99) })).toMatchObject({ kind: 'refused', code: 'future-revision' });
+  expect(log.apply({ kind: 'compact', to: revision(4) })).toMatchObject({ kind: 'rejected', code: 'compacted' });
+  expect(log.apply({ kind: 'compact', to: revision(99) })).toMatchObject({ kind: 'rejected', code: 'future-revision' });
 });

@@ -18,25 +18,25 @@ import { StateMachine } from '../../src/state/state-machine.ts';
 import { freshStart, startOf } from '../../src/state/state-writer.ts';
 import { testFolder } from '../test-folder.ts';
 
-const folder = await testFolder('state-on-disk');
+const directory = await testFolder('state-on-disk');
 const everything = boundedRange(prefixRange('/'));
 
-/** Not one era ends, or some do between two compactions, or most in the middle of what is deleted. */
+/** Sizes at which no segment ends, some end between two compactions, or most end within the deleted range. */
 const eraSizes = [1_000_000, 4000, 15_000];
 
 test.each([1, 2, 3, 4, 5, 6])(
-  'however it is written, settled, compacted, killed or copied, the present and the kept history are what they were (seed %i)',
+  'current values and retained history survive any sequence of writes, settling, compaction, crashes and copies (seed %i)',
   async (seed) => {
-    const random = new Dice(seed);
-    await using state = await StateUnderTest.open(`${folder}/${seed}`, eraSizes[seed % eraSizes.length]);
+    const random = new SeededRandom(seed);
+    await using state = await StateUnderTest.open(`${directory}/${seed}`, eraSizes[seed % eraSizes.length]);
     const steps = [
       { weight: 60, step: () => state.write(random) },
       { weight: 4, step: () => state.settle() },
       { weight: 4, step: () => state.killAndLoad() },
       { weight: 2, step: () => state.stopAndLoad() },
       { weight: 5, step: () => state.compact(random) },
-      { weight: 2, step: () => state.copy('records', `${folder}/${seed}-${random.below(1e9)}`) },
-      { weight: 2, step: () => state.copy('files', `${folder}/${seed}-${random.below(1e9)}`) },
+      { weight: 2, step: () => state.copy('records', `${directory}/${seed}-${random.below(1e9)}`) },
+      { weight: 2, step: () => state.copy('files', `${directory}/${seed}-${random.below(1e9)}`) },
     ];
     for (let i = 0; i < 400; i++) await random.weighted(steps).step();
     await state.check();
@@ -44,7 +44,7 @@ test.each([1, 2, 3, 4, 5, 6])(
 );
 
 test('a value that did not change stays readable after the history that made it was compacted', async () => {
-  await using state = await StateUnderTest.open(`${folder}/compacted`);
+  await using state = await StateUnderTest.open(`${directory}/compacted`);
   const old = 'old '.repeat(50);
   await state.txn([{ kind: 'put', key: '/a', value: Buffer.from(old) }]);
   await state.txn([{ kind: 'put', key: '/b', value: Buffer.from('b') }]);
@@ -56,24 +56,24 @@ test('a value that did not change stays readable after the history that made it 
   expect(Buffer.from(changed?.events[0]?.previous?.value ?? []).toString()).toBe(old);
 });
 
-/** One state database in use, and beside it everything it ever held. */
+/** An open state database, with a model of everything that it ever held. */
 class StateUnderTest {
   #path: string;
   #database: StateDatabase;
   #state: AppliedState;
   #index = 0;
-  readonly #told: Transaction[] = [];
-  readonly #eraBytes: number;
+  readonly #reported: Transaction[] = [];
+  readonly #segmentBytes: number;
 
-  private constructor(path: string, database: StateDatabase, eraBytes: number) {
+  private constructor(path: string, database: StateDatabase, segmentBytes: number) {
     this.#path = path;
     this.#database = database;
-    this.#eraBytes = eraBytes;
+    this.#segmentBytes = segmentBytes;
     this.#state = this.#begin(undefined);
   }
 
-  static async open(path: string, eraBytes = Number.POSITIVE_INFINITY): Promise<StateUnderTest> {
-    return new StateUnderTest(path, await StateDatabase.open(path), eraBytes);
+  static async open(path: string, segmentBytes = Number.POSITIVE_INFINITY): Promise<StateUnderTest> {
+    return new StateUnderTest(path, await StateDatabase.open(path), segmentBytes);
   }
 
   async apply(command: Command): Promise<void> {
@@ -81,7 +81,7 @@ class StateUnderTest {
     const place = { index: logIndex(this.#index), term: term(1), kind: entryKinds.command };
     const origin = { session: 0, sequence: 0, ackedBelow: 0 };
     const outcome = this.#state.apply(frameEntry(place, origin, encodeCommand(command), crc32));
-    if (outcome.kind === 'txn' && outcome.transaction !== undefined) this.#told.push(outcome.transaction);
+    if (outcome.kind === 'txn' && outcome.transaction !== undefined) this.#reported.push(outcome.transaction);
     this.#state.persist();
   }
 
@@ -89,7 +89,7 @@ class StateUnderTest {
     return this.apply({ kind: 'txn', wallMs: this.#index, fenceTerm: undefined, request: { compare: [], success } });
   }
 
-  async write(random: Dice): Promise<void> {
+  async write(random: SeededRandom): Promise<void> {
     const keys = new Set(Array.from({ length: 1 + random.below(4) }, () => `/k${random.below(12)}`));
     await this.txn(
       [...keys].map((key) =>
@@ -101,7 +101,7 @@ class StateUnderTest {
     if (random.below(8) === 0) await this.#state.writer.idle();
   }
 
-  async compact(random: Dice): Promise<void> {
+  async compact(random: SeededRandom): Promise<void> {
     const { revision: present, compactRevision } = this.#state.machine.space;
     if (present <= compactRevision) return;
     await this.apply({ kind: 'compact', to: revision(compactRevision + 1 + random.below(present - compactRevision)) });
@@ -112,7 +112,7 @@ class StateUnderTest {
     return this.#state.writer.settle();
   }
 
-  /** What was handed to LevelDB is all that is left. */
+  /** Only what was written to LevelDB survives. */
   async killAndLoad(): Promise<void> {
     await this.#state.writer.idle();
     await this.#database.close();
@@ -124,7 +124,7 @@ class StateUnderTest {
     await this.#load();
   }
 
-  /** Goes on with what a snapshot makes elsewhere. */
+  /** Continues with a state imported from a snapshot. */
   async copy(form: SnapshotForm, path: string): Promise<void> {
     const take = form === 'files' ? SnapshotSource.ofFiles : SnapshotSource.ofRecords;
     const source = await this.#state.writer.betweenWrites(() => take(this.#database));
@@ -139,7 +139,7 @@ class StateUnderTest {
     await this.check();
   }
 
-  /** From `from` to the present, as the disk tells it. */
+  /** Reads from `from` to the current revision from disk. */
   async history(from: number): Promise<Transaction[]> {
     const { revision: present } = this.#state.machine.space;
     const found: Transaction[] = [];
@@ -152,14 +152,14 @@ class StateUnderTest {
     await this.#state.writer.idle();
     const { space } = this.#state.machine;
     const first = Math.max(2, space.compactRevision);
-    expect(await this.history(first)).toEqual(this.#told.slice(first - 2));
+    expect(await this.history(first)).toEqual(this.#reported.slice(first - 2));
     for (let at = first; at <= space.revision; at += 5)
       expect(await this.#state.history.stateAt(everything, revision(at))).toEqual(this.#stateAt(at));
   }
 
   #stateAt(at: number): unknown[] {
     const kvs = new Map<string, unknown>();
-    for (const { events } of this.#told.slice(0, at - 1))
+    for (const { events } of this.#reported.slice(0, at - 1))
       for (const event of events)
         if (event.kind === 'put') kvs.set(event.kv.key, event.kv);
         else kvs.delete(event.key);
@@ -177,8 +177,8 @@ class StateUnderTest {
     const [machine, start] =
       loaded === undefined ? [new StateMachine(), freshStart(base)] : [loaded.machine, startOf(loaded)];
     const { timers } = realWorld;
-    const inEras = { ...start, eraBytes: this.#eraBytes };
-    return new AppliedState(timers, 'cluster', machine, this.#database, inEras, (error) => {
+    const withSegmentSize = { ...start, segmentBytes: this.#segmentBytes };
+    return new AppliedState(timers, 'cluster', machine, this.#database, withSegmentSize, (error) => {
       throw error;
     });
   }
@@ -188,8 +188,8 @@ class StateUnderTest {
   }
 }
 
-/** Numbers that are the same for a seed every time. */
-class Dice {
+/** A seeded random number generator. */
+class SeededRandom {
   #state: number;
 
   constructor(seed: number) {

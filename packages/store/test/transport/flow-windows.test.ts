@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { expect, test } from 'vitest';
 import { flowWindowBytes, widenFlowWindows } from '../../src/transport/flow-windows.ts';
 
-test('who calls may have 4 MiB under way, over all its streams and on each of them', async () => {
+test('a client may have 4 MiB in flight, per connection and per stream', async () => {
   widenFlowWindows();
   const server = createServer().on('stream', (stream) => stream.respond({ ':status': 200 }));
   server.listen(0, '127.0.0.1');

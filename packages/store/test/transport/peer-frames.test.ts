@@ -4,7 +4,7 @@ import { decodePeerFrame } from '../../src/transport/peer-frame-decoding.ts';
 import { encodePeerFrame } from '../../src/transport/peer-frame-encoding.ts';
 
 test.each([[[]], [[0]], [[1, 127, 128, 129]], [[16_383, 16_384, 3]], [[300_000, 0, 5]]])(
-  'messages of %j bytes, and what is told with them, arrive as they were sent',
+  'messages of %j bytes and their metadata arrive unchanged',
   (lengths) => {
     const messages = lengths.map((length, at) => Buffer.alloc(length, at + 1));
     for (const loopLagMs of [0, 300]) {
@@ -34,13 +34,13 @@ test('messages with fields of a later version arrive without them', () => {
   expect(decodePeerFrame(later)).toEqual({ frame: { $case: 'messages', value: { messages, loopLagMs: 7 } } });
 });
 
-test('a frame that is cut off is refused', () => {
+test('a truncated frame is rejected', () => {
   const frame = framed([Buffer.alloc(300, 1)], 3);
   for (const length of [1, 2, 4, 100, frame.length - 1])
     expect(() => decodePeerFrame(Buffer.from(frame.subarray(0, length)))).toThrow(RangeError);
 });
 
-test('messages of a frame share its memory, and never hold that of others', () => {
+test('the messages of a frame share its buffer, and never retain a pooled one', () => {
   const sent = framed([Buffer.alloc(5000)], 0);
   const pool = Buffer.alloc(64 * 1024);
   pool.set(sent, 100);

@@ -7,11 +7,11 @@ import { PeerTransport } from '../../src/transport/peer-transport.ts';
 import { TestAuthority } from '../certificates.ts';
 import { freePort } from '../free-port.ts';
 
-/** Nothing that was put off is ever done. */
+/** Timers never fire. */
 const never: Disposable = { [Symbol.dispose]: () => undefined };
-const patientWorld = { ...realWorld, timers: { ...realWorld.timers, after: () => never, every: () => never } };
+const frozenWorld = { ...realWorld, timers: { ...realWorld.timers, after: () => never, every: () => never } };
 
-test('a peer that calls is called back at once, however long the next attempt was put off', async () => {
+test('a peer that connects is dialed back immediately, whatever the reconnect backoff', async () => {
   const authority = await TestAuthority.create();
   const addresses = await Promise.all([1, 2].map(async () => `127.0.0.1:${await freePort()}`));
   const members = addresses.map((peerAddress, at) => ({
@@ -50,12 +50,12 @@ test('a peer that calls is called back at once, however long the next attempt wa
       reconnectMsMax: 500,
       configuration: () => configuration,
       wasRemoved: () => false,
-      expelled: () => undefined,
+      onRemoved: () => undefined,
       loopLagMs: () => 0,
       message: () => undefined,
       peerDown: () => undefined,
       reachability: (peers) => reachability(peers.size),
-      administer: () => Promise.reject(new Error('nobody asks')),
+      administer: () => Promise.reject(new Error('unexpected call')),
     });
     await made.listen();
     return made;
@@ -63,7 +63,7 @@ test('a peer that calls is called back at once, however long the next attempt wa
 
   const lost = Promise.withResolvers<void>();
   const found = Promise.withResolvers<void>();
-  const patient = await transport(0, patientWorld, (unreachable) => (unreachable > 0 ? lost : found).resolve());
+  const patient = await transport(0, frozenWorld, (unreachable) => (unreachable > 0 ? lost : found).resolve());
   patient.follow(configuration);
   await lost.promise;
   const late = await transport(1, realWorld, () => undefined);
