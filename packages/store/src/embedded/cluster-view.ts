@@ -105,7 +105,7 @@ export class ClusterView {
     const parts = [`no leader is known to ${this.#nameOf(this.#self)}`];
     const hasVoters = this.#configuration.voters.length > 0;
     const missing = [...this.#unreachable].filter(([id]) => !hasVoters || this.#isVoter(id));
-    for (const [id, why] of missing) parts.push(`${this.#nameOf(id)} is unreachable (${why})`);
+    for (const [id, why] of missing) parts.push(`${this.#nameOf(id)} does not answer (${why})`);
     if (this.#report.verdict === 'quarantined')
       parts.push(`this server is quarantined until a leader brings it up to date: ${this.#report.reasons.join('; ')}`);
     if (!hasVoters) parts.push('no leader has contacted this server yet');

@@ -120,7 +120,7 @@ export class OutgoingLink {
     stream.on('end', () => this.#lost(stream, 'the peer closed the connection'));
     stream.write({ $case: 'hello', value: this.#options.hello() });
     this.#handshakeTimer = world.timers.after(welcomeMs, () =>
-      this.#lost(stream, `no response from ${address} within ${welcomeMs} ms`),
+      this.#lost(stream, `no answer from ${address} in ${welcomeMs} ms`),
     );
   }
 

@@ -30,7 +30,7 @@ describe('a cluster', () => {
     await until(() => answer() === undefined);
     const { name } = cluster.optionsOf(1).member;
     one.restrictServers(new Map([[name, ['the hash of another key']]]));
-    await until(() => answer()?.startsWith(`this certificate of server ${name} was struck out`) === true);
+    await until(() => answer()?.startsWith(`this certificate of server ${name} was revoked`) === true);
     one.restrictServers(new Map());
     await until(() => answer() === undefined);
     await cluster.settled();

@@ -54,8 +54,8 @@ test('a proposal that failed before it was sent is not sent', async () => {
   const second = fixture.propose();
   await undefined;
   fixture.proposer.applied(entryOf(ownSession, sequence), { kind: 'session-expired' });
-  await expect(first).rejects.toThrow('may or may not have been');
-  await expect(second).rejects.toThrow('may or may not have been');
+  await expect(first).rejects.toThrow('may have been applied, or may still be applied');
+  await expect(second).rejects.toThrow('may have been applied, or may still be applied');
   expect(await fixture.sent()).toEqual([]);
 });
 

@@ -71,7 +71,7 @@ test('a snapshot that was altered anywhere is rejected', async () => {
     { numRuns: 60 },
   );
   await writeFile(altered, bytes.subarray(0, bytes.length - 1));
-  await expect(verifySnapshot(altered)).rejects.toThrow('cut off');
+  await expect(verifySnapshot(altered)).rejects.toThrow('truncated');
 });
 
 test('a restored snapshot is a single-member cluster with state and history, and accepts new members', async () => {

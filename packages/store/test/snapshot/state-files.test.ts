@@ -80,7 +80,7 @@ test('a state that was sent as files and altered anywhere is rejected, and leave
     }),
     { numRuns: 60 },
   );
-  await expect(received(bytes.subarray(0, bytes.length - 1), fresh())).rejects.toThrow('cut off');
+  await expect(received(bytes.subarray(0, bytes.length - 1), fresh())).rejects.toThrow('truncated');
 });
 
 test('a state arrives intact however it is split into pieces', async () => {
