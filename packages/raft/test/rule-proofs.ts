@@ -220,7 +220,7 @@ export const ruleProofs: Readonly<Record<number, RuleProof>> = {
   },
   66: { plans: ['wall clocks that jump by years change nothing but data'], search: ['equal states'] },
   67: {
-    tests: [['controllers/test/event-expiry.test.ts', 'events go an hour after they last happened']],
+    tests: [['controllers/test/event-expiry.test.ts', 'events are deleted an hour after their last occurrence']],
     plans: ['nothing expires early, however often the leader changes'],
   },
   68: { scenarios: ['overload'], plans: ['ten times the load changes no leader'], search: ['bounded memory'] },

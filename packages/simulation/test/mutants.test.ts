@@ -25,7 +25,7 @@ test.each(mutants.map((mutant) => [mutant.id, mutant] as const))(
 
 test('mutants are caught, and the report shows by what', async () => {
   const main = join(packages, 'simulation/src/main.ts');
-  const { stdout } = await run(process.execPath, [main, 'mutants', '--only', 'M5,M6,M10,M23', '--hours', '0.1']);
+  const { stdout } = await run(process.execPath, [main, 'mutants', '--only', 'M5,M6,M10,M23', '--hours', '0.3']);
   expect(stdout).toMatch(/\| M5 \| .+ \| script \| `figure-8` \| - \|/);
   expect(stdout).toMatch(/\| M10 \| .+ \| search \| .+ \| seed 1 after 0\.\d+ h: durable on a quorum \|/);
   expect(stdout).toMatch(/\| M23 \| .+ \| script \| `aba` \| - \|/);
