@@ -139,7 +139,7 @@ test('a change that would lose the quorum is rejected with the reason', async ()
   expect([status, body.message]).toEqual([
     409,
     expect.stringMatching(
-      /^remove s2: of the voters .* cannot be reached .*: the cluster would stop; .*; nothing was changed$/,
+      /^remove s2: of the resulting voters .* cannot be reached .*, so the cluster would lose its quorum; .*; nothing was changed$/,
     ),
   ]);
 });
@@ -159,7 +159,7 @@ test('a server that was removed while it was down reports that to clients', asyn
   const admin = await ApiClient.admin(removed);
   const { body, status } = await admin.until('/readyz', ({ body: text }) => String(text).includes('[-]member-of'));
   const sentence =
-    /s3 \(127\.0\.0\.1:\d+\) was removed from the cluster: stop it; to take it in again, empty its data directory/;
+    /s3 \(127\.0\.0\.1:\d+\) was removed from the cluster: stop it; to add it again, empty its data directory/;
   expect(status).toBe(500);
   expect(body).toMatch(new RegExp(`^\\[-\\]member-of-cluster failed: ${sentence.source}`, 'm'));
   const servers = await admin.get('/berth/v1/servers');
