@@ -1,6 +1,6 @@
 import { afterAll, describe, expect, test } from 'vitest';
 import { type EmbeddedStore, prefixRange, type Revision, revision } from '../../src/index.ts';
-import { Recorder, expectError } from '../contract/subject.ts';
+import { expectError, Recorder } from '../contract/subject.ts';
 import { EmbeddedCluster, leadershipOf, until } from '../embedded-cluster.ts';
 
 const cluster = await EmbeddedCluster.start(1, { maintenanceEveryMs: 50, retention: { historyBytes: 40_000 } });

@@ -2,7 +2,7 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { prefixRange, type Revision, revision, type Store } from '../../src/index.ts';
-import { Recorder, expectError } from '../contract/subject.ts';
+import { expectError, Recorder } from '../contract/subject.ts';
 import { EmbeddedCluster, leadershipOf, until } from '../embedded-cluster.ts';
 
 const cluster = await EmbeddedCluster.start(3, {
