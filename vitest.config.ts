@@ -25,7 +25,7 @@ const config: ViteUserConfig = defineConfig({
         test: {
           name: 'unit',
           env: { ...env, NODE_COMPILE_CACHE: compileCache },
-          include: ['packages/*/test/**/*.test.ts', 'test/{house,packaging}/**/*.test.ts'],
+          include: ['packages/*/test/**/*.test.ts', 'test/{repository,packaging}/**/*.test.ts'],
           setupFiles: ['test/property-seed.ts'],
           // Vitest would leave one core idle, which is half of a small machine.
           maxWorkers: '100%',
@@ -46,7 +46,7 @@ const config: ViteUserConfig = defineConfig({
         test: {
           name: 'system',
           env,
-          include: ['test/system/**/*.test.ts', 'test/house/*.system.ts'],
+          include: ['test/system/**/*.test.ts', 'test/repository/*.system.ts'],
           globalSetup: ['test/system/support/run-setup.ts'],
           testTimeout: 240_000,
           hookTimeout: 240_000,

@@ -1,4 +1,4 @@
-// npm run test:quick: types, style, dead code, the house tests, and those unit tests of the changed packages that the change reaches.
+// npm run test:quick: types, style, dead code, the repository checks, and those unit tests of the changed packages that the change reaches.
 // Compared is with where this branch left the one it follows; `npm run test:quick -- COMMIT` compares with that commit.
 import { spawnSync } from 'node:child_process';
 import { runChecks, toolEnvironment } from './checks.mjs';
@@ -35,7 +35,7 @@ try {
   await ensurePackages();
   await runChecks();
   const tests = testsReachedSince(process.argv[2] ?? branchPoint());
-  process.exitCode = await runHere('vitest', ['run', '--project', 'unit', 'test/house', ...tests], {
+  process.exitCode = await runHere('vitest', ['run', '--project', 'unit', 'test/repository', ...tests], {
     env: toolEnvironment,
   });
 } catch (error) {

@@ -1,8 +1,8 @@
 // npm run tables: regenerates the documentation tables that are derived from the code. A repository check verifies
 // them.
 import { readFileSync, writeFileSync } from 'node:fs';
-import { tablesOf } from '../test/house/markdown.ts';
-import { pageTables } from '../test/house/tables/page-tables.ts';
+import { tablesOf } from '../test/repository/markdown.ts';
+import { pageTables } from '../test/repository/tables/page-tables.ts';
 import { root } from './setup.mjs';
 
 const line = (cells) => `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`;

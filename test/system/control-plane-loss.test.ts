@@ -4,12 +4,12 @@ import { untilEnginesAgree } from './support/agreement.ts';
 import { ApiClient, adminCredentials, type Credentials, type StatusView, serverUrls } from './support/api-client.ts';
 import { suiteWithCluster } from './support/cluster-suite.ts';
 import { containerRuns, Docker } from './support/docker.ts';
+import { guarantees, testTimeoutMs } from './support/guarantees.ts';
 import { httpGet } from './support/http-get.ts';
 import { webDeployment } from './support/manifests.ts';
 import { record } from './support/measured-times.ts';
 import { nodesReadySince } from './support/node-status.ts';
 import { untilReady } from './support/pod-status.ts';
-import { promises, testTimeoutMs } from './support/promises.ts';
 import { type RejectedWrites, untilWritesRejected } from './support/rejected-writes.ts';
 import { until } from './support/waiting.ts';
 import { WatchRecorder } from './support/watch-recorder.ts';
@@ -87,11 +87,11 @@ describe('SIGKILL for the leader under a stream of writes', () => {
           resourceVersion,
         }),
     );
-    const limitMs = testTimeoutMs(promises.leaderLost);
+    const limitMs = testTimeoutMs(guarantees.leaderLost);
     const { leader, nextWriteMs, stream } = await loseLeader({ cluster, credentials, namespace, limitMs });
     killed = leader;
     writes = stream.acknowledged;
-    record(promises.leaderLost, nextWriteMs);
+    record(guarantees.leaderLost, nextWriteMs);
     expect(nextWriteMs, stream.failures.slice(0, 5).join('\n')).toBeLessThan(limitMs);
     expect(await cluster.leader()).not.toBe(leader);
   });

@@ -1,6 +1,6 @@
 import { describe } from 'vitest';
 import { kubectlCommands } from './api/kubectl-commands.ts';
-import { rejections } from './api/refusals.ts';
+import { rejections } from './api/rejections.ts';
 import { addOns } from './local-cluster/add-ons.ts';
 import { berthCommand } from './local-cluster/berth-command.ts';
 import { npmRunDown } from './local-cluster/down.ts';

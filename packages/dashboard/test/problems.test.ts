@@ -15,6 +15,13 @@ test('at a past time, pods of one controller with the same problem are one entry
   expect(problems.map(problemTarget)).toEqual([{ view: 'why', chosen: ['shop', 'b'] }]);
 });
 
+test('a problem of a workload links to that workload', () => {
+  const [problem] = pastProblems([], [unplaced('a', 'no nodes available')], 0);
+  const { pod: _pod, ...rest } = problem as NonNullable<typeof problem>;
+  const subject = { kind: 'StatefulSet', namespace: 'shop', name: 'db' };
+  expect(problemTarget({ ...rest, subject })).toEqual({ view: 'applications', chosen: ['statefulsets', 'shop', 'db'] });
+});
+
 test('a crash-looping container is described by its last termination', () => {
   const message = 'back-off 20s restarting failed container=main pod=web_shop(uid-1)';
   const crashing = pod('web', { waits: { reason: 'CrashLoopBackOff', message } });

@@ -2,7 +2,7 @@ export type { Plan } from './consensus/plan.ts';
 export { generatePlan } from './consensus/plan-generation.ts';
 export { type Failure, type RunResult, runPlan } from './consensus/run.ts';
 export { type Call, History, type Operation, type Outcome } from './history/history.ts';
-export { faultByRevisions } from './history/revision-check.ts';
+export { checkByRevisions } from './history/revision-check.ts';
 export { checkKey, type Verdict } from './history/wing-gong.ts';
 export { Probes } from './probes.ts';
 export { EventQueue } from './world/event-queue.ts';

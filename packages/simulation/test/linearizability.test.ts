@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import {
   type Call,
+  checkByRevisions,
   checkKey,
-  faultByRevisions,
   History,
   type Operation,
   type Outcome,
@@ -125,7 +125,7 @@ test('histories of a perfect register pass both checks', () => {
   const random = new SeededRandom(1, 'histories');
   for (let i = 0; i < 2_000; i++) {
     const operations = perfectHistory(random);
-    expect(faultByRevisions(operations)).toBeUndefined();
+    expect(checkByRevisions(operations)).toBeUndefined();
     expect(checkKey(operations, budget).kind).toBe('linearizable');
   }
 });
@@ -139,7 +139,7 @@ test('at least 99 in 100 histories with one distinguishable stale read are detec
     const operations = perfectHistory(random).map((operation) => ({ ...operation }));
     if (!injectStaleRead(operations)) continue;
     planted++;
-    if (faultByRevisions(operations) !== undefined) foundByRevision++;
+    if (checkByRevisions(operations) !== undefined) foundByRevision++;
     if (checkKey(operations, budget).kind === 'not-linearizable') foundByValue++;
   }
   expect(planted).toBeGreaterThan(2_000);
@@ -188,9 +188,9 @@ test.each<[string, (operations: Operation[]) => void, string]>([
   read.returnedUs = 35;
   read.outcome = { kind: 'seen', revision: 3, value: 'x1', modRevision: 2 };
   const operations = [...made.operations];
-  expect(faultByRevisions(operations)).toBeUndefined();
+  expect(checkByRevisions(operations)).toBeUndefined();
   spoil(operations);
-  expect(faultByRevisions(operations)).toContain(message);
+  expect(checkByRevisions(operations)).toContain(message);
 });
 
 function setRevision(operations: readonly Operation[], at: number, revision: number): void {

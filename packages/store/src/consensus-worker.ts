@@ -1,6 +1,6 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import { messageOf, realWorld, scheduleCompileCacheFlush } from '@berth/world';
-import { ConsensusShell } from './consensus/consensus-shell.ts';
+import { ConsensusDriver } from './consensus/consensus-driver.ts';
 import type { StateFound } from './consensus/start-log.ts';
 import type { CoreOptions, FromCore, ToCore } from './link/core-messages.ts';
 import { widenFlowWindows } from './transport/flow-windows.ts';
@@ -15,7 +15,7 @@ const post = (message: FromCore, transfer: readonly ArrayBuffer[] = []): void =>
 scheduleCompileCacheFlush();
 const sockets = new OpenSockets();
 widenFlowWindows();
-let driver: ConsensusShell | undefined;
+let driver: ConsensusDriver | undefined;
 let stateOpened: (found: StateFound) => void = () => undefined;
 
 port.on('message', (message: ToCore) => {
@@ -44,7 +44,7 @@ async function end(): Promise<void> {
 }
 
 try {
-  driver = await ConsensusShell.start(realWorld, workerData as CoreOptions, post, openState);
+  driver = await ConsensusDriver.start(realWorld, workerData as CoreOptions, post, openState);
 } catch (error) {
   post({ kind: 'refused', message: messageOf(error) });
   await end();

@@ -31,7 +31,7 @@ export {
 export {
   inspectSnapshot,
   type SnapshotDescription,
-  type SnapshotHeadline,
+  type SnapshotHeader,
   saveSnapshot,
   verifySnapshot,
 } from './snapshot/snapshot-file.ts';

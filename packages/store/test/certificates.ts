@@ -13,7 +13,7 @@ const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 const hourMs = 60 * 60 * 1000;
 
 /** A temporary CA that issues certificates like those of a cluster. */
-export class TestAuthority {
+export class TestCa {
   readonly #keys: webcrypto.CryptoKeyPair;
   readonly #certificate: X509Certificate;
 
@@ -22,7 +22,7 @@ export class TestAuthority {
     this.#certificate = certificate;
   }
 
-  static async create(): Promise<TestAuthority> {
+  static async create(): Promise<TestCa> {
     const keys = await makeKeys();
     const certificate = await X509CertificateGenerator.createSelfSigned({
       name: 'CN=test-ca',
@@ -30,7 +30,7 @@ export class TestAuthority {
       signingAlgorithm: algorithm,
       extensions: [new BasicConstraintsExtension(true, undefined, true)],
     });
-    return new TestAuthority(keys, certificate);
+    return new TestCa(keys, certificate);
   }
 
   server(name: string): Promise<PeerTls> {

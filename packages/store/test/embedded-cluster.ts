@@ -9,10 +9,10 @@ import {
   type Leadership,
   openEmbeddedStore,
 } from '../src/index.ts';
-import { TestAuthority } from './certificates.ts';
+import { TestCa } from './certificates.ts';
 import './compile-cache.ts';
 import { freePort } from './free-port.ts';
-import { testFolder } from './test-folder.ts';
+import { testDirectory } from './test-directory.ts';
 
 /**
  * Finer ticks than in production, but the same election timeout: with a shorter one, a busy disk causes spurious
@@ -28,20 +28,20 @@ interface MemberSlot {
 /** Members of one cluster in this process, each with its own consensus thread, directory and real connections. */
 export class EmbeddedCluster implements AsyncDisposable {
   readonly directory: string;
-  readonly #authority: TestAuthority;
+  readonly #ca: TestCa;
   readonly #overrides: Partial<EmbeddedStoreOptions>;
   readonly #slots: MemberSlot[] = [];
 
-  private constructor(directory: string, authority: TestAuthority, overrides: Partial<EmbeddedStoreOptions>) {
+  private constructor(directory: string, ca: TestCa, overrides: Partial<EmbeddedStoreOptions>) {
     this.directory = directory;
-    this.#authority = authority;
+    this.#ca = ca;
     this.#overrides = overrides;
   }
 
   /** A cluster of `size` voters with a leader. */
   static async start(size: number, overrides: Partial<EmbeddedStoreOptions> = {}): Promise<EmbeddedCluster> {
-    const directory = await testFolder('store');
-    const cluster = new EmbeddedCluster(directory, await TestAuthority.create(), overrides);
+    const directory = await testDirectory('store');
+    const cluster = new EmbeddedCluster(directory, await TestCa.create(), overrides);
     await cluster.#found();
     for (let i = 1; i < size; i++) await cluster.join();
     await cluster.voters(size);
@@ -52,8 +52,8 @@ export class EmbeddedCluster implements AsyncDisposable {
     return this.#slots.flatMap(({ store }) => store ?? []);
   }
 
-  get authority(): TestAuthority {
-    return this.#authority;
+  get ca(): TestCa {
+    return this.#ca;
   }
 
   isRunning(index: number): boolean {
@@ -130,7 +130,7 @@ export class EmbeddedCluster implements AsyncDisposable {
       world: realWorld,
       dataDirectory: join(this.directory, name),
       member: { name, apiAddress: `${name}:6443`, gatewayAddress: `${name}:6444`, peerAddress },
-      tls: await this.#authority.server(name),
+      tls: await this.#ca.server(name),
       timings: testTimings,
       onFatal: (reason) => {
         throw new Error(reason);

@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { rm } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freePort } from './free-port.ts';
-import { testFolder } from './test-folder.ts';
+import { testDirectory } from './test-directory.ts';
 
 /** Kills etcd when the parent's pipe closes, even if the parent was killed. */
 const guard = 'etcd "$@" & read -r _; kill -9 $!';
@@ -30,7 +30,7 @@ export async function startEtcd(flags: EtcdMemberOptions['flags'] = {}): Promise
 }
 
 export async function startEtcdMember({ name, peerPort, flags: given }: EtcdMemberOptions): Promise<EtcdServer> {
-  const directory = await testFolder('etcd');
+  const directory = await testDirectory('etcd');
   const clientPort = await freePort();
   const client = `http://127.0.0.1:${clientPort}`;
   const settings = {

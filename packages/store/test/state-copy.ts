@@ -4,7 +4,7 @@ import { History } from '../src/embedded/history.ts';
 import { prefixRange } from '../src/index.ts';
 import { boundedRange } from '../src/key-range.ts';
 import type { Revision } from '../src/revision.ts';
-import type { PurgePort } from '../src/state/forgetting.ts';
+import type { PurgePort } from '../src/state/history-purge.ts';
 import { loadMachine } from '../src/state/load-machine.ts';
 import { StateDatabase } from '../src/state/state-database.ts';
 import type { KeyValue } from '../src/store.ts';

@@ -1,6 +1,6 @@
 import { loseNodes, podsOn, untilReadyNode } from '../../system/scenarios/node-loss.ts';
+import { guarantees, testTimeoutMs } from '../../system/support/guarantees.ts';
 import { untilReady } from '../../system/support/pod-status.ts';
-import { promises, testTimeoutMs } from '../../system/support/promises.ts';
 import { copyTestImages } from '../../system/support/test-image.ts';
 import { app, BenchedCluster, deployWorkload, namespace, replicas, waitTimeoutMs } from './benched-cluster.ts';
 import type { Repetitions, Series } from './series.ts';
@@ -14,12 +14,12 @@ export async function hostLosses(series: Series, { usual }: Repetitions): Promis
   await copyTestImages(nodes.map((name) => cluster.engineSocket(name)));
   await deployWorkload(cluster);
   const kubectl = cluster.kubectl.in(namespace);
-  const limitMs = testTimeoutMs(promises.hostLost);
+  const limitMs = testTimeoutMs(guarantees.hostLost);
   for (let repetition = 0; repetition < usual; repetition++) {
     await untilReady(kubectl, namespace, { app, count: replicas, withinMs: waitTimeoutMs });
     const victim = await busiest(nodes, async (name) => (await podsOn(kubectl, app, name)).length);
     const loss = { cluster, kubectl, namespace, app, count: replicas, limitMs };
-    series.add(promises.hostLost, await loseNodes(loss, [victim]));
+    series.add(guarantees.hostLost, await loseNodes(loss, [victim]));
     await cluster.start(victim);
     await untilReadyNode(cluster.kubectl, victim, waitTimeoutMs);
   }

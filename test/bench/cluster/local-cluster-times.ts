@@ -5,8 +5,8 @@ import { loseNodes, untilReadyNode } from '../../system/scenarios/node-loss.ts';
 import { adminCredentials } from '../../system/support/api-client.ts';
 import type { Cluster } from '../../system/support/cluster.ts';
 import { Docker } from '../../system/support/docker.ts';
+import { guarantees, testTimeoutMs } from '../../system/support/guarantees.ts';
 import { nodeOf, restartsOf, untilReady } from '../../system/support/pod-status.ts';
-import { promises, testTimeoutMs } from '../../system/support/promises.ts';
 import { ensureTestImages } from '../../system/support/test-image.ts';
 import { until } from '../../system/support/waiting.ts';
 import { app, BenchedCluster, deployWorkload, namespace, replicas, waitTimeoutMs } from './benched-cluster.ts';
@@ -17,7 +17,7 @@ export async function localClusterTimes(series: Series, { starts, usual }: Repet
   await using cluster = new BenchedCluster();
   for (let repetition = 0; repetition < starts; repetition++) {
     await cluster.down();
-    series.add(promises.demoAnswers, await startWithDemo(cluster));
+    series.add(guarantees.demoAnswers, await startWithDemo(cluster));
   }
   await ensureTestImages();
   await deployWorkload(cluster);
@@ -42,7 +42,7 @@ async function loseContainers(series: Series, cluster: Cluster): Promise<void> {
   const [first, second, third] = pods.filter((pod) => restartsOf(pod) === 0);
   if (first === undefined || second === undefined || third === undefined)
     throw new Error('expected three pods without restarts');
-  const { containerKilled, containerRemoved, podDeleted } = promises;
+  const { containerKilled, containerRemoved, podDeleted } = guarantees;
   series.add(containerKilled, await killContainer(place, first, testTimeoutMs(containerKilled)));
   series.add(containerRemoved, await loseContainer(place, second, testTimeoutMs(containerRemoved)));
   series.add(podDeleted, await replacePod(place, third, testTimeoutMs(podDeleted)));
@@ -72,9 +72,9 @@ async function loseNode(series: Series, cluster: Cluster): Promise<void> {
     },
     condition: (count) => count > 0,
   });
-  const limitMs = testTimeoutMs(promises.nodeLost);
+  const limitMs = testTimeoutMs(guarantees.nodeLost);
   series.add(
-    promises.nodeLost,
+    guarantees.nodeLost,
     await loseNodes({ cluster, kubectl, namespace, app, count: replicas, limitMs }, [victim]),
   );
   await cluster.start(victim);
@@ -83,9 +83,9 @@ async function loseNode(series: Series, cluster: Cluster): Promise<void> {
 
 async function loseTheLeader(series: Series, cluster: Cluster): Promise<void> {
   const credentials = await adminCredentials(cluster);
-  const limitMs = testTimeoutMs(promises.leaderLost);
+  const limitMs = testTimeoutMs(guarantees.leaderLost);
   const { leader, nextWriteMs } = await loseLeader({ cluster, credentials, namespace, limitMs });
-  series.add(promises.leaderLost, nextWriteMs);
+  series.add(guarantees.leaderLost, nextWriteMs);
   await cluster.start(leader);
   await cluster.kubectl.in(namespace).run('delete', 'configmaps', '--all');
 }

@@ -26,7 +26,9 @@ async function main(args: readonly string[]): Promise<number> {
     `${availableParallelism()} x ${cpuModel}, Node ${process.versions.node}, load ${load.toFixed(1)} at the start\n`,
   );
   process.stdout.write(
-    missed.length === 0 ? 'every gate is met\n' : `missed: ${missed.map(({ promise }) => promise.what).join('; ')}\n`,
+    missed.length === 0
+      ? 'every gate is met\n'
+      : `missed: ${missed.map(({ guarantee }) => guarantee.what).join('; ')}\n`,
   );
   return missed.length === 0 ? 0 : 1;
 }

@@ -2,15 +2,15 @@ import { aligned } from '../../system/support/measured-times.ts';
 import type { Row } from './series.ts';
 
 /** A guarantee applies to every sample, so the slowest one counts. */
-export function isMet({ promise, times }: Row): boolean {
-  return Math.max(...times) <= promise.gateMs;
+export function isMet({ guarantee, times }: Row): boolean {
+  return Math.max(...times) <= guarantee.gateMs;
 }
 
 export function reportTable(rows: readonly Row[]): string {
   const cells = rows.map((row) => {
-    const { promise, times } = row;
-    const figures = [Math.min(...times), median(times), Math.max(...times), promise.gateMs].map(inSeconds);
-    return [promise.what, String(times.length), ...figures, isMet(row) ? 'met' : 'MISSED'];
+    const { guarantee, times } = row;
+    const figures = [Math.min(...times), median(times), Math.max(...times), guarantee.gateMs].map(inSeconds);
+    return [guarantee.what, String(times.length), ...figures, isMet(row) ? 'met' : 'MISSED'];
   });
   return aligned([['', 'times', 'min', 'median', 'max', 'gate', ''], ...cells]);
 }

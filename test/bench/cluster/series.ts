@@ -1,4 +1,4 @@
-import type { TimePromise } from '../../system/support/promises.ts';
+import type { TimeGuarantee } from '../../system/support/guarantees.ts';
 
 /** How often each row is measured. */
 export interface Repetitions {
@@ -8,13 +8,13 @@ export interface Repetitions {
 }
 
 export interface Row {
-  readonly promise: TimePromise;
+  readonly guarantee: TimeGuarantee;
   readonly times: readonly number[];
 }
 
 /** Samples by guarantee, in the order of their first measurement. */
 export class Series {
-  readonly #times = new Map<TimePromise, number[]>();
+  readonly #times = new Map<TimeGuarantee, number[]>();
   readonly #report: (line: string) => void;
 
   /** The callback receives one line for each measurement. */
@@ -23,11 +23,11 @@ export class Series {
   }
 
   get rows(): readonly Row[] {
-    return [...this.#times].map(([promise, times]) => ({ promise, times }));
+    return [...this.#times].map(([guarantee, times]) => ({ guarantee, times }));
   }
 
-  add(promise: TimePromise, milliseconds: number): void {
-    this.#times.set(promise, [...(this.#times.get(promise) ?? []), milliseconds]);
-    this.#report(`${promise.what}: ${Math.round(milliseconds)} ms`);
+  add(guarantee: TimeGuarantee, milliseconds: number): void {
+    this.#times.set(guarantee, [...(this.#times.get(guarantee) ?? []), milliseconds]);
+    this.#report(`${guarantee.what}: ${Math.round(milliseconds)} ms`);
   }
 }

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { type Admission, dataDirectoryId } from '@berth/store';
 import { realWorld } from '@berth/world';
-import { TestAuthority } from '../../../packages/store/test/certificates.ts';
+import { TestCa } from '../../../packages/store/test/certificates.ts';
 import type { Launcher } from '../../../packages/store/test/embedded/process-cluster.ts';
 import { freePort } from '../../../packages/store/test/free-port.ts';
 import type { MemberRequest } from './berth-member.ts';
@@ -17,18 +17,18 @@ const metricsDelayMs = 1_500;
 export class BerthEngine implements Engine {
   readonly name = 'Berth';
   readonly #site: EngineSite;
-  readonly #authority: TestAuthority;
+  readonly #ca: TestCa;
   readonly #composition: Composition;
   readonly #members: BerthProcess[] = [];
 
-  private constructor(site: EngineSite, authority: TestAuthority, composition: Composition) {
+  private constructor(site: EngineSite, ca: TestCa, composition: Composition) {
     this.#composition = composition;
     this.#site = site;
-    this.#authority = authority;
+    this.#ca = ca;
   }
 
   static async start(site: EngineSite, composition: Composition = 'store'): Promise<BerthEngine> {
-    const engine = new BerthEngine(site, await TestAuthority.create(), composition);
+    const engine = new BerthEngine(site, await TestCa.create(), composition);
     const first = await engine.#plan();
     await first.start({ kind: 'bootstrap' });
     for (let i = 1; i < size; i++) await engine.#admit();
@@ -112,12 +112,12 @@ export class BerthEngine implements Engine {
 
   async #plan(): Promise<BerthProcess> {
     const index = this.#members.length;
-    const { host = '127.0.0.1', launch = anywhere } = this.#site.dwelling?.(index) ?? {};
+    const { host = '127.0.0.1', launch = anywhere } = this.#site.placement?.(index) ?? {};
     const name = `server-${index + 1}`;
     const options = {
       dataDirectory: join(this.#site.folder, name),
       member: { name, apiAddress: '', gatewayAddress: '', peerAddress: `${host}:${await freePort()}` },
-      tls: await this.#authority.server(name),
+      tls: await this.#ca.server(name),
       timings: { tickMs: 50, heartbeatMs, electionMs },
     };
     const member = new BerthProcess({ options, client: `${host}:${await freePort()}` }, launch, this.#composition);

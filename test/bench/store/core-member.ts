@@ -1,7 +1,7 @@
 import { mkdir } from 'node:fs/promises';
 import { entryOrigin } from '@berth/raft';
 import { realWorld } from '@berth/world';
-import { ConsensusShell } from '../../../packages/store/src/consensus/consensus-shell.ts';
+import { ConsensusDriver } from '../../../packages/store/src/consensus/consensus-driver.ts';
 import { unpackFrames } from '../../../packages/store/src/consensus/frame-packing.ts';
 import { compileOptions } from '../../../packages/store/src/embedded/options.ts';
 import type { AdminOutcome } from '../../../packages/store/src/link/admin.ts';
@@ -18,7 +18,7 @@ const session = 1;
  * counted.
  */
 class CoreAlone {
-  #shell: ConsensusShell | undefined;
+  #driver: ConsensusDriver | undefined;
   #role = '';
   #voters = 0;
   #clusterId = '';
@@ -30,7 +30,7 @@ class CoreAlone {
     await mkdir(options.dataDirectory, { recursive: true });
     const { core } = compileOptions({ ...options, world: realWorld });
     const tell = (message: FromCore): void => this.#onMessage(message);
-    this.#shell = await ConsensusShell.start(realWorld, core, tell, async () => ({ kind: 'empty' }));
+    this.#driver = await ConsensusDriver.start(realWorld, core, tell, async () => ({ kind: 'empty' }));
   }
 
   async answer(question: MemberRequest): Promise<unknown> {
@@ -57,7 +57,7 @@ class CoreAlone {
     const id = this.#administered.size + 1;
     this.#administered.set(id, resolve);
     const address = encodeAddress({ ...member, promote });
-    this.#shell?.receive({ kind: 'administer', id, request: { kind: 'add', directory, address } });
+    this.#driver?.receive({ kind: 'administer', id, request: { kind: 'add', directory, address } });
     const outcome = await promise;
     if (outcome.kind !== 'done') throw new Error(outcome.message);
     return { clusterId: this.#clusterId, groupId: outcome.groupId, memberId: outcome.member };
@@ -72,7 +72,7 @@ class CoreAlone {
         this.#sequence += 1;
         return { session, sequence: this.#sequence, ackedBelow: this.#sequence - outstanding, payload };
       });
-      this.#shell?.receive({ kind: 'propose', ...packProposals(proposals) });
+      this.#driver?.receive({ kind: 'propose', ...packProposals(proposals) });
     };
     const window = new RateWindow(until);
     const { promise, resolve } = Promise.withResolvers<number>();
@@ -100,7 +100,7 @@ class CoreAlone {
         this.#administered.get(message.id)?.(message.outcome);
         return;
       case 'checkpoint':
-        this.#shell?.receive({ kind: 'checkpointed', index: message.index });
+        this.#driver?.receive({ kind: 'checkpointed', index: message.index });
         return;
       case 'apply':
         this.#applied(message.frames);
@@ -118,7 +118,7 @@ class CoreAlone {
     // Notify asynchronously, as a separate thread would, because the core is in the middle of a step.
     queueMicrotask(() => {
       const last = entries.at(-1);
-      if (last !== undefined) this.#shell?.receive({ kind: 'applied', index: last.index });
+      if (last !== undefined) this.#driver?.receive({ kind: 'applied', index: last.index });
       if (own > 0) this.#committed(own);
     });
   }

@@ -1,4 +1,4 @@
-import type { Dwelling, Launcher } from '../../../packages/store/test/embedded/process-cluster.ts';
+import type { Launcher, Placement } from '../../../packages/store/test/embedded/process-cluster.ts';
 
 /** Members of one cluster on this machine, each a process of its own. */
 export interface Engine extends AsyncDisposable {
@@ -30,7 +30,7 @@ export interface Engine extends AsyncDisposable {
 /** The data directory and network placement of the members. */
 export interface EngineSite {
   readonly folder: string;
-  dwelling?(member: number): Dwelling;
+  placement?(member: number): Placement;
 }
 
 /** Both engines use etcd's defaults. */

@@ -131,7 +131,7 @@ export class EtcdEngine implements Engine {
 
   async #plan(): Promise<EtcdMember> {
     const index = this.#members.length;
-    const { host = '127.0.0.1', launch = anywhere } = this.#site.dwelling?.(index) ?? {};
+    const { host = '127.0.0.1', launch = anywhere } = this.#site.placement?.(index) ?? {};
     const name = `m${index}`;
     const [endpoint, peer] = [`${host}:${await freePort()}`, `${host}:${await freePort()}`];
     const folder = join(this.#site.folder, name);

@@ -27,7 +27,7 @@ async function rowsAt(roundTripMs: number, { extent, folder, tell }: Bench): Pro
   await network.delay(roundTripMs / 2);
   const site = {
     folder: join(folder, String(roundTripMs)),
-    dwelling: (member: number) => ({ host: network.address(member), launch: network.launcher(member) }),
+    placement: (member: number) => ({ host: network.address(member), launch: network.launcher(member) }),
   };
   return await withBoth(site, async (engines) => {
     const plan = { kind: 'write', valueBytes: 256, ratePerSecond: undefined, warmUpMs, runMs } as const;

@@ -26,7 +26,7 @@ const windowRenewedBytes = 2 ** 28;
  */
 export class UnaryClient {
   readonly #socket: Socket;
-  readonly #authority: string;
+  readonly #ca: string;
   readonly #heads = new Map<string, Buffer>();
   readonly #calls = new Map<number, Call>();
   readonly #reader = new FrameReader();
@@ -39,7 +39,7 @@ export class UnaryClient {
 
   constructor(endpoint: string) {
     const at = endpoint.lastIndexOf(':');
-    this.#authority = endpoint;
+    this.#ca = endpoint;
     this.#socket = connect({ host: endpoint.slice(0, at), port: Number(endpoint.slice(at + 1)), noDelay: true });
     this.#socket.on('data', (chunk) => this.#take(chunk));
     this.#socket.on('error', (error) => this.#lose(error));
@@ -83,7 +83,7 @@ export class UnaryClient {
         indexedField(staticTable.methodPost),
         indexedField(staticTable.schemeHttp),
         literalField(staticTable.path, path),
-        literalField(staticTable.authority, this.#authority),
+        literalField(staticTable.ca, this.#ca),
         literalField('content-type', 'application/grpc'),
         literalField('te', 'trailers'),
       ]);
@@ -188,4 +188,4 @@ interface Call {
 }
 
 /** RFC 7541, appendix A. */
-const staticTable = { authority: 1, methodPost: 3, path: 4, schemeHttp: 6 } as const;
+const staticTable = { ca: 1, methodPost: 3, path: 4, schemeHttp: 6 } as const;

@@ -3,11 +3,11 @@ import { loseNodes, podsOn, readyCondition, untilLost, untilReadyNode } from '..
 import { untilEnginesAgree, untilServersAgree } from '../support/agreement.ts';
 import type { Cluster } from '../support/cluster.ts';
 import { containerRuns } from '../support/docker.ts';
+import { guarantees, testTimeoutMs } from '../support/guarantees.ts';
 import { spreadOver, webDeployment } from '../support/manifests.ts';
 import { record } from '../support/measured-times.ts';
 import { suiteNamespace } from '../support/namespace.ts';
 import { isActive, isReady, nodeOf, untilPods, untilReady } from '../support/pod-status.ts';
-import { promises, testTimeoutMs } from '../support/promises.ts';
 import { untilWriteAcknowledged } from '../support/rejected-writes.ts';
 
 const namespace = 'host-loss';
@@ -30,8 +30,8 @@ export function hostLoss(cluster: Cluster): void {
   test('power cut: its pods run elsewhere, the node is NotReady with a reason', async () => {
     const lost = await podsOn(kubectl, app, 'node-2');
     expect(lost).toHaveLength(2);
-    const loss = { cluster, kubectl, namespace, app, count: 6, limitMs: testTimeoutMs(promises.hostLost) };
-    record(promises.hostLost, await loseNodes(loss, ['node-2']));
+    const loss = { cluster, kubectl, namespace, app, count: 6, limitMs: testTimeoutMs(guarantees.hostLost) };
+    record(guarantees.hostLost, await loseNodes(loss, ['node-2']));
     const node = await untilLost(cluster.kubectl, 'node-2', withinMs);
     expect(readyCondition(node)).toMatchObject({
       reason: 'NodeStatusUnknown',

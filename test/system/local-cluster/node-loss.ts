@@ -2,11 +2,11 @@ import { expect, test } from 'vitest';
 import { loseNodes, podsOn, readyCondition, untilLost, untilReadyNode } from '../scenarios/node-loss.ts';
 import type { Cluster } from '../support/cluster.ts';
 import { containerRuns, Docker } from '../support/docker.ts';
+import { guarantees, testTimeoutMs } from '../support/guarantees.ts';
 import { spreadOver, webDeployment } from '../support/manifests.ts';
 import { record } from '../support/measured-times.ts';
 import { suiteNamespace } from '../support/namespace.ts';
 import { containerIds, isActive, isReady, nodeOf, untilPods, untilReady } from '../support/pod-status.ts';
-import { promises, testTimeoutMs } from '../support/promises.ts';
 import { until } from '../support/waiting.ts';
 
 const namespace = 'node-loss';
@@ -87,8 +87,8 @@ export function nodeLoss(cluster: Cluster): void {
 
   test('agents and containers of a whole data center killed: all pods run in the other one', async () => {
     const names = (await cluster.nodes()).filter(({ zone }) => zone === 'dc-2').map(({ name }) => name);
-    const loss = { cluster, kubectl, namespace, app, count: 6, limitMs: testTimeoutMs(promises.nodeLost) };
-    record(promises.nodeLost, await loseNodes(loss, names));
+    const loss = { cluster, kubectl, namespace, app, count: 6, limitMs: testTimeoutMs(guarantees.nodeLost) };
+    record(guarantees.nodeLost, await loseNodes(loss, names));
     const serving = (await kubectl.json<{ items: Parameters<typeof nodeOf>[0][] }>('get', 'pods')).items.filter((pod) =>
       isReady(pod),
     );

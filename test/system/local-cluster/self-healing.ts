@@ -3,11 +3,11 @@ import { expect, test } from 'vitest';
 import { killContainer, loseContainer, replacePod } from '../scenarios/container-loss.ts';
 import type { Cluster } from '../support/cluster.ts';
 import { Docker } from '../support/docker.ts';
+import { guarantees, testTimeoutMs } from '../support/guarantees.ts';
 import { webDeployment } from '../support/manifests.ts';
 import { record } from '../support/measured-times.ts';
 import { suiteNamespace } from '../support/namespace.ts';
 import { isReady, restartsOf, untilPods, untilReady } from '../support/pod-status.ts';
-import { promises, testTimeoutMs } from '../support/promises.ts';
 
 const namespace = 'self-healing';
 
@@ -21,7 +21,7 @@ export function selfHealing(cluster: Cluster): void {
     await kubectl.apply(webDeployment({ name: 'web', replicas: 2 }));
     const [victim, bystander] = await untilReady(kubectl, namespace, { app: 'web', count: 2, withinMs: 60_000 });
     if (victim === undefined || bystander === undefined) throw new Error('expected two pods');
-    record(promises.containerKilled, await killContainer(place, victim, testTimeoutMs(promises.containerKilled)));
+    record(guarantees.containerKilled, await killContainer(place, victim, testTimeoutMs(guarantees.containerKilled)));
     const after = await podOf(victim.metadata.name ?? '');
     expect(after.metadata.uid).toBe(victim.metadata.uid);
     expect(after.status?.podIP).toBe(victim.status?.podIP);
@@ -36,7 +36,7 @@ export function selfHealing(cluster: Cluster): void {
       (pod) => restartsOf(pod) === 1,
     );
     if (victim === undefined) throw new Error('no pod has one restart');
-    record(promises.containerRemoved, await loseContainer(place, victim, testTimeoutMs(promises.containerRemoved)));
+    record(guarantees.containerRemoved, await loseContainer(place, victim, testTimeoutMs(guarantees.containerRemoved)));
     const after = await podOf(victim.metadata.name ?? '');
     expect(after.metadata.uid).toBe(victim.metadata.uid);
     expect(restartsOf(after)).toBe(2);
@@ -70,7 +70,7 @@ export function selfHealing(cluster: Cluster): void {
   test('kubectl delete pod: a new pod replaces it', async () => {
     const [victim] = await untilReady(kubectl, namespace, { app: 'web', count: 2, withinMs: 30_000 });
     if (victim === undefined) throw new Error('expected a pod');
-    record(promises.podDeleted, await replacePod(place, victim, testTimeoutMs(promises.podDeleted)));
+    record(guarantees.podDeleted, await replacePod(place, victim, testTimeoutMs(guarantees.podDeleted)));
     const pods = await untilReady(kubectl, namespace, { app: 'web', count: 2, withinMs: 30_000 });
     expect(pods.map(({ metadata }) => metadata.uid)).not.toContain(victim.metadata.uid);
     expect(await docker.containersOf({ namespace, pod: victim.metadata.name ?? '' })).toEqual([]);

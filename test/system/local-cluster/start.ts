@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { Cluster } from '../support/cluster.ts';
 import { attempt, root, run } from '../support/command.ts';
+import { guarantees, testTimeoutMs } from '../support/guarantees.ts';
 import { httpGet } from '../support/http-get.ts';
 import { record } from '../support/measured-times.ts';
-import { promises, testTimeoutMs } from '../support/promises.ts';
 import { until } from '../support/waiting.ts';
 
 /**
@@ -40,8 +40,8 @@ export function start(cluster: Cluster, printed: () => string): void {
 
   test('the demo responds within the guaranteed time, and the startup time is printed', async () => {
     const tookSeconds = Number(/from start to answering demo in ([\d.]+) s/.exec(printed())?.[1]);
-    record(promises.demoAnswers, tookSeconds * 1000);
-    expect(tookSeconds * 1000).toBeLessThan(testTimeoutMs(promises.demoAnswers));
+    record(guarantees.demoAnswers, tookSeconds * 1000);
+    expect(tookSeconds * 1000).toBeLessThan(testTimeoutMs(guarantees.demoAnswers));
     const answer = await httpGet(demoUrl(printed()), 20_000);
     expect(answer.status).toBe(200);
     expect(answer.body).toMatch(/<html/i);

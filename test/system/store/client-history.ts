@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { checkKey, faultByRevisions, History, type Operation } from '@berth/simulation';
+import { checkByRevisions, checkKey, History, type Operation } from '@berth/simulation';
 import { StoreError, storeErrors } from '@berth/store';
 import { expect } from 'vitest';
 import type { ReadAnswer } from '../../../packages/store/test/embedded/member-process.ts';
@@ -50,7 +50,7 @@ export class Clients {
     await Promise.all(this.#running);
     const { operations } = this.#history;
     expect(operations.filter(({ outcome }) => outcome !== undefined).length).toBeGreaterThan(100);
-    expect(faultByRevisions(operations)).toBeUndefined();
+    expect(checkByRevisions(operations)).toBeUndefined();
     for (let key = 0; key < keys; key++) {
       const own = operations.filter((operation) => operation.key === this.#key(key));
       expect(checkKey(own, maxSteps).kind, this.#key(key)).not.toBe('not-linearizable');

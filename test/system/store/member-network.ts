@@ -5,7 +5,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import type { Launcher } from '../../../packages/store/test/embedded/process-cluster.ts';
-import { testFolder } from '../../../packages/store/test/test-folder.ts';
+import { testDirectory } from '../../../packages/store/test/test-directory.ts';
 
 const run = promisify(execFile);
 const namePrefix = 'berth-store-';
@@ -27,7 +27,7 @@ export class MemberNetwork implements AsyncDisposable {
 
   static async create(size: number): Promise<MemberNetwork> {
     await removeAbandoned();
-    const network = new MemberNetwork(size, `${namePrefix}${process.pid}-`, await testFolder('network'));
+    const network = new MemberNetwork(size, `${namePrefix}${process.pid}-`, await testDirectory('network'));
     await network.#ip('netns', 'add', network.#router);
     await network.#inRouter('sysctl', '-qw', 'net.ipv4.ip_forward=1', 'net.ipv4.conf.all.rp_filter=0');
     await network.#inRouter('ip', 'link', 'set', 'lo', 'up');

@@ -3,11 +3,11 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
-  type Dwelling,
   type MemberProcess,
+  type Placement,
   ProcessCluster,
 } from '../../../packages/store/test/embedded/process-cluster.ts';
-import { promises, testTimeoutMs } from '../support/promises.ts';
+import { guarantees, testTimeoutMs } from '../support/guarantees.ts';
 import { Clients } from './client-history.ts';
 import { MemberNetwork } from './member-network.ts';
 
@@ -32,7 +32,7 @@ describe('members in separate processes, with clients whose history is checked f
     }
     await clients.progress(10);
     await clients.check();
-    expect(clients.longestGapMs).toBeLessThan(testTimeoutMs(promises.leaderLost));
+    expect(clients.longestGapMs).toBeLessThan(testTimeoutMs(guarantees.leaderLost));
   });
 
   test('SIGSTOP from 50 ms to 10 s: short pauses cause no election, and long ones no wrong response', async () => {
@@ -97,8 +97,8 @@ describe('members in separate processes, with clients whose history is checked f
 
   test('two-way and one-way partitions between members, and slow links', async () => {
     await using network = await MemberNetwork.create(3);
-    const dwelling = (index: number): Dwelling => ({ host: network.address(index), launch: network.launcher(index) });
-    await using cluster = await ProcessCluster.start(3, { timings, dwelling });
+    const placement = (index: number): Placement => ({ host: network.address(index), launch: network.launcher(index) });
+    await using cluster = await ProcessCluster.start(3, { timings, placement });
     const clients = new Clients(cluster.members);
     await clients.progress(10);
     const leader = await cluster.leader();

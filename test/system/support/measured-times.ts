@@ -1,5 +1,5 @@
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
-import type { TimePromise } from './promises.ts';
+import type { TimeGuarantee } from './guarantees.ts';
 
 export interface MeasuredTime {
   readonly what: string;
@@ -8,7 +8,7 @@ export interface MeasuredTime {
 }
 
 /** The part of a guarantee that a measurement needs. A duration that is not guaranteed has no gate. */
-export type Measurable = Pick<TimePromise, 'what'> & Partial<TimePromise>;
+export type Measurable = Pick<TimeGuarantee, 'what'> & Partial<TimeGuarantee>;
 
 const ofThisFile: MeasuredTime[] = [];
 

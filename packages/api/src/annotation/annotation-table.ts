@@ -317,7 +317,7 @@ const clusterRules: readonly AnnotationRule[] = [
 
 /**
  * Every annotation that has an effect, by section of `docs/annotations.md`. Admission and that page are generated from
- * it, and `test/house/annotations.test.ts` fails when the sources read any other.
+ * it, and `test/repository/annotations.test.ts` fails when the sources read any other.
  */
 export const annotationTable: Readonly<Record<string, readonly AnnotationRule[]>> = {
   Pods: podRules,

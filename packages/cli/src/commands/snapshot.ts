@@ -13,7 +13,7 @@ import {
   inspectSnapshot,
   restoreSnapshot,
   type SnapshotDescription,
-  type SnapshotHeadline,
+  type SnapshotHeader,
   saveSnapshot,
   verifySnapshot,
 } from '@berth/store';
@@ -136,7 +136,7 @@ async function nameOf(dataDir: string): Promise<string | undefined> {
   }
 }
 
-function printDescription(terminal: Terminal, file: string, found: SnapshotHeadline | SnapshotDescription): void {
+function printDescription(terminal: Terminal, file: string, found: SnapshotHeader | SnapshotDescription): void {
   const rows = [
     ['File:', file],
     ['Size:', megabytes(found.bytes)],

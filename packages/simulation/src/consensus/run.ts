@@ -1,6 +1,6 @@
 import { BrokenInvariant } from '@berth/raft';
 import { historyUntil, type Operation } from '../history/history.ts';
-import { faultByRevisions } from '../history/revision-check.ts';
+import { checkByRevisions } from '../history/revision-check.ts';
 import { checkKey } from '../history/wing-gong.ts';
 import type { Probes } from '../probes.ts';
 import { Convergence } from './convergence.ts';
@@ -64,7 +64,7 @@ function lostDetectingLeader(simulation: Simulation): boolean {
 }
 
 function checkHistory(operations: readonly Operation[]): void {
-  const fault = faultByRevisions(operations);
+  const fault = checkByRevisions(operations);
   if (fault !== undefined) throw new Violation('linearizable', fault);
   const byKey = Map.groupBy(operations, (operation) => operation.key);
   for (const [key, all] of byKey) {

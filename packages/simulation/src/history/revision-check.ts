@@ -12,7 +12,7 @@ interface Write {
  * Revisions must be unique; an operation that began after another returned must not have a smaller revision; and a read
  * must return the last write up to its revision. Writes with an unknown outcome may have any unreported revision.
  */
-export function faultByRevisions(operations: readonly Operation[]): string | undefined {
+export function checkByRevisions(operations: readonly Operation[]): string | undefined {
   return faultInOrder(operations) ?? faultInReads(operations);
 }
 

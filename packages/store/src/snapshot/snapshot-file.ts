@@ -34,7 +34,7 @@ export interface SnapshotDescription {
 }
 
 /** The metadata in a snapshot's header, without verification. */
-export type SnapshotHeadline = Omit<SnapshotDescription, 'records'>;
+export type SnapshotHeader = Omit<SnapshotDescription, 'records'>;
 
 /** Writes a snapshot atomically: to a temporary file, which is synced, verified and renamed. */
 export async function saveSnapshot(pieces: AsyncIterable<Uint8Array>, path: string): Promise<SnapshotDescription> {
@@ -71,21 +71,21 @@ export async function verifySnapshot(path: string): Promise<SnapshotDescription>
 }
 
 /** Reads only the header of a snapshot file, so it is fast for any size. `verifySnapshot` checks the rest. */
-export async function inspectSnapshot(path: string): Promise<SnapshotHeadline> {
+export async function inspectSnapshot(path: string): Promise<SnapshotHeader> {
   const stream = createReadStream(path);
   try {
     const { meta } = await readSnapshotHead(stream);
-    return headline(meta, (await stat(path)).size);
+    return header(meta, (await stat(path)).size);
   } finally {
     stream.destroy();
   }
 }
 
 function describe({ meta, records, bytes }: SnapshotSummary): SnapshotDescription {
-  return { ...headline(meta, bytes), records };
+  return { ...header(meta, bytes), records };
 }
 
-function headline(meta: StateMeta, bytes: number): SnapshotHeadline {
+function header(meta: StateMeta, bytes: number): SnapshotHeader {
   const { clusterId, revision, compactRevision, wallMs, keys, base } = meta;
   const members = base.configuration.members.map(memberAddress);
   const { index, term } = base;

@@ -1,5 +1,5 @@
 import { keyAfter, prefixRange } from '../key-range.ts';
-import { deletedAtOnce, type PurgePort } from './forgetting.ts';
+import { deletedAtOnce, type PurgePort } from './history-purge.ts';
 import { recordKeys, storesReference } from './state-records.ts';
 
 /** Keys scanned per batch, which takes a few milliseconds. */

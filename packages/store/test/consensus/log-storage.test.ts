@@ -10,11 +10,11 @@ import { type OpenedDirectory, openDirectory } from '../../src/consensus/open-di
 import type { StateFound } from '../../src/consensus/start-log.ts';
 import type { CoreOptions } from '../../src/link/core-messages.ts';
 import { encodeAddress } from '../../src/member-record.ts';
-import { testFolder } from '../test-folder.ts';
+import { testDirectory } from '../test-directory.ts';
 
 let directory: string;
 beforeEach(async () => {
-  directory = await testFolder('log');
+  directory = await testDirectory('log');
 });
 afterEach(() => rm(directory, { recursive: true, force: true }));
 

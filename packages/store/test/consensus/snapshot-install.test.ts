@@ -14,11 +14,11 @@ import { closeStopped, openStopped, replay } from '../../src/recovery/stopped-me
 import { importSnapshot } from '../../src/snapshot/snapshot-import.ts';
 import { SnapshotSource } from '../../src/snapshot/snapshot-source.ts';
 import { EmbeddedCluster } from '../embedded-cluster.ts';
-import { testFolder } from '../test-folder.ts';
+import { testDirectory } from '../test-directory.ts';
 
 let scratch: string;
 beforeEach(async () => {
-  scratch = await testFolder('install');
+  scratch = await testDirectory('install');
 });
 afterEach(() => rm(scratch, { recursive: true, force: true }));
 

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { prefixRange, type Revision, revision, type StoreError } from '../../src/index.ts';
 import { closeStopped, openStopped, replay } from '../../src/recovery/stopped-member.ts';
 import { EmbeddedCluster } from '../embedded-cluster.ts';
-import { testFolder } from '../test-folder.ts';
+import { testDirectory } from '../test-directory.ts';
 
 /** What was acknowledged: the state at every revision. */
 const states = new Map<Revision, string>();
@@ -17,7 +17,7 @@ let killed: string;
 let last: Revision;
 
 beforeAll(async () => {
-  scratch = await testFolder('damage');
+  scratch = await testDirectory('damage');
   cluster = await EmbeddedCluster.start(1, { log: { checkpointEntries: 60, trailingEntries: 20 } });
   await write(0, 90);
   // A restart moves LevelDB's journals into tables, so that both kinds of files exist.

@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { realWorld } from '@berth/world';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { StoreError } from '../../src/index.ts';
-import { TestAuthority } from '../certificates.ts';
+import { TestCa } from '../certificates.ts';
 import { testTimings } from '../embedded-cluster.ts';
 import { freePort } from '../free-port.ts';
-import { testFolder } from '../test-folder.ts';
+import { testDirectory } from '../test-directory.ts';
 import { MemberProcess } from './process-cluster.ts';
 
 const MiB = 1024 * 1024;
@@ -14,7 +14,7 @@ let disk: string;
 let member: MemberProcess;
 
 beforeEach(async () => {
-  disk = await testFolder('disk');
+  disk = await testDirectory('disk');
 });
 afterEach(async () => {
   await member.kill();
@@ -58,7 +58,7 @@ test('rule 54: a failed write terminates the process, and nothing acknowledged i
 /** Runs the member on a small file system in its own mount namespace, so that nothing is left behind. */
 async function startMember(diskReserveBytes: number): Promise<void> {
   const name = 'server-1';
-  const authority = await TestAuthority.create();
+  const ca = await TestCa.create();
   await mkdir(disk, { recursive: true });
   const script =
     'ulimit -c 0; mount -t tmpfs -o size=48m tmpfs "$0" && "$@"; rm -f "$0/filler"; while true; do "$@" && exit; done';
@@ -66,7 +66,7 @@ async function startMember(diskReserveBytes: number): Promise<void> {
     {
       dataDirectory: join(disk, 'data'),
       member: { name, apiAddress: '', gatewayAddress: '', peerAddress: `127.0.0.1:${await freePort()}` },
-      tls: await authority.server(name),
+      tls: await ca.server(name),
       timings: testTimings,
       found: { kind: 'bootstrap' },
       diskReserveBytes,

@@ -147,7 +147,7 @@ describe('a cluster', () => {
 
   test('rejects peers without a server certificate', async () => {
     const options = cluster.optionsOf(0);
-    const tls = await cluster.authority.sign('CN=system:node:agent-1, O=system:nodes');
+    const tls = await cluster.ca.sign('CN=system:node:agent-1, O=system:nodes');
     const member = { ...options.member, name: 'server-9', peerAddress: `127.0.0.1:${await freePort()}` };
     const admission = { clusterId: cluster.at(0).clusterId, groupId: '', memberId: 99 };
     await using stranger = await openEmbeddedStore({

@@ -11,11 +11,11 @@ import {
   StoreError,
   type StoreErrorCode,
 } from '../../src/index.ts';
-import { TestAuthority } from '../certificates.ts';
+import { TestCa } from '../certificates.ts';
 import '../compile-cache.ts';
 import { testTimings } from '../embedded-cluster.ts';
 import { freePort } from '../free-port.ts';
-import { testFolder } from '../test-folder.ts';
+import { testDirectory } from '../test-directory.ts';
 import type { MemberAnswer, MemberRequest } from './member-process.ts';
 
 type Options = Omit<EmbeddedStoreOptions, 'world'>;
@@ -113,7 +113,7 @@ export class MemberProcess {
 }
 
 /** The network address and launcher of a member. */
-export interface Dwelling {
+export interface Placement {
   /** Address at which the others reach it. Default: the loopback one. */
   readonly host?: string;
   readonly launch?: Launcher;
@@ -123,24 +123,24 @@ export interface ProcessClusterOptions {
   /** Default: `testTimings`. */
   readonly timings?: Partial<CoreTimings>;
   readonly log?: Options['log'];
-  dwelling?(index: number): Dwelling;
+  placement?(index: number): Placement;
 }
 
 /** A cluster of real processes. */
 export class ProcessCluster implements AsyncDisposable {
   readonly members: MemberProcess[] = [];
   readonly #directory: string;
-  readonly #authority: TestAuthority;
+  readonly #ca: TestCa;
   readonly #options: ProcessClusterOptions;
 
-  private constructor(directory: string, authority: TestAuthority, options: ProcessClusterOptions) {
+  private constructor(directory: string, ca: TestCa, options: ProcessClusterOptions) {
     this.#directory = directory;
-    this.#authority = authority;
+    this.#ca = ca;
     this.#options = options;
   }
 
   static async start(size: number, options: ProcessClusterOptions = {}): Promise<ProcessCluster> {
-    const cluster = new ProcessCluster(await testFolder('processes'), await TestAuthority.create(), options);
+    const cluster = new ProcessCluster(await testDirectory('processes'), await TestCa.create(), options);
     const first = await cluster.#member();
     await first.start({ kind: 'bootstrap' });
     while ((await first.ask({ kind: 'leads' })) !== 'leader') await realWorld.timers.sleep(20);
@@ -172,13 +172,13 @@ export class ProcessCluster implements AsyncDisposable {
 
   async #member(): Promise<MemberProcess> {
     const name = `server-${this.members.length + 1}`;
-    const { host = '127.0.0.1', launch } = this.#options.dwelling?.(this.members.length) ?? {};
+    const { host = '127.0.0.1', launch } = this.#options.placement?.(this.members.length) ?? {};
     const { timings = testTimings, log } = this.#options;
     const member = new MemberProcess(
       {
         dataDirectory: join(this.#directory, name),
         member: { name, apiAddress: '', gatewayAddress: '', peerAddress: `${host}:${await freePort()}` },
-        tls: await this.#authority.server(name),
+        tls: await this.#ca.server(name),
         timings,
         ...(log === undefined ? {} : { log }),
       },

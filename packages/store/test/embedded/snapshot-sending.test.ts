@@ -5,9 +5,9 @@ import { SnapshotSending } from '../../src/embedded/snapshot-sending.ts';
 import type { LoadedChunk, ToCore } from '../../src/link/core-messages.ts';
 import { SnapshotSource } from '../../src/snapshot/snapshot-source.ts';
 import { openState } from '../state-in-use.ts';
-import { testFolder } from '../test-folder.ts';
+import { testDirectory } from '../test-directory.ts';
 
-const directory = await testFolder('snapshot-sending');
+const directory = await testDirectory('snapshot-sending');
 const maxBytes = 1000;
 
 test('a snapshot is sent in checksummed chunks, which are the same when requested again or out of order', async () => {

@@ -4,11 +4,11 @@ import { realWorld } from '@berth/world';
 import { afterAll, expect, test } from 'vitest';
 import { type ScheduledSnapshotsOptions, scheduledSnapshots, verifySnapshot } from '../../src/index.ts';
 import { EmbeddedCluster, until } from '../embedded-cluster.ts';
-import { testFolder } from '../test-folder.ts';
+import { testDirectory } from '../test-directory.ts';
 
 const hour = 3_600_000;
 const cluster = await EmbeddedCluster.start(1);
-const scratch = await testFolder('schedule');
+const scratch = await testDirectory('schedule');
 afterAll(() => cluster[Symbol.asyncDispose]());
 
 /** A clock that advances only when the test advances it. */

@@ -5,9 +5,9 @@ import type { Replica } from '../../src/embedded/replica.ts';
 import { SnapshotStaging } from '../../src/embedded/snapshot-staging.ts';
 import type { ImportedState } from '../../src/snapshot/snapshot-import.ts';
 import { fillState, keysInUse, sentFiles } from '../state-in-use.ts';
-import { testFolder } from '../test-folder.ts';
+import { testDirectory } from '../test-directory.ts';
 
-const directory = await testFolder('staging');
+const directory = await testDirectory('staging');
 await fillState(join(directory, 'sender'));
 const { bytes, base } = await sentFiles(join(directory, 'sender'));
 const half = Math.round(bytes.length / 2);

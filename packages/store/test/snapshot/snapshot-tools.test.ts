@@ -18,7 +18,7 @@ import {
   verifySnapshot,
 } from '../../src/index.ts';
 import { EmbeddedCluster, leadershipOf, until } from '../embedded-cluster.ts';
-import { testFolder } from '../test-folder.ts';
+import { testDirectory } from '../test-directory.ts';
 
 let cluster: EmbeddedCluster;
 let directory: string;
@@ -26,7 +26,7 @@ let file: string;
 let old: Revision;
 
 beforeAll(async () => {
-  directory = await testFolder('snapshots');
+  directory = await testDirectory('snapshots');
   file = join(directory, 'store.snapshot');
   cluster = await EmbeddedCluster.start(3);
   old = await put(cluster.at(0), 'a', 'old');

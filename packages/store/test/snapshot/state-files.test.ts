@@ -9,9 +9,9 @@ import { PinnedLevelFiles } from '../../src/leveldb/pinned-level-files.ts';
 import { type ImportedState, importSnapshot } from '../../src/snapshot/snapshot-import.ts';
 import { SnapshotSource } from '../../src/snapshot/snapshot-source.ts';
 import { fillState, keysInUse, openState, sentFiles } from '../state-in-use.ts';
-import { testFolder } from '../test-folder.ts';
+import { testDirectory } from '../test-directory.ts';
 
-const directory = await testFolder('state-files');
+const directory = await testDirectory('state-files');
 let directories = 0;
 
 test('files pinned during writes and compactions form a database with a contiguous prefix of the writes', async () => {

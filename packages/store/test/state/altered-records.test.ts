@@ -3,9 +3,9 @@ import { expect, test } from 'vitest';
 import { loadMachine } from '../../src/state/load-machine.ts';
 import { StateDatabase } from '../../src/state/state-database.ts';
 import { keysInUse, openState } from '../state-in-use.ts';
-import { testFolder } from '../test-folder.ts';
+import { testDirectory } from '../test-directory.ts';
 
-const directory = await testFolder('altered-records');
+const directory = await testDirectory('altered-records');
 const valueBytes = 64;
 const numberBytes = 8;
 

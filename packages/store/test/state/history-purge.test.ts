@@ -1,13 +1,13 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { revision } from '../../src/revision.ts';
-import { type PurgePort, purgeHistory } from '../../src/state/forgetting.ts';
+import { type PurgePort, purgeHistory } from '../../src/state/history-purge.ts';
 import { recordKeys } from '../../src/state/state-records.ts';
 import { StateCopy, statesOf } from '../state-copy.ts';
 import { keysInUse, openState } from '../state-in-use.ts';
-import { testFolder } from '../test-folder.ts';
+import { testDirectory } from '../test-directory.ts';
 
-const directory = await testFolder('forgetting');
+const directory = await testDirectory('forgetting');
 /** Writes per key: several blocks of records to read, and more than one write deletes. */
 const rounds = 42;
 /** In the middle of the last round, whose values are still current. */

@@ -4,9 +4,9 @@ import { expect, test } from 'vitest';
 import { PreloadedState } from '../../src/embedded/preloaded-state.ts';
 import { StateDatabase } from '../../src/state/state-database.ts';
 import { fillState, keysInUse } from '../state-in-use.ts';
-import { testFolder } from '../test-folder.ts';
+import { testDirectory } from '../test-directory.ts';
 
-const directory = await testFolder('early-state');
+const directory = await testDirectory('early-state');
 
 test('the only state directory is opened and loaded', async () => {
   const path = await directoryWith('only', 'state-3');

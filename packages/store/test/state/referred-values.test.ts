@@ -6,14 +6,14 @@ import { saveSnapshot } from '../../src/snapshot/snapshot-file.ts';
 import { SnapshotError } from '../../src/snapshot/snapshot-format.ts';
 import { importSnapshot } from '../../src/snapshot/snapshot-import.ts';
 import { SnapshotSource } from '../../src/snapshot/snapshot-source.ts';
-import { purgeHistory } from '../../src/state/forgetting.ts';
+import { purgeHistory } from '../../src/state/history-purge.ts';
 import { loadMachine } from '../../src/state/load-machine.ts';
 import { StateDatabase } from '../../src/state/state-database.ts';
 import { recordKeys } from '../../src/state/state-records.ts';
 import { keysInUse, openState, type StateInUse } from '../state-in-use.ts';
-import { testFolder } from '../test-folder.ts';
+import { testDirectory } from '../test-directory.ts';
 
-const directory = await testFolder('referred-values');
+const directory = await testDirectory('referred-values');
 /** The revision at which key 7 is written in the first round. */
 const writtenAt = 9;
 

@@ -1,14 +1,14 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { revision } from '../../src/revision.ts';
-import type { PurgePort } from '../../src/state/forgetting.ts';
+import type { PurgePort } from '../../src/state/history-purge.ts';
 import { purgeSegments } from '../../src/state/segment-purge.ts';
 import { recordKeys } from '../../src/state/state-records.ts';
 import { StateCopy, statesOf } from '../state-copy.ts';
 import { keysInUse, openState } from '../state-in-use.ts';
-import { testFolder } from '../test-folder.ts';
+import { testDirectory } from '../test-directory.ts';
 
-const directory = await testFolder('era-forgetting');
+const directory = await testDirectory('era-forgetting');
 const path = join(directory, 'full');
 const { state, write, writeKey } = await openState(path, 90_000);
 // Changes only once, long before: its value moves.

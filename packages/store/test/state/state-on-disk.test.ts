@@ -16,9 +16,9 @@ import { type LoadedMachine, loadMachine } from '../../src/state/load-machine.ts
 import { StateDatabase } from '../../src/state/state-database.ts';
 import { StateMachine } from '../../src/state/state-machine.ts';
 import { freshStart, startOf } from '../../src/state/state-writer.ts';
-import { testFolder } from '../test-folder.ts';
+import { testDirectory } from '../test-directory.ts';
 
-const directory = await testFolder('state-on-disk');
+const directory = await testDirectory('state-on-disk');
 const everything = boundedRange(prefixRange('/'));
 
 /** Sizes at which no segment ends, some end between two compactions, or most end within the deleted range. */

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { encodeAddress } from '../../src/member-record.ts';
 import { PeerCredentials } from '../../src/transport/peer-credentials.ts';
 import { PeerTransport } from '../../src/transport/peer-transport.ts';
-import { TestAuthority } from '../certificates.ts';
+import { TestCa } from '../certificates.ts';
 import { freePort } from '../free-port.ts';
 
 /** Timers never fire. */
@@ -12,7 +12,7 @@ const never: Disposable = { [Symbol.dispose]: () => undefined };
 const frozenWorld = { ...realWorld, timers: { ...realWorld.timers, after: () => never, every: () => never } };
 
 test('a peer that connects is dialed back immediately, whatever the reconnect backoff', async () => {
-  const authority = await TestAuthority.create();
+  const ca = await TestCa.create();
   const addresses = await Promise.all([1, 2].map(async () => `127.0.0.1:${await freePort()}`));
   const members = addresses.map((peerAddress, at) => ({
     id: memberId(at + 1),
@@ -36,7 +36,7 @@ test('a peer that connects is dialed back immediately, whatever the reconnect ba
     const self = members[at] as (typeof members)[number];
     const made = new PeerTransport({
       world,
-      credentials: new PeerCredentials(await authority.server(self.name)),
+      credentials: new PeerCredentials(await ca.server(self.name)),
       listen: self.peerAddress,
       self: {
         protocolMin: 1,

@@ -4,12 +4,12 @@ import { expect, test } from 'vitest';
 import { encodeAddress } from '../../src/member-record.ts';
 import { PeerCredentials } from '../../src/transport/peer-credentials.ts';
 import { PeerTransport } from '../../src/transport/peer-transport.ts';
-import { TestAuthority } from '../certificates.ts';
+import { TestCa } from '../certificates.ts';
 import { until } from '../embedded-cluster.ts';
 import { freePort } from '../free-port.ts';
 
 test('a member that missed its removal is notified when it reconnects, and then stops reconnecting', async () => {
-  const authority = await TestAuthority.create();
+  const ca = await TestCa.create();
   const addresses = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];
   const configuration = foundingConfiguration(addresses.map((peerAddress, at) => memberAt(at + 1, peerAddress)));
   const removed = new Set<number>();
@@ -19,7 +19,7 @@ test('a member that missed its removal is notified when it reconnects, and then 
     const address = memberAt(id, addresses[id - 1] as string).address;
     const transport = new PeerTransport({
       world: realWorld,
-      credentials: new PeerCredentials(await authority.server(`server-${id}`)),
+      credentials: new PeerCredentials(await ca.server(`server-${id}`)),
       listen: addresses[id - 1] as string,
       self: {
         clusterId: 'c',

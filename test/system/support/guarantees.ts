@@ -1,11 +1,11 @@
 /** A time limit that Berth guarantees on an idle machine. */
-export interface TimePromise {
+export interface TimeGuarantee {
   readonly what: string;
   /** Upper limit, in milliseconds; a gate of `npm run bench:cluster`. */
   readonly gateMs: number;
 }
 
-type PromiseName =
+type GuaranteeName =
   | 'demoAnswers'
   | 'containerKilled'
   | 'containerRemoved'
@@ -15,7 +15,7 @@ type PromiseName =
   | 'leaderLost';
 
 /** The times that the page of guarantees lists. */
-export const promises: Readonly<Record<PromiseName, TimePromise>> = {
+export const guarantees: Readonly<Record<GuaranteeName, TimeGuarantee>> = {
   demoAnswers: { what: 'cluster start -> demo responds', gateMs: 15_000 },
   containerKilled: { what: 'docker kill -> container runs again', gateMs: 5_000 },
   containerRemoved: { what: 'docker rm -f -> container runs again', gateMs: 5_000 },
@@ -26,6 +26,6 @@ export const promises: Readonly<Record<PromiseName, TimePromise>> = {
 };
 
 /** How long a test waits. Guarantees apply to an idle machine, but tests also run on busy ones. */
-export function testTimeoutMs({ gateMs }: TimePromise): number {
+export function testTimeoutMs({ gateMs }: TimeGuarantee): number {
   return 3 * gateMs;
 }

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { blocksOf } from '../house/markdown.ts';
+import { blocksOf } from '../repository/markdown.ts';
 import { BareMachines } from './support/bare-machines.ts';
 import { root } from './support/command.ts';
 import { until } from './support/waiting.ts';

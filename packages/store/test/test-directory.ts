@@ -16,7 +16,7 @@ let janitor: ChildProcess | undefined;
  * A new directory for one test, on tmpfs if available (writes of a killed process survive there too). It is deleted
  * when the test process exits, even if the test failed, hung or was killed.
  */
-export async function testFolder(name: string): Promise<string> {
+export async function testDirectory(name: string): Promise<string> {
   const space = await statfs(tmpfsDirectory).catch(() => undefined);
   const hasSpace = space !== undefined && space.bavail * space.bsize > wantedBytes;
   const directory = await mkdtemp(join(hasSpace ? tmpfsDirectory : tmpdir(), `berth-${name}-`));

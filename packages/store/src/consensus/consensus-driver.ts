@@ -47,7 +47,7 @@ type Post = (message: FromCore, transfer?: readonly ArrayBuffer[]) => void;
  * Drives the Raft core: feeds it events and executes its effects, without making decisions itself. It owns the log, the
  * peer connections and the ticker. It reaches the main thread only by messages, so neither thread blocks the other.
  */
-export class ConsensusShell {
+export class ConsensusDriver {
   readonly #world: World;
   readonly #options: CoreOptions;
   readonly #post: Post;
@@ -80,7 +80,7 @@ export class ConsensusShell {
     options: CoreOptions,
     post: Post,
     openState: (directory: string) => Promise<StateFound>,
-  ): Promise<ConsensusShell> {
+  ): Promise<ConsensusDriver> {
     const opened = await openDirectory(world, options, openState);
     const incoming = new IncomingSnapshot(opened.directory.incoming);
     const partialSnapshot = await incoming.resume();
@@ -89,7 +89,7 @@ export class ConsensusShell {
     const acceptsOnLowDisk = (payload: Uint8Array): boolean =>
       driver.#disk?.hasSpaceFor(payload.length) === true && isNeededToFreeSpace(payload);
     const state = createRaft({ ...raftOptions, acceptsOnLowDisk }, { ...opened.log.stored, partialSnapshot });
-    const driver: ConsensusShell = new ConsensusShell(world, options, post, opened, incoming, state);
+    const driver: ConsensusDriver = new ConsensusDriver(world, options, post, opened, incoming, state);
     await driver.#begin();
     return driver;
   }

@@ -1,6 +1,6 @@
 import { berthCommand, processTerminal } from '@berth/cli';
 import { serverFlags } from '@berth/control-plane';
-import { agentUsage } from '@berth/node-agent';
+import { agentFlags } from '@berth/node-agent';
 import { code, codes, type PageRow, type TableSource } from './page-rows.ts';
 
 const page = 'docs/cli.md';
@@ -13,9 +13,9 @@ export const commandTables: readonly TableSource[] = [
   {
     page,
     heading: 'berth server',
-    rows: () => Object.entries(serverFlags).map(([name, { help, value }]) => [code(`--${name} ${value}`), help]),
+    rows: () => flagRows(serverFlags),
   },
-  { page, heading: 'berth agent', rows: agentFlagRows },
+  { page, heading: 'berth agent', rows: () => flagRows(agentFlags) },
 ];
 
 type Command = Awaited<ReturnType<typeof berthCommand>>;
@@ -95,11 +95,6 @@ async function commonFlagRows(): Promise<readonly PageRow[]> {
   return [...commonFlags(await commandHelps()).values()].map(({ flag, meaning }) => [code(flag), meaning]);
 }
 
-/** The usage of `berth agent`: flags begin a line, what they mean may go on in the next ones. */
-function agentFlagRows(): readonly PageRow[] {
-  const [, ...entries] = agentUsage.split(/^ {2}(?=--)/m);
-  return entries.map((entry) => {
-    const [, flags = '', meaning = ''] = /^(--.*?)(?: {2,}|\n)([\s\S]*)$/.exec(entry) ?? [];
-    return [codes(flags.split(/, (?=--)/)), meaning.trim().replaceAll(/\s+/g, ' ')];
-  });
+function flagRows(table: typeof serverFlags): readonly PageRow[] {
+  return Object.entries(table).map(([name, { help, value }]) => [code(`--${name} ${value}`.trim()), help]);
 }

@@ -9,7 +9,7 @@ const texts = files.filter((file) =>
   /\.(?:ts|tsx|mjs|cjs|json|md|proto|sh|yml|yaml|html|txt)$|\/[A-Za-z]+$/.test(file),
 );
 /** This file names what it forbids. */
-const notThis = (file: string): boolean => file !== 'test/house/tidy.test.ts';
+const notThis = (file: string): boolean => file !== 'test/repository/tidy.test.ts';
 
 function offenders(among: readonly string[], isBad: (text: string) => boolean): readonly string[] {
   return among.filter((file) => isBad(readSource(file)));
