@@ -5,7 +5,7 @@ import type { Clock } from '@berth/world';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { HourlyBudget } from '../fairness/hourly-budget.ts';
 import { holderOf } from '../fairness/shared-capacity.ts';
-import { tlsSocket } from '../http/request-hooks.ts';
+import { tlsSocket } from '../http/request-state.ts';
 import { isSuperuser } from '../security/authorization.ts';
 import type { FailureLimiter } from '../security/failure-limiter.ts';
 import { groups } from '../security/identity.ts';

@@ -2,7 +2,6 @@ import { type ApiError, tooManyRequests } from '@berth/api';
 import type { Store } from '@berth/store';
 import type { World } from '@berth/world';
 import { Counter, Gauge, type Registry as MetricsRegistry } from 'prom-client';
-import type { ServerLimits } from '../http/server-options.ts';
 import { BytesInFlight } from './bytes-in-flight.ts';
 import { HourlyBudget } from './hourly-budget.ts';
 import { SharedCapacity } from './shared-capacity.ts';
@@ -14,8 +13,25 @@ export interface ShareHolder {
   readonly isExempt: boolean;
 }
 
+export interface ShareLimits {
+  /**
+   * Concurrent watches, followed logs and streams. Exempt users have a separate limit of the same size, also for the
+   * next two.
+   */
+  readonly longRunningRequests: number;
+  /** Bytes of large request bodies that are being received or stored. Further requests wait. */
+  readonly bodyBytesInFlight: number;
+  /** Bytes of large responses that clients have not read yet. Further requests wait. */
+  readonly responseBytesInFlight: number;
+  /**
+   * Bytes that users may write to a namespace with permissions from its RoleBindings. Further writes get 429. Infinity
+   * disables the limit.
+   */
+  readonly namespaceWriteBytesPerHour: number;
+}
+
 export interface UserSharesOptions {
-  readonly limits: ServerLimits;
+  readonly limits: ShareLimits;
   readonly store: Pick<Store, 'status'>;
   readonly world: Pick<World, 'clock' | 'timers'>;
   readonly metrics: MetricsRegistry;

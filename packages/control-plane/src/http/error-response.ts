@@ -1,9 +1,9 @@
+import type { IncomingMessage } from 'node:http';
 import { type ApiError, badRequest, requestEntityTooLarge, unsupportedMediaType } from '@berth/api';
 import { toApiError } from '@berth/registry';
 import type { Timers } from '@berth/world';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { type ApiResponse, statusResponse } from './api-response.ts';
-import { discardBody } from './discard-body.ts';
 import { bodyMediaTypes } from './request-body.ts';
 
 /** Fastify's own errors, which must also reach the client as a Status. */
@@ -48,4 +48,26 @@ export function send(reply: FastifyReply, response: ApiResponse): void {
     .code(code)
     .headers({ 'cache-control': 'no-cache, private', 'content-type': contentType, ...headers })
     .send(body);
+}
+
+/** A client that sends more than this is disconnected. */
+const discardedBytesMax = 32 << 20;
+const discardingMsMax = 2_000;
+
+/**
+ * Drains the rest of a rejected body. Closing the connection while the client is writing would give it a broken pipe
+ * instead of the error. Resolves when the client finishes, disconnects or reaches a limit.
+ */
+async function discardBody(request: IncomingMessage, timers: Timers): Promise<void> {
+  if (request.readableEnded || request.destroyed) return;
+  const enough = Promise.withResolvers<void>();
+  using _limit = timers.after(discardingMsMax, enough.resolve);
+  let discarded = 0;
+  request.on('data', (chunk: Buffer) => {
+    discarded += chunk.length;
+    if (discarded > discardedBytesMax) enough.resolve();
+  });
+  for (const event of ['end', 'close', 'error']) request.once(event, () => enough.resolve());
+  request.resume();
+  await enough.promise;
 }

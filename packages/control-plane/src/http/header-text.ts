@@ -1,4 +1,5 @@
 import { isUtf8 } from 'node:buffer';
+import type { FastifyReply } from 'fastify';
 
 // Go sends and reads header values as UTF-8. Node.js treats each character of a value as one byte, and throws on others.
 
@@ -11,4 +12,25 @@ export function toHeaderValue(text: string): string {
 export function fromHeaderValue(value: string): string {
   const bytes = Buffer.from(value, 'latin1');
   return isUtf8(bytes) ? bytes.toString() : value;
+}
+
+/** More warnings are not useful, and header size is limited. */
+const warningsMax = 20;
+const lengthMax = 400;
+
+/** Collects warnings as `Warning` headers, which kubectl prints on its error output (RFC 7234, section 5.5). */
+export function warningHeader(reply: FastifyReply): { add(message: string): void } {
+  const seen = new Set<string>();
+  return {
+    add(message) {
+      if (seen.size >= warningsMax || seen.has(message)) return;
+      seen.add(message);
+      const values = [...seen].map((text) => `299 - ${toHeaderValue(quoted(text.slice(0, lengthMax)))}`);
+      void reply.header('warning', values);
+    },
+  };
+}
+
+function quoted(text: string): string {
+  return `"${text.replaceAll(/\p{C}/gu, '?').replaceAll(/["\\]/g, '\\$&')}"`;
 }

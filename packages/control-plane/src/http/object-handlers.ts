@@ -7,13 +7,17 @@ import {
   invalid,
   type Kind,
   type ObjectMeta,
+  type Pod,
   resources,
 } from '@berth/api';
 import {
   type ChangedPart,
+  type ListOptions,
+  type Moment,
   type ObjectName,
   parseListOptions,
   queryFlag,
+  queryText,
   type StoredBytes,
   type WriteContext,
   type Written,
@@ -25,7 +29,6 @@ import { type ApiResponse, successResponse } from './api-response.ts';
 import { deleteOptions } from './delete-options.ts';
 import { rejectForce } from './field-manager.ts';
 import { changeHistory, objectCauses } from './history-handlers.ts';
-import { momentOf, optionsAt } from './moment-query.ts';
 import { listResponse, objectResponse } from './object-response.ts';
 import { applyOf, isApply, patchOf } from './patch-body.ts';
 import { getConsistency, readConsistency } from './read-consistency.ts';
@@ -227,4 +230,29 @@ export function objectNameOf(call: ApiCall): ObjectName {
 
 function placeOf({ path: { namespace } }: ApiCall): { readonly namespace?: string } {
   return namespace === undefined ? {} : { namespace };
+}
+
+/** The pod that a request for one of its sub-resources names. */
+export async function podOf(call: ApiCall): Promise<Pod> {
+  const pod = await call.server.registry.read(resources.pods, objectNameOf(call), getConsistency(call.query));
+  return pod.object();
+}
+
+/** Resolves `at=REVISION` or `at=TIME` to a point in history. Undefined if the current state is requested. */
+async function momentOf({ query, scope, server }: ApiCall): Promise<Moment | undefined> {
+  const at = queryText(query, 'at');
+  if (at === undefined) return undefined;
+  if (queryText(query, 'resourceVersion') !== undefined)
+    throw badRequest('at: cannot be combined with resourceVersion');
+  const moment = await server.registry.history.moment(at, readConsistency(query));
+  const limit = await scope.limitAfter(moment.revision);
+  if (limit !== undefined) throw limit.error;
+  return moment;
+}
+
+/** A continue token already contains the revision of the first page. */
+function optionsAt(options: ListOptions, { revision }: Moment): ListOptions {
+  return options.continue === undefined
+    ? { ...options, resourceVersion: revision, resourceVersionMatch: 'Exact' }
+    : options;
 }

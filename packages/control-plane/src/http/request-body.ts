@@ -1,5 +1,5 @@
 import { badRequest, decodeProtobufBody, type Message, parseExactJson, unsupportedMediaType } from '@berth/api';
-import type { RepeatedKeys } from '@berth/registry';
+import { type BodyKind, type RepeatedKeys, readValue, type Strictness } from '@berth/registry';
 import type { FastifyRequest } from 'fastify';
 import type { ApiCall } from './api-call.ts';
 import { type BodyText, readBodyText, type TextFormat } from './body-text.ts';
@@ -88,4 +88,10 @@ export function parsedBody(call: ApiCall, expected: ExpectedBody): ParsedBody {
     );
   if (bodyBytes(call).length === 0) throw badRequest(`the body must be a ${expected.kind}, but it is empty`);
   return parse(call, expected);
+}
+
+/** Parses and validates the body as the given kind. */
+export function readBody<T extends object>(call: ApiCall, kind: BodyKind<T>, context: Strictness): T {
+  const { repeatedKeys, value } = parsedBody(call, kind);
+  return readValue(kind, value, { ...context, repeatedKeys });
 }

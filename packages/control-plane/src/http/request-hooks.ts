@@ -1,4 +1,3 @@
-import type { TLSSocket } from 'node:tls';
 import { type Access, ApiError, accessDenied, pathDenied, serviceUnavailable, unauthorized } from '@berth/api';
 import type { KindDirectory, Query, Requester } from '@berth/registry';
 import type { Store } from '@berth/store';
@@ -20,7 +19,7 @@ import type { OpenStreams } from './open-streams.ts';
 import type { Reauthorizer } from './reauthorization.ts';
 import { RequestHolds } from './request-holds.ts';
 import type { RequestKind, RequestMetrics } from './request-metrics.ts';
-import { setState, stateOf, type Wait, waitedMs } from './request-state.ts';
+import { setState, stateOf, tlsSocket, type Wait, waitedMs } from './request-state.ts';
 import { type RequestTarget, requestTarget } from './request-target.ts';
 import type { ResourcePath } from './resource-path.ts';
 import type { ClusterInfo, ServerLimits } from './server-options.ts';
@@ -245,11 +244,4 @@ function denialOf({ user }: Requester, { verb, path, resource }: Access): ApiErr
 function connectionOf(request: FastifyRequest): object {
   const { session } = (request.raw as { readonly stream?: { readonly session?: object } }).stream ?? {};
   return session ?? request.raw.socket ?? request;
-}
-
-/** With HTTP/2, the socket belongs to the session. Injected requests have none. */
-export function tlsSocket(request: FastifyRequest): TLSSocket | undefined {
-  const stream = (request.raw as { readonly stream?: { readonly session?: { readonly socket?: TLSSocket } } }).stream;
-  const socket = stream?.session?.socket ?? (request.raw.socket as TLSSocket | undefined);
-  return socket?.encrypted === true ? socket : undefined;
 }

@@ -1,3 +1,4 @@
+import type { TLSSocket } from 'node:tls';
 import type { Requester } from '@berth/registry';
 import type { FastifyRequest } from 'fastify';
 import type { ShareHolder } from '../fairness/user-shares.ts';
@@ -56,4 +57,11 @@ export function waitedMs(waits: readonly Wait[], nowMs: number): number {
     countedToMs = Math.max(countedToMs, toMs);
   }
   return total;
+}
+
+/** With HTTP/2, the socket belongs to the session. Injected requests have none. */
+export function tlsSocket(request: FastifyRequest): TLSSocket | undefined {
+  const stream = (request.raw as { readonly stream?: { readonly session?: { readonly socket?: TLSSocket } } }).stream;
+  const socket = stream?.session?.socket ?? (request.raw.socket as TLSSocket | undefined);
+  return socket?.encrypted === true ? socket : undefined;
 }

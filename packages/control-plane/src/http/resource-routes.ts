@@ -4,13 +4,12 @@ import { isStorableName } from '@berth/registry';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { podAttach, podExec } from '../streams/exec-handlers.ts';
 import { podPortForward } from '../streams/port-forward-handler.ts';
+import { bindNamed, bindPosted, evict, finalize } from './action-handlers.ts';
 import { type ApiCall, formatOf } from './api-call.ts';
 import type { ApiResponse } from './api-response.ts';
-import { bindNamed, bindPosted } from './binding-handlers.ts';
 import { send } from './error-response.ts';
-import { evict } from './eviction-handler.ts';
-import { finalize } from './finalize-handler.ts';
 import type { HandlerDependencies } from './handler-dependencies.ts';
+import { warningHeader } from './header-text.ts';
 import { componentStatuses } from './health-routes.ts';
 import {
   createObject,
@@ -31,7 +30,6 @@ import type { ResourcePath } from './resource-path.ts';
 import { reviewHandlers } from './review-handlers.ts';
 import { getScale, patchScale, updateScale } from './scale-handlers.ts';
 import { createToken } from './token-handler.ts';
-import { warningHeader } from './warning-header.ts';
 import { watchObjects } from './watch-handler.ts';
 
 type Handler = (call: ApiCall) => Promise<ApiResponse>;

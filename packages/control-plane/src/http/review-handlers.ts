@@ -18,7 +18,7 @@ import type { Requester } from '@berth/registry';
 import { type ApiCall, plainEncodingOf } from './api-call.ts';
 import type { ApiResponse } from './api-response.ts';
 import { valueResponse } from './object-response.ts';
-import { readBody } from './sub-resource-body.ts';
+import { readBody } from './request-body.ts';
 import { writeContext } from './write-context.ts';
 
 /**

@@ -8,7 +8,7 @@ import { objectNameOf } from './object-handlers.ts';
 import { objectResponse } from './object-response.ts';
 import { applyOf, isApply, patchOf } from './patch-body.ts';
 import { getConsistency } from './read-consistency.ts';
-import { readBody } from './sub-resource-body.ts';
+import { readBody } from './request-body.ts';
 import { writeContext } from './write-context.ts';
 
 /** `…/scale`: the number of replicas of any workload in one common form. */

@@ -6,6 +6,7 @@ import type { Logger } from 'pino';
 import type { Registry as MetricsRegistry } from 'prom-client';
 import type { ExtensionApis } from '../aggregation/extension-apis.ts';
 import type { AuditTrail } from '../audit/audit-trail.ts';
+import type { ShareLimits } from '../fairness/user-shares.ts';
 import type { ReviewToken } from '../security/account-authentication.ts';
 import type { RulesOf } from '../security/authorization.ts';
 import type { ServiceAccountTokens } from '../security/service-account-tokens.ts';
@@ -72,25 +73,11 @@ export interface ClusterInfo {
   readonly advertisedAddress: string;
 }
 
-export interface ServerLimits {
+export interface ServerLimits extends ShareLimits {
   /** The size limit of a request body. Larger bodies get 413. */
   readonly bodyBytes: number;
   /** Requests served at once, long-running and exempt ones aside. The priority levels divide them. */
   readonly requestSeats: number;
-  /**
-   * Concurrent watches, followed logs and streams. Exempt users have a separate limit of the same size, also for the
-   * next two.
-   */
-  readonly longRunningRequests: number;
-  /** Bytes of large request bodies that are being received or stored. Further requests wait. */
-  readonly bodyBytesInFlight: number;
-  /** Bytes of large responses that clients have not read yet. Further requests wait. */
-  readonly responseBytesInFlight: number;
-  /**
-   * Bytes that users may write to a namespace with permissions from its RoleBindings. Further writes get 429. Infinity
-   * disables the limit.
-   */
-  readonly namespaceWriteBytesPerHour: number;
   /** The send buffer of one watch. The watch is closed when it overflows. */
   readonly watchBufferBytes: number;
   /** A watch without `timeoutSeconds` ends after a random time between this value and twice this value. */

@@ -16,7 +16,7 @@ import { type ApiCall, plainEncodingOf } from './api-call.ts';
 import type { ApiResponse } from './api-response.ts';
 import { objectNameOf } from './object-handlers.ts';
 import { valueResponse } from './object-response.ts';
-import { readBody } from './sub-resource-body.ts';
+import { readBody } from './request-body.ts';
 import { writeContext } from './write-context.ts';
 
 const tokenRequestKind: BodyKind<TokenRequest> = {

@@ -8,8 +8,16 @@ import type { ReviewToken } from './account-authentication.ts';
 import { type ClusterTrust, isSignedBy } from './cluster-trust.ts';
 import { type Identity, identityOf, requesterOf } from './identity.ts';
 import type { IdentityCache } from './identity-cache.ts';
-import type { PresentedCertificate } from './join-service.ts';
 import { certifiedKeyHash, issuedMsOf } from './x509.ts';
+
+/** The certificate of a renewal request, already verified against the CA except for its expiry. */
+export interface PresentedCertificate {
+  readonly identity: Identity;
+  /** The hash of its public key. */
+  readonly keyHash: string;
+  readonly issuedMs: number;
+  readonly notAfterMs: number;
+}
 
 /**
  * The client of a connection. It is cached, because parsing a certificate costs as much as a small request and

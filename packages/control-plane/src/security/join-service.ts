@@ -1,5 +1,6 @@
 import { type Clock, messageOf } from '@berth/world';
 import type { KeyRingFile } from '../secrets/key-ring.ts';
+import type { PresentedCertificate } from './authentication.ts';
 import type { CertificateAuthority } from './certificate-authority.ts';
 import type { FailureLimiter } from './failure-limiter.ts';
 import { type Identity, nameError } from './identity.ts';
@@ -61,15 +62,6 @@ export interface JoinServiceOptions {
 
 /** How long after its expiry a certificate may still be renewed, because a machine may have been offline. */
 const renewalGraceMs: number = 90 * 24 * 3_600_000;
-
-/** The certificate of a renewal request, already verified against the CA except for its expiry. */
-export interface PresentedCertificate {
-  readonly identity: Identity;
-  /** The hash of its public key. */
-  readonly keyHash: string;
-  readonly issuedMs: number;
-  readonly notAfterMs: number;
-}
 
 /** Issues certificates for join tokens and renews certificates. Methods reject with a `StoreError` without a quorum. */
 export class JoinService {

@@ -1,5 +1,5 @@
 import { serviceUnavailable } from '@berth/api';
-import type { ApiCall } from '../http/api-call.ts';
+import type { FastifyReply } from 'fastify';
 import type { OpenStreams } from '../http/open-streams.ts';
 
 /** A signal that is aborted when the client disconnects or this server shuts down. */
@@ -12,7 +12,10 @@ export interface ClientPresence extends Disposable {
 export function clientPresence({
   reply,
   server,
-}: Pick<ApiCall, 'reply'> & { readonly server: { readonly streams: OpenStreams } }): ClientPresence {
+}: {
+  readonly reply: FastifyReply;
+  readonly server: { readonly streams: OpenStreams };
+}): ClientPresence {
   const left = new AbortController();
   const leave = (): void => left.abort(serviceUnavailable('the client disconnected or this server is shutting down'));
   const open = server.streams.add(reply.raw, leave);

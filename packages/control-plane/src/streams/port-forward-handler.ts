@@ -6,12 +6,13 @@ import { createWebSocketStream } from 'ws';
 import type { ApiCall } from '../http/api-call.ts';
 import type { ApiResponse } from '../http/api-response.ts';
 import { admitConnection } from '../http/connection-request.ts';
+import { podOf } from '../http/object-handlers.ts';
 import { takeNodeStream } from '../http/request-shares.ts';
 import { upgradeOf } from '../http/upgrade.ts';
 import { clientPresence } from './client-presence.ts';
 import { join, NodeConnection } from './node-connection.ts';
-import { nodeOf, podOf } from './pod-target.ts';
 import { forwardByChannels, portChannelProtocols } from './port-channels.ts';
+import { nodeOf } from './proxy/proxy-target.ts';
 import { acceptSpdy } from './spdy-acceptance.ts';
 import { acceptWebSocket, isWebSocket } from './web-socket.ts';
 

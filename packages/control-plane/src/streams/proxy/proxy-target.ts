@@ -1,8 +1,8 @@
 import { isIPv4 } from 'node:net';
 import { badRequest, notFound, type Pod, resources, type Service, serviceUnavailable } from '@berth/api';
-import { containsAddress, parseIpv4, parseIpv4Range } from '@berth/registry';
-import type { ApiCall } from '../../http/api-call.ts';
-import { nodeOf } from '../pod-target.ts';
+import { containsAddress, type ObjectCache, parseIpv4, parseIpv4Range } from '@berth/registry';
+import type { World } from '@berth/world';
+import type { ResourcePath } from '../../http/resource-path.ts';
 
 /** Where a proxied request goes. */
 export interface ProxyTarget {
@@ -15,8 +15,9 @@ export interface ProxyTarget {
 }
 
 /** A proxy path and the cache in which to resolve it. */
-export interface ProxyLookup extends Pick<ApiCall, 'path'> {
-  readonly server: Pick<ApiCall['server'], 'cache' | 'world'>;
+export interface ProxyLookup {
+  readonly path: ResourcePath;
+  readonly server: { readonly cache: ObjectCache; readonly world: World };
 }
 
 /**
@@ -133,4 +134,10 @@ function portNumber(text: string): number {
   const port = Number(text);
   if (Number.isInteger(port) && port > 0 && port < 2 ** 16) return port;
   throw badRequest(`port: must be an integer from 1 to 65535, got ${JSON.stringify(text)}`);
+}
+
+export function nodeOf({ metadata, spec }: Pod): string {
+  const { nodeName = '' } = spec;
+  if (nodeName === '') throw badRequest(`pod ${metadata.name} does not have a host assigned`);
+  return nodeName;
 }

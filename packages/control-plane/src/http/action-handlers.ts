@@ -1,8 +1,10 @@
 import { type Binding, badRequest } from '@berth/api';
-import { bindingKind, podBindingOf } from '@berth/registry';
+import { bindingKind, evictionKind, podBindingOf } from '@berth/registry';
 import { type ApiCall, nameOf } from './api-call.ts';
 import { type ApiResponse, successResponse } from './api-response.ts';
-import { readBody } from './sub-resource-body.ts';
+import { objectNameOf } from './object-handlers.ts';
+import { objectResponse } from './object-response.ts';
+import { parsedBody, readBody } from './request-body.ts';
 import { writeContext } from './write-context.ts';
 
 /** `POST …/pods/NAME/binding`: binds a pod to a node. */
@@ -22,4 +24,19 @@ async function bind(call: ApiCall, sent: Binding, pod: string): Promise<ApiRespo
   const binding = podBindingOf(sent, { namespace: call.path.namespace ?? '', pod });
   await call.server.registry.bind(binding, writeContext(call));
   return successResponse(201);
+}
+
+/** `POST …/pods/NAME/eviction`: a deletion that respects disruption budgets, used by `kubectl drain`. */
+export async function evict(call: ApiCall): Promise<ApiResponse> {
+  const context = writeContext(call);
+  await call.server.registry.evict(objectNameOf(call), readBody(call, evictionKind, context), context);
+  return successResponse(201);
+}
+
+/** `PUT …/namespaces/NAME/finalize`: removes finalizers from the spec of a namespace. */
+export async function finalize(call: ApiCall): Promise<ApiResponse> {
+  const { value, ...text } = parsedBody(call, call.kind);
+  const context = { ...writeContext(call), ...text };
+  const { written } = await call.server.registry.finalizeNamespace(nameOf(call), value, context);
+  return objectResponse(call, written);
 }
