@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { expect, test } from 'vitest';
-import { defaultLimits } from '../../packages/control-plane/src/http/server-options.ts';
+import { defaultLimits } from '../../packages/control-plane/src/rest/server-options.ts';
 import { ApiClient, freePorts, temporaryDirectory } from '../../packages/control-plane/test/server/running-server.ts';
 import { joinScriptedNode } from '../../packages/control-plane/test/server/server-with-node.ts';
 import type { TurnReport } from '../../packages/control-plane/test/server/turn-meter.ts';

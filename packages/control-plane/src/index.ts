@@ -1,15 +1,15 @@
 export { type ListenAddress, UsageError } from '@berth/flags';
+export { adminKubeconfigPath } from './authn/admin-kubeconfig.ts';
+export { releaseServerNames } from './authn/identity-records.ts';
 export { storedSettings } from './cluster/stored-settings.ts';
 export type { ServerEnvironment } from './composition/server-context.ts';
 export { setAsideDifferingHome } from './composition/server-data-directory.ts';
 export { markerFileOf } from './composition/server-marker.ts';
 export { type OpenServerStore, type ServerStore, storeFolder } from './composition/server-store.ts';
+export { type JoinClusterOptions, JoinError, type Joined, joinCluster } from './join/join-client.ts';
+export { printKubeconfig } from './pki/kubeconfig.ts';
+export { createCertificateRequest, generateKeyPair } from './pki/x509.ts';
 export { giveUpSecretKeys, missingSecretKeys } from './secrets/restored-secrets.ts';
-export { adminKubeconfigPath } from './security/admin-kubeconfig.ts';
-export { releaseServerNames } from './security/identity-records.ts';
-export { type JoinClusterOptions, JoinError, type Joined, joinCluster } from './security/join-client.ts';
-export { printKubeconfig } from './security/kubeconfig.ts';
-export { createCertificateRequest, generateKeyPair } from './security/x509.ts';
 export { type Server, startServer } from './server.ts';
 export {
   type OptionSources,

@@ -3,13 +3,13 @@ import { join as joinPath } from 'node:path';
 import { Flags, type FlagTable, type ListenAddress, UsageError, usageText } from '@berth/flags';
 import { messageOf } from '@berth/world';
 import { type AuditSettings, auditFileBytes, auditFilesKept, parseAuditPolicy } from './audit/audit-settings.ts';
+import type { OidcSettings } from './authn/oidc.ts';
+import { oidcSettings } from './authn/oidc-flags.ts';
+import type { ClusterSettings } from './join/join-messages.ts';
 import { type LogLevel, logLevels } from './logging/log.ts';
 import { isLoopback } from './metrics/metrics-listener.ts';
 import { type SchedulerConfig, standardSchedulers } from './scheduling/placement-engine.ts';
 import { parseSchedulers } from './scheduling/scheduler-configuration.ts';
-import type { ClusterSettings } from './security/join-messages.ts';
-import type { OidcSettings } from './security/oidc.ts';
-import { oidcSettings } from './security/oidc-flags.ts';
 
 /** The store that holds the cluster's state. */
 export type StoreChoice =

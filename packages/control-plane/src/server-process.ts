@@ -3,7 +3,7 @@ import { UsageError } from '@berth/flags';
 import { scheduleCompileCacheFlush } from '@berth/world';
 import { isInitializedDataDirectory } from './composition/server-data-directory.ts';
 import { markerFileOf, markerVariable } from './composition/server-marker.ts';
-import { JoinError } from './security/join-client.ts';
+import { JoinError } from './join/join-client.ts';
 import { type Server, startServer } from './server.ts';
 import { parseServerOptions, type ServerOptions, serverUsage } from './server-options.ts';
 

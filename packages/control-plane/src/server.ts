@@ -1,6 +1,7 @@
 import { resolve } from 'node:path';
 import { formatTime } from '@berth/api';
 import type { World } from '@berth/world';
+import { type AdminKubeconfig, manageAdminKubeconfig } from './authn/admin-kubeconfig.ts';
 import { announceServer, type ServerRecord } from './cluster/server-records.ts';
 import { openConfiguredStore } from './composition/configured-store.ts';
 import { startLeaderLoops } from './composition/leader-loops.ts';
@@ -12,9 +13,8 @@ import { openNodes } from './composition/server-nodes.ts';
 import type { ServerReadiness } from './composition/server-readiness.ts';
 import { openState, type ServerState } from './composition/server-state.ts';
 import { startSnapshotSchedule } from './composition/snapshot-schedule.ts';
-import { serverVersion } from './http/server-version.ts';
 import { openMetricsListener } from './metrics/metrics-listener.ts';
-import { type AdminKubeconfig, manageAdminKubeconfig } from './security/admin-kubeconfig.ts';
+import { serverVersion } from './rest/server-version.ts';
 import type { ServerOptions } from './server-options.ts';
 
 export interface Server extends AsyncDisposable {

@@ -1,14 +1,14 @@
 import { PageFiles } from '@berth/dashboard';
 import { memoryStore } from '@berth/store';
 import { realWorld } from '@berth/world';
+import type { ApiAuthenticator } from '../../../packages/control-plane/src/authn/authentication.ts';
+import { FailureLimiter } from '../../../packages/control-plane/src/authn/failure-limiter.ts';
 import { createBrowserAuthenticator } from '../../../packages/control-plane/src/browser/browser-authenticator.ts';
 import { pageRoutes } from '../../../packages/control-plane/src/browser/page-routes.ts';
 import { sessionRoutes } from '../../../packages/control-plane/src/browser/session-routes.ts';
 import { browserSessionStore } from '../../../packages/control-plane/src/browser/session-store.ts';
 import { serverRoutes } from '../../../packages/control-plane/src/cluster/server-routes.ts';
 import type { StreamRequest } from '../../../packages/control-plane/src/http/stream-port.ts';
-import type { ApiAuthenticator } from '../../../packages/control-plane/src/security/authentication.ts';
-import { FailureLimiter } from '../../../packages/control-plane/src/security/failure-limiter.ts';
 import { openTlsServer } from '../../../packages/control-plane/test/http/tls-server.ts';
 import { LocalNode } from '../../../packages/control-plane/test/streams/local-node.ts';
 import { addNode, admin, pod } from '../../../packages/registry/test/registry-fixture.ts';

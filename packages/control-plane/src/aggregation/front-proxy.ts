@@ -3,8 +3,8 @@ import { frontProxyName } from '@berth/api';
 import type { Requester } from '@berth/registry';
 import type { World } from '@berth/world';
 import { toHeaderValue } from '../http/header-text.ts';
-import type { CertificateAuthority } from '../security/certificate-authority.ts';
-import { generateKeyPair, issueCertificate } from '../security/x509.ts';
+import type { CertificateAuthority } from '../pki/certificate-authority.ts';
+import { generateKeyPair, issueCertificate } from '../pki/x509.ts';
 
 /** PEM. */
 export interface ClientCertificate {

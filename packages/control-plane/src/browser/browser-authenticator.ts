@@ -1,10 +1,10 @@
 import type { TLSSocket } from 'node:tls';
 import type { Requester } from '@berth/registry';
 import type { World } from '@berth/world';
-import type { Authenticate, Credentials } from '../http/access.ts';
+import type { ApiAuthenticator } from '../authn/authentication.ts';
+import type { FailureLimiter } from '../authn/failure-limiter.ts';
+import type { Authenticate, Credentials } from '../authz/access.ts';
 import { parseResourcePath } from '../http/resource-path.ts';
-import type { ApiAuthenticator } from '../security/authentication.ts';
-import type { FailureLimiter } from '../security/failure-limiter.ts';
 import type { BrowserSessionStore, OpenSession } from './session-store.ts';
 
 /** Marks a session that is just the user's own bearer token. The server stores nothing for such a session. */

@@ -3,15 +3,15 @@ import { ApiError, badRequest, formatTime, tooManyRequests, unauthorized } from 
 import type { Requester } from '@berth/registry';
 import type { Clock } from '@berth/world';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import type { FailureLimiter } from '../authn/failure-limiter.ts';
+import { isSuperuser } from '../authz/authorization.ts';
 import { HourlyBudget } from '../fairness/hourly-budget.ts';
 import { holderOf } from '../fairness/shared-capacity.ts';
 import { tlsSocket } from '../http/request-state.ts';
-import { isSuperuser } from '../security/authorization.ts';
-import type { FailureLimiter } from '../security/failure-limiter.ts';
-import { groups } from '../security/identity.ts';
+import { isFromOwnPage, ownPageSession, sessionCookie, sessionLengthMax } from '../http/session-cookie.ts';
+import { groups } from '../pki/identity.ts';
 import { type BrowserAuthenticator, sessionOfToken } from './browser-authenticator.ts';
 import type { Credential } from './encrypted-credential.ts';
-import { isFromOwnPage, ownPageSession, sessionCookie, sessionLengthMax } from './session-cookie.ts';
 import { type BrowserSessionStore, sessionLifetimeMs } from './session-store.ts';
 
 export interface SessionRoutesOptions {

@@ -1,6 +1,6 @@
 import { type KeyValue, type Operation, prefixRange, requestLimits, type Store } from '@berth/store';
 import type { World } from '@berth/world';
-import { secretHash, secretMatches } from '../security/join-token.ts';
+import { secretHash, secretMatches } from '../join/join-token.ts';
 import { type Credential, decrypt, encrypt } from './encrypted-credential.ts';
 
 const prefix = '/berth/browsers/';

@@ -2,10 +2,10 @@ import { ApiError } from '@berth/api';
 import { toApiError } from '@berth/registry';
 import { type EmbeddedStore, type MemberAddress, type MemberStatus, type Store, StoreError } from '@berth/store';
 import type { FastifyInstance } from 'fastify';
+import type { IdentityCache } from '../authn/identity-cache.ts';
+import { serversOwnAdmin } from '../authn/identity-records.ts';
+import type { IdentityRegistrar } from '../authn/identity-registrar.ts';
 import { stateOf } from '../http/request-state.ts';
-import type { IdentityCache } from '../security/identity-cache.ts';
-import { serversOwnAdmin } from '../security/identity-records.ts';
-import type { IdentityRegistrar } from '../security/identity-registrar.ts';
 import { readServerRecords, type ServerRecord } from './server-records.ts';
 
 /** The Raft group of the embedded store, with the operations that administrators need. */

@@ -1,10 +1,10 @@
 import { ApiError, resources } from '@berth/api';
 import type { Registry } from '@berth/registry';
 import type { FastifyInstance } from 'fastify';
+import type { IdentityCache } from '../authn/identity-cache.ts';
+import type { IdentityRegistrar } from '../authn/identity-registrar.ts';
 import { stateOf } from '../http/request-state.ts';
-import { groups, type Identity } from '../security/identity.ts';
-import type { IdentityCache } from '../security/identity-cache.ts';
-import type { IdentityRegistrar } from '../security/identity-registrar.ts';
+import { groups, type Identity } from '../pki/identity.ts';
 
 export interface NodeRemovalRoutesOptions {
   readonly registry: Pick<Registry, 'delete'>;

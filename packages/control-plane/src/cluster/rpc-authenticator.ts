@@ -6,9 +6,9 @@ import {
   status,
 } from '@grpc/grpc-js';
 import type { Logger } from 'pino';
+import type { IdentityCache } from '../authn/identity-cache.ts';
 import { callerOf, endWithStatus, type RpcCaller } from '../gateway/rpc-caller.ts';
-import type { ClusterTrust } from '../security/cluster-trust.ts';
-import type { IdentityCache } from '../security/identity-cache.ts';
+import type { ClusterTrust } from '../pki/cluster-trust.ts';
 
 export interface RpcAuthenticatorOptions {
   readonly identityCache: IdentityCache;

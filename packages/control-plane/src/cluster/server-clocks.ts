@@ -2,8 +2,8 @@ import { clockResetCause, type Store } from '@berth/store';
 import type { World } from '@berth/world';
 import type { Logger } from 'pino';
 import { Gauge, type Registry } from 'prom-client';
-import { earliestPlausibleMs } from '../security/x509.ts';
-import { clockSkewMsMax, offsetText } from './clock-skew.ts';
+import { clockSkewMsMax, offsetText } from '../gateway/clock-skew.ts';
+import { earliestPlausibleMs } from '../pki/x509.ts';
 
 /** Another server whose clock can be read. */
 export interface ClockPeer {

@@ -1,7 +1,7 @@
 import { type KeyValue, prefixRange, type Store } from '@berth/store';
 import type { World } from '@berth/world';
 import type { Logger } from 'pino';
-import type { ClusterSettings } from '../security/join-messages.ts';
+import type { ClusterSettings } from '../join/join-messages.ts';
 import { settingsKey } from './stored-settings.ts';
 
 const prefix = '/berth/servers/';

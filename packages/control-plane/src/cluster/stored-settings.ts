@@ -1,7 +1,7 @@
 import { type Node, resources, type ServiceCIDR } from '@berth/api';
 import { storageKey, storageRange } from '@berth/registry';
 import type { KeyRange, KeyValue } from '@berth/store';
-import type { ClusterSettings } from '../security/join-messages.ts';
+import type { ClusterSettings } from '../join/join-messages.ts';
 
 /** The networks and the domain of the cluster as JSON. They are in the store so that every snapshot carries them. */
 export const settingsKey = '/berth/settings';

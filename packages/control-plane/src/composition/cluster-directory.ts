@@ -2,8 +2,8 @@ import { resources } from '@berth/api';
 import { formatIpv4, parseIpv4Range, storageKey } from '@berth/registry';
 import type { MemberAddress, Store } from '@berth/store';
 import { serverList } from '../cluster/server-list.ts';
-import type { ClusterSettings } from '../security/join-messages.ts';
-import type { ClusterDirectory } from '../security/join-service.ts';
+import type { ClusterSettings } from '../join/join-messages.ts';
+import type { ClusterDirectory } from '../join/join-service.ts';
 import type { ServerStore } from './server-store.ts';
 
 /** The first address of the service range belongs to the service `kubernetes`. */

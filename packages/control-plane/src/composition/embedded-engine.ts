@@ -2,7 +2,7 @@ import { dataDirectoryId, type EmbeddedStore, type EmbeddedStoreOptions, openEmb
 import type { World } from '@berth/world';
 import { hostAndPort } from '../cluster/server-list.ts';
 import { embeddedStoreMetrics } from '../metrics/embedded-store-metrics.ts';
-import type { TlsMaterial } from '../security/server-certificate.ts';
+import type { TlsMaterial } from '../pki/server-certificate.ts';
 import type { ServerContext } from './server-context.ts';
 import type { ServerDataDirectory } from './server-data-directory.ts';
 import { type ServerStore, storeFolder } from './server-store.ts';

@@ -1,6 +1,6 @@
 import type { MemberAddress } from '@berth/store';
-import { serverIdentityError } from '../security/grpc-credentials.ts';
-import { exchange } from '../security/join-client.ts';
+import { serverIdentityError } from '../authn/grpc-credentials.ts';
+import { exchange } from '../join/join-client.ts';
 import type { ServerContext } from './server-context.ts';
 
 const timeoutMs = 5_000;

@@ -1,7 +1,7 @@
 import { serverList } from '../cluster/server-list.ts';
-import { CaRotation } from '../security/ca-rotation.ts';
-import { certificateHash } from '../security/certificate-authority.ts';
-import type { Issuer } from '../security/x509.ts';
+import { CaRotation } from '../pki/ca-rotation.ts';
+import { certificateHash } from '../pki/certificate-authority.ts';
+import type { Issuer } from '../pki/x509.ts';
 import { fetchFromPeers } from './peer-requests.ts';
 import type { ServerContext } from './server-context.ts';
 import type { ServerState } from './server-state.ts';

@@ -13,19 +13,19 @@ import {
   settingsKey,
   storedSettings,
 } from '../cluster/stored-settings.ts';
-import { writeKeyRing } from '../secrets/key-ring.ts';
+import type { Joined } from '../join/join-client.ts';
+import type { ClusterSettings, Membership } from '../join/join-messages.ts';
 import {
   type CertificateAuthority,
   certificateAuthority,
   createCertificateAuthority,
-} from '../security/certificate-authority.ts';
-import { readIssuer } from '../security/cluster-trust.ts';
-import { nameError } from '../security/identity.ts';
-import type { Joined } from '../security/join-client.ts';
-import type { ClusterSettings, Membership } from '../security/join-messages.ts';
-import { readFileIfPresent, setAside, unlessUnreadable, writeSecretFile } from '../security/secret-file.ts';
-import { serverCertificatePath, serverKeyPath } from '../security/server-certificate.ts';
-import { generateKeyPair, type KeyPairPem, keyPairOf } from '../security/x509.ts';
+} from '../pki/certificate-authority.ts';
+import { readIssuer } from '../pki/cluster-trust.ts';
+import { nameError } from '../pki/identity.ts';
+import { readFileIfPresent, setAside, unlessUnreadable, writeSecretFile } from '../pki/secret-file.ts';
+import { serverCertificatePath, serverKeyPath } from '../pki/server-certificate.ts';
+import { generateKeyPair, type KeyPairPem, keyPairOf } from '../pki/x509.ts';
+import { writeKeyRing } from '../secrets/key-ring.ts';
 import { assertNoMarker } from './server-marker.ts';
 import { storeFolder } from './server-store.ts';
 

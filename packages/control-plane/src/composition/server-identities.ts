@@ -1,7 +1,7 @@
 import type { RestrictedServers } from '@berth/store';
-import { type IdentityCache, StoredIdentities } from '../security/identity-cache.ts';
-import { type IdentityRegistrar, identityRegistrar, untilWritten } from '../security/identity-registrar.ts';
-import { certifiedKeyHash } from '../security/x509.ts';
+import { type IdentityCache, StoredIdentities } from '../authn/identity-cache.ts';
+import { type IdentityRegistrar, identityRegistrar, untilWritten } from '../authn/identity-registrar.ts';
+import { certifiedKeyHash } from '../pki/x509.ts';
 import type { ServerContext } from './server-context.ts';
 import type { ServerStore } from './server-store.ts';
 

@@ -1,7 +1,7 @@
 import type { World } from '@berth/world';
 import type { Logger } from 'pino';
-import { JoinError, type Joined, joinCluster } from '../security/join-client.ts';
-import type { KeyPairPem } from '../security/x509.ts';
+import { JoinError, type Joined, joinCluster } from '../join/join-client.ts';
+import type { KeyPairPem } from '../pki/x509.ts';
 import { storeDirectoryId } from './embedded-engine.ts';
 import type { OwnAddresses } from './server-context.ts';
 

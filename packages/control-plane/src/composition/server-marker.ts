@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import type { Logger } from 'pino';
-import { readFileIfPresent, writeSecretFile } from '../security/secret-file.ts';
+import { readFileIfPresent, writeSecretFile } from '../pki/secret-file.ts';
 
 /** The environment variable that overrides the path of the marker file. */
 export const markerVariable = 'BERTH_MARKER_FILE';

@@ -2,9 +2,9 @@ import { join } from 'node:path';
 import type { RestrictedServers, Store } from '@berth/store';
 import type { ConsensusGroup } from '../cluster/member-routes.ts';
 import type { StoreFaults } from '../health/server-checks.ts';
-import type { CertificateAuthority } from '../security/certificate-authority.ts';
-import type { ClusterTrust } from '../security/cluster-trust.ts';
-import type { Membership, ServerAddresses } from '../security/join-messages.ts';
+import type { Membership, ServerAddresses } from '../join/join-messages.ts';
+import type { CertificateAuthority } from '../pki/certificate-authority.ts';
+import type { ClusterTrust } from '../pki/cluster-trust.ts';
 import type { ServerContext } from './server-context.ts';
 
 /** The store of one server, and the cluster operations that its engine supports. */

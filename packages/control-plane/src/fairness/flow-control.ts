@@ -14,7 +14,7 @@ import {
 import type { ObjectCache, Requester } from '@berth/registry';
 import type { World } from '@berth/world';
 import type { Registry as MetricsRegistry } from 'prom-client';
-import { isSuperuser } from '../security/authorization.ts';
+import { isSuperuser } from '../authz/authorization.ts';
 import { type FlowCounts, type FlowMetrics, flowMetrics } from './flow-metrics.ts';
 import { type Flow, type PriorityLevel, PriorityLevels } from './priority-levels.ts';
 import { holderOf } from './shared-capacity.ts';

@@ -4,7 +4,7 @@ import type { agentV1 } from '@berth/wire';
 import type { World } from '@berth/world';
 import type { Logger } from 'pino';
 import type { RecordEvent } from '../loops/event-recorder.ts';
-import { groups } from '../security/identity.ts';
+import { groups } from '../pki/identity.ts';
 import { reportedUsage } from '../usage/reported-usage.ts';
 import type { AgentSession, SessionCall } from './agent-session.ts';
 import { DriverReports } from './driver-reports.ts';

@@ -4,10 +4,10 @@ import { containsAddress, type ObjectCache, parseIpv4, parseIpv4Range, type Requ
 import type { agentV1 } from '@berth/wire';
 import { messageOf, type World } from '@berth/world';
 import { type handleUnaryCall, status } from '@grpc/grpc-js';
-import type { Authorize } from '../http/access.ts';
-import type { ApiAuthenticator } from '../security/authentication.ts';
-import { subjectOf } from '../security/identity.ts';
-import { type Issuer, issueCertificate, publicKeyOfRequest } from '../security/x509.ts';
+import type { ApiAuthenticator } from '../authn/authentication.ts';
+import type { Authorize } from '../authz/access.ts';
+import { subjectOf } from '../pki/identity.ts';
+import { type Issuer, issueCertificate, publicKeyOfRequest } from '../pki/x509.ts';
 import { CallError, nodeCall } from './node-call.ts';
 
 /** Short, because a serving certificate cannot be revoked when its node is removed. */

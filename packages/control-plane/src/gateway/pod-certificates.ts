@@ -2,7 +2,7 @@ import { ApiError, type Pod, type PodCertificateProjection, resources, type Stor
 import type { ObjectCache, Registry } from '@berth/registry';
 import type { agentV1 } from '@berth/wire';
 import { type handleUnaryCall, status } from '@grpc/grpc-js';
-import { groups } from '../security/identity.ts';
+import { groups } from '../pki/identity.ts';
 import { CallError, nodeCall, podOnNode } from './node-call.ts';
 
 export interface PodCertificateHandlerOptions {

@@ -2,7 +2,7 @@ import { type Pod, podClaims, resources, type Stored } from '@berth/api';
 import type { ObjectCache } from '@berth/registry';
 import type { agentV1 } from '@berth/wire';
 import { type handleUnaryCall, status } from '@grpc/grpc-js';
-import type { ServiceAccountTokens } from '../security/service-account-tokens.ts';
+import type { ServiceAccountTokens } from '../authn/service-account-tokens.ts';
 import { CallError, nodeCall, podOnNode } from './node-call.ts';
 
 export interface PodTokensOptions {

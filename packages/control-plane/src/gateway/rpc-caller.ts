@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import type { ServerDuplexStream, ServerUnaryCall, status } from '@grpc/grpc-js';
-import { type Identity, identityOf, requesterOf } from '../security/identity.ts';
-import { certifiedKeyHash, issuedMsOf } from '../security/x509.ts';
+import { type Identity, identityOf, requesterOf } from '../pki/identity.ts';
+import { certifiedKeyHash, issuedMsOf } from '../pki/x509.ts';
 
 /** The caller's identity, as authenticated by TLS. */
 export interface RpcCaller {

@@ -1,5 +1,5 @@
 import type { NodeCondition } from '@berth/api';
-import { clockSkewMsMax, offsetText } from '../cluster/clock-skew.ts';
+import { clockSkewMsMax, offsetText } from './clock-skew.ts';
 import { silenceTickMs } from './gateway-limits.ts';
 
 /** Heartbeats per measurement of the clock. */

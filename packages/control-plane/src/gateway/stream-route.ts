@@ -1,9 +1,9 @@
 import type { TLSSocket } from 'node:tls';
 import { badRequest, notFound, unauthorized } from '@berth/api';
 import type { FastifyInstance } from 'fastify';
-import type { Authenticate } from '../http/access.ts';
+import type { Authenticate } from '../authz/access.ts';
 import { switchProtocols, upgradeOf } from '../http/upgrade.ts';
-import { identityOf } from '../security/identity.ts';
+import { identityOf } from '../pki/identity.ts';
 import type { StreamExchange } from './stream-exchange.ts';
 
 export interface StreamRouteOptions {

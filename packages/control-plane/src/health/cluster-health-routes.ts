@@ -10,7 +10,7 @@ import {
 import { type ObjectCache, type Query, queryText, type Requester } from '@berth/registry';
 import type { Clock } from '@berth/world';
 import type { FastifyInstance } from 'fastify';
-import type { Authorize } from '../http/access.ts';
+import type { Authorize } from '../authz/access.ts';
 import { stateOf } from '../http/request-state.ts';
 import type { ControlPlaneMonitor } from './control-plane-monitor.ts';
 

@@ -3,8 +3,8 @@ import { formatDuration, type ProblemCode } from '@berth/api';
 import type { Store } from '@berth/store';
 import type { Clock } from '@berth/world';
 import { historyShortening } from '../audit/history-writers.ts';
-import { offsetText } from '../cluster/clock-skew.ts';
 import type { ServerClocks } from '../cluster/server-clocks.ts';
+import { offsetText } from '../gateway/clock-skew.ts';
 import type { Readiness } from '../http/readiness.ts';
 import type { MachineResources } from './machine-resources.ts';
 

@@ -1,8 +1,8 @@
 import type { TLSSocket } from 'node:tls';
 import type { Requester } from '@berth/registry';
 import type { FastifyRequest } from 'fastify';
+import type { Decision } from '../authz/access.ts';
 import type { ShareHolder } from '../fairness/user-shares.ts';
-import type { Decision } from './access.ts';
 import type { RequestHolds } from './request-holds.ts';
 import type { RequestTarget } from './request-target.ts';
 

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { readFileIfPresent, setAside, unlessUnreadable, writeSecretFile } from '../security/secret-file.ts';
+import { readFileIfPresent, setAside, unlessUnreadable, writeSecretFile } from '../pki/secret-file.ts';
 import { type SecretKey, secretKey } from './encrypted-value.ts';
 
 /** The format of the keys on disk and in the join response. */

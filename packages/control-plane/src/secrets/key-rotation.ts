@@ -2,7 +2,7 @@ import { ApiError } from '@berth/api';
 import type { Store } from '@berth/store';
 import type { World } from '@berth/world';
 import type { Logger } from 'pino';
-import { type FoundRecord, SharedRecord, type SharedRecordOptions } from '../cluster/shared-record.ts';
+import { type FoundRecord, SharedRecord, type SharedRecordOptions } from '../coordination/shared-record.ts';
 import { newSecretKey, type SecretKey } from './encrypted-value.ts';
 import type { KeyRing } from './key-ring.ts';
 import type { SecretEncryption } from './secret-encryption.ts';

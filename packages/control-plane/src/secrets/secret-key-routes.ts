@@ -1,7 +1,7 @@
 import { ApiError, formatTime } from '@berth/api';
 import type { FastifyInstance } from 'fastify';
 import { stateOf } from '../http/request-state.ts';
-import { groups } from '../security/identity.ts';
+import { groups } from '../pki/identity.ts';
 import type { KeyRing } from './key-ring.ts';
 import type { KeyRotation } from './key-rotation.ts';
 

@@ -5,8 +5,8 @@ import { Registry as MetricsRegistry } from 'prom-client';
 import { PlainObjects } from '../../../registry/test/plain-objects.ts';
 import { admissionMetrics } from '../../src/admission/admission-metrics.ts';
 import { dynamicAdmission } from '../../src/admission/dynamic-admission.ts';
-import { cachedAuthorizer } from '../../src/security/authorization.ts';
-import { newestState } from '../../src/security/newest-state.ts';
+import { cachedAuthorizer } from '../../src/authz/authorization.ts';
+import { newestState } from '../../src/authz/newest-state.ts';
 import { LocalNode } from '../streams/local-node.ts';
 
 type Sent = Readonly<Record<string, unknown>> & { readonly metadata: object };

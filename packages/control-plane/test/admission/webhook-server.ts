@@ -3,8 +3,8 @@ import { createServer, type Server } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { realWorld } from '@berth/world';
-import { createCertificateAuthority } from '../../src/security/certificate-authority.ts';
-import { generateKeyPair } from '../../src/security/x509.ts';
+import { createCertificateAuthority } from '../../src/pki/certificate-authority.ts';
+import { generateKeyPair } from '../../src/pki/x509.ts';
 
 /** The `request` of an AdmissionReview. */
 // biome-ignore lint/suspicious/noExplicitAny: tests look into it by path.

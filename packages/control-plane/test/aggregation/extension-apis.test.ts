@@ -4,7 +4,7 @@ import { addNode, admin, pod } from '../../../registry/test/registry-fixture.ts'
 import { reportAvailability } from '../../src/aggregation/availability-reports.ts';
 import { ExtensionApis } from '../../src/aggregation/extension-apis.ts';
 import { FrontProxy } from '../../src/aggregation/front-proxy.ts';
-import { createCertificateAuthority } from '../../src/security/certificate-authority.ts';
+import { createCertificateAuthority } from '../../src/pki/certificate-authority.ts';
 import { openServer, type ServerFixture } from '../http/server-fixture.ts';
 import { type Address, openWatch } from '../http/watch-client.ts';
 import { LocalNode } from '../streams/local-node.ts';

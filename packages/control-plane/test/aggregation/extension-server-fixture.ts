@@ -3,9 +3,9 @@ import { createServer, type Server } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { realWorld } from '@berth/world';
-import type { CertificateAuthority } from '../../src/security/certificate-authority.ts';
-import { createCertificateAuthority } from '../../src/security/certificate-authority.ts';
-import { generateKeyPair } from '../../src/security/x509.ts';
+import type { CertificateAuthority } from '../../src/pki/certificate-authority.ts';
+import { createCertificateAuthority } from '../../src/pki/certificate-authority.ts';
+import { generateKeyPair } from '../../src/pki/x509.ts';
 
 export const group = 'flunders.example.com';
 const flunder = {

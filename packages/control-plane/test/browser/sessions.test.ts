@@ -1,6 +1,6 @@
 import { request } from 'node:https';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { createCertificateRequest, generateKeyPair } from '../../src/security/x509.ts';
+import { createCertificateRequest, generateKeyPair } from '../../src/pki/x509.ts';
 import { ApiClient, temporaryDirectory } from '../server/running-server.ts';
 import { TestCluster } from '../server/test-cluster.ts';
 import { PlainBrowser } from './plain-browser.ts';

@@ -1,6 +1,6 @@
 import { resources } from '@berth/api';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { protobufBody } from '../../src/http/protobuf-writer.ts';
+import { protobufBody } from '../../src/rest/responses/protobuf-writer.ts';
 import { openAdmissionCluster } from '../admission/admission-cluster.ts';
 import { openServer } from '../http/server-fixture.ts';
 import { type DefinitionServer, definitions, openDefinitionServer } from './definition-server.ts';

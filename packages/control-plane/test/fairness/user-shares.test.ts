@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { type ClientRequest, type IncomingMessage, request } from 'node:http';
 import { expect, test } from 'vitest';
 import { addNode, admin, pod } from '../../../registry/test/registry-fixture.ts';
-import { placementRoutes } from '../../src/http/placement-routes.ts';
-import type { ApiServerOptions } from '../../src/http/server-options.ts';
+import { placementRoutes } from '../../src/rest/placement-routes.ts';
+import type { ApiServerOptions } from '../../src/rest/server-options.ts';
 import type { PlacementQuestions } from '../../src/scheduling/placement-questions.ts';
 import { openServer } from '../http/server-fixture.ts';
 

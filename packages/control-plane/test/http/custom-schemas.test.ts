@@ -1,6 +1,6 @@
 import { type CustomResourceDefinition, customKinds, openApiDocument } from '@berth/api';
 import { describe, expect, test } from 'vitest';
-import { openApiV2Document } from '../../src/http/openapi-v2.ts';
+import { openApiV2Document } from '../../src/rest/discovery/openapi-v2.ts';
 
 const keepsAll = { 'x-kubernetes-preserve-unknown-fields': true };
 const embedded = { 'x-kubernetes-embedded-resource': true };

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { ApiCall } from '../../src/http/api-call.ts';
-import { deleteOptions } from '../../src/http/delete-options.ts';
+import type { ApiCall } from '../../src/rest/api-call.ts';
+import { deleteOptions } from '../../src/rest/bodies/delete-options.ts';
 
 test.each<[Readonly<Record<string, string | number | boolean>>, object]>([
   [{}, {}],

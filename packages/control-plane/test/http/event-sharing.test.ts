@@ -5,11 +5,11 @@ import { memoryStore, type Revision, revision, type StoreEvent } from '@berth/st
 import { realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
 import { putObject, removeObject } from '../../../registry/test/store-objects.ts';
-import { EventEncodings } from '../../src/http/event-encoding.ts';
 import type { ResponseFormat } from '../../src/http/response-format.ts';
 import { ResponseStream } from '../../src/http/response-stream.ts';
-import { watchFormat } from '../../src/http/watch-format.ts';
-import { WatchStream, type WatchStreamOptions } from '../../src/http/watch-stream.ts';
+import { EventEncodings } from '../../src/rest/watch/event-encoding.ts';
+import { watchFormat } from '../../src/rest/watch/watch-format.ts';
+import { WatchStream, type WatchStreamOptions } from '../../src/rest/watch/watch-stream.ts';
 
 /** A response that accepts all writes while `waiting` is small. */
 function response(written: Uint8Array[], waiting: () => number = () => 0): ResponseStream {

@@ -1,5 +1,5 @@
 import { formatYaml, kindOfResource } from '@berth/api';
-import { field, protobufBody } from '../../src/http/protobuf-writer.ts';
+import { field, protobufBody } from '../../src/rest/responses/protobuf-writer.ts';
 
 type ContentType = 'application/json' | 'application/yaml' | 'application/vnd.kubernetes.protobuf';
 

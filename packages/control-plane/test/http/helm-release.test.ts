@@ -1,6 +1,6 @@
 import { type Kind, kindOfObject } from '@berth/api';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type ProtobufKind, protobufBody } from '../../src/http/protobuf-writer.ts';
+import { type ProtobufKind, protobufBody } from '../../src/rest/responses/protobuf-writer.ts';
 import { openServer, type Reply, type ServerFixture } from './server-fixture.ts';
 import { type Address, openWatch, summarize } from './watch-client.ts';
 

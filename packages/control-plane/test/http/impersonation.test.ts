@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { Authorize } from '../../src/http/access.ts';
-import { impersonated } from '../../src/http/impersonation.ts';
+import type { Authorize } from '../../src/authz/access.ts';
+import { impersonated } from '../../src/rest/impersonation.ts';
 
 const asker = { user: 'proxy', groups: ['system:authenticated'] };
 const headers = {

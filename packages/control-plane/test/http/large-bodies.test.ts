@@ -2,7 +2,7 @@ import { resources } from '@berth/api';
 import { realWorld, type World } from '@berth/world';
 import { expect, test } from 'vitest';
 import { readBodyText, type TextFormat } from '../../src/http/body-text.ts';
-import { LargeBodies } from '../../src/http/large-bodies.ts';
+import { LargeBodies } from '../../src/rest/bodies/large-bodies.ts';
 import { generateBody } from './generated-bodies.ts';
 import { openServer } from './server-fixture.ts';
 

@@ -1,7 +1,7 @@
 import { decodeObject, decodeProtobufBody, type Kind, kinds } from '@berth/api';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { protobufBody } from '../../src/http/protobuf-writer.ts';
+import { protobufBody } from '../../src/rest/responses/protobuf-writer.ts';
 
 type NamedField = Kind['message']['fieldList'][number];
 type ValueType = NamedField['type'];

@@ -6,8 +6,8 @@ import { pino } from 'pino';
 import { Registry as MetricsRegistry } from 'prom-client';
 import { PlainObjects } from '../../../registry/test/plain-objects.ts';
 import { admin } from '../../../registry/test/registry-fixture.ts';
-import { createApiServer } from '../../src/http/api-server.ts';
-import type { ApiServerOptions } from '../../src/http/server-options.ts';
+import { createApiServer } from '../../src/rest/api-server.ts';
+import type { ApiServerOptions } from '../../src/rest/server-options.ts';
 import { nodeCapacity } from '../../src/scheduling/binding-reservations.ts';
 import { newTokens, noTokens } from '../security/no-records.ts';
 

@@ -2,12 +2,12 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { realWorld } from '@berth/world';
-import type { ApiServerOptions, TlsOptions } from '../../src/http/server-options.ts';
-import { createApiAuthenticator } from '../../src/security/authentication.ts';
-import { createCertificateAuthority } from '../../src/security/certificate-authority.ts';
-import type { Identity } from '../../src/security/identity.ts';
-import { printKubeconfig } from '../../src/security/kubeconfig.ts';
-import { generateKeyPair } from '../../src/security/x509.ts';
+import { createApiAuthenticator } from '../../src/authn/authentication.ts';
+import { createCertificateAuthority } from '../../src/pki/certificate-authority.ts';
+import type { Identity } from '../../src/pki/identity.ts';
+import { printKubeconfig } from '../../src/pki/kubeconfig.ts';
+import { generateKeyPair } from '../../src/pki/x509.ts';
+import type { ApiServerOptions, TlsOptions } from '../../src/rest/server-options.ts';
 import { noRecords, noTokens, trustAll } from '../security/no-records.ts';
 import { openServer, type ServerFixture } from './server-fixture.ts';
 

@@ -3,8 +3,8 @@ import { type RequestOptions, request } from 'node:https';
 import { connect as connectTls } from 'node:tls';
 import { realWorld } from '@berth/world';
 import { afterEach, describe, expect, test } from 'vitest';
-import { createCertificateAuthority } from '../../src/security/certificate-authority.ts';
-import { generateKeyPair } from '../../src/security/x509.ts';
+import { createCertificateAuthority } from '../../src/pki/certificate-authority.ts';
+import { generateKeyPair } from '../../src/pki/x509.ts';
 import { openTlsServer, type TlsServer } from './tls-server.ts';
 
 let host: TlsServer | undefined;

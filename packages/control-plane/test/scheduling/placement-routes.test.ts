@@ -1,7 +1,7 @@
 import { revision } from '@berth/store';
 import { realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
-import { placementRoutes } from '../../src/http/placement-routes.ts';
+import { placementRoutes } from '../../src/rest/placement-routes.ts';
 import { standardSchedulers } from '../../src/scheduling/placement-engine.ts';
 import { PlacementQuestions } from '../../src/scheduling/placement-questions.ts';
 import { openServer, type ServerFixture } from '../http/server-fixture.ts';

@@ -3,10 +3,10 @@ import { EventEmitter } from 'node:events';
 import type { TLSSocket } from 'node:tls';
 import { realWorld } from '@berth/world';
 import { describe, expect, test } from 'vitest';
-import { createApiAuthenticator } from '../../src/security/authentication.ts';
-import { createCertificateAuthority } from '../../src/security/certificate-authority.ts';
-import { identityOf, requesterOf } from '../../src/security/identity.ts';
-import { generateKeyPair } from '../../src/security/x509.ts';
+import { createApiAuthenticator } from '../../src/authn/authentication.ts';
+import { createCertificateAuthority } from '../../src/pki/certificate-authority.ts';
+import { identityOf, requesterOf } from '../../src/pki/identity.ts';
+import { generateKeyPair } from '../../src/pki/x509.ts';
 import { noRecords, noTokens, trustAll } from './no-records.ts';
 
 /** A connection whose client presented an administrator certificate. */

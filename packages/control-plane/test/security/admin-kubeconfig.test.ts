@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { memoryStore } from '@berth/store';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { type AdminKubeconfigOptions, manageAdminKubeconfig } from '../../src/security/admin-kubeconfig.ts';
-import { certificateAuthority, createCertificateAuthority } from '../../src/security/certificate-authority.ts';
-import { StoredIdentities } from '../../src/security/identity-cache.ts';
-import { identityRegistrar } from '../../src/security/identity-registrar.ts';
+import { type AdminKubeconfigOptions, manageAdminKubeconfig } from '../../src/authn/admin-kubeconfig.ts';
+import { StoredIdentities } from '../../src/authn/identity-cache.ts';
+import { identityRegistrar } from '../../src/authn/identity-registrar.ts';
+import { certificateAuthority, createCertificateAuthority } from '../../src/pki/certificate-authority.ts';
 import { shiftedWorld } from './shifted-world.ts';
 
 let dataDir: string;

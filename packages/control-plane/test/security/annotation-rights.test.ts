@@ -1,8 +1,8 @@
 import { type PolicyRule, ruleAllows } from '@berth/api';
 import { expect, test } from 'vitest';
 import { admin, openTestRegistry, pod } from '../../../registry/test/registry-fixture.ts';
-import type { Authorize } from '../../src/http/access.ts';
-import { annotationRights } from '../../src/security/annotation-rights.ts';
+import type { Authorize } from '../../src/authz/access.ts';
+import { annotationRights } from '../../src/authz/annotation-rights.ts';
 
 const override = { apiGroups: ['berth.dev'], resources: ['annotations'], verbs: ['override'] };
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { type AccountAuthenticationOptions, accountAuthentication } from '../../src/security/account-authentication.ts';
-import type { AccountClaims } from '../../src/security/service-account-tokens.ts';
+import { type AccountAuthenticationOptions, accountAuthentication } from '../../src/authn/account-authentication.ts';
+import type { AccountClaims } from '../../src/authn/service-account-tokens.ts';
 
 const named = { name: 'x', uid: 'first' };
 const bound = {

@@ -2,11 +2,11 @@ import { ApiError } from '@berth/api';
 import { memoryStore } from '@berth/store';
 import { fastify } from 'fastify';
 import { expect, test } from 'vitest';
-import type { CaRotation } from '../../src/security/ca-rotation.ts';
-import { caRoutes } from '../../src/security/ca-routes.ts';
-import type { Identity } from '../../src/security/identity.ts';
-import { StoredIdentities } from '../../src/security/identity-cache.ts';
-import { identityRegistrar } from '../../src/security/identity-registrar.ts';
+import { StoredIdentities } from '../../src/authn/identity-cache.ts';
+import { identityRegistrar } from '../../src/authn/identity-registrar.ts';
+import type { CaRotation } from '../../src/pki/ca-rotation.ts';
+import type { Identity } from '../../src/pki/identity.ts';
+import { caRoutes } from '../../src/rest/ca-routes.ts';
 import { shiftedWorld } from './shifted-world.ts';
 
 const hourMs = 3_600_000;

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { realWorld } from '@berth/world';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { type CertificateAuthority, createCertificateAuthority } from '../../src/security/certificate-authority.ts';
-import { ClusterTrust } from '../../src/security/cluster-trust.ts';
+import { type CertificateAuthority, createCertificateAuthority } from '../../src/pki/certificate-authority.ts';
+import { ClusterTrust } from '../../src/pki/cluster-trust.ts';
 
 let directory: string;
 let former: CertificateAuthority;

@@ -2,9 +2,9 @@ import { X509Certificate } from 'node:crypto';
 import { connect } from 'node:tls';
 import { realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
-import { createCertificateAuthority } from '../../src/security/certificate-authority.ts';
-import type { TlsMaterial, TlsSource } from '../../src/security/server-certificate.ts';
-import { generateKeyPair } from '../../src/security/x509.ts';
+import { createCertificateAuthority } from '../../src/pki/certificate-authority.ts';
+import type { TlsMaterial, TlsSource } from '../../src/pki/server-certificate.ts';
+import { generateKeyPair } from '../../src/pki/x509.ts';
 import { openGatewayFixture } from '../gateway/gateway-fixture.ts';
 
 /** A certificate that a test replaces. */

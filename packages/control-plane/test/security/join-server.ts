@@ -2,18 +2,18 @@ import type { AddressInfo } from 'node:net';
 import { ApiError } from '@berth/api';
 import { memoryStore, type Store } from '@berth/store';
 import { fastify } from 'fastify';
+import { FailureLimiter } from '../../src/authn/failure-limiter.ts';
+import { StoredIdentities } from '../../src/authn/identity-cache.ts';
+import { identityRegistrar } from '../../src/authn/identity-registrar.ts';
+import { joinRoutes } from '../../src/join/join-routes.ts';
+import { type ClusterDirectory, JoinService } from '../../src/join/join-service.ts';
+import { type JoinTokenStore, joinTokenStore } from '../../src/join/join-token-store.ts';
 import {
   type CertificateAuthority,
   certificateAuthority,
   createCertificateAuthority,
-} from '../../src/security/certificate-authority.ts';
-import { FailureLimiter } from '../../src/security/failure-limiter.ts';
-import { StoredIdentities } from '../../src/security/identity-cache.ts';
-import { identityRegistrar } from '../../src/security/identity-registrar.ts';
-import { joinRoutes } from '../../src/security/join-routes.ts';
-import { type ClusterDirectory, JoinService } from '../../src/security/join-service.ts';
-import { type JoinTokenStore, joinTokenStore } from '../../src/security/join-token-store.ts';
-import { generateKeyPair } from '../../src/security/x509.ts';
+} from '../../src/pki/certificate-authority.ts';
+import { generateKeyPair } from '../../src/pki/x509.ts';
 import { type ShiftedWorld, shiftedWorld } from './shifted-world.ts';
 
 export interface JoinServer extends AsyncDisposable {

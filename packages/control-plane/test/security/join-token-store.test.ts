@@ -1,7 +1,7 @@
 import { memoryStore, StoreError } from '@berth/store';
 import { expect, test, vi } from 'vitest';
-import { parseJoinToken } from '../../src/security/join-token.ts';
-import { type JoinTokenStore, joinTokenStore } from '../../src/security/join-token-store.ts';
+import { parseJoinToken } from '../../src/join/join-token.ts';
+import { type JoinTokenStore, joinTokenStore } from '../../src/join/join-token-store.ts';
 import { shiftedWorld } from './shifted-world.ts';
 
 const caHash = 'ab'.repeat(32);

@@ -1,7 +1,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { FailureLimiter } from '../../src/security/failure-limiter.ts';
-import { JoinError, joinCluster } from '../../src/security/join-client.ts';
+import { FailureLimiter } from '../../src/authn/failure-limiter.ts';
+import { JoinError, joinCluster } from '../../src/join/join-client.ts';
 import { type JoinServer, startJoinServer } from './join-server.ts';
 
 const dayMs = 24 * 3_600_000;

@@ -1,9 +1,9 @@
 import { realWorld } from '@berth/world';
-import type { ReviewToken } from '../../src/security/account-authentication.ts';
-import type { ClusterTrust } from '../../src/security/cluster-trust.ts';
-import type { IdentityCache } from '../../src/security/identity-cache.ts';
-import { ServiceAccountTokens } from '../../src/security/service-account-tokens.ts';
-import { generateKeyPair } from '../../src/security/x509.ts';
+import type { ReviewToken } from '../../src/authn/account-authentication.ts';
+import type { IdentityCache } from '../../src/authn/identity-cache.ts';
+import { ServiceAccountTokens } from '../../src/authn/service-account-tokens.ts';
+import type { ClusterTrust } from '../../src/pki/cluster-trust.ts';
+import { generateKeyPair } from '../../src/pki/x509.ts';
 
 /** The identity cache of a cluster without revocations. */
 export const noRecords: IdentityCache = {

@@ -4,10 +4,10 @@ import { realWorld } from '@berth/world';
 import { exportJWK, generateKeyPair as generateSigningKey, type JWK, SignJWT } from 'jose';
 import { pino } from 'pino';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
-import type { ReviewToken } from '../../src/security/account-authentication.ts';
-import { createCertificateAuthority } from '../../src/security/certificate-authority.ts';
-import { type OidcSettings, oidcAuthentication } from '../../src/security/oidc.ts';
-import { generateKeyPair } from '../../src/security/x509.ts';
+import type { ReviewToken } from '../../src/authn/account-authentication.ts';
+import { type OidcSettings, oidcAuthentication } from '../../src/authn/oidc.ts';
+import { createCertificateAuthority } from '../../src/pki/certificate-authority.ts';
+import { generateKeyPair } from '../../src/pki/x509.ts';
 
 /** A local identity provider. */
 let provider: HttpsServer;

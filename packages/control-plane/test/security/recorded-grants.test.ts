@@ -4,10 +4,10 @@ import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { recorded } from '../../../api/test/recorded-answers.ts';
 import { admin, type Fixture, openTestRegistry, rejectionOf } from '../../../registry/test/registry-fixture.ts';
-import type { Authorize } from '../../src/http/access.ts';
-import { rbacAuthorizer } from '../../src/security/authorization.ts';
-import { newestState } from '../../src/security/newest-state.ts';
-import { roleEscalation } from '../../src/security/role-escalation.ts';
+import type { Authorize } from '../../src/authz/access.ts';
+import { rbacAuthorizer } from '../../src/authz/authorization.ts';
+import { newestState } from '../../src/authz/newest-state.ts';
+import { roleEscalation } from '../../src/authz/role-escalation.ts';
 
 interface Question {
   readonly owner: readonly PolicyRule[];

@@ -4,11 +4,11 @@ import { request } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { certificateAuthority, createCertificateAuthority } from '../../src/security/certificate-authority.ts';
-import { recordKey } from '../../src/security/identity-records.ts';
-import { type Joined, joinCluster } from '../../src/security/join-client.ts';
-import { openServerCertificate, type ServerCertificateOptions } from '../../src/security/server-certificate.ts';
-import { createCertificateRequest, generateKeyPair } from '../../src/security/x509.ts';
+import { recordKey } from '../../src/authn/identity-records.ts';
+import { type Joined, joinCluster } from '../../src/join/join-client.ts';
+import { certificateAuthority, createCertificateAuthority } from '../../src/pki/certificate-authority.ts';
+import { openServerCertificate, type ServerCertificateOptions } from '../../src/pki/server-certificate.ts';
+import { createCertificateRequest, generateKeyPair } from '../../src/pki/x509.ts';
 import { type JoinServer, startJoinServer } from './join-server.ts';
 import { shiftedWorld } from './shifted-world.ts';
 

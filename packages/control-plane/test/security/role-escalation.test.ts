@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { admin, openTestRegistry } from '../../../registry/test/registry-fixture.ts';
-import type { Authorize } from '../../src/http/access.ts';
-import { roleEscalation } from '../../src/security/role-escalation.ts';
-import type { RoleCache } from '../../src/security/role-grants.ts';
+import type { Authorize } from '../../src/authz/access.ts';
+import { roleEscalation } from '../../src/authz/role-escalation.ts';
+import type { RoleCache } from '../../src/authz/role-grants.ts';
 
 const apiGroup = 'rbac.authorization.k8s.io';
 const reading = (resource: string) => [{ verbs: ['get'], apiGroups: [''], resources: [resource] }];

@@ -12,9 +12,9 @@ import type { Requester } from '@berth/registry';
 import { realWorld } from '@berth/world';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { Authorize } from '../../src/http/access.ts';
-import { rbacAuthorizer, rulesByRoles } from '../../src/security/authorization.ts';
-import { newestState } from '../../src/security/newest-state.ts';
+import type { Authorize } from '../../src/authz/access.ts';
+import { rbacAuthorizer, rulesByRoles } from '../../src/authz/authorization.ts';
+import { newestState } from '../../src/authz/newest-state.ts';
 import { openServer, type ServerFixture } from '../http/server-fixture.ts';
 
 const group = 'rbac.authorization.k8s.io';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { ServiceAccountTokens } from '../../src/security/service-account-tokens.ts';
-import { generateKeyPair } from '../../src/security/x509.ts';
+import { ServiceAccountTokens } from '../../src/authn/service-account-tokens.ts';
+import { generateKeyPair } from '../../src/pki/x509.ts';
 import { ManualWorld } from '../loops/manual-world.ts';
 
 const claims = { namespace: 'default', serviceaccount: { name: 'web', uid: 'u' } };

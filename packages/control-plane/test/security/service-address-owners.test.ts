@@ -5,9 +5,9 @@ import { realWorld } from '@berth/world';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { PlainObjects } from '../../../registry/test/plain-objects.ts';
 import { admin } from '../../../registry/test/registry-fixture.ts';
+import { rbacAuthorizer } from '../../src/authz/authorization.ts';
+import { loadBalancerPorts, serviceAddressOwners } from '../../src/authz/service-address-owners.ts';
 import { dnsSettingsAdmission } from '../../src/gateway/dns-settings.ts';
-import { rbacAuthorizer } from '../../src/security/authorization.ts';
-import { loadBalancerPorts, serviceAddressOwners } from '../../src/security/service-address-owners.ts';
 
 const nodeIp = '192.0.2.1';
 const serverOnlyIp = '192.0.2.9';

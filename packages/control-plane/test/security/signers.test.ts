@@ -4,8 +4,8 @@ import { FieldErrorList, fieldErrorText, resources } from '@berth/api';
 import type { AdmissionRequest, AdmissionStep, ObjectDraft } from '@berth/registry';
 import { BasicConstraintsExtension, Pkcs10CertificateRequestGenerator, X509CertificateGenerator } from '@peculiar/x509';
 import { expect, test } from 'vitest';
-import { podCertificates } from '../../src/security/pod-certificates.ts';
-import { trustBundles } from '../../src/security/trust-bundles.ts';
+import { podCertificates } from '../../src/admission/pod-certificates.ts';
+import { trustBundles } from '../../src/admission/trust-bundles.ts';
 
 const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const;
 const keys = await crypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);

@@ -3,8 +3,8 @@ import { generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { realWorld } from '@berth/world';
 import { Pkcs10CertificateRequestGenerator, SubjectAlternativeNameExtension } from '@peculiar/x509';
 import { expect, test } from 'vitest';
-import { createCertificateAuthority, leafLifetimeMs } from '../../src/security/certificate-authority.ts';
-import { createCertificateRequest, generateKeyPair, publicKeyOfRequest } from '../../src/security/x509.ts';
+import { createCertificateAuthority, leafLifetimeMs } from '../../src/pki/certificate-authority.ts';
+import { createCertificateRequest, generateKeyPair, publicKeyOfRequest } from '../../src/pki/x509.ts';
 
 const dayMs = 24 * 3_600_000;
 

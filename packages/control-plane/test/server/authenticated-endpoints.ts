@@ -7,7 +7,7 @@ import {
   type ServiceError,
   status,
 } from '@grpc/grpc-js';
-import { createCertificateRequest, keyPairOf } from '../../src/security/x509.ts';
+import { createCertificateRequest, keyPairOf } from '../../src/pki/x509.ts';
 import type { AgentIdentity } from '../gateway/scripted-agent.ts';
 
 /** The listeners of one server, and a valid join token. */

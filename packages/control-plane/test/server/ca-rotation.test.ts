@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { joinCluster } from '../../src/security/join-client.ts';
+import { joinCluster } from '../../src/join/join-client.ts';
 import { ScriptedAgent } from '../gateway/scripted-agent.ts';
 import { type ApiClient, temporaryDirectory } from './running-server.ts';
 import { TestCluster } from './test-cluster.ts';

@@ -2,7 +2,7 @@ import 'reflect-metadata';
 import { KeyObject } from 'node:crypto';
 import { Pkcs10CertificateRequestGenerator } from '@peculiar/x509';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { createCertificateRequest, generateKeyPair } from '../../src/security/x509.ts';
+import { createCertificateRequest, generateKeyPair } from '../../src/pki/x509.ts';
 import type { Server } from '../../src/server.ts';
 import { type Answer, ApiClient, freePorts, inMemory, startTestServer, temporaryDirectory } from './running-server.ts';
 

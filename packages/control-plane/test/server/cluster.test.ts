@@ -1,6 +1,6 @@
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { joinCluster } from '../../src/security/join-client.ts';
+import { joinCluster } from '../../src/join/join-client.ts';
 import { ScriptedAgent } from '../gateway/scripted-agent.ts';
 import { type EtcdServer, startEtcd } from './etcd-server.ts';
 import { temporaryDirectory } from './running-server.ts';

@@ -1,6 +1,6 @@
 import { status } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
-import { joinCluster } from '../../src/security/join-client.ts';
+import { joinCluster } from '../../src/join/join-client.ts';
 import { openGatewayFixture, serverAddress } from '../gateway/gateway-fixture.ts';
 import { ScriptedAgent } from '../gateway/scripted-agent.ts';
 import { ApiClient, freePorts, inMemory, startTestServer, temporaryDirectory } from './running-server.ts';

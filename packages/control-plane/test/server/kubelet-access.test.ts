@@ -3,7 +3,7 @@ import { promisify } from 'node:util';
 import type { agentV1 } from '@berth/wire';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { mayBeCertified } from '../../src/gateway/kubelet-access.ts';
-import { createCertificateRequest, generateKeyPair } from '../../src/security/x509.ts';
+import { createCertificateRequest, generateKeyPair } from '../../src/pki/x509.ts';
 import { ApiClient, adminIdentity } from './running-server.ts';
 import { startServerWithNode } from './server-with-node.ts';
 

@@ -3,10 +3,10 @@ import { request } from 'node:https';
 import { realWorld } from '@berth/world';
 import { status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type CertificateAuthority, certificateAuthority } from '../../src/security/certificate-authority.ts';
-import type { Identity } from '../../src/security/identity.ts';
-import { type JoinClusterOptions, JoinError, type Joined, joinCluster } from '../../src/security/join-client.ts';
-import { createCertificateRequest, generateKeyPair } from '../../src/security/x509.ts';
+import { type JoinClusterOptions, JoinError, type Joined, joinCluster } from '../../src/join/join-client.ts';
+import { type CertificateAuthority, certificateAuthority } from '../../src/pki/certificate-authority.ts';
+import type { Identity } from '../../src/pki/identity.ts';
+import { createCertificateRequest, generateKeyPair } from '../../src/pki/x509.ts';
 import { ScriptedAgent } from '../gateway/scripted-agent.ts';
 import {
   type Answer,

@@ -8,8 +8,8 @@ import { realWorld } from '@berth/world';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { storedSettings } from '../../src/cluster/stored-settings.ts';
 import { openDataDirectory, type ServerDataDirectoryOptions } from '../../src/composition/server-data-directory.ts';
-import { createCertificateAuthority } from '../../src/security/certificate-authority.ts';
-import type { Joined } from '../../src/security/join-client.ts';
+import type { Joined } from '../../src/join/join-client.ts';
+import { createCertificateAuthority } from '../../src/pki/certificate-authority.ts';
 
 let dataDir: string;
 beforeEach(async () => {

@@ -1,4 +1,4 @@
-import { joinCluster } from '../../src/security/join-client.ts';
+import { joinCluster } from '../../src/join/join-client.ts';
 import type { Server } from '../../src/server.ts';
 import { ScriptedAgent } from '../gateway/scripted-agent.ts';
 import { ApiClient, freePorts, inMemory, startTestServer, temporaryDirectory } from './running-server.ts';

@@ -1,6 +1,6 @@
 import type { Pod } from '@berth/api';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { joinCluster } from '../../src/security/join-client.ts';
+import { joinCluster } from '../../src/join/join-client.ts';
 import type { Server } from '../../src/server.ts';
 import { objectOf, ScriptedAgent } from '../gateway/scripted-agent.ts';
 import { type Answer, ApiClient, freePorts, inMemory, startTestServer, temporaryDirectory } from './running-server.ts';

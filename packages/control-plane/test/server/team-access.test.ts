@@ -8,7 +8,7 @@ import { type Kind, kinds } from '@berth/api';
 import { realWorld } from '@berth/world';
 import type { FastifyInstance } from 'fastify';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { generateKeyPair, issueCertificate } from '../../src/security/x509.ts';
+import { generateKeyPair, issueCertificate } from '../../src/pki/x509.ts';
 import type { Server } from '../../src/server.ts';
 import { ApiClient, freePorts, inMemory, startTestServer, temporaryDirectory } from './running-server.ts';
 

@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { type ClientHttp2Session, connect, type IncomingHttpHeaders } from 'node:http2';
 import { defaultFlowSchemas, defaultPriorityLevels } from '@berth/api';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { defaultLimits } from '../../src/http/server-options.ts';
-import { joinCluster } from '../../src/security/join-client.ts';
+import { joinCluster } from '../../src/join/join-client.ts';
+import { defaultLimits } from '../../src/rest/server-options.ts';
 import { ApiClient } from '../server/running-server.ts';
 import { mergePatch, openTeamCluster, type TeamCluster } from './team-cluster.ts';
 

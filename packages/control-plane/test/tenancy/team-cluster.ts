@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { memoryStore, type Retention, type Store } from '@berth/store';
 import { realWorld, type World } from '@berth/world';
 import type { FastifyInstance } from 'fastify';
-import { generateKeyPair, issueCertificate } from '../../src/security/x509.ts';
+import { generateKeyPair, issueCertificate } from '../../src/pki/x509.ts';
 import type { Server } from '../../src/server.ts';
 import type { AgentIdentity } from '../gateway/scripted-agent.ts';
 import {

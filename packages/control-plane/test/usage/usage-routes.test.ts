@@ -3,9 +3,9 @@ import type { agentV1 } from '@berth/wire';
 import { realWorld } from '@berth/world';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { admin } from '../../../registry/test/registry-fixture.ts';
+import { usageRoutes } from '../../src/rest/metrics/usage-routes.ts';
 import { reportedUsage } from '../../src/usage/reported-usage.ts';
 import { UsageDirectory } from '../../src/usage/usage-directory.ts';
-import { usageRoutes } from '../../src/usage/usage-routes.ts';
 import { openServer, type ServerFixture } from '../http/server-fixture.ts';
 
 const base = '/apis/metrics.k8s.io/v1beta1';

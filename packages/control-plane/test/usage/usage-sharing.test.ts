@@ -1,6 +1,6 @@
 import { agentV1, type serverV1 } from '@berth/wire';
 import { expect, test } from 'vitest';
-import { UsageSharing, type UsageSharingOptions } from '../../src/usage/usage-sharing.ts';
+import { UsageSharing, type UsageSharingOptions } from '../../src/cluster/usage-sharing.ts';
 import { ManualWorld } from '../loops/manual-world.ts';
 
 const usage = (takenAtMs: number, bytes = 1): agentV1.NodeUsage => ({

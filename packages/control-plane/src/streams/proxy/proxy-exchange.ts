@@ -6,7 +6,7 @@ import {
 } from 'node:http';
 import type { Duplex, Readable } from 'node:stream';
 import { type ConnectionOptions, connect as openTls } from 'node:tls';
-import { withoutSession } from '../../browser/session-cookie.ts';
+import { withoutSession } from '../../http/session-cookie.ts';
 
 export interface ProxiedRequest {
   readonly method: string;
