@@ -1,7 +1,7 @@
 import { type Pod, type PodCondition, parseTime, type Stored } from '@berth/api';
 import { findCondition } from './conditions.ts';
 import type { Now, View } from './controller.ts';
-import { nodeGraceMs } from './node-lifecycle/node-grace.ts';
+import { nodeGraceMs } from './node-grace.ts';
 import { readyCondition } from './pod-state.ts';
 import type { NodeLossSettings } from './settings.ts';
 import { remainingDelayMs } from './stored-time.ts';

@@ -1,6 +1,6 @@
 import { formatTime, resources } from '@berth/api';
 import { expect, test } from 'vitest';
-import { slownessOf } from '../src/release/probe-latency.ts';
+import { slownessOf } from '../src/rollout/probe-latency.ts';
 import { FakeCluster } from './fake-cluster.ts';
 import { pod, readyStatus } from './fixtures.ts';
 

@@ -1,5 +1,5 @@
 export { devicesAnnotation } from './device/devices.ts';
-export type { Diagnosis, NearestMiss } from './explain/diagnosis.ts';
+export type { Diagnosis, NearestMiss } from './ranking/diagnosis.ts';
 export type { Explanation, NodeVerdict, RuleRefusal, ScorePart } from './explain/explanation.ts';
 export { type Change, type Suggestion, withVisiblePods } from './explain/suggestion.ts';
 export type { Headroom } from './plan/headroom.ts';
@@ -9,7 +9,7 @@ export { type SchedulingView, schedulingView } from './pod/scheduling-view.ts';
 export type { DisruptionBudget } from './preemption/disruption-budget.ts';
 export { type Profile, profile, type Strategy, standardFilters } from './profile.ts';
 export type { DecisionRecord } from './record/decision-log.ts';
-export { NodeRoom, type Room } from './room/node-fit.ts';
+export { NodeRoom, type Room } from './capacity/node-fit.ts';
 export type { DeviceRule, RuleBook, RuleContext, UsageScore } from './rule/rule.ts';
 export { createSession, type SessionOptions } from './session/scheduling-session.ts';
 export type { DecisionSink, Refusal, Session, SessionStats } from './session/session.ts';

@@ -13,14 +13,14 @@ import { failedCreateEvents } from '../failed-create-events.ts';
 import { compareAge, keyOf, objectKey } from '../object-key.ts';
 import { controllerOf, controllerReference, isDeleting } from '../ownership.ts';
 import { availableInMs, isFinished, isReady, replacementDelayMs } from '../pod-state.ts';
-import { progressOf } from '../release/set-progress.ts';
+import { progressOf } from '../rollout/set-progress.ts';
 import {
   type RolloutState,
   readySecondsOf,
   revisionWatch,
   revisionWrites,
   rolloutStateOf,
-} from '../release/set-rollout.ts';
+} from '../rollout/set-rollout.ts';
 import { revisionLabel, revisionOfPod } from '../revision-history.ts';
 import { positiveCounts, statusWrites } from '../status-write.ts';
 import { notReadyTaint, unreachableTaint } from '../toleration.ts';

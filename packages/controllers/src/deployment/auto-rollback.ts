@@ -8,8 +8,8 @@ import {
   rollbackEvent,
   rollbackOf,
   rolledBackAnnotation,
-} from '../release/rollback-annotations.ts';
-import type { Failure } from '../release/rollout-verdict.ts';
+} from '../rollout/rollback-annotations.ts';
+import type { Failure } from '../rollout/rollout-verdict.ts';
 import { currentAnnotations, highestRevision, revisionOf, withRevision } from './deployment-annotations.ts';
 import { type DeploymentState, guaranteedAvailable, specSize } from './deployment-state.ts';
 import type { Sizing } from './rolling-update.ts';

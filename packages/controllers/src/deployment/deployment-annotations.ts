@@ -1,5 +1,5 @@
 import { imageDigestsAnnotation, type ObjectMeta, type ReplicaSet, type Stored } from '@berth/api';
-import { provenAnnotation, rolledBackAnnotation } from '../release/rollback-annotations.ts';
+import { provenAnnotation, rolledBackAnnotation } from '../rollout/rollback-annotations.ts';
 
 /** What `kubectl rollout history` and `undo` read. */
 const revisionAnnotation = 'deployment.kubernetes.io/revision';

@@ -11,10 +11,10 @@ import {
 import type { AnyObject, Controller, Now, ObjectKey, Plan, View, Write, WriteRejection } from '../controller.ts';
 import { keyOf, objectKey } from '../object-key.ts';
 import { controllerOf, isDeleting } from '../ownership.ts';
-import { looksUnhealthy, replicaLimits } from '../release/replica-health.ts';
-import { isProven } from '../release/rollback-annotations.ts';
-import { evaluateRollout, notEvaluated, type Verdict } from '../release/rollout-verdict.ts';
-import { waitEvents } from '../release/wait-condition.ts';
+import { looksUnhealthy, replicaLimits } from '../replica-health.ts';
+import { isProven } from '../rollout/rollback-annotations.ts';
+import { evaluateRollout, notEvaluated, type Verdict } from '../rollout/rollout-verdict.ts';
+import { waitEvents } from '../rollout/wait-condition.ts';
 import type { NodeLossSettings } from '../settings.ts';
 import {
   lastGood,

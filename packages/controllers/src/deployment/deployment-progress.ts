@@ -1,8 +1,8 @@
 import { type DeploymentCondition, type DeploymentStatus, formatTime, parseTime } from '@berth/api';
 import { findCondition, withCondition, withoutCondition } from '../conditions.ts';
 import type { Now } from '../controller.ts';
-import { replicaLimits } from '../release/replica-health.ts';
-import { type Rollback, rollbackMessage, rolledBack } from '../release/rollback-annotations.ts';
+import { replicaLimits } from '../replica-health.ts';
+import { type Rollback, rollbackMessage, rolledBack } from '../rollout/rollback-annotations.ts';
 import { type DeploymentState, specReplicasOf } from './deployment-state.ts';
 
 type Conditions = readonly DeploymentCondition[];

@@ -2,7 +2,7 @@ import { type Deployment, type PodTemplateSpec, type ReplicaSet, resources, type
 import { type Claims, claimDependents } from '../claim.ts';
 import type { View, Write } from '../controller.ts';
 import { compareAge } from '../object-key.ts';
-import { replicaLimits } from '../release/replica-health.ts';
+import { replicaLimits } from '../replica-health.ts';
 import { sameValue } from '../semantic-equality.ts';
 
 export const templateHashLabel = 'pod-template-hash';

@@ -2,7 +2,7 @@ import { resources } from '@berth/api';
 import type { View } from '../controller.ts';
 import { disconnection } from '../pod-disconnection.ts';
 import { isActive } from '../pod-state.ts';
-import { isUnschedulable } from '../release/wait-condition.ts';
+import { isUnschedulable } from '../rollout/wait-condition.ts';
 import { ofFirstDomain, upgradeDomains } from '../upgrade-domains.ts';
 import {
   allSets,

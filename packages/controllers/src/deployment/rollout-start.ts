@@ -1,8 +1,8 @@
 import { monitorSeconds } from '@berth/api';
 import type { View, Write } from '../controller.ts';
 import { unmetDependencies } from '../order/pod-dependency.ts';
-import { isProven, rollbackOf } from '../release/rollback-annotations.ts';
-import type { Wait } from '../release/wait-condition.ts';
+import { isProven, rollbackOf } from '../rollout/rollback-annotations.ts';
+import type { Wait } from '../rollout/wait-condition.ts';
 import { provenWrite } from './auto-rollback.ts';
 import { type DeploymentState, guaranteedAvailable, specSize } from './deployment-state.ts';
 import { isRollingUpdate, rolloutBounds } from './rollout-bounds.ts';

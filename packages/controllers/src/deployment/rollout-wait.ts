@@ -12,8 +12,8 @@ import type { Now, View } from '../controller.ts';
 import { isDeleting } from '../ownership.ts';
 import { disconnection } from '../pod-disconnection.ts';
 import { isActive, isReady } from '../pod-state.ts';
-import { looksUnhealthy, replicaLimits } from '../release/replica-health.ts';
-import { rolledBack } from '../release/rollback-annotations.ts';
+import { looksUnhealthy, replicaLimits } from '../replica-health.ts';
+import { rolledBack } from '../rollout/rollback-annotations.ts';
 import {
   deadlineOutlook,
   isUnschedulable,
@@ -27,7 +27,7 @@ import {
   waitForProbes,
   waitForReadiness,
   waiting,
-} from '../release/wait-condition.ts';
+} from '../rollout/wait-condition.ts';
 import { deadlineInMs } from './deployment-progress.ts';
 import { type DeploymentState, possibleSize, specReplicasOf, specSize, total } from './deployment-state.ts';
 import { unfinishedOldPods } from './recreation.ts';

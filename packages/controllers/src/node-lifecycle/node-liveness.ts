@@ -2,7 +2,7 @@ import { formatTime, type Node, type NodeCondition, type Stored } from '@berth/a
 import { findCondition, withCondition } from '../conditions.ts';
 import type { Now, View } from '../controller.ts';
 import type { NodeLossSettings } from '../settings.ts';
-import { nodeGraceMs } from './node-grace.ts';
+import { nodeGraceMs } from '../node-grace.ts';
 
 /** The state of a node according to its agent's sessions. */
 export type Liveness =

@@ -18,7 +18,7 @@ import type { AnyObject, Controller, Plan, View } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
 import { isReady } from '../pod-state.ts';
-import { looksUnhealthy } from '../release/replica-health.ts';
+import { looksUnhealthy } from '../replica-health.ts';
 import { findWorkload, workloadOf, workloadResources } from './pod-workload.ts';
 import { isUpgrade, replicasToReplace } from './upgrade-order.ts';
 

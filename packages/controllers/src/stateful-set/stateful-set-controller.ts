@@ -5,14 +5,14 @@ import { keyOf, objectKey } from '../object-key.ts';
 import { controllerOf, isDeleting } from '../ownership.ts';
 import { disconnection, wasReadyWhenDisconnected } from '../pod-disconnection.ts';
 import { availableInMs, isFinished, isReady, replacementDelayMs } from '../pod-state.ts';
-import { progressOf } from '../release/set-progress.ts';
+import { progressOf } from '../rollout/set-progress.ts';
 import {
   type RolloutState,
   readySecondsOf,
   revisionWatch,
   revisionWrites,
   rolloutStateOf,
-} from '../release/set-rollout.ts';
+} from '../rollout/set-rollout.ts';
 import { revisionOfPod, templateOf } from '../revision-history.ts';
 import { positiveCounts, statusWrites } from '../status-write.ts';
 import { type DomainOf, replicasToUpdate, upgradeDomains } from '../upgrade-domains.ts';

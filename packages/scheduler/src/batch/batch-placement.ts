@@ -1,5 +1,5 @@
 import type { Cluster } from '../cluster/cluster.ts';
-import { unitsPerDevice } from '../device/device-demand.ts';
+import { unitsPerDevice } from '../pod/device-demand.ts';
 import type { DeviceTable } from '../device/device-table.ts';
 import { cpuColumn, memoryColumn } from '../node/resource-table.ts';
 import type { SpecFacts } from '../pod/pod-spec.ts';

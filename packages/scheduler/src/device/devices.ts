@@ -1,5 +1,5 @@
 import type { PodId } from '../pod/pod-table.ts';
-import type { DeviceDemand } from './device-demand.ts';
+import type { DeviceDemand } from '../pod/device-demand.ts';
 import { DeviceTable } from './device-table.ts';
 
 /** The annotation that records a pod's devices: a JSON object that maps each resource to device numbers. */

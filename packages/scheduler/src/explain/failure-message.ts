@@ -1,4 +1,4 @@
-import type { Diagnosis } from './diagnosis.ts';
+import type { Diagnosis } from '../ranking/diagnosis.ts';
 
 /** The message of Kubernetes' FailedScheduling event: how many nodes were rejected for each reason. */
 export function failureMessage({ nodes, reasons }: Diagnosis): string {

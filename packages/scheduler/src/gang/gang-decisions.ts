@@ -1,5 +1,5 @@
 import type { Cluster } from '../cluster/cluster.ts';
-import { diagnose, notPinned } from '../explain/diagnosis.ts';
+import { diagnose, notPinned } from '../ranking/diagnosis.ts';
 import { failureMessage } from '../explain/failure-message.ts';
 import { type PodId, podState } from '../pod/pod-table.ts';
 import type { PendingQueue } from '../queue/pending-queue.ts';

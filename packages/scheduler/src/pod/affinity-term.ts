@@ -1,6 +1,6 @@
 import type { LabelRequirement, PodAffinityTerm } from '@berth/api';
 import { labelOf } from '../node/node-facts.ts';
-import type { Criterion } from '../topology/counter.ts';
+import type { Criterion } from './counter.ts';
 import { compileSelector } from './label-selector.ts';
 import type { LabelSet } from './label-set.ts';
 import type { NamespaceTable } from './namespace-table.ts';

@@ -1,6 +1,6 @@
 import { sameLabels } from '../node/node-facts.ts';
 import type { PodClass } from '../ranking/pod-class.ts';
-import type { Counter } from '../topology/counter.ts';
+import type { Counter } from './counter.ts';
 import type { SchedulingView } from './scheduling-view.ts';
 
 /**

@@ -1,5 +1,5 @@
 import { resourceAmount } from '@berth/api';
-import { type DeviceDemand, deviceDemand, shareSuffix } from '../device/device-demand.ts';
+import { type DeviceDemand, deviceDemand, shareSuffix } from './device-demand.ts';
 import type { Amounts } from '../node/node-table.ts';
 import { cpuColumn, memoryColumn, podsColumn, type ResourceTable } from '../node/resource-table.ts';
 import type { PlacementSpec } from './scheduling-view.ts';

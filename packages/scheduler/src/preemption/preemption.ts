@@ -1,5 +1,5 @@
 import type { Cluster } from '../cluster/cluster.ts';
-import { firstReasons } from '../explain/diagnosis.ts';
+import { firstReasons } from '../ranking/diagnosis.ts';
 import type { LabelSet } from '../pod/label-set.ts';
 import type { SpecFacts } from '../pod/pod-spec.ts';
 import { type PodId, podState } from '../pod/pod-table.ts';

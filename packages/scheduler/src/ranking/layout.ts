@@ -1,6 +1,6 @@
 import { grownInts } from '../node/growth.ts';
 import type { NodeTable } from '../node/node-table.ts';
-import type { TopologyKey } from '../topology/topology-key.ts';
+import type { TopologyKey } from '../node/topology-key.ts';
 
 interface Group {
   /** Where the group's tree begins in arrays of `treeLength`. */

@@ -3,8 +3,8 @@ import type { NodeFacts } from '../node/node-facts.ts';
 import type { LabelSet } from '../pod/label-set.ts';
 import type { NamespaceTable } from '../pod/namespace-table.ts';
 import type { SpecFacts } from '../pod/pod-spec.ts';
-import type { Counter } from '../topology/counter.ts';
-import type { TopologyKey } from '../topology/topology-key.ts';
+import type { Counter } from '../pod/counter.ts';
+import type { TopologyKey } from '../node/topology-key.ts';
 import type { ClaimTable } from '../volume/claim-table.ts';
 import type { ReasonSink } from './reason.ts';
 

@@ -1,6 +1,6 @@
 import { placeBatch } from '../batch/batch-placement.ts';
 import type { Cluster } from '../cluster/cluster.ts';
-import { notPinned } from '../explain/diagnosis.ts';
+import { notPinned } from '../ranking/diagnosis.ts';
 import { buildRejection } from '../explain/rejection.ts';
 import { GangDecisions } from '../gang/gang-decisions.ts';
 import type { GangTable } from '../gang/gang-table.ts';

@@ -1,7 +1,7 @@
 import { parseTime } from '@berth/api';
 import type { Cluster } from '../cluster/cluster.ts';
 import { devicesAnnotation } from '../device/devices.ts';
-import { type GangSpec, gangSpecOf } from '../gang/gang-spec.ts';
+import { type GangSpec, gangSpecOf } from '../pod/gang-spec.ts';
 import type { LabelSet } from '../pod/label-set.ts';
 import { defaultSchedulerName, type SpecFacts } from '../pod/pod-spec.ts';
 import { type PodId, podState } from '../pod/pod-table.ts';

@@ -1,5 +1,5 @@
 import type { Node, Pod } from '@berth/api';
-import type { Diagnosis } from '../explain/diagnosis.ts';
+import type { Diagnosis } from '../ranking/diagnosis.ts';
 import type { Explanation } from '../explain/explanation.ts';
 import type { Headroom } from '../plan/headroom.ts';
 import type { NodeLoss } from '../plan/node-loss.ts';

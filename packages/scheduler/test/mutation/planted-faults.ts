@@ -54,14 +54,14 @@ export const plantedFaults: readonly PlantedFault[] = [
   {
     name: 'the smallest count of a domain never rises',
     foundAt: ['replicated', 1, 44],
-    file: 'topology/counter.ts',
+    file: 'pod/counter.ts',
     right: 'else this.#raiseLeast();\n  }\n\n  #raiseLeast',
     wrong: '}\n\n  #raiseLeast',
   },
   {
     name: 'pods that are being deleted count for spread when a constraint is new',
     foundAt: ['roomy', 7, 196],
-    file: 'topology/topology.ts',
+    file: 'cluster/topology.ts',
     right: '(pods.terminating[pod] === 1 && !counter.spec.countsTerminating)',
     wrong: 'false',
   },
@@ -82,7 +82,7 @@ export const plantedFaults: readonly PlantedFault[] = [
   {
     name: 'a new set of labels does not learn whose terms select it',
     foundAt: ['crowded', 1, 196],
-    file: 'topology/topology.ts',
+    file: 'cluster/topology.ts',
     right: 'for (const counter of this.#ofAnyOwner) if (counter.spec.criterion.matches(set)) assign(set, counter);',
     wrong: '',
   },

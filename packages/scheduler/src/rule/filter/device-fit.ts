@@ -1,4 +1,4 @@
-import { type DeviceDemand, unitsPerDevice } from '../../device/device-demand.ts';
+import { type DeviceDemand, unitsPerDevice } from '../../pod/device-demand.ts';
 import type { UsageFilter } from '../rule.ts';
 
 /** Whole devices must be free. A fraction must fit on one device: fractions of several devices do not add up. */

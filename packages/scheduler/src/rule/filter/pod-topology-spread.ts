@@ -1,4 +1,4 @@
-import { hardSpread, type ResolvedSpread } from '../../pod/spread-constraint.ts';
+import { hardSpread, type ResolvedSpread } from '../spread-constraint.ts';
 import type { RuleContext, TopologyFilter, TopologyTest } from '../rule.ts';
 
 const reason = "node(s) didn't match pod topology spread constraints";

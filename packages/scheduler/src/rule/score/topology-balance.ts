@@ -1,4 +1,4 @@
-import { type ResolvedSpread, softSpread } from '../../pod/spread-constraint.ts';
+import { type ResolvedSpread, softSpread } from '../spread-constraint.ts';
 import type { DomainScore, RuleContext, TopologyScore } from '../rule.ts';
 
 /** What a node without the label of a constraint costs: as much as ten pods too many. */

@@ -1,5 +1,5 @@
-import { grownInts } from '../node/growth.ts';
-import { labelOf, type NodeFacts } from '../node/node-facts.ts';
+import { grownInts } from './growth.ts';
+import { labelOf, type NodeFacts } from './node-facts.ts';
 
 /** Nodes whose label `name` has the same value are one domain. */
 export class TopologyKey {

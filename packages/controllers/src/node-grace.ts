@@ -1,5 +1,5 @@
-import type { NodeSession } from '../controller.ts';
-import type { NodeLossSettings } from '../settings.ts';
+import type { NodeSession } from './controller.ts';
+import type { NodeLossSettings } from './settings.ts';
 
 /** The grace period of a flapping node grows up to this. */
 const flappingGraceMaxMs = 30_000;

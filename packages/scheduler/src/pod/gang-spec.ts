@@ -1,4 +1,4 @@
-import type { SchedulingView } from '../pod/scheduling-view.ts';
+import type { SchedulingView } from './scheduling-view.ts';
 
 /** Name of the gang, unique in the pod's namespace. */
 export const gangAnnotation = 'berth.dev/gang';

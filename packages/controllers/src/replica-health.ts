@@ -1,9 +1,9 @@
 import type { ContainerStatus, ObjectMeta, Pod, Stored } from '@berth/api';
 import { monitorSeconds, parseTime } from '@berth/api';
-import { findCondition } from '../conditions.ts';
-import type { Now, View } from '../controller.ts';
-import { disconnection } from '../pod-disconnection.ts';
-import { availableInMs, isActive, readyCondition } from '../pod-state.ts';
+import { findCondition } from './conditions.ts';
+import type { Now, View } from './controller.ts';
+import { disconnection } from './pod-disconnection.ts';
+import { availableInMs, isActive, readyCondition } from './pod-state.ts';
 
 /** The kinds of replica failure that can fail a rollout. */
 export type Signal = 'ImagePull' | 'Configuration' | 'Crash' | 'LostReadiness' | 'NeverReady' | 'ProbeLatency';

@@ -1,4 +1,4 @@
-import { type DeviceDemand, unitsPerDevice } from '../device/device-demand.ts';
+import { type DeviceDemand, unitsPerDevice } from '../pod/device-demand.ts';
 import { Devices, devicesAnnotation, numbersIn, standardDeviceResources } from '../device/devices.ts';
 import type { Room } from './node-fit.ts';
 import type { PodFootprint } from './pod-footprint.ts';

@@ -3,7 +3,7 @@ import { findCondition } from '../conditions.ts';
 import type { AnyObject, Now, View, Write } from '../controller.ts';
 import { dependenciesReady } from '../order/pod-dependency.ts';
 import { disconnection } from '../pod-disconnection.ts';
-import { type ReplicaLimits, replicaHealth } from './replica-health.ts';
+import { type ReplicaLimits, replicaHealth } from '../replica-health.ts';
 
 /** The condition of a workload whose rollout is not complete. */
 export const waiting = 'Waiting';

@@ -15,7 +15,7 @@ import { controllerOf } from '../ownership.ts';
 import { isActive, isReady } from '../pod-state.ts';
 import { labelOf, type RevisionHistory, revisionHistory, revisionOfPod, templateOf } from '../revision-history.ts';
 import { sameValue } from '../semantic-equality.ts';
-import { type ReplicaLimits, replicaLimits } from './replica-health.ts';
+import { type ReplicaLimits, replicaLimits } from '../replica-health.ts';
 import {
   isProven,
   provenAnnotation,

@@ -1,5 +1,5 @@
 import type { Cluster } from '../cluster/cluster.ts';
-import { type Check, isPassed, type PodClass } from '../ranking/pod-class.ts';
+import { type Check, isPassed, type PodClass } from './pod-class.ts';
 import type { ReasonSink } from '../rule/reason.ts';
 
 /** Why a pod is unschedulable. */
