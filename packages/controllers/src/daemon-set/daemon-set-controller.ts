@@ -13,6 +13,7 @@ import { failedCreateEvents } from '../failed-create-events.ts';
 import { compareAge, keyOf, objectKey } from '../object-key.ts';
 import { controllerOf, controllerReference, isDeleting } from '../ownership.ts';
 import { availableInMs, isFinished, isReady, replacementDelayMs } from '../pod-state.ts';
+import { revisionLabel, revisionOfPod } from '../revision-history.ts';
 import { progressOf } from '../rollout/set-progress.ts';
 import {
   type RolloutState,
@@ -21,7 +22,6 @@ import {
   revisionWrites,
   rolloutStateOf,
 } from '../rollout/set-rollout.ts';
-import { revisionLabel, revisionOfPod } from '../revision-history.ts';
 import { positiveCounts, statusWrites } from '../status-write.ts';
 import { notReadyTaint, unreachableTaint } from '../toleration.ts';
 import { type DomainOf, replicasToUpdate, upgradeDomains } from '../upgrade-domains.ts';

@@ -1,5 +1,6 @@
 import { monitorSeconds, type ReplicaSet, resources, type Stored } from '@berth/api';
 import type { Write } from '../controller.ts';
+import { revisionOf } from '../deployment-revision.ts';
 import { isDeleting } from '../ownership.ts';
 import {
   isProven,
@@ -10,7 +11,7 @@ import {
   rolledBackAnnotation,
 } from '../rollout/rollback-annotations.ts';
 import type { Failure } from '../rollout/rollout-verdict.ts';
-import { currentAnnotations, highestRevision, revisionOf, withRevision } from './deployment-annotations.ts';
+import { currentAnnotations, highestRevision, withRevision } from './deployment-annotations.ts';
 import { type DeploymentState, guaranteedAvailable, specSize } from './deployment-state.ts';
 import type { Sizing } from './rolling-update.ts';
 

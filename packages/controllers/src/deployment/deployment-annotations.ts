@@ -1,8 +1,7 @@
 import { imageDigestsAnnotation, type ObjectMeta, type ReplicaSet, type Stored } from '@berth/api';
+import { type Annotations, revisionAnnotation, revisionIn, revisionOf } from '../deployment-revision.ts';
 import { provenAnnotation, rolledBackAnnotation } from '../rollout/rollback-annotations.ts';
 
-/** What `kubectl rollout history` and `undo` read. */
-const revisionAnnotation = 'deployment.kubernetes.io/revision';
 const revisionHistoryAnnotation = 'deployment.kubernetes.io/revision-history';
 const desiredReplicasAnnotation = 'deployment.kubernetes.io/desired-replicas';
 const maxReplicasAnnotation = 'deployment.kubernetes.io/max-replicas';
@@ -22,13 +21,6 @@ const notCopied: ReadonlySet<string> = new Set([
 ]);
 
 const historyLengthMax = 2_000;
-
-type Annotations = Readonly<Record<string, string>>;
-
-/** Returns 0 if there is no revision. Kubernetes uses 64 bits, and migrated objects may have high revisions. */
-export function revisionOf({ metadata }: { readonly metadata: ObjectMeta }): bigint {
-  return revisionIn(metadata.annotations) ?? 0n;
-}
 
 export function highestRevision(objects: readonly { readonly metadata: ObjectMeta }[]): bigint {
   const revisions = objects.map(revisionOf).sort((left, right) => (left < right ? -1 : 1));
@@ -74,11 +66,6 @@ function extendHistory(history: string | undefined, revision: bigint): string {
   const revisions = [...(history ?? '').split(',').filter((text) => text !== ''), String(revision)];
   while (revisions.length > 1 && revisions.join(',').length > historyLengthMax) revisions.shift();
   return revisions.join(',');
-}
-
-function revisionIn(annotations: Annotations | undefined): bigint | undefined {
-  const text = annotations?.[revisionAnnotation] ?? '';
-  return /^[0-9]{1,19}$/.test(text) ? BigInt(text) : undefined;
 }
 
 function wholeNumber(text: string | undefined): number | undefined {

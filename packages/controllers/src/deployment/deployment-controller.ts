@@ -9,6 +9,7 @@ import {
   type Stored,
 } from '@berth/api';
 import type { AnyObject, Controller, Now, ObjectKey, Plan, View, Write, WriteRejection } from '../controller.ts';
+import { revisionOf } from '../deployment-revision.ts';
 import { keyOf, objectKey } from '../object-key.ts';
 import { controllerOf, isDeleting } from '../ownership.ts';
 import { looksUnhealthy, replicaLimits } from '../replica-health.ts';
@@ -25,7 +26,6 @@ import {
   rolloutTargetOf,
   sizesOf,
 } from './auto-rollback.ts';
-import { revisionOf } from './deployment-annotations.ts';
 import {
   deadlineInMs,
   hasDeadline,

@@ -1,11 +1,10 @@
 import { type Deployment, type PodTemplateSpec, type ReplicaSet, resources, type Stored } from '@berth/api';
 import { type Claims, claimDependents } from '../claim.ts';
 import type { View, Write } from '../controller.ts';
+import { templateHashLabel } from '../deployment-revision.ts';
 import { compareAge } from '../object-key.ts';
 import { replicaLimits } from '../replica-health.ts';
 import { sameValue } from '../semantic-equality.ts';
-
-export const templateHashLabel = 'pod-template-hash';
 
 /** A Deployment and its ReplicaSets. */
 export interface DeploymentState {

@@ -1,8 +1,9 @@
 import { type DeploymentCondition, type DeploymentStatus, formatTime, type ReplicaSetCondition } from '@berth/api';
 import { findCondition, withCondition, withoutCondition } from '../conditions.ts';
 import type { Now, Write } from '../controller.ts';
+import { revisionOf } from '../deployment-revision.ts';
 import { sameValue } from '../semantic-equality.ts';
-import { revisionOf, withRevision } from './deployment-annotations.ts';
+import { withRevision } from './deployment-annotations.ts';
 import { allSets, type DeploymentState, specReplicasOf, specSize, total } from './deployment-state.ts';
 import { rolloutBounds } from './rollout-bounds.ts';
 

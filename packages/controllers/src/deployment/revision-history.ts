@@ -1,7 +1,7 @@
 import type { Write } from '../controller.ts';
+import { revisionOf } from '../deployment-revision.ts';
 import { objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
-import { revisionOf } from './deployment-annotations.ts';
 import { type DeploymentState, isObserved, specSize } from './deployment-state.ts';
 
 /** Deletes the oldest ReplicaSets beyond `revisionHistoryLimit`; one that still has pods, or may get some, is kept. */

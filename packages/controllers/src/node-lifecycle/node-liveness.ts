@@ -1,8 +1,8 @@
 import { formatTime, type Node, type NodeCondition, type Stored } from '@berth/api';
 import { findCondition, withCondition } from '../conditions.ts';
 import type { Now, View } from '../controller.ts';
-import type { NodeLossSettings } from '../settings.ts';
 import { nodeGraceMs } from '../node-grace.ts';
+import type { NodeLossSettings } from '../settings.ts';
 
 /** The state of a node according to its agent's sessions. */
 export type Liveness =

@@ -1,6 +1,6 @@
 import { type Pod, type PodDependency, resources, type Stored } from '@berth/api';
 import type { AnyObject, View } from '../controller.ts';
-import { templateHashLabel } from '../deployment/deployment-state.ts';
+import { templateHashLabel } from '../deployment-revision.ts';
 import { keyOf } from '../object-key.ts';
 import { controllerOf } from '../ownership.ts';
 

@@ -8,7 +8,7 @@ import {
   type Stored,
 } from '@berth/api';
 import type { AnyObject, View } from '../controller.ts';
-import { revisionOf } from '../deployment/deployment-annotations.ts';
+import { revisionOf } from '../deployment-revision.ts';
 import { keyOf } from '../object-key.ts';
 import { controllerOf } from '../ownership.ts';
 import { isActive, isReady } from '../pod-state.ts';

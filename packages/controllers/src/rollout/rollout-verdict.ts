@@ -1,7 +1,7 @@
 import { type Pod, parseTime, type Stored } from '@berth/api';
 import type { Now, View } from '../controller.ts';
-import { slownessOf } from './probe-latency.ts';
 import { type ReplicaLimits, type ReplicaProblem, replicaHealth, type Signal } from '../replica-health.ts';
+import { slownessOf } from './probe-latency.ts';
 
 /** The result of comparing the new replicas of a rollout with the old ones. */
 export type Verdict =

@@ -13,9 +13,9 @@ import type { AnyObject, Controller, Now, View, Write } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
 import { controllerOf } from '../ownership.ts';
 import { isActive, isReady } from '../pod-state.ts';
+import { type ReplicaLimits, replicaLimits } from '../replica-health.ts';
 import { labelOf, type RevisionHistory, revisionHistory, revisionOfPod, templateOf } from '../revision-history.ts';
 import { sameValue } from '../semantic-equality.ts';
-import { type ReplicaLimits, replicaLimits } from '../replica-health.ts';
 import {
   isProven,
   provenAnnotation,

@@ -5,6 +5,7 @@ import { keyOf, objectKey } from '../object-key.ts';
 import { controllerOf, isDeleting } from '../ownership.ts';
 import { disconnection, wasReadyWhenDisconnected } from '../pod-disconnection.ts';
 import { availableInMs, isFinished, isReady, replacementDelayMs } from '../pod-state.ts';
+import { revisionOfPod, templateOf } from '../revision-history.ts';
 import { progressOf } from '../rollout/set-progress.ts';
 import {
   type RolloutState,
@@ -13,7 +14,6 @@ import {
   revisionWrites,
   rolloutStateOf,
 } from '../rollout/set-rollout.ts';
-import { revisionOfPod, templateOf } from '../revision-history.ts';
 import { positiveCounts, statusWrites } from '../status-write.ts';
 import { type DomainOf, replicasToUpdate, upgradeDomains } from '../upgrade-domains.ts';
 import { claimName, missingClaims, retentionWrites } from './stateful-claims.ts';

@@ -1,7 +1,7 @@
 import type { Cluster } from '../cluster/cluster.ts';
-import { unitsPerDevice } from '../pod/device-demand.ts';
 import type { DeviceTable } from '../device/device-table.ts';
 import { cpuColumn, memoryColumn } from '../node/resource-table.ts';
+import { unitsPerDevice } from '../pod/device-demand.ts';
 import type { SpecFacts } from '../pod/pod-spec.ts';
 import type { PodId } from '../pod/pod-table.ts';
 import type { PodClass } from '../ranking/pod-class.ts';

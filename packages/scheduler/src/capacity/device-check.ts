@@ -1,5 +1,5 @@
-import { type DeviceDemand, unitsPerDevice } from '../pod/device-demand.ts';
-import { Devices, devicesAnnotation, numbersIn, standardDeviceResources } from '../device/devices.ts';
+import { Devices, numbersIn, standardDeviceResources } from '../device/devices.ts';
+import { type DeviceDemand, devicesAnnotation, unitsPerDevice } from '../pod/device-demand.ts';
 import type { Room } from './node-fit.ts';
 import type { PodFootprint } from './pod-footprint.ts';
 

@@ -1,21 +1,25 @@
 import type { Node, PodAffinity, PodAffinityTerm } from '@berth/api';
 import { Devices, standardDeviceResources } from '../device/devices.ts';
-import type { GangFocus } from '../gang/gang-focus.ts';
 import { type NodeFacts, nodeFacts, sameLabels } from '../node/node-facts.ts';
 import { hashOfName } from '../node/node-order.ts';
 import { NodeTable } from '../node/node-table.ts';
-import { PortTable } from './port-table.ts';
 import { ResourceTable } from '../node/resource-table.ts';
 import { resolveTerm } from '../pod/affinity-term.ts';
+import type { CarriedTerm, Counter } from '../pod/counter.ts';
 import { type LabelSet, LabelSets } from '../pod/label-set.ts';
 import { NamespaceTable } from '../pod/namespace-table.ts';
 import { amountsOf } from '../pod/pod-requests.ts';
 import { PodSpecs, type SpecFacts } from '../pod/pod-spec.ts';
 import { type PodId, PodTable } from '../pod/pod-table.ts';
-import type { CarriedTerm, Counter } from '../pod/counter.ts';
-import { Topology } from './topology.ts';
 import { ClaimTable, type VolumeClaim } from '../volume/claim-table.ts';
 import { DriverTable, type NodeDriver } from '../volume/driver-table.ts';
+import { PortTable } from './port-table.ts';
+import { Topology } from './topology.ts';
+
+/** The domain that the gang being placed at this moment is confined to; -1 when there is none. */
+export interface GangFocus {
+  domain: number;
+}
 
 export interface ClusterOptions {
   readonly nodeOrder?: (name: string) => number;

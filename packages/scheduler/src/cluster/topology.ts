@@ -1,9 +1,9 @@
 import type { NodeFacts } from '../node/node-facts.ts';
 import type { NodeTable } from '../node/node-table.ts';
+import { TopologyKey } from '../node/topology-key.ts';
+import { Counter, type CounterSpec, counterKey } from '../pod/counter.ts';
 import type { LabelSet, LabelSets } from '../pod/label-set.ts';
 import type { PodId, PodTable } from '../pod/pod-table.ts';
-import { Counter, type CounterSpec, counterKey } from '../pod/counter.ts';
-import { TopologyKey } from '../node/topology-key.ts';
 
 /**
  * All topology keys and counters in use. It assigns nodes to domains, counts pods, and links label sets to the counters

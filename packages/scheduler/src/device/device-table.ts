@@ -1,6 +1,6 @@
 import { grownCapacity, grownInts } from '../node/growth.ts';
-import type { PodId } from '../pod/pod-table.ts';
 import { type DeviceDemand, unitsPerDevice } from '../pod/device-demand.ts';
+import type { PodId } from '../pod/pod-table.ts';
 
 /** The maximum number of devices of one kind on a node. A set of devices is a bit mask. */
 const devicesMax = 31;

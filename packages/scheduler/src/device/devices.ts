@@ -1,9 +1,6 @@
-import type { PodId } from '../pod/pod-table.ts';
 import type { DeviceDemand } from '../pod/device-demand.ts';
+import type { PodId } from '../pod/pod-table.ts';
 import { DeviceTable } from './device-table.ts';
-
-/** The annotation that records a pod's devices: a JSON object that maps each resource to device numbers. */
-export const devicesAnnotation = 'berth.dev/devices';
 
 /** Resources that consist of numbered devices and can be requested in fractions. */
 export const standardDeviceResources: readonly string[] = ['berth.dev/gpu', 'nvidia.com/gpu', 'amd.com/gpu'];

@@ -1,7 +1,7 @@
 import { Simulation } from '../plan/simulation.ts';
 import { type PodId, podState } from '../pod/pod-table.ts';
-import type { PodClass } from '../ranking/pod-class.ts';
 import { notPinned } from '../ranking/diagnosis.ts';
+import type { PodClass } from '../ranking/pod-class.ts';
 import type { Explanation } from './explanation.ts';
 import { type SuggestDependencies, suggest } from './suggest.ts';
 import { evaluateNodes } from './verdicts.ts';

@@ -1,8 +1,8 @@
 import type { Cluster } from '../cluster/cluster.ts';
 import type { Preemption } from '../preemption/preemption.ts';
-import type { PodClass } from '../ranking/pod-class.ts';
-import type { Refusal } from '../session/session.ts';
+import type { Refusal } from '../ranking/diagnosis.ts';
 import { type Diagnosis, diagnose, firstReasons, notPinned } from '../ranking/diagnosis.ts';
+import type { PodClass } from '../ranking/pod-class.ts';
 import { failureMessage, preemptionMessage } from './failure-message.ts';
 
 const notHelpful = 'Preemption is not helpful for scheduling';

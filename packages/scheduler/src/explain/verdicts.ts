@@ -1,7 +1,7 @@
 import type { Cluster } from '../cluster/cluster.ts';
-import { type Check, isPassed, type PodClass } from '../ranking/pod-class.ts';
-import type { ReasonSink } from '../rule/reason.ts';
 import { notPinned, pinnedElsewhere } from '../ranking/diagnosis.ts';
+import { type Check, isPassed, type PodClass } from '../ranking/pod-class.ts';
+import type { ReasonSink } from '../rule/rule.ts';
 import type { NodeVerdict, RuleRefusal, ScorePart } from './explanation.ts';
 
 /**

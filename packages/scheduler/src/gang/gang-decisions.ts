@@ -1,10 +1,10 @@
 import type { Cluster } from '../cluster/cluster.ts';
-import { diagnose, notPinned } from '../ranking/diagnosis.ts';
 import { failureMessage } from '../explain/failure-message.ts';
 import { type PodId, podState } from '../pod/pod-table.ts';
 import type { PendingQueue } from '../queue/pending-queue.ts';
+import type { Refusal } from '../ranking/diagnosis.ts';
+import { diagnose, notPinned } from '../ranking/diagnosis.ts';
 import type { PodClass } from '../ranking/pod-class.ts';
-import type { Refusal } from '../session/session.ts';
 import { GangPlacer, type GangShortfall } from './gang-placer.ts';
 import type { Gang, GangTable } from './gang-table.ts';
 

@@ -1,5 +1,5 @@
-import type { PodId } from '../pod/pod-table.ts';
 import type { GangSpec } from '../pod/gang-spec.ts';
+import type { PodId } from '../pod/pod-table.ts';
 
 /** Pods that are placed together or not at all. */
 export class Gang {

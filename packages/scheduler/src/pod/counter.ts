@@ -1,7 +1,7 @@
 import { grownCapacity, grownInts } from '../node/growth.ts';
 import type { NodeFacts } from '../node/node-facts.ts';
-import type { LabelSet } from './label-set.ts';
 import type { TopologyKey } from '../node/topology-key.ts';
+import type { LabelSet } from './label-set.ts';
 
 /** Selects pods by namespace and labels. Criteria with equal keys match the same pods. */
 export interface Criterion {

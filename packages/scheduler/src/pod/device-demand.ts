@@ -1,3 +1,6 @@
+/** The annotation that records a pod's devices: a JSON object that maps each resource to device numbers. */
+export const devicesAnnotation = 'berth.dev/devices';
+
 /** Units of one device. */
 export const unitsPerDevice = 1000;
 

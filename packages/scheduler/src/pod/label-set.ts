@@ -1,5 +1,4 @@
 import { sameLabels } from '../node/node-facts.ts';
-import type { PodClass } from '../ranking/pod-class.ts';
 import type { Counter } from './counter.ts';
 import type { SchedulingView } from './scheduling-view.ts';
 
@@ -22,8 +21,8 @@ export class LabelSet {
   counters: Counter[] = [];
   /** Counters of terms, carried by placed pods, that select these labels. */
   heldAgainst: Counter[] = [];
-  /** The class of pods with these labels, by spec id. */
-  readonly classes: Map<number, PodClass> = new Map();
+  /** The class of pods with these labels, by spec id. The values are opaque here: the class table stores them. */
+  readonly classes: Map<number, object> = new Map();
   /** The counters for the affinity terms of pods with these labels, by spec id. */
   readonly holds: Map<number, readonly Counter[]> = new Map();
 

@@ -1,7 +1,7 @@
 import { resourceAmount } from '@berth/api';
-import { type DeviceDemand, deviceDemand, shareSuffix } from './device-demand.ts';
 import type { Amounts } from '../node/node-table.ts';
 import { cpuColumn, memoryColumn, podsColumn, type ResourceTable } from '../node/resource-table.ts';
+import { type DeviceDemand, deviceDemand, shareSuffix } from './device-demand.ts';
 import type { PlacementSpec } from './scheduling-view.ts';
 
 /** A pod's requests, and the amounts used for scoring. */

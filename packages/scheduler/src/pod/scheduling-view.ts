@@ -8,7 +8,16 @@ import {
   type PodSpec,
   podClaims,
 } from '@berth/api';
-import { schedulingAnnotations } from './scheduling-annotations.ts';
+import { devicesAnnotation } from './device-demand.ts';
+import { gangAnnotation, gangSizeAnnotation, gangTopologyAnnotation } from './gang-spec.ts';
+
+/** The pod annotations that a session reads. A caller that passes reduced pods must keep them. */
+const schedulingAnnotations: readonly string[] = [
+  devicesAnnotation,
+  gangAnnotation,
+  gangSizeAnnotation,
+  gangTopologyAnnotation,
+];
 
 /**
  * The spec fields, besides containers and volumes, that determine where a pod fits and what it may preempt. Rules

@@ -1,8 +1,8 @@
 import type { Cluster } from '../cluster/cluster.ts';
-import { firstReasons } from '../ranking/diagnosis.ts';
 import type { LabelSet } from '../pod/label-set.ts';
 import type { SpecFacts } from '../pod/pod-spec.ts';
 import { type PodId, podState } from '../pod/pod-table.ts';
+import { firstReasons } from '../ranking/diagnosis.ts';
 import type { PodClass } from '../ranking/pod-class.ts';
 import type { BudgetTable } from './disruption-budget.ts';
 import { Nominations } from './nominations.ts';

@@ -1,9 +1,9 @@
 import type { Cluster } from '../cluster/cluster.ts';
+import type { TopologyKey } from '../node/topology-key.ts';
+import type { Counter } from '../pod/counter.ts';
 import type { PodId } from '../pod/pod-table.ts';
 import type { Profile } from '../profile.ts';
 import type { RuleContext, RuleSettings, Subject } from '../rule/rule.ts';
-import type { Counter } from '../pod/counter.ts';
-import type { TopologyKey } from '../node/topology-key.ts';
 import { FactsTable, type WeightedFactsScore } from './facts-table.ts';
 import { Layout } from './layout.ts';
 import { groupingKeys, PodClass, type PreparedRules, type SharedRanking } from './pod-class.ts';
@@ -54,7 +54,7 @@ export class ClassTable {
   }
 
   classOf(subject: Subject, profile: Profile): PodClass {
-    const known = subject.labels.classes.get(subject.spec.id);
+    const known = subject.labels.classes.get(subject.spec.id) as PodClass | undefined;
     if (known?.isLive === true) return known;
     const settings = this.#settings(profile);
     const key = classKey(subject, profile, settings);

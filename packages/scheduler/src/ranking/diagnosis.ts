@@ -1,6 +1,12 @@
 import type { Cluster } from '../cluster/cluster.ts';
+import type { ReasonSink } from '../rule/rule.ts';
 import { type Check, isPassed, type PodClass } from './pod-class.ts';
-import type { ReasonSink } from '../rule/reason.ts';
+
+export interface Refusal {
+  /** The message for the event and the condition. */
+  readonly message: string;
+  readonly diagnosis: Diagnosis;
+}
 
 /** Why a pod is unschedulable. */
 export interface Diagnosis {

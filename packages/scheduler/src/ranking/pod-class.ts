@@ -1,10 +1,10 @@
 import type { Cluster } from '../cluster/cluster.ts';
+import type { TopologyKey } from '../node/topology-key.ts';
+import type { Counter } from '../pod/counter.ts';
 import type { PodId } from '../pod/pod-table.ts';
 import type { Profile } from '../profile.ts';
 import type { DomainScore, NodeScore, Subject, TopologyTest, UsageTest } from '../rule/rule.ts';
-import type { Refusal } from '../session/session.ts';
-import type { Counter } from '../pod/counter.ts';
-import type { TopologyKey } from '../node/topology-key.ts';
+import type { Refusal } from './diagnosis.ts';
 import { type FactsTable, unfit } from './facts-table.ts';
 import { type NodeEvaluator, Ranking } from './ranking.ts';
 import { passes, sumOf, type UsageEvaluator, type WeightedScore } from './usage-evaluator.ts';

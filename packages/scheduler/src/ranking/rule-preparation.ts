@@ -1,8 +1,8 @@
 import type { NodeFacts } from '../node/node-facts.ts';
 import type { NodeTable } from '../node/node-table.ts';
+import type { Counter } from '../pod/counter.ts';
 import type { Profile } from '../profile.ts';
 import type { DomainScore, RuleContext, TopologyTest, UsageTest } from '../rule/rule.ts';
-import type { Counter } from '../pod/counter.ts';
 import { bitOf, type FactsTable, type NamedFactsTest } from './facts-table.ts';
 import type { Check, PreparedRules, PreparedScore, PreparedTest } from './pod-class.ts';
 

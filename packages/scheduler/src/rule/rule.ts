@@ -1,12 +1,17 @@
 import type { Cluster } from '../cluster/cluster.ts';
 import type { NodeFacts } from '../node/node-facts.ts';
+import type { TopologyKey } from '../node/topology-key.ts';
+import type { Counter } from '../pod/counter.ts';
 import type { LabelSet } from '../pod/label-set.ts';
 import type { NamespaceTable } from '../pod/namespace-table.ts';
 import type { SpecFacts } from '../pod/pod-spec.ts';
-import type { Counter } from '../pod/counter.ts';
-import type { TopologyKey } from '../node/topology-key.ts';
 import type { ClaimTable } from '../volume/claim-table.ts';
-import type { ReasonSink } from './reason.ts';
+
+/** Collects the reasons why a node is rejected, as Kubernetes messages. */
+export interface ReasonSink {
+  /** `cure` is `pods` if preempting pods of lower priority could help, and `nothing` if it cannot. */
+  add(text: string, cure: 'pods' | 'nothing'): void;
+}
 
 /** The pods that a rule is evaluated for: all with this spec and these labels. */
 export interface Subject {

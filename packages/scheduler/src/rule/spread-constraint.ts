@@ -1,10 +1,10 @@
 import type { TopologySpreadConstraint } from '@berth/api';
 import { labelOf, type NodeFacts } from '../node/node-facts.ts';
-import type { DefaultSpread, RuleSettings, Subject } from './rule.ts';
-import type { Criterion, Inclusion } from '../pod/counter.ts';
 import { ownValues } from '../pod/affinity-term.ts';
+import type { Criterion, Inclusion } from '../pod/counter.ts';
 import { compileSelector } from '../pod/label-selector.ts';
 import { untolerated } from '../pod/toleration.ts';
+import type { DefaultSpread, RuleSettings, Subject } from './rule.ts';
 
 /** A topology spread constraint, with the namespace and label values of its pod filled in. */
 export interface ResolvedSpread {

@@ -1,6 +1,5 @@
 import { placeBatch } from '../batch/batch-placement.ts';
 import type { Cluster } from '../cluster/cluster.ts';
-import { notPinned } from '../ranking/diagnosis.ts';
 import { buildRejection } from '../explain/rejection.ts';
 import { GangDecisions } from '../gang/gang-decisions.ts';
 import type { GangTable } from '../gang/gang-table.ts';
@@ -11,10 +10,12 @@ import type { Preemption, PreemptionCandidate } from '../preemption/preemption.t
 import type { Profile } from '../profile.ts';
 import type { PendingQueue } from '../queue/pending-queue.ts';
 import type { ClassTable } from '../ranking/class-table.ts';
+import type { Refusal } from '../ranking/diagnosis.ts';
+import { notPinned } from '../ranking/diagnosis.ts';
 import { unfit } from '../ranking/facts-table.ts';
 import type { PodClass } from '../ranking/pod-class.ts';
 import type { DecisionLog } from '../record/decision-log.ts';
-import type { DecisionSink, Refusal } from './session.ts';
+import type { DecisionSink } from './session.ts';
 import type { UnschedulablePods } from './unschedulable-pods.ts';
 
 export interface DecisionDependencies {
@@ -278,7 +279,7 @@ export class DecisionMaker {
     const { pods } = this.#cluster;
     const spec = pods.specs[pod] as SpecFacts;
     const labels = pods.labels[pod] as LabelSet;
-    const known = labels.classes.get(spec.id);
+    const known = labels.classes.get(spec.id) as PodClass | undefined;
     if (known?.isLive === true) return known;
     return this.#parts.classes.classOf({ spec, labels }, this.#parts.profileOf(spec));
   }

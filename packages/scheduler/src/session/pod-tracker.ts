@@ -1,6 +1,6 @@
 import { parseTime } from '@berth/api';
 import type { Cluster } from '../cluster/cluster.ts';
-import { devicesAnnotation } from '../device/devices.ts';
+import { devicesAnnotation } from '../pod/device-demand.ts';
 import { type GangSpec, gangSpecOf } from '../pod/gang-spec.ts';
 import type { LabelSet } from '../pod/label-set.ts';
 import { defaultSchedulerName, type SpecFacts } from '../pod/pod-spec.ts';

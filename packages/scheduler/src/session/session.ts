@@ -1,11 +1,11 @@
 import type { Node, Pod } from '@berth/api';
-import type { Diagnosis } from '../ranking/diagnosis.ts';
 import type { Explanation } from '../explain/explanation.ts';
 import type { Headroom } from '../plan/headroom.ts';
 import type { NodeLoss } from '../plan/node-loss.ts';
 import type { RebalanceLimits, RebalancePlan } from '../plan/rebalancing.ts';
 import type { SchedulingView } from '../pod/scheduling-view.ts';
 import type { DisruptionBudget } from '../preemption/disruption-budget.ts';
+import type { Refusal } from '../ranking/diagnosis.ts';
 import type { DecisionRecord } from '../record/decision-log.ts';
 import type { VolumeClaim } from '../volume/claim-table.ts';
 import type { NodeDriver } from '../volume/driver-table.ts';
@@ -24,12 +24,6 @@ export interface DecisionSink {
   preempting(uid: string, node: string, victims: readonly string[]): void;
   /** The pod is currently unschedulable. It is retried automatically after a change that could help. */
   unschedulable(uid: string, rejection: Refusal): void;
-}
-
-export interface Refusal {
-  /** The message for the event and the condition. */
-  readonly message: string;
-  readonly diagnosis: Diagnosis;
 }
 
 export interface SessionStats {

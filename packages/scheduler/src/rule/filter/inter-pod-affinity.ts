@@ -1,6 +1,6 @@
 import { allOf, type ResolvedTerm, resolveTerm } from '../../pod/affinity-term.ts';
-import type { NamespaceTable } from '../../pod/namespace-table.ts';
 import type { Counter } from '../../pod/counter.ts';
+import type { NamespaceTable } from '../../pod/namespace-table.ts';
 import type { RuleContext, Subject, TopologyFilter, TopologyTest } from '../rule.ts';
 
 /**

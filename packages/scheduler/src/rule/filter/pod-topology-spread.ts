@@ -1,5 +1,5 @@
-import { hardSpread, type ResolvedSpread } from '../spread-constraint.ts';
 import type { RuleContext, TopologyFilter, TopologyTest } from '../rule.ts';
+import { hardSpread, type ResolvedSpread } from '../spread-constraint.ts';
 
 const reason = "node(s) didn't match pod topology spread constraints";
 

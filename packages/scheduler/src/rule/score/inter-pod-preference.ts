@@ -1,6 +1,6 @@
 import { resolveTerm } from '../../pod/affinity-term.ts';
-import type { NamespaceTable } from '../../pod/namespace-table.ts';
 import type { Counter, Criterion } from '../../pod/counter.ts';
+import type { NamespaceTable } from '../../pod/namespace-table.ts';
 import type { DomainScore, RuleContext, Subject, TopologyScore } from '../rule.ts';
 
 /** The weight that a placed pod's required affinity has for the pods that it matches. */

@@ -1,5 +1,5 @@
-import { type ResolvedSpread, softSpread } from '../spread-constraint.ts';
 import type { DomainScore, RuleContext, TopologyScore } from '../rule.ts';
+import { type ResolvedSpread, softSpread } from '../spread-constraint.ts';
 
 /** What a node without the label of a constraint costs: as much as ten pods too many. */
 const missingLabelCost = 1000;
