@@ -2,7 +2,7 @@ import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { hostNamed } from '../../packages/cli/src/dev/cluster-plan.ts';
 import { devDirectory, readState } from '../../packages/cli/src/dev/cluster-state.ts';
-import { isAlive, signal } from '../../packages/cli/src/dev/launched-process.ts';
+import { isAlive, signal } from '../../packages/cli/src/machine/launched-process.ts';
 import { footprintOf } from '../../packages/cli/src/dev/machine-footprint.ts';
 import { processArguments } from '../../packages/cli/src/dev/process-arguments.ts';
 import { defaultRuntimeDir } from '../../packages/node-agent/src/agent-flags.ts';

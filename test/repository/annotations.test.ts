@@ -12,7 +12,7 @@ const acting = sources.filter(({ file }) => !/^packages\/(?:cli|compose|dashboar
 /** Places that look an annotation up by a key that is computed, with the reason why the table still covers them. */
 const computedKeys: Readonly<Record<string, string>> = {
   'packages/api/src/annotation/annotation-changes.ts': 'applies the table',
-  'packages/api/src/admission/pod-security/baseline-checks.ts': 'refuses seccomp annotations, which have no effect',
+  'packages/api/src/pod-security/baseline-checks.ts': 'refuses seccomp annotations, which have no effect',
   'packages/api/src/autoscaling/v1/autoscaler-conversion.ts': 'loops over the autoscaling.alpha.kubernetes.io keys',
   'packages/controllers/src/volume/pending-claim.ts': 'compares the annotations that it is about to write',
   'packages/scheduler/src/pod/scheduling-view.ts': 'copies the keys in schedulingAnnotations',

@@ -4,14 +4,14 @@ export {
   admissionRequest,
   type GroupVersionResource,
 } from './admission/admission-attributes.ts';
-export type { AuthorizeFn } from './admission/authorizer.ts';
-export { podSecuritySettings, podSecuritySettingsNamespace } from './admission/pod-security/cluster-settings.ts';
+export type { AuthorizeFn } from './admissionregistration/authorizer.ts';
+export { podSecuritySettings, podSecuritySettingsNamespace } from './admission/pod-security-settings.ts';
 export {
   checkPodSecurityLabels,
   podSecurityPolicy,
   podViolations,
   podViolationText,
-} from './admission/pod-security/pod-security.ts';
+} from './admission/pod-security.ts';
 export { mutatedByPolicy } from './admission/policy-mutation.ts';
 export { type PolicyOutcome, policyOutcome } from './admission/policy-outcome.ts';
 export { conditionsProgram } from './admission/policy-program.ts';
@@ -44,11 +44,11 @@ export type { APIService } from './apiregistration/v1/api-service.ts';
 export { frontProxyName } from './apiregistration/v1/api-service.ts';
 export { type Applied, type ApplyRequest, applyObject } from './apply/applied-object.ts';
 export { applyConflict } from './apply/apply-conflict.ts';
-export { ignoredFields } from './apply/ignored-fields.ts';
+export { ignoredFields } from './kind/ignored-fields.ts';
 export { UnmergeableError } from './apply/item-identity.ts';
 export { type MergeType, mergeTypeOf } from './apply/merge-type.ts';
 export { managedFieldsAfterUpdate } from './apply/tracked-update.ts';
-export { autoRollbackAnnotation, monitorSeconds } from './apps/v1/auto-rollback.ts';
+export { autoRollbackAnnotation, monitorSeconds } from './annotation/auto-rollback.ts';
 export type * from './apps/v1/controller-revision.ts';
 export type * from './apps/v1/daemon-set.ts';
 export { templateGenerationAnnotation } from './apps/v1/daemon-set.ts';
@@ -254,8 +254,8 @@ export type { VolumeDevice, VolumeMount } from './core/v1/volume-mount.ts';
 export type * from './core/v1/volume-network.ts';
 export { type VolumePlacement, volumePlacementAnnotation, volumePlacementOf } from './core/v1/volume-placement.ts';
 export type * from './core/v1/volume-projected.ts';
-export { attachmentName, volumeReferences } from './core/v1/volume-references.ts';
-export { customKinds, type WebhookConverter } from './custom/custom-kind.ts';
+export { attachmentName, volumeReferences } from './storage/v1/volume-references.ts';
+export { customKinds, type WebhookConverter } from './apiextensions/custom-kind.ts';
 export { customObjectSchema } from './custom/custom-object-schema.ts';
 export type * from './discovery/v1/endpoint-slice.ts';
 export { endpointSlice } from './discovery/v1/endpoint-slice.ts';
@@ -333,7 +333,7 @@ export { type FieldDifference, type ObjectDifference, objectDifference } from '.
 export { JsonPathError, parseJsonPath, parseTemplate } from './json-path/json-path.ts';
 export { templateText, valuesAt, valueText } from './json-path/path-values.ts';
 export type { ApiObject, Stored, StoredMeta } from './kind/api-object.ts';
-export { bodyMessages } from './kind/body-messages.ts';
+export { bodyMessages } from './openapi/body-messages.ts';
 export type {
   Disruption,
   GracefulDeletion,
@@ -347,7 +347,7 @@ export { isStored, type KindConversion, storedKind, storedKinds } from './kind/k
 export { type DecodedObject, decodeObject, strictDecodingError } from './kind/object-decode.ts';
 export { encodeObject, encodeOrdered, orderedObject } from './kind/object-encode.ts';
 export { applyObjectDefaults, prepareForCreate, prepareForUpdate, withStatus } from './kind/object-lifecycle.ts';
-export { summarizerFor } from './kind/object-summary.ts';
+export { summarizerFor } from './core/object-summary.ts';
 export { columnDefinitions, type IncludeObject, tableRow } from './kind/object-table.ts';
 export {
   creationChecks,
@@ -360,7 +360,7 @@ export {
   withoutInheritedErrors,
 } from './kind/object-validation.ts';
 export { creationWarnings, objectWarnings } from './kind/object-warnings.ts';
-export { type OpenApiDocument, openApiDocument } from './kind/openapi-document.ts';
+export { type OpenApiDocument, openApiDocument } from './openapi/openapi-document.ts';
 export { patchMediaTypes } from './kind/patch-media-types.ts';
 export { decodeProtobufBody } from './kind/protobuf-envelope.ts';
 export { fieldReader, unselectableFields } from './kind/selectable-fields.ts';
@@ -457,8 +457,8 @@ export {
   selectsNothing,
 } from './selector/label-requirement.ts';
 export { labelSelectorTerms } from './selector/label-selector-match.ts';
-export { nodeRequirement, selectsNode } from './selector/node-selector-match.ts';
-export { defaultAmong, defaultClassAnnotation, namedStorageClass } from './storage/v1/class-choice.ts';
+export { nodeRequirement, selectsNode } from './core/v1/node-selector-match.ts';
+export { defaultAmong, defaultClassAnnotation, namedStorageClass } from './core/v1/class-choice.ts';
 export type * from './storage/v1/csi-driver.ts';
 export type * from './storage/v1/csi-node.ts';
 export type * from './storage/v1/csi-storage-capacity.ts';
@@ -478,8 +478,8 @@ export {
   type StorageVersionMigration,
 } from './storagemigration/v1/storage-version-migration.ts';
 export { formatAge, formatDuration } from './text/age.ts';
-export { type CronSchedule, parseCronSchedule } from './text/cron-schedule.ts';
-export { latestCronTime, nextCronTime } from './text/cron-time.ts';
+export { type CronSchedule, parseCronSchedule } from './batch/cron-schedule.ts';
+export { latestCronTime, nextCronTime } from './batch/cron-time.ts';
 export { parseDurationMs } from './text/duration.ts';
 export { checkEndpointAddress } from './text/endpoint-address.ts';
 export { isIpAddress } from './text/ip-address.ts';
@@ -487,7 +487,7 @@ export { type LinearPattern, linearPattern } from './text/linear-pattern.ts';
 export { checkDnsSubdomain, checkQualifiedName } from './text/name-format.ts';
 export { generatedName, nameSuffix, nameSuffixLength } from './text/name-suffix.ts';
 export { pemBlocks, pemText } from './text/pem-blocks.ts';
-export { podTemplateHash } from './text/pod-template-hash.ts';
+export { podTemplateHash } from './apps/pod-template-hash.ts';
 export { formatMicroTime, formatTime, parseTime } from './text/time.ts';
 export { unreachable } from './unreachable.ts';
 export { type TextPosition, YamlError } from './yaml/text-cursor.ts';

@@ -9,7 +9,7 @@ import { dashboard } from '../src/commands/dashboard.ts';
 import { kubeconfigText } from '../src/commands/kubeconfig.ts';
 import { removeNode } from '../src/commands/node-removal.ts';
 import { status } from '../src/commands/status.ts';
-import { createToken, listTokens, revokeToken } from '../src/commands/token.ts';
+import { createToken, listTokens, revokeToken } from '../src/client/token.ts';
 import { type ClusterFixture, openCluster, recordingTerminal } from './cluster-fixture.ts';
 
 // These tests use processes and sockets, and the machine may be busy.

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { clusterLock, type LockContext } from '../src/dev/cluster-lock.ts';
 import { defaultTopology, planCluster } from '../src/dev/cluster-plan.ts';
 import { devDirectory, emptyState, readState, writeState } from '../src/dev/cluster-state.ts';
-import { processOf } from '../src/dev/launched-process.ts';
+import { processOf } from '../src/machine/launched-process.ts';
 import type { Steps } from '../src/terminal/steps.ts';
 
 let path: string;

@@ -18,7 +18,7 @@ import {
   writeState,
 } from '../src/dev/cluster-state.ts';
 import { adminKubeconfig, isMember } from '../src/dev/data-directory.ts';
-import { processOf } from '../src/dev/launched-process.ts';
+import { processOf } from '../src/machine/launched-process.ts';
 import { processArguments } from '../src/dev/process-arguments.ts';
 
 const networks = { hosts: '10.89', podCidr: '10.244.0.0/16', serviceCidr: '10.96.0.0/16' };

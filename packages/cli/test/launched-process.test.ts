@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { isAlive, launch, processOf, signal, terminate } from '../src/dev/launched-process.ts';
-import { waitFor } from '../src/dev/waiting.ts';
+import { isAlive, launch, processOf, signal, terminate } from '../src/machine/launched-process.ts';
+import { waitFor } from '../src/machine/waiting.ts';
 
 let directory: string;
 beforeAll(async () => {

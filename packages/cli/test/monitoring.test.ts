@@ -3,7 +3,7 @@ import { realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
 import { ApiClient } from '../src/client/api-client.ts';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';
-import { apply } from '../src/commands/apply.ts';
+import { apply } from '../src/apply/apply.ts';
 import { openCluster, recordingTerminal } from './cluster-fixture.ts';
 
 const manifests = fileURLToPath(new URL('../../../deploy/monitoring/monitoring.yaml', import.meta.url));

@@ -1,6 +1,6 @@
 import { PassThrough } from 'node:stream';
 import { expect, test } from 'vitest';
-import { objectDiff, printDiff } from '../src/commands/object-difference.ts';
+import { objectDiff, printDiff } from '../src/apply/object-difference.ts';
 import { outline } from '../src/commands/outline.ts';
 import { cellText } from '../src/terminal/plain-text.ts';
 import { progressDisplay } from '../src/terminal/progress-display.ts';

@@ -46,7 +46,7 @@ export {
   isJoint,
   isVoter,
   type Member,
-} from './membership/configuration.ts';
+} from './types/configuration.ts';
 export { decodeConfiguration, encodeConfiguration } from './membership/configuration-codec.ts';
 export { checkHandshake, type Handshake, type HandshakeRejection } from './membership/handshake.ts';
 export type { ChangeRejection, MembershipChange } from './membership/membership-change.ts';

@@ -1,7 +1,7 @@
 export type { CoreMetrics } from './consensus/core-metrics.ts';
 export { dataDirectoryId } from './consensus/data-directory.ts';
-export type { HistogramCounts } from './consensus/histogram.ts';
-export type { StorageReport } from './consensus/storage-report.ts';
+export type { HistogramCounts } from './link/histogram.ts';
+export type { StorageReport } from './link/storage-report.ts';
 export { type EmbeddedStore, openEmbeddedStore } from './embedded/embedded-store.ts';
 export type { Admission, MemberStatus, Members, NewMember } from './embedded/members.ts';
 export type { EmbeddedMetrics } from './embedded/metrics.ts';
@@ -27,7 +27,7 @@ export {
   type ScheduledSnapshots,
   type ScheduledSnapshotsOptions,
   scheduledSnapshots,
-} from './snapshot/scheduled-snapshots.ts';
+} from './embedded/scheduled-snapshots.ts';
 export {
   inspectSnapshot,
   type SnapshotDescription,

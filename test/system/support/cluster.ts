@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ClusterPlan } from '../../../packages/cli/src/dev/cluster-plan.ts';
 import { devDirectory, readState } from '../../../packages/cli/src/dev/cluster-state.ts';
-import { processOf } from '../../../packages/cli/src/dev/launched-process.ts';
+import { processOf } from '../../../packages/cli/src/machine/launched-process.ts';
 import { footprintOf } from '../../../packages/cli/src/dev/machine-footprint.ts';
 import { attempt, type CommandResult, root, run } from './command.ts';
 import { Docker } from './docker.ts';

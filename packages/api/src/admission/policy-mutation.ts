@@ -5,7 +5,7 @@ import type { MergeType } from '../apply/merge-type.ts';
 import { type CelValue, Failure } from '../cel/value/cel-value.ts';
 import { jsonValue } from '../cel/value/json-value.ts';
 import { PatchError } from '../patch/patch-error.ts';
-import { mutatedObject } from './mutation-expression.ts';
+import { mutatedObject } from '../admissionregistration/mutation-expression.ts';
 import { type PolicyProgram, policyProgram } from './policy-program.ts';
 import { conditionsHold, PolicyRun } from './policy-run.ts';
 import type { PolicyUse } from './policy-use.ts';

@@ -6,9 +6,9 @@ import { type CelType, dynType } from '../cel/check/cel-type.ts';
 import type { Program } from '../cel/expression-program.ts';
 import { ExpressionError } from '../cel/syntax/expression-error.ts';
 import { Failure } from '../cel/value/cel-value.ts';
-import { compileAdmissionExpression, conditionVariables, policyVariables } from './expression-types.ts';
-import { compileMutation } from './mutation-expression.ts';
-import { variablesType } from './policy-check.ts';
+import { compileAdmissionExpression, conditionVariables, policyVariables } from '../admissionregistration/expression-types.ts';
+import { compileMutation } from '../admissionregistration/mutation-expression.ts';
+import { variablesType } from '../admissionregistration/v1/policy-check.ts';
 
 /** A compiled expression, or its compilation error. */
 export type Compiled = Program | Failure;

@@ -1,4 +1,4 @@
-import type { PodCheck } from '../admission/pod-security/pod-check.ts';
+import type { PodCheck } from '../pod-security/pod-check.ts';
 import { checkQualifiedName } from '../text/name-format.ts';
 
 /** The valid values of an annotation. */

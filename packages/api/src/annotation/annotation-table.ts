@@ -1,5 +1,5 @@
-import { engineChecks, engineLimitsText } from '../admission/pod-security/engine-checks.ts';
-import { autoRollbackError } from '../apps/v1/auto-rollback.ts';
+import { engineChecks, engineLimitsText } from '../pod-security/engine-checks.ts';
+import { autoRollbackError } from './auto-rollback.ts';
 import { appArmorPrefix } from '../core/v1/app-armor-annotation.ts';
 import { dnsAliasesError } from '../core/v1/dns-aliases.ts';
 import { engineSettingsError } from '../core/v1/engine-settings.ts';

@@ -8,7 +8,7 @@ import {
   elevationVariable,
   leaveContainer,
 } from '../dev/elevation/elevated-process.ts';
-import { removeEmptyDirectory } from '../dev/empty-directory.ts';
+import { removeEmptyDirectory } from '../machine/empty-directory.ts';
 
 /**
  * Wraps a command that requires root. For a non-root user with access to the Docker Engine, it reruns the command line

@@ -3,7 +3,7 @@ import { lines } from '../client/lines.ts';
 import { discover, pathOf, qualifiedName, selectionsOf, type Target } from '../client/resources.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { failureLine } from './failure-line.ts';
-import { type ManifestRun, runManifests } from './manifest-run.ts';
+import { type ManifestRun, runManifests } from '../apply/manifest-run.ts';
 
 export interface DeleteOptions extends ManifestRun {
   readonly selector?: string;

@@ -4,7 +4,7 @@ import type { RestoreOptions } from '../restore/restore.ts';
 import type { DiffOptions } from './diff.ts';
 import { oneOf, wholeNumber } from './flag-values.ts';
 import type { HistoryOptions } from './history.ts';
-import type { ManifestRun } from './manifest-run.ts';
+import type { ManifestRun } from '../apply/manifest-run.ts';
 import type { ObjectCommands } from './object-commands.ts';
 import type { WhyOptions } from './why.ts';
 

@@ -3,7 +3,7 @@ import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import { confirmed } from '../terminal/confirmation.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { volumesOnlyOn } from './node-data.ts';
-import type { JoinToken } from './token.ts';
+import type { JoinToken } from '../client/token.ts';
 
 export interface NodeRemovalFlags {
   readonly drain: boolean;

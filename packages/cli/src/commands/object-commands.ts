@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import type { ApiClient } from '../client/api-client.ts';
 import { pointInTimeFlag } from '../client/point-in-time.ts';
 import type { Terminal } from '../terminal/terminal.ts';
-import type { ApplyOptions } from './apply.ts';
+import type { ApplyOptions } from '../apply/apply.ts';
 import type { DeleteOptions } from './delete.ts';
 import type { DescribeOptions } from './describe.ts';
 import { oneOf, seconds, wholeNumber } from './flag-values.ts';
@@ -105,7 +105,7 @@ function addWriting(berth: Command, { terminal, withClient, world }: ObjectComma
     .action(async (flags: ApplyOptions) => {
       if (flags.filename === undefined && flags.kustomize === undefined)
         throw new Error('specify what to apply: -f FILE or -k DIRECTORY');
-      return withClient(async (client) => (await import('./apply.ts')).apply(client, terminal, world, flags));
+      return withClient(async (client) => (await import('../apply/apply.ts')).apply(client, terminal, world, flags));
     });
   berth
     .command('delete [type] [names...]')

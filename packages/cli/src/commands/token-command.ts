@@ -19,7 +19,7 @@ export function tokenCommand(token: Command, { terminal, withClient }: ObjectCom
     .option('--description <text>', 'purpose of the token')
     .action(async ({ description, role, ttl: ttlSeconds }: CreateFlags) =>
       withClient(async (client) => {
-        const { createToken } = await import('./token.ts');
+        const { createToken } = await import('../client/token.ts');
         const wanted = {
           role,
           ...(ttlSeconds === undefined ? {} : { ttlSeconds }),
@@ -32,11 +32,11 @@ export function tokenCommand(token: Command, { terminal, withClient }: ObjectCom
   token
     .command('list')
     .description('list tokens and their expiry times, without their secrets')
-    .action(async () => withClient(async (client) => (await import('./token.ts')).listTokens(client, terminal)));
+    .action(async () => withClient(async (client) => (await import('../client/token.ts')).listTokens(client, terminal)));
   token
     .command('revoke <id>')
     .description('revoke a token so that it can no longer be used to join')
     .action(async (id: string) =>
-      withClient(async (client) => (await import('./token.ts')).revokeToken(client, terminal, id)),
+      withClient(async (client) => (await import('../client/token.ts')).revokeToken(client, terminal, id)),
     );
 }

@@ -5,9 +5,9 @@ import type { World } from '@berth/world';
 import { berthProgram } from '../installation.ts';
 import type { HostPlan } from './cluster-plan.ts';
 import type { ClusterState, DevDirectory } from './cluster-state.ts';
-import { launch, signal } from './launched-process.ts';
+import { launch, signal } from '../machine/launched-process.ts';
 import { apiPort } from './process-arguments.ts';
-import { waitFor } from './waiting.ts';
+import { waitFor } from '../machine/waiting.ts';
 
 /** The conventional port of a Kubernetes API server. */
 export const defaultPort = 6443;

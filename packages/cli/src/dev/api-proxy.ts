@@ -1,6 +1,6 @@
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import type { World } from '@berth/world';
-import { ServerProbe } from './server-probe.ts';
+import { ServerProbe } from '../machine/server-probe.ts';
 
 export interface ApiProxyOptions {
   /** Default: loopback. */

@@ -33,7 +33,7 @@ import { buildHelloImage, deployHello, helloUrl } from './demo/deploy-hello.ts';
 import type { Fleet, LinkQuality } from './fleet.ts';
 import { blocksInUse, type ClusterNetworks, freeNetworks } from './free-networks.ts';
 import { isolatedFleet } from './isolated/isolated-fleet.ts';
-import { signal, terminate } from './launched-process.ts';
+import { signal, terminate } from '../machine/launched-process.ts';
 import { localFleet } from './local-fleet.ts';
 import { expectNetworksFree, freeNumber, isolatedClusters, networksOf, plainClusters } from './machine-footprint.ts';
 

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { PassThrough, type Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { type ImageConfiguration, type InspectedImage, imageDeclarations } from '@berth/api';
-import { run } from '../dev/machine-command.ts';
+import { run } from '../machine/machine-command.ts';
 
 /** An image in the Docker Engine of this machine. */
 export interface LocalImage extends InspectedImage {

@@ -1,4 +1,4 @@
-import type { ComparedObject } from '../commands/object-difference.ts';
+import type { ComparedObject } from '../apply/object-difference.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 

@@ -13,7 +13,7 @@ import { createServer } from 'node:net';
 import { delimiter, dirname, join } from 'node:path';
 import { inspectEngine } from '@berth/node-agent';
 import { type Clock, messageOf } from '@berth/world';
-import { run } from '../dev/machine-command.ts';
+import { run } from '../machine/machine-command.ts';
 import type { CheckResult } from './preflight.ts';
 
 /** The programs that the agent needs, and their packages. */

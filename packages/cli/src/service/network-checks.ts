@@ -1,7 +1,7 @@
 import { request } from 'node:https';
 import { connect } from 'node:net';
 import type { Clock } from '@berth/world';
-import { run } from '../dev/machine-command.ts';
+import { run } from '../machine/machine-command.ts';
 import type { CheckResult } from './preflight.ts';
 
 const answerTimeoutMs = 4_000;

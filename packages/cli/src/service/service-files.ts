@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { removeEmptyDirectory } from '../dev/empty-directory.ts';
+import { removeEmptyDirectory } from '../machine/empty-directory.ts';
 
 export type ServiceRole = 'server' | 'agent';
 export const serviceRoles: readonly ServiceRole[] = ['server', 'agent'];

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { run } from '../dev/machine-command.ts';
+import { run } from '../machine/machine-command.ts';
 import { type ServiceRole, unitName } from './service-files.ts';
 
 /** Controls systemd through `systemctl`. */

@@ -2,7 +2,7 @@ import { existsSync, rmSync } from 'node:fs';
 import { markerFileOf, parseServerOptions } from '@berth/control-plane';
 import { cleanup, parseAgentOptions } from '@berth/node-agent';
 import type { World } from '@berth/world';
-import { removeEmptyDirectory } from '../dev/empty-directory.ts';
+import { removeEmptyDirectory } from '../machine/empty-directory.ts';
 import { confirmed } from '../terminal/confirmation.ts';
 import { terminalSteps } from '../terminal/steps.ts';
 import type { Terminal } from '../terminal/terminal.ts';

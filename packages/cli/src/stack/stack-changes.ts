@@ -1,5 +1,5 @@
-import type { LiveObject } from '../commands/apply.ts';
-import { type ComparedObject, objectDiff, printDiff } from '../commands/object-difference.ts';
+import type { LiveObject } from '../apply/apply.ts';
+import { type ComparedObject, objectDiff, printDiff } from '../apply/object-difference.ts';
 import { isVersion } from './content-versions.ts';
 import { knownNodes } from './image-inspection.ts';
 import { applyObject, hasNamespace, manifestOf, nameOf, type StackContext } from './stack-objects.ts';

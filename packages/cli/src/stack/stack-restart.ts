@@ -1,5 +1,5 @@
 import type { Workload } from '@berth/compose';
-import { lastApplied } from '../commands/last-applied.ts';
+import { lastApplied } from '../apply/last-applied.ts';
 import { awaitServices, deployedServices, followed, patchWorkload, serviceNamed } from './deployed-services.ts';
 import { inStartOrder } from './rollout.ts';
 import type { WaitOptions } from './rollout-report.ts';

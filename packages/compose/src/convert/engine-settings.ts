@@ -1,6 +1,6 @@
 import { type EngineSettings, engineSettingsKey, type ProcessLimit } from '@berth/api';
 import type { Fields } from '../document/fields.ts';
-import { parseInteger } from '../syntax/units.ts';
+import { parseInteger } from '../document/units.ts';
 import type { Mounts } from './mounts.ts';
 
 /**

@@ -1,4 +1,4 @@
-import { parseBytes, parseDecimal, parseFlag, parseInteger, parseSeconds } from '../syntax/units.ts';
+import { parseBytes, parseDecimal, parseFlag, parseInteger, parseSeconds } from './units.ts';
 import {
   below,
   type ComposeValue,

@@ -2,8 +2,8 @@ import { readConfiguration, writeConfiguration } from '../membership/configurati
 import { logIndex } from '../types/log-index.ts';
 import type { LogBase } from '../types/snapshot.ts';
 import { term } from '../types/term.ts';
-import { WireError, WireReader } from './wire-reader.ts';
-import { WireWriter } from './wire-writer.ts';
+import { WireError, WireReader } from '../wire/wire-reader.ts';
+import { WireWriter } from '../wire/wire-writer.ts';
 
 /** Encodes a log base, for drivers that store it. */
 export function encodeBase(base: LogBase): Uint8Array {

@@ -6,7 +6,7 @@ import { type MemberId, memberId } from '../types/member-id.ts';
 import { type Term, term } from '../types/term.ts';
 import { readBase } from './base-codec.ts';
 import { keyOf, messageCodes, messageLayoutVersion, rejectionCodes, statusCodes } from './message-codes.ts';
-import { WireError, WireReader } from './wire-reader.ts';
+import { WireError, WireReader } from '../wire/wire-reader.ts';
 
 /** Never throws, whatever the bytes. */
 export type DecodedMessage =

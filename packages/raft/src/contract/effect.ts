@@ -1,4 +1,4 @@
-import type { Configuration } from '../membership/configuration.ts';
+import type { Configuration } from '../types/configuration.ts';
 import type { ChangeRejection } from '../membership/membership-change.ts';
 import type { Entry, ProposalId } from '../types/entry.ts';
 import type { HardState } from '../types/hard-state.ts';

@@ -1,4 +1,4 @@
-import type { Configuration } from '../membership/configuration.ts';
+import type { Configuration } from '../types/configuration.ts';
 import type { LogIndex } from '../types/log-index.ts';
 import type { MemberId } from '../types/member-id.ts';
 import type { Term } from '../types/term.ts';

@@ -1,6 +1,6 @@
 import type { PreVoteResponse, VoteResponse } from '../contract/message.ts';
 import type { CampaignCause } from '../contract/notice.ts';
-import { isVoter } from '../membership/configuration.ts';
+import { isVoter } from '../types/configuration.ts';
 import { tally } from '../membership/quorum.ts';
 import { entryKinds } from '../types/entry.ts';
 import { indexAfter } from '../types/log-index.ts';

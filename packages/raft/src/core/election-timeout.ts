@@ -1,4 +1,4 @@
-import { type Configuration, findMember } from '../membership/configuration.ts';
+import { type Configuration, findMember } from '../types/configuration.ts';
 import type { MemberId } from '../types/member-id.ts';
 import type { RaftState } from './state.ts';
 

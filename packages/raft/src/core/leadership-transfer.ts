@@ -1,5 +1,5 @@
 import type { TimeoutNow } from '../contract/message.ts';
-import { isVoter } from '../membership/configuration.ts';
+import { isVoter } from '../types/configuration.ts';
 import type { MemberId } from '../types/member-id.ts';
 import { mayCampaign, startCampaign } from './campaign.ts';
 import { emit, notice, sendMessage } from './outbox.ts';

@@ -1,5 +1,5 @@
 import type { Message, MessageKind, Removed } from '../contract/message.ts';
-import { findMember } from '../membership/configuration.ts';
+import { findMember } from '../types/configuration.ts';
 import { beforeLog, higherIndex, indexAfter, type LogIndex } from '../types/log-index.ts';
 import { onPreVoteResponse, onVoteResponse } from './campaign.ts';
 import { onAppend, onCommitNotice, onHeartbeat } from './follower-append.ts';

@@ -1,5 +1,5 @@
 import type { ReadRequest, ReadResponse } from '../contract/message.ts';
-import { isVoter } from '../membership/configuration.ts';
+import { isVoter } from '../types/configuration.ts';
 import { quorumValue } from '../membership/quorum.ts';
 import { higherIndex, type LogIndex } from '../types/log-index.ts';
 import type { MemberId } from '../types/member-id.ts';

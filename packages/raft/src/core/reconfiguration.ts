@@ -1,4 +1,4 @@
-import { type Configuration, findMember, isJoint, isVoter } from '../membership/configuration.ts';
+import { type Configuration, findMember, isJoint, isVoter } from '../types/configuration.ts';
 import { encodeConfiguration } from '../membership/configuration-codec.ts';
 import {
   type ChangeRejection,

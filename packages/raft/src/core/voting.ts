@@ -1,6 +1,6 @@
 import type { PreVoteRequest, VoteRequest } from '../contract/message.ts';
 import type { Notice } from '../contract/notice.ts';
-import { findMember } from '../membership/configuration.ts';
+import { findMember } from '../types/configuration.ts';
 import type { LogIndex } from '../types/log-index.ts';
 import { type Term, term } from '../types/term.ts';
 import { resetElectionTimer } from './election-timeout.ts';

@@ -1,4 +1,4 @@
-import type { Configuration } from '../membership/configuration.ts';
+import type { Configuration } from '../types/configuration.ts';
 import { decodeConfiguration } from '../membership/configuration-codec.ts';
 import { type Entry, entryKinds } from '../types/entry.ts';
 import { entryPayload } from '../types/entry-frame.ts';

@@ -1,7 +1,7 @@
-import { WireError, WireReader } from '../codec/wire-reader.ts';
-import { WireWriter } from '../codec/wire-writer.ts';
+import { WireError, WireReader } from '../wire/wire-reader.ts';
+import { WireWriter } from '../wire/wire-writer.ts';
 import { type MemberId, memberId } from '../types/member-id.ts';
-import type { Configuration, Member } from './configuration.ts';
+import type { Configuration, Member } from '../types/configuration.ts';
 
 /** A cluster has at most this many members, learners included. */
 export const maxMembers = 256;

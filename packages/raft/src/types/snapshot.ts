@@ -1,4 +1,4 @@
-import type { Configuration } from '../membership/configuration.ts';
+import type { Configuration } from './configuration.ts';
 import { beforeLog, type LogIndex } from './log-index.ts';
 import { noTerm, type Term } from './term.ts';
 

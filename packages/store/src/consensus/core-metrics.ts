@@ -1,5 +1,5 @@
 import { inspect, type Notice, type RaftState, type RaftStatus } from '@berth/raft';
-import type { HistogramCounts } from './histogram.ts';
+import type { HistogramCounts } from '../link/histogram.ts';
 import type { LogWriter } from './log-writer.ts';
 
 /** Metrics of the consensus thread, sampled about once a second. Times are in milliseconds. */

@@ -5,7 +5,7 @@ import { initializeDirectory } from './initialization.ts';
 import { LogDatabase } from './log-database.ts';
 import { type Identity, PromiseFile, type Promises } from './promise-file.ts';
 import { type StartedLog, type StateFound, startLog } from './start-log.ts';
-import { StorageFindings, type StorageReport } from './storage-report.ts';
+import { StorageFindings, type StorageReport } from '../link/storage-report.ts';
 
 /** A member's data directory, verified and ready for writes. */
 export interface OpenedDirectory {

@@ -6,7 +6,7 @@ import type { DataDirectory } from './data-directory.ts';
 import { LogDatabase, parseRecord } from './log-database.ts';
 import type { StoredBase } from './log-records.ts';
 import type { Promises } from './promise-file.ts';
-import type { StorageFindings } from './storage-report.ts';
+import type { StorageFindings } from '../link/storage-report.ts';
 
 /** The verified part of a log. Problems are recorded in the findings; nothing has been changed on disk yet. */
 export interface OpenedLog {

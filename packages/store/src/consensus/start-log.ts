@@ -12,7 +12,7 @@ import { LogDatabase } from './log-database.ts';
 import type { LogWriterStart } from './log-writer.ts';
 import { highestTerm, LogUnusable, type OpenedLog, openLog } from './open-log.ts';
 import type { Promises } from './promise-file.ts';
-import type { StorageFindings } from './storage-report.ts';
+import type { StorageFindings } from '../link/storage-report.ts';
 
 /** The main thread's result of opening a state directory. */
 export type StateFound =

@@ -1,5 +1,5 @@
 import type { World } from '@berth/world';
-import type { StorageReport } from '../consensus/storage-report.ts';
+import type { StorageReport } from '../link/storage-report.ts';
 import { boundedRange } from '../key-range.ts';
 import type { HistoryPage } from '../mvcc/history-page.ts';
 import { checkRevision, currentRangeResponse, firstChange, pastRangeResponse } from '../range-response.ts';

@@ -10,7 +10,7 @@ import type {
 } from '@berth/raft';
 import type { CoreMetrics } from '../consensus/core-metrics.ts';
 import type { StateFound } from '../consensus/start-log.ts';
-import type { StorageReport } from '../consensus/storage-report.ts';
+import type { StorageReport } from './storage-report.ts';
 import type { PeerTls, RestrictedServers } from '../transport/peer-credentials.ts';
 import type { AdminOutcome, AdminRequest } from './admin.ts';
 import type { PackedProposals } from './proposal-packing.ts';

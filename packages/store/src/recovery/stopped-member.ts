@@ -3,7 +3,7 @@ import type { World } from '@berth/world';
 import { DataDirectory } from '../consensus/data-directory.ts';
 import { PromiseFile, type Promises } from '../consensus/promise-file.ts';
 import { type StartedLog, startLog } from '../consensus/start-log.ts';
-import { StorageFindings, type StorageReport } from '../consensus/storage-report.ts';
+import { StorageFindings, type StorageReport } from '../link/storage-report.ts';
 import type { AppliedState } from '../embedded/applied-state.ts';
 import { Replica } from '../embedded/replica.ts';
 import { boundedRange } from '../key-range.ts';

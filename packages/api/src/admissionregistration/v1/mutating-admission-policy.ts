@@ -1,5 +1,5 @@
-import { checkMutations } from '../../admission/mutation-check.ts';
-import { checkPolicyExpressions } from '../../admission/policy-check.ts';
+import { checkMutations } from './mutation-check.ts';
+import { checkPolicyExpressions } from './policy-check.ts';
 import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, specDiffers } from '../../kind/kind.ts';

@@ -1,4 +1,4 @@
-import { checkPolicyExpressions } from '../../admission/policy-check.ts';
+import { checkPolicyExpressions } from './policy-check.ts';
 import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../../kind/kind.ts';

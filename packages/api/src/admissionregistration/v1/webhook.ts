@@ -1,4 +1,4 @@
-import { checkMatchConditions } from '../../admission/condition-check.ts';
+import { checkMatchConditions } from './condition-check.ts';
 import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type LabelSelector, labelSelector } from '../../meta/v1/label-selector.ts';
 import { required } from '../../schema/field.ts';

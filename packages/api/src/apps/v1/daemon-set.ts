@@ -12,9 +12,9 @@ import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { checkRolloutAnnotations } from './rollout-annotations.ts';
-import { templateColumns } from './template-columns.ts';
+import { templateColumns } from '../../core/v1/template-columns.ts';
 import { fillDaemonSetStrategy } from './workload-defaults.ts';
-import { checkCollisionCount } from './workload-status.ts';
+import { checkCollisionCount } from '../../core/v1/workload-status.ts';
 import { checkDaemonSetSpec, checkDaemonSetStrategy } from './workload-validation.ts';
 
 const noDaemons = {

@@ -10,8 +10,8 @@ import { mergedBy } from '../../schema/field-options.ts';
 import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
-import { templateColumns } from './template-columns.ts';
-import { checkReplicaCounts } from './workload-status.ts';
+import { templateColumns } from '../../core/v1/template-columns.ts';
+import { checkReplicaCounts } from '../../core/v1/workload-status.ts';
 import { checkReplicaSetSpec } from './workload-validation.ts';
 
 export interface ReplicaSetCondition {

@@ -11,8 +11,8 @@ import { type Message, message } from '../../schema/message.ts';
 import { checkDnsLabel } from '../../text/name-format.ts';
 import { checkRolloutAnnotations } from './rollout-annotations.ts';
 import { type StatefulSetSpec, statefulSetSpec } from './stateful-set-spec.ts';
-import { templateColumns } from './template-columns.ts';
-import { checkCollisionCount, checkReplicaCounts } from './workload-status.ts';
+import { templateColumns } from '../../core/v1/template-columns.ts';
+import { checkCollisionCount, checkReplicaCounts } from '../../core/v1/workload-status.ts';
 
 export interface StatefulSetCondition {
   readonly type: string;

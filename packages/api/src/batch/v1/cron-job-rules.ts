@@ -1,5 +1,5 @@
 import type { FieldErrorList } from '../../errors/field-error-list.ts';
-import { cronScheduleError } from '../../text/cron-schedule.ts';
+import { cronScheduleError } from '../cron-schedule.ts';
 import type { CronJobSpec } from './cron-job.ts';
 
 export function checkCronJob({ schedule, timeZone }: CronJobSpec, errors: FieldErrorList): void {

@@ -1,4 +1,4 @@
-import { templateColumns } from '../../apps/v1/template-columns.ts';
+import { templateColumns } from '../../core/v1/template-columns.ts';
 import { type ObjectReference, objectReference } from '../../core/v1/object-reference.ts';
 import { warnOfPodNames } from '../../core/v1/pod-warnings.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';

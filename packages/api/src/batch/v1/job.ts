@@ -1,4 +1,4 @@
-import { templateColumns } from '../../apps/v1/template-columns.ts';
+import { templateColumns } from '../../core/v1/template-columns.ts';
 import { warnOfPodNames } from '../../core/v1/pod-warnings.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../../kind/kind.ts';

@@ -7,7 +7,7 @@ import { nested, text } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain, checkPathSegment } from '../../text/name-format.ts';
 import { pemBlocks } from '../../text/pem-blocks.ts';
-import { signerName } from './signer-name.ts';
+import { signerName } from '../../core/v1/signer-name.ts';
 
 export interface ClusterTrustBundleSpec {
   readonly signerName?: string;

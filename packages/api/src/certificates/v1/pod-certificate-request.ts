@@ -10,8 +10,8 @@ import { mergedBy } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { dnsSubdomain } from '../../schema/text-formats.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
-import { checkSignerAnnotations } from './signer-annotations.ts';
-import { certificateSecondsMax, daySeconds, hourSeconds, signerName } from './signer-name.ts';
+import { checkSignerAnnotations } from '../../core/v1/signer-annotations.ts';
+import { certificateSecondsMax, daySeconds, hourSeconds, signerName } from '../../core/v1/signer-name.ts';
 
 export interface PodCertificateRequestSpec {
   readonly signerName: string;

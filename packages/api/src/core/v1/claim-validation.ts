@@ -4,7 +4,7 @@ import { compareQuantities, parseQuantity } from '../../quantity/quantity.ts';
 import { deepEqual } from '../../schema/deep-equal.ts';
 import type { WarningList } from '../../schema/field-warnings.ts';
 import type { Draft } from '../../schema/message.ts';
-import { oldClassAnnotation } from '../../storage/v1/class-choice.ts';
+import { oldClassAnnotation } from './class-choice.ts';
 import { checkDnsSubdomain, checkQualifiedName } from '../../text/name-format.ts';
 import { checkClaimSource, withBothSources } from './claim-source.ts';
 import type { PersistentVolumeClaim } from './persistent-volume-claim.ts';

@@ -5,7 +5,7 @@ import { filled } from '../../schema/field.ts';
 import { list, nested, quantityMap, text, textMap, texts, time } from '../../schema/field-builder.ts';
 import { atomicList, mergedBy } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
-import { namedStorageClass } from '../../storage/v1/class-choice.ts';
+import { namedStorageClass } from './class-choice.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { withBothSources, withoutUnknownSource } from './claim-source.ts';
 import {

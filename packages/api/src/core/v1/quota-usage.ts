@@ -1,7 +1,7 @@
 import type { ApiObject } from '../../kind/api-object.ts';
 import type { Kind } from '../../kind/kind.ts';
 import { parseQuantity, type Quantity } from '../../quantity/quantity.ts';
-import { namedStorageClass } from '../../storage/v1/class-choice.ts';
+import { namedStorageClass } from './class-choice.ts';
 import type { PersistentVolumeClaim } from './persistent-volume-claim.ts';
 import type { Pod } from './pod.ts';
 import { type Amounts, podAmounts } from './pod-amounts.ts';

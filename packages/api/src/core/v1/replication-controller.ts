@@ -1,5 +1,5 @@
-import { templateColumns } from '../../apps/v1/template-columns.ts';
-import { checkReplicaCounts } from '../../apps/v1/workload-status.ts';
+import { templateColumns } from './template-columns.ts';
+import { checkReplicaCounts } from './workload-status.ts';
 import { checkTemplate, checkTemplateLabels } from '../../apps/v1/workload-validation.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, scaleSubresource, specDiffers, statusSubresource } from '../../kind/kind.ts';

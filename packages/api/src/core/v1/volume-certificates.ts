@@ -1,5 +1,5 @@
-import { checkSignerAnnotations } from '../../certificates/v1/signer-annotations.ts';
-import { checkCertificateLifetime, signerName } from '../../certificates/v1/signer-name.ts';
+import { checkSignerAnnotations } from './signer-annotations.ts';
+import { checkCertificateLifetime, signerName } from './signer-name.ts';
 import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type LabelSelector, labelSelector } from '../../meta/v1/label-selector.ts';
 import { required } from '../../schema/field.ts';

@@ -8,7 +8,7 @@ import { repeatedIndexes } from '../../schema/field-validation.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { qualifiedName } from '../../schema/text-formats.ts';
 import { checkDnsSubdomain, checkQualifiedName } from '../../text/name-format.ts';
-import { isMarkedDefault } from './class-choice.ts';
+import { isMarkedDefault } from '../../core/v1/class-choice.ts';
 
 export interface TopologySelectorLabelRequirement {
   readonly key: string;

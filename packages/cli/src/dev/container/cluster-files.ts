@@ -3,7 +3,7 @@ import { basename, dirname, join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { extract } from 'tar-stream';
 import type { ClusterState, DevDirectory } from '../cluster-state.ts';
-import { removeEmptyDirectory } from '../empty-directory.ts';
+import { removeEmptyDirectory } from '../../machine/empty-directory.ts';
 import type { ClusterContainer } from './cluster-container.ts';
 
 /** What remains in the cluster's container: nothing, data for the next `up`, or running processes. */

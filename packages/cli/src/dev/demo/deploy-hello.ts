@@ -9,7 +9,7 @@ import { type ClusterPlan, nodesOf } from '../cluster-plan.ts';
 import type { Fleet } from '../fleet.ts';
 import { imageLabel } from '../host-engine.ts';
 import { inLimitedParallel } from '../limited-parallel.ts';
-import { waitFor } from '../waiting.ts';
+import { waitFor } from '../../machine/waiting.ts';
 import { helloDeploymentPath, helloImage, helloManifests, helloNodePort } from './hello-manifests.ts';
 import { demoFile, nodeImageTar } from './node-image.ts';
 

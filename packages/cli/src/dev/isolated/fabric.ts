@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { ClusterPlan, HostPlan } from '../cluster-plan.ts';
 import type { LinkQuality } from '../fleet.ts';
-import { run, runIn } from '../machine-command.ts';
+import { run, runIn } from '../../machine/machine-command.ts';
 import { footprintOf } from '../machine-footprint.ts';
 
 export interface LinkState extends LinkQuality {

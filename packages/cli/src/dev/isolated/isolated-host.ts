@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { World } from '@berth/world';
 import Docker from 'dockerode';
 import type { ClusterPlan, HostPlan } from '../cluster-plan.ts';
-import { waitFor } from '../waiting.ts';
+import { waitFor } from '../../machine/waiting.ts';
 import type { CgroupTree } from './cgroup-tree.ts';
 import { connectHost, deleteVeth, namespaceOf } from './fabric.ts';
 

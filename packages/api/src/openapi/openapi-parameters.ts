@@ -1,4 +1,4 @@
-import type { Kind } from './kind.ts';
+import type { Kind } from '../kind/kind.ts';
 
 export interface Parameter {
   readonly name: string;

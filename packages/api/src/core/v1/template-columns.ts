@@ -1,4 +1,4 @@
-import type { PodTemplateSpec } from '../../core/v1/pod-template.ts';
+import type { PodTemplateSpec } from './pod-template.ts';
 import { type Column, orNone, textColumn, wide } from '../../kind/table-column.ts';
 import type { LabelSelector } from '../../meta/v1/label-selector.ts';
 import { printLabelRequirements } from '../../selector/label-requirement.ts';

@@ -1,5 +1,5 @@
-import { appArmorPrefix } from '../../core/v1/app-armor-annotation.ts';
-import type { Container } from '../../core/v1/container.ts';
+import { appArmorPrefix } from '../core/v1/app-armor-annotation.ts';
+import type { Container } from '../core/v1/container.ts';
 import {
   type CheckedPod,
   containersOf,

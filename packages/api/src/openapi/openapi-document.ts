@@ -4,7 +4,7 @@ import { status } from '../meta/v1/status.ts';
 import type { Message } from '../schema/message.ts';
 import { definitionName, type OpenApiSchema, reference, SchemaCollection } from '../schema/openapi-schema.ts';
 import { bodyMessages } from './body-messages.ts';
-import type { GroupVersionKind, Kind } from './kind.ts';
+import type { GroupVersionKind, Kind } from '../kind/kind.ts';
 import { type BodySchemas, kindPaths } from './openapi-paths.ts';
 
 /** The OpenAPI document of one group and version: paths with their operations, and the schemas of their bodies. */

@@ -1,4 +1,4 @@
-import type { Kind } from './kind.ts';
+import type { Kind } from '../kind/kind.ts';
 
 /** The inputs of an operation ID, besides the kind. */
 export interface OperationPlace {

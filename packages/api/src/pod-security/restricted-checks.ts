@@ -1,4 +1,4 @@
-import type { Volume } from '../../core/v1/volume.ts';
+import type { Volume } from '../core/v1/volume.ts';
 import {
   addedCapabilities,
   baselineChecks,

@@ -1,4 +1,4 @@
-import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
+import type { ObjectMeta } from '../meta/v1/object-meta.ts';
 
 /** Workload annotation: roll back a failed rollout automatically. */
 export const autoRollbackAnnotation = 'berth.dev/auto-rollback';

@@ -1,5 +1,5 @@
-import type { Container } from '../../core/v1/container.ts';
-import type { PodSpec } from '../../core/v1/pod-spec.ts';
+import type { Container } from '../core/v1/container.ts';
+import type { PodSpec } from '../core/v1/pod-spec.ts';
 
 /** The pod or pod template to check. */
 export interface CheckedPod {

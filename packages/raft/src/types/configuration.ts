@@ -1,4 +1,4 @@
-import type { MemberId } from '../types/member-id.ts';
+import type { MemberId } from './member-id.ts';
 
 /**
  * A member's record. It is part of the replicated configuration, so that a new leader can reach all members (rule 45).

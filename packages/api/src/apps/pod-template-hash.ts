@@ -1,5 +1,5 @@
 import { sortedJson } from '../schema/sorted-json.ts';
-import { safeText } from './name-suffix.ts';
+import { safeText } from '../text/name-suffix.ts';
 
 /**
  * The hash of a pod template: the value of the `pod-template-hash` label and the suffix of a ReplicaSet's name. It does

@@ -1,4 +1,4 @@
-import { regionLabel, zoneLabel } from '../core/v1/topology-labels.ts';
+import { regionLabel, zoneLabel } from './v1/topology-labels.ts';
 
 /** The fields to keep. For a list, it applies to each item. */
 interface Outline {

@@ -1,9 +1,9 @@
-import type { CustomResourceDefinition } from '../apiextensions/v1/custom-resource-definition.ts';
+import type { CustomResourceDefinition } from './v1/custom-resource-definition.ts';
 import type {
   CustomResourceColumnDefinition,
   CustomResourceDefinitionVersion,
-} from '../apiextensions/v1/custom-resource-version.ts';
-import { fieldNames } from '../apiextensions/v1/version-validation.ts';
+} from './v1/custom-resource-version.ts';
+import { fieldNames } from './v1/version-validation.ts';
 import { type JsonPath, parseJsonPath } from '../json-path/json-path.ts';
 import { valuesAt, valueText } from '../json-path/path-values.ts';
 import { type ApiObject, apiObjectFields } from '../kind/api-object.ts';
@@ -26,8 +26,8 @@ import { isNumeric } from '../schema/int64.ts';
 import { type Message, message } from '../schema/message.ts';
 import { formatAge } from '../text/age.ts';
 import { checkDnsSubdomain } from '../text/name-format.ts';
-import { convertToVersion, customObjectSchema } from './custom-object-schema.ts';
-import type { CustomSchema } from './custom-schema.ts';
+import { convertToVersion, customObjectSchema } from '../custom/custom-object-schema.ts';
+import type { CustomSchema } from '../custom/custom-schema.ts';
 
 /** As Kubernetes lists them. */
 const customVerbs: Kind['verbs'] = ['delete', 'deletecollection', 'get', 'list', 'patch', 'create', 'update', 'watch'];

@@ -1,8 +1,8 @@
-import { annotationRules } from '../../annotation/annotation-table.ts';
-import type { FieldErrorList } from '../../errors/field-error-list.ts';
-import { baselineChecks } from './baseline-checks.ts';
-import type { CheckedPod, PodCheck } from './pod-check.ts';
-import { restrictedChecks } from './restricted-checks.ts';
+import { annotationRules } from '../annotation/annotation-table.ts';
+import type { FieldErrorList } from '../errors/field-error-list.ts';
+import { baselineChecks } from '../pod-security/baseline-checks.ts';
+import type { CheckedPod, PodCheck } from '../pod-security/pod-check.ts';
+import { restrictedChecks } from '../pod-security/restricted-checks.ts';
 
 const annotationChecks = annotationRules.flatMap(({ podSecurity }) => podSecurity?.checks ?? []);
 

@@ -1,4 +1,4 @@
-import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
+import type { ObjectMeta } from '../meta/v1/object-meta.ts';
 import type { PodSecurityMode } from './pod-security.ts';
 
 /** The namespace whose annotations hold the settings. The defaults do not apply to it. */
