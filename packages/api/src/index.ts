@@ -4,14 +4,13 @@ export {
   admissionRequest,
   type GroupVersionResource,
 } from './admission/admission-attributes.ts';
-export type { AuthorizeFn } from './admissionregistration/authorizer.ts';
-export { podSecuritySettings, podSecuritySettingsNamespace } from './admission/pod-security-settings.ts';
 export {
   checkPodSecurityLabels,
   podSecurityPolicy,
   podViolations,
   podViolationText,
 } from './admission/pod-security.ts';
+export { podSecuritySettings, podSecuritySettingsNamespace } from './admission/pod-security-settings.ts';
 export { mutatedByPolicy } from './admission/policy-mutation.ts';
 export { type PolicyOutcome, policyOutcome } from './admission/policy-outcome.ts';
 export { conditionsProgram } from './admission/policy-program.ts';
@@ -19,6 +18,7 @@ export { conditionsHold, expressionValues } from './admission/policy-run.ts';
 export { policyTypeWarnings } from './admission/policy-type-check.ts';
 export { type AnyPolicy, type ParamSource, type PolicyContext, policyUses } from './admission/policy-use.ts';
 export { hasDynamicAdmission, matchedVersion, mayMatch } from './admission/request-match.ts';
+export type { AuthorizeFn } from './admissionregistration/authorizer.ts';
 export type * from './admissionregistration/v1/mutating-admission-policy.ts';
 export type * from './admissionregistration/v1/mutating-admission-policy-binding.ts';
 export type * from './admissionregistration/v1/mutating-webhook-configuration.ts';
@@ -30,6 +30,8 @@ export { type MutatingWebhook, reviewVersions, type ValidatingWebhook } from './
 export type { WebhookClientConfig } from './admissionregistration/v1/webhook-client-config.ts';
 export { annotationChanges, annotationWarnings, checkAnnotationValues } from './annotation/annotation-changes.ts';
 export { annotationRule, annotationTable } from './annotation/annotation-table.ts';
+export { autoRollbackAnnotation, monitorSeconds } from './annotation/auto-rollback.ts';
+export { customKinds, type WebhookConverter } from './apiextensions/custom-kind.ts';
 export type { WebhookConversion } from './apiextensions/v1/custom-resource-conversion.ts';
 export {
   type CustomResourceDefinition,
@@ -44,11 +46,10 @@ export type { APIService } from './apiregistration/v1/api-service.ts';
 export { frontProxyName } from './apiregistration/v1/api-service.ts';
 export { type Applied, type ApplyRequest, applyObject } from './apply/applied-object.ts';
 export { applyConflict } from './apply/apply-conflict.ts';
-export { ignoredFields } from './kind/ignored-fields.ts';
 export { UnmergeableError } from './apply/item-identity.ts';
 export { type MergeType, mergeTypeOf } from './apply/merge-type.ts';
 export { managedFieldsAfterUpdate } from './apply/tracked-update.ts';
-export { autoRollbackAnnotation, monitorSeconds } from './annotation/auto-rollback.ts';
+export { podTemplateHash } from './apps/pod-template-hash.ts';
 export type * from './apps/v1/controller-revision.ts';
 export type * from './apps/v1/daemon-set.ts';
 export { templateGenerationAnnotation } from './apps/v1/daemon-set.ts';
@@ -97,6 +98,8 @@ export type * from './autoscaling/v2/horizontal-pod-autoscaler.ts';
 export type * from './autoscaling/v2/metric.ts';
 export type * from './autoscaling/v2/metric-status.ts';
 export type * from './autoscaling/v2/scaling-behavior.ts';
+export { type CronSchedule, parseCronSchedule } from './batch/cron-schedule.ts';
+export { latestCronTime, nextCronTime } from './batch/cron-time.ts';
 export type * from './batch/v1/cron-job.ts';
 export { scheduleSinceAnnotation } from './batch/v1/cron-job.ts';
 export type * from './batch/v1/job.ts';
@@ -124,10 +127,12 @@ export {
 export { selectsBundle, trustAnchors } from './certificates/v1/trust-anchors.ts';
 export type { Lease, LeaseSpec } from './coordination/v1/lease.ts';
 export { lease } from './coordination/v1/lease.ts';
+export { summarizerFor } from './core/object-summary.ts';
 export { annotatedAppArmorProfile } from './core/v1/app-armor-annotation.ts';
 export type { Binding } from './core/v1/binding.ts';
 export { bindingMessage, bindingResource } from './core/v1/binding.ts';
 export { pendingNodeSize } from './core/v1/claim-expansion.ts';
+export { defaultAmong, defaultClassAnnotation, namedStorageClass } from './core/v1/class-choice.ts';
 export { componentStatus } from './core/v1/component-status.ts';
 export type { ConfigMap } from './core/v1/config-map.ts';
 export { configMap } from './core/v1/config-map.ts';
@@ -168,6 +173,7 @@ export {
 export type { Node, NodeSpec } from './core/v1/node.ts';
 export { node } from './core/v1/node.ts';
 export type * from './core/v1/node-affinity.ts';
+export { nodeRequirement, selectsNode } from './core/v1/node-selector-match.ts';
 export type * from './core/v1/node-status.ts';
 export type { LocalObjectReference, ObjectReference } from './core/v1/object-reference.ts';
 export type * from './core/v1/persistent-volume.ts';
@@ -254,8 +260,6 @@ export type { VolumeDevice, VolumeMount } from './core/v1/volume-mount.ts';
 export type * from './core/v1/volume-network.ts';
 export { type VolumePlacement, volumePlacementAnnotation, volumePlacementOf } from './core/v1/volume-placement.ts';
 export type * from './core/v1/volume-projected.ts';
-export { attachmentName, volumeReferences } from './storage/v1/volume-references.ts';
-export { customKinds, type WebhookConverter } from './apiextensions/custom-kind.ts';
 export { customObjectSchema } from './custom/custom-object-schema.ts';
 export type * from './discovery/v1/endpoint-slice.ts';
 export { endpointSlice } from './discovery/v1/endpoint-slice.ts';
@@ -296,6 +300,7 @@ export {
   unsupportedMediaType,
   verbNotAllowed,
 } from './errors/request-error.ts';
+export type { StatusCause, StatusDetails } from './errors/status.ts';
 export { type StatusReason, type StatusReasonInfo, statusReasons } from './errors/status-reason.ts';
 export {
   autoupdateSpecAnnotation,
@@ -333,7 +338,7 @@ export { type FieldDifference, type ObjectDifference, objectDifference } from '.
 export { JsonPathError, parseJsonPath, parseTemplate } from './json-path/json-path.ts';
 export { templateText, valuesAt, valueText } from './json-path/path-values.ts';
 export type { ApiObject, Stored, StoredMeta } from './kind/api-object.ts';
-export { bodyMessages } from './openapi/body-messages.ts';
+export { ignoredFields } from './kind/ignored-fields.ts';
 export type {
   Disruption,
   GracefulDeletion,
@@ -347,7 +352,6 @@ export { isStored, type KindConversion, storedKind, storedKinds } from './kind/k
 export { type DecodedObject, decodeObject, strictDecodingError } from './kind/object-decode.ts';
 export { encodeObject, encodeOrdered, orderedObject } from './kind/object-encode.ts';
 export { applyObjectDefaults, prepareForCreate, prepareForUpdate, withStatus } from './kind/object-lifecycle.ts';
-export { summarizerFor } from './core/object-summary.ts';
 export { columnDefinitions, type IncludeObject, tableRow } from './kind/object-table.ts';
 export {
   creationChecks,
@@ -360,11 +364,10 @@ export {
   withoutInheritedErrors,
 } from './kind/object-validation.ts';
 export { creationWarnings, objectWarnings } from './kind/object-warnings.ts';
-export { type OpenApiDocument, openApiDocument } from './openapi/openapi-document.ts';
 export { patchMediaTypes } from './kind/patch-media-types.ts';
 export { decodeProtobufBody } from './kind/protobuf-envelope.ts';
 export { fieldReader, unselectableFields } from './kind/selectable-fields.ts';
-export type { Cell, Column } from './kind/table-column.ts';
+export type { Column } from './kind/table-column.ts';
 export { compareVersions } from './kind/version-order.ts';
 export { kindOfName, kindOfObject, kindOfPath, kindOfResource, kinds, kindsOfCategory } from './kinds.ts';
 export type { Condition } from './meta/v1/condition.ts';
@@ -377,9 +380,9 @@ export type { ObjectList } from './meta/v1/object-list.ts';
 export type { ManagedFieldsEntry, ObjectMeta, OwnerReference } from './meta/v1/object-meta.ts';
 export type { PartialObjectMetadata, PartialObjectMetadataList } from './meta/v1/partial-object-metadata.ts';
 export { partialObjectMetadata } from './meta/v1/partial-object-metadata.ts';
-export type { Status, StatusCause, StatusDetails } from './meta/v1/status.ts';
+export type { Status } from './meta/v1/status.ts';
 export { status as statusMessage } from './meta/v1/status.ts';
-export type { Table, TableColumnDefinition, TableRow } from './meta/v1/table.ts';
+export type { Cell, Table, TableColumnDefinition, TableRow } from './meta/v1/table.ts';
 export { type NodeMetrics, nodeMetrics } from './metrics/v1beta1/node-metrics.ts';
 export { type PodMetrics, podMetrics } from './metrics/v1beta1/pod-metrics.ts';
 export type * from './networking/v1/ingress.ts';
@@ -390,6 +393,8 @@ export type * from './networking/v1/ip-address.ts';
 export type * from './networking/v1/network-policy.ts';
 export type * from './networking/v1/service-cidr.ts';
 export type * from './node/v1/runtime-class.ts';
+export { bodyMessages } from './openapi/body-messages.ts';
+export { type OpenApiDocument, openApiDocument } from './openapi/openapi-document.ts';
 export { applyJsonPatch } from './patch/json-patch.ts';
 export { applyMergePatch } from './patch/merge-patch.ts';
 export { PatchError, type PatchErrorKind } from './patch/patch-error.ts';
@@ -457,8 +462,6 @@ export {
   selectsNothing,
 } from './selector/label-requirement.ts';
 export { labelSelectorTerms } from './selector/label-selector-match.ts';
-export { nodeRequirement, selectsNode } from './core/v1/node-selector-match.ts';
-export { defaultAmong, defaultClassAnnotation, namedStorageClass } from './core/v1/class-choice.ts';
 export type * from './storage/v1/csi-driver.ts';
 export type * from './storage/v1/csi-node.ts';
 export type * from './storage/v1/csi-storage-capacity.ts';
@@ -472,14 +475,13 @@ export {
 export type * from './storage/v1/storage-class.ts';
 export type * from './storage/v1/volume-attachment.ts';
 export type * from './storage/v1/volume-attributes-class.ts';
+export { attachmentName, volumeReferences } from './storage/v1/volume-references.ts';
 export {
   migratedResourceOf,
   migrationState,
   type StorageVersionMigration,
 } from './storagemigration/v1/storage-version-migration.ts';
 export { formatAge, formatDuration } from './text/age.ts';
-export { type CronSchedule, parseCronSchedule } from './batch/cron-schedule.ts';
-export { latestCronTime, nextCronTime } from './batch/cron-time.ts';
 export { parseDurationMs } from './text/duration.ts';
 export { checkEndpointAddress } from './text/endpoint-address.ts';
 export { isIpAddress } from './text/ip-address.ts';
@@ -487,7 +489,6 @@ export { type LinearPattern, linearPattern } from './text/linear-pattern.ts';
 export { checkDnsSubdomain, checkQualifiedName } from './text/name-format.ts';
 export { generatedName, nameSuffix, nameSuffixLength } from './text/name-suffix.ts';
 export { pemBlocks, pemText } from './text/pem-blocks.ts';
-export { podTemplateHash } from './apps/pod-template-hash.ts';
 export { formatMicroTime, formatTime, parseTime } from './text/time.ts';
 export { unreachable } from './unreachable.ts';
 export { type TextPosition, YamlError } from './yaml/text-cursor.ts';

@@ -4,12 +4,12 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { ApiClient } from '../src/client/api-client.ts';
 import { findKubeconfig, loadKubeconfig } from '../src/client/kubeconfig.ts';
+import { createToken, listTokens, revokeToken } from '../src/client/token.ts';
 import { addAccount, listAccounts, revokeAccount } from '../src/commands/account.ts';
 import { dashboard } from '../src/commands/dashboard.ts';
 import { kubeconfigText } from '../src/commands/kubeconfig.ts';
 import { removeNode } from '../src/commands/node-removal.ts';
 import { status } from '../src/commands/status.ts';
-import { createToken, listTokens, revokeToken } from '../src/client/token.ts';
 import { type ClusterFixture, openCluster, recordingTerminal } from './cluster-fixture.ts';
 
 // These tests use processes and sockets, and the machine may be busy.

@@ -18,8 +18,8 @@ import {
   writeState,
 } from '../src/dev/cluster-state.ts';
 import { adminKubeconfig, isMember } from '../src/dev/data-directory.ts';
-import { processOf } from '../src/machine/launched-process.ts';
 import { processArguments } from '../src/dev/process-arguments.ts';
+import { processOf } from '../src/machine/launched-process.ts';
 
 const networks = { hosts: '10.89', podCidr: '10.244.0.0/16', serviceCidr: '10.96.0.0/16' };
 const plan = planCluster({ ...defaultTopology, servers: 1, dataCenters: 1, nodesPerDataCenter: 1 }, networks);

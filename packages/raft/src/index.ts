@@ -38,6 +38,9 @@ export { createRaft, type RaftState } from './core/state.ts';
 export { type Step, step } from './core/step.ts';
 export { baseAfter } from './log/base-after.ts';
 export { LogSummarizer, type LogSummary } from './log/log-summary.ts';
+export { decodeConfiguration, encodeConfiguration } from './membership/configuration-codec.ts';
+export { checkHandshake, type Handshake, type HandshakeRejection } from './membership/handshake.ts';
+export type { ChangeRejection, MembershipChange } from './membership/membership-change.ts';
 export {
   type Configuration,
   emptyConfiguration,
@@ -47,9 +50,6 @@ export {
   isVoter,
   type Member,
 } from './types/configuration.ts';
-export { decodeConfiguration, encodeConfiguration } from './membership/configuration-codec.ts';
-export { checkHandshake, type Handshake, type HandshakeRejection } from './membership/handshake.ts';
-export type { ChangeRejection, MembershipChange } from './membership/membership-change.ts';
 export {
   type Entry,
   type EntryKind,

@@ -1,8 +1,7 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import { messageOf, realWorld, scheduleCompileCacheFlush } from '@berth/world';
 import { ConsensusDriver } from './consensus/consensus-driver.ts';
-import type { StateFound } from './consensus/start-log.ts';
-import type { CoreOptions, FromCore, ToCore } from './link/core-messages.ts';
+import type { CoreOptions, FromCore, StateFound, ToCore } from './link/core-messages.ts';
 import { widenFlowWindows } from './transport/flow-windows.ts';
 import { OpenSockets } from './transport/open-sockets.ts';
 

@@ -1,21 +1,23 @@
-export type { CoreMetrics } from './consensus/core-metrics.ts';
 export { dataDirectoryId } from './consensus/data-directory.ts';
-export type { HistogramCounts } from './link/histogram.ts';
-export type { StorageReport } from './link/storage-report.ts';
 export { type EmbeddedStore, openEmbeddedStore } from './embedded/embedded-store.ts';
 export type { Admission, MemberStatus, Members, NewMember } from './embedded/members.ts';
 export type { EmbeddedMetrics } from './embedded/metrics.ts';
 export type { EmbeddedStoreOptions, LogLimits } from './embedded/options.ts';
+export {
+  type ScheduledSnapshots,
+  type ScheduledSnapshotsOptions,
+  scheduledSnapshots,
+} from './embedded/scheduled-snapshots.ts';
 export type { ScrubReport } from './embedded/scrubber.ts';
 export type { EtcdEndpoints } from './etcd/etcd-endpoints.ts';
 export { type EtcdStoreOptions, openEtcdStore } from './etcd/etcd-store.ts';
 export { type BoundedRange, boundedRange, inRange, prefixRange } from './key-range.ts';
-export type { CoreTimings } from './link/core-messages.ts';
+export type { CoreMetrics, CoreTimings } from './link/core-messages.ts';
+export type { HistogramCounts } from './link/histogram.ts';
+export type { StorageReport } from './link/storage-report.ts';
 export type { MemberRecord } from './member-record.ts';
 export { type MemoryStore, type MemoryStoreOptions, memoryStore } from './memory/memory-store.ts';
 export { clockResetCause, gapAt } from './mvcc/history-breaks.ts';
-export type { HistoryPage } from './mvcc/history-page.ts';
-export type { Transaction } from './mvcc/transaction.ts';
 export { type RecoverOptions, recoverMember, recoveryPrefix } from './recovery/recover-member.ts';
 export { type Restored, type RestoreOptions, restoreSnapshot } from './recovery/restore-snapshot.ts';
 export { inspectMember, type MemberInspection, readStoppedMember } from './recovery/stopped-member.ts';
@@ -23,11 +25,6 @@ export { chooseSurvivor, type Survivor, type SurvivorChoice } from './recovery/s
 export { requestLimits } from './request-validation.ts';
 export { defaultRetention, type Retention } from './retention.ts';
 export { type Revision, revision } from './revision.ts';
-export {
-  type ScheduledSnapshots,
-  type ScheduledSnapshotsOptions,
-  scheduledSnapshots,
-} from './embedded/scheduled-snapshots.ts';
 export {
   inspectSnapshot,
   type SnapshotDescription,
@@ -40,6 +37,7 @@ export type {
   Compare,
   Consistency,
   Fence,
+  HistoryPage,
   HistoryRequest,
   KeyRange,
   KeyValue,
@@ -52,6 +50,7 @@ export type {
   Store,
   StoreEvent,
   StoreStatus,
+  Transaction,
   TxnRequest,
   TxnResponse,
   WatchEnd,

@@ -1,5 +1,3 @@
-import type { RevisionGap } from './mvcc/history-breaks.ts';
-import type { HistoryPage } from './mvcc/history-page.ts';
 import type { Revision } from './revision.ts';
 
 /**
@@ -189,4 +187,30 @@ export interface StoreStatus {
   readonly leadership: Leadership;
   /** Voters and learners of the configuration in effect, with addresses. */
   readonly members: readonly (MemberAddress & { readonly role: 'voter' | 'learner' })[];
+}
+
+/** An inclusive range of revisions that a restore or recovery skipped. */
+export interface RevisionGap {
+  readonly from: number;
+  readonly to: number;
+}
+
+/** One step of the history: everything that changed at one revision. */
+export interface Transaction {
+  readonly revision: Revision;
+  /** The proposer's wall clock, never lower than that of the revision before. */
+  readonly wallMs: number;
+  readonly cause: string;
+  /** In the order of the operations; each key at most once. */
+  readonly events: readonly StoreEvent[];
+  /** Size of keys and values, for the history limits. */
+  readonly bytes: number;
+}
+
+/** A contiguous part of the history. */
+export interface HistoryPage {
+  /** Oldest first. */
+  readonly transactions: readonly Transaction[];
+  /** Nothing else happened up to and including this revision, which is at least the first one asked for. */
+  readonly through: number;
 }

@@ -1,3 +1,4 @@
+import { mutatedObject } from '../admissionregistration/mutation-expression.ts';
 import type { MutatingAdmissionPolicy } from '../admissionregistration/v1/mutating-admission-policy.ts';
 import type { MutatingAdmissionPolicyBinding } from '../admissionregistration/v1/mutating-admission-policy-binding.ts';
 import { UnmergeableError } from '../apply/item-identity.ts';
@@ -5,7 +6,6 @@ import type { MergeType } from '../apply/merge-type.ts';
 import { type CelValue, Failure } from '../cel/value/cel-value.ts';
 import { jsonValue } from '../cel/value/json-value.ts';
 import { PatchError } from '../patch/patch-error.ts';
-import { mutatedObject } from '../admissionregistration/mutation-expression.ts';
 import { type PolicyProgram, policyProgram } from './policy-program.ts';
 import { conditionsHold, PolicyRun } from './policy-run.ts';
 import type { PolicyUse } from './policy-use.ts';

@@ -1,14 +1,18 @@
+import {
+  compileAdmissionExpression,
+  conditionVariables,
+  policyVariables,
+} from '../admissionregistration/expression-types.ts';
+import { compileMutation } from '../admissionregistration/mutation-expression.ts';
 import type { Mutation } from '../admissionregistration/v1/mutating-admission-policy.ts';
 import type { ParamKind } from '../admissionregistration/v1/parameters.ts';
+import { variablesType } from '../admissionregistration/v1/policy-check.ts';
 import type { MatchCondition } from '../admissionregistration/v1/rule.ts';
 import type { AuditAnnotation, Validation, Variable } from '../admissionregistration/v1/validating-admission-policy.ts';
 import { type CelType, dynType } from '../cel/check/cel-type.ts';
 import type { Program } from '../cel/expression-program.ts';
 import { ExpressionError } from '../cel/syntax/expression-error.ts';
 import { Failure } from '../cel/value/cel-value.ts';
-import { compileAdmissionExpression, conditionVariables, policyVariables } from '../admissionregistration/expression-types.ts';
-import { compileMutation } from '../admissionregistration/mutation-expression.ts';
-import { variablesType } from '../admissionregistration/v1/policy-check.ts';
 
 /** A compiled expression, or its compilation error. */
 export type Compiled = Program | Failure;

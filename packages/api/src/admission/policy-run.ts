@@ -1,7 +1,7 @@
+import { type AuthorizeFn, Authorizer, ResourceCheck } from '../admissionregistration/authorizer.ts';
 import { type CelValue, Failure, MapValue } from '../cel/value/cel-value.ts';
 import { jsonValue } from '../cel/value/json-value.ts';
 import { type AdmissionAttributes, admissionRequest } from './admission-attributes.ts';
-import { type AuthorizeFn, Authorizer, ResourceCheck } from '../admissionregistration/authorizer.ts';
 import type { Compiled, PolicyProgram } from './policy-program.ts';
 
 type Fields = Readonly<Record<string, unknown>>;

@@ -1,3 +1,5 @@
+import { compileAdmissionExpression, policyVariables } from '../admissionregistration/expression-types.ts';
+import { variablesType } from '../admissionregistration/v1/policy-check.ts';
 import type { NamedRuleWithOperations } from '../admissionregistration/v1/rule.ts';
 import type {
   ExpressionWarning,
@@ -7,9 +9,7 @@ import type {
 import type { CustomResourceDefinition } from '../apiextensions/v1/custom-resource-definition.ts';
 import { type CelType, dynType } from '../cel/check/cel-type.ts';
 import { ExpressionError } from '../cel/syntax/expression-error.ts';
-import { compileAdmissionExpression, policyVariables } from '../admissionregistration/expression-types.ts';
 import { type ExpressionObject, expressionObject } from './object-types.ts';
-import { variablesType } from '../admissionregistration/v1/policy-check.ts';
 
 /** The maximum number of kinds against which a policy is type-checked. */
 const kindsMax = 10;

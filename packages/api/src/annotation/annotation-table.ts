@@ -1,12 +1,12 @@
-import { engineChecks, engineLimitsText } from '../pod-security/engine-checks.ts';
-import { autoRollbackError } from './auto-rollback.ts';
 import { appArmorPrefix } from '../core/v1/app-armor-annotation.ts';
 import { dnsAliasesError } from '../core/v1/dns-aliases.ts';
 import { engineSettingsError } from '../core/v1/engine-settings.ts';
 import { dependenciesError } from '../core/v1/pod-dependencies.ts';
 import { nfsOptionsError, volumeHandoverError } from '../core/v1/volume-annotations.ts';
 import { volumePlacementError } from '../core/v1/volume-placement.ts';
+import { engineChecks, engineLimitsText } from '../pod-security/engine-checks.ts';
 import { type AnnotationRule, anyText, integer, matching, nodeLabel, oneOf } from './annotation-rule.ts';
+import { autoRollbackError } from './auto-rollback.ts';
 
 const int32Max = 2 ** 31 - 1;
 const boolean = oneOf('true', 'false');

@@ -1,9 +1,5 @@
-import type { CustomResourceDefinition } from './v1/custom-resource-definition.ts';
-import type {
-  CustomResourceColumnDefinition,
-  CustomResourceDefinitionVersion,
-} from './v1/custom-resource-version.ts';
-import { fieldNames } from './v1/version-validation.ts';
+import { convertToVersion, customObjectSchema } from '../custom/custom-object-schema.ts';
+import type { CustomSchema } from '../custom/custom-schema.ts';
 import { type JsonPath, parseJsonPath } from '../json-path/json-path.ts';
 import { valuesAt, valueText } from '../json-path/path-values.ts';
 import { type ApiObject, apiObjectFields } from '../kind/api-object.ts';
@@ -18,7 +14,8 @@ import {
   statusSubresource,
 } from '../kind/kind.ts';
 import type { KindConversion } from '../kind/kind-conversion.ts';
-import { ageColumn, type Cell, type Column, nameColumn } from '../kind/table-column.ts';
+import { ageColumn, type Column, nameColumn } from '../kind/table-column.ts';
+import type { Cell } from '../meta/v1/table.ts';
 import type { JsonObject } from '../patch/patch-error.ts';
 import { deepEqual } from '../schema/deep-equal.ts';
 import { json } from '../schema/field-builder.ts';
@@ -26,8 +23,9 @@ import { isNumeric } from '../schema/int64.ts';
 import { type Message, message } from '../schema/message.ts';
 import { formatAge } from '../text/age.ts';
 import { checkDnsSubdomain } from '../text/name-format.ts';
-import { convertToVersion, customObjectSchema } from '../custom/custom-object-schema.ts';
-import type { CustomSchema } from '../custom/custom-schema.ts';
+import type { CustomResourceDefinition } from './v1/custom-resource-definition.ts';
+import type { CustomResourceColumnDefinition, CustomResourceDefinitionVersion } from './v1/custom-resource-version.ts';
+import { fieldNames } from './v1/version-validation.ts';
 
 /** As Kubernetes lists them. */
 const customVerbs: Kind['verbs'] = ['delete', 'deletecollection', 'get', 'list', 'patch', 'create', 'update', 'watch'];

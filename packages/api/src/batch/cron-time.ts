@@ -1,5 +1,5 @@
-import type { CronFields, CronSchedule } from './cron-schedule.ts';
 import { civilFromDays, daysFromCivil } from '../text/time.ts';
+import type { CronFields, CronSchedule } from './cron-schedule.ts';
 
 const minuteMs = 60_000;
 const hourMs = 60 * minuteMs;

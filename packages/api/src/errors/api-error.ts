@@ -1,4 +1,4 @@
-import type { Status, StatusDetails } from '../meta/v1/status.ts';
+import type { StatusDetails, StatusFields } from './status.ts';
 import { type StatusReason, statusReasons } from './status-reason.ts';
 
 /** Overrides for an error that is relayed from another component: the client sees that component's code and reason. */
@@ -12,7 +12,7 @@ export interface ApiErrorOptions extends ErrorOptions {
 export class ApiError extends Error {
   readonly reason: StatusReason;
   readonly code: number;
-  readonly status: Status & { readonly code: number };
+  readonly status: StatusFields & { readonly metadata?: object; readonly code: number };
 
   constructor(reason: StatusReason, message: string, details?: StatusDetails, options: ApiErrorOptions = {}) {
     super(message, 'cause' in options ? { cause: options.cause } : undefined);

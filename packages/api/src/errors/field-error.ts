@@ -1,6 +1,6 @@
-import type { StatusCause } from '../meta/v1/status.ts';
 import { ApiError } from './api-error.ts';
 import { kubernetesPath } from './kubernetes-paths.ts';
+import type { StatusCause } from './status.ts';
 
 export type FieldErrorKind =
   | 'required'

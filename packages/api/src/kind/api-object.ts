@@ -1,4 +1,5 @@
 import { type ObjectMeta, objectMeta } from '../meta/v1/object-meta.ts';
+import { apiVersionText, kindText } from '../meta/v1/type-meta.ts';
 import { filled } from '../schema/field.ts';
 import { nested, text } from '../schema/field-builder.ts';
 import type { FieldsOf } from '../schema/message.ts';
@@ -23,20 +24,9 @@ export type Stored<K extends { readonly metadata: ObjectMeta }> = Omit<K, 'metad
   readonly metadata: StoredMeta;
 };
 
-const kindText = 'The kind of the object, e.g. Pod. If omitted, it is inferred from the request URL.';
-const apiVersionText = 'The API group and version, e.g. apps/v1. If omitted, it is inferred from the request URL.';
-
 /** The first fields of every kind, in the order of stored bytes. */
 export const apiObjectFields: FieldsOf<ApiObject> = {
   kind: filled(text(0, kindText)),
   apiVersion: filled(text(0, apiVersionText)),
   metadata: filled(nested(1, 'Standard object metadata, such as the name and labels.', objectMeta)),
 };
-
-interface TypeMeta {
-  readonly kind?: string;
-  readonly apiVersion?: string;
-}
-
-/** The first fields of request bodies that are not stored objects, e.g. DeleteOptions. */
-export const typeFields: FieldsOf<TypeMeta> = { kind: text(0, kindText), apiVersion: text(0, apiVersionText) };

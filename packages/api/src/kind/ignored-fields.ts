@@ -1,7 +1,7 @@
-import type { Kind } from './kind.ts';
-import type { NamedField } from '../schema/message.ts';
 import { FieldCollector, type FieldSet } from '../apply/field-set.ts';
 import { fieldElement } from '../apply/fields-v1.ts';
+import type { NamedField } from '../schema/message.ts';
+import type { Kind } from './kind.ts';
 
 /** Whether a request goes to the object's own URL or to `/status`. */
 export type WrittenPart = 'object' | 'status';

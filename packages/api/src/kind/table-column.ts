@@ -1,8 +1,6 @@
+import type { Cell } from '../meta/v1/table.ts';
 import { formatAge } from '../text/age.ts';
 import type { ApiObject } from './api-object.ts';
-
-/** One cell of a table row. Strings are ready to print. */
-export type Cell = string | number | bigint | boolean | null;
 
 /** A column of the table that `kubectl get` prints for a kind. */
 export interface Column<T> {

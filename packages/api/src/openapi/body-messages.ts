@@ -1,9 +1,9 @@
 import { tokenRequestMessage } from '../authentication/v1/token-request.ts';
 import { scaleMessage } from '../autoscaling/v1/scale.ts';
 import { bindingMessage } from '../core/v1/binding.ts';
+import type { GroupVersionKind } from '../kind/kind.ts';
 import { evictionMessage } from '../policy/v1/eviction.ts';
 import type { Message } from '../schema/message.ts';
-import type { GroupVersionKind } from '../kind/kind.ts';
 
 /** Kinds that are sent in the bodies of subresources and are not stored. */
 export const bodyMessages: readonly (GroupVersionKind & { readonly message: Message<object> })[] = [

@@ -1,10 +1,10 @@
+import type { GroupVersionKind, Kind } from '../kind/kind.ts';
 import { deleteOptionsMessage } from '../meta/v1/delete-options.ts';
 import { listMeta } from '../meta/v1/list-meta.ts';
 import { status } from '../meta/v1/status.ts';
 import type { Message } from '../schema/message.ts';
 import { definitionName, type OpenApiSchema, reference, SchemaCollection } from '../schema/openapi-schema.ts';
 import { bodyMessages } from './body-messages.ts';
-import type { GroupVersionKind, Kind } from '../kind/kind.ts';
 import { type BodySchemas, kindPaths } from './openapi-paths.ts';
 
 /** The OpenAPI document of one group and version: paths with their operations, and the schemas of their bodies. */

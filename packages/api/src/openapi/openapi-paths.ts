@@ -1,8 +1,8 @@
-import type { OpenApiSchema } from '../schema/openapi-schema.ts';
 import type { GroupVersionKind, Kind, Subresource, Verb } from '../kind/kind.ts';
+import { patchMediaTypes } from '../kind/patch-media-types.ts';
+import type { OpenApiSchema } from '../schema/openapi-schema.ts';
 import { type Parameter, pathParameters, queryParameters } from './openapi-parameters.ts';
 import { type OperationPlace, operationId, operationTag } from './operation-id.ts';
-import { patchMediaTypes } from '../kind/patch-media-types.ts';
 
 /** References to the bodies of one kind. */
 export interface BodySchemas {

@@ -1,6 +1,5 @@
-import { nodeImageRules } from '../core/v1/namespace-images.ts';
 import { componentRules, leaderElectionRules } from './component-rules.ts';
-import { adminRules, editRules, metricsRules, plainRules, viewRules } from './default-rules.ts';
+import { adminRules, editRules, metricsRules, nodeImageRules, plainRules, viewRules } from './default-rules.ts';
 import type { ClusterRole } from './v1/cluster-role.ts';
 import type { ClusterRoleBinding } from './v1/cluster-role-binding.ts';
 import type { PolicyRule } from './v1/policy-rule.ts';

@@ -1,3 +1,4 @@
+import { nodeImages } from '../core/v1/namespace-images.ts';
 import type { PolicyRule } from './v1/policy-rule.ts';
 
 // The rules of the default roles. Names and permissions match those of Kubernetes, because charts rely on them.
@@ -158,3 +159,8 @@ export const plainRules: Readonly<Record<string, readonly PolicyRule[]>> = {
     on('storage.k8s.io', ['storageclasses'], read),
   ],
 };
+
+export const nodeImageRules: readonly PolicyRule[] = [
+  { apiGroups: [nodeImages.group], resources: ['nodeimages'], verbs: ['get', 'list'] },
+  { apiGroups: [nodeImages.group], resources: ['nodeimages/inspect', 'nodeimages/load'], verbs: ['create'] },
+];

@@ -1,9 +1,8 @@
-import { type ApiClient, ApiFailure, ServerUnreachable } from '../client/api-client.ts';
+import { type ApiClient, ApiFailure, failureLine, ServerUnreachable } from '../client/api-client.ts';
 import { loadManifests, type ManifestChoice } from '../client/manifest-files.ts';
 import type { Manifest } from '../client/manifests.ts';
 import { discover, type Target, targetOf } from '../client/resources.ts';
 import type { Terminal } from '../terminal/terminal.ts';
-import { failureLine } from '../commands/failure-line.ts';
 
 /** The manifest sources and the namespace for their objects. */
 export interface ManifestRun extends ManifestChoice {

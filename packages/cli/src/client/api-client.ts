@@ -319,3 +319,8 @@ function failure(code: number, body: string): ApiFailure {
   }
   return new ApiFailure(code, 'Unknown', `HTTP ${code}: ${body.slice(0, 500)}`);
 }
+
+/** Formats an API error as kubectl does. */
+export function failureLine({ message, reason }: ApiFailure): string {
+  return `Error from server (${reason}): ${message}`;
+}

@@ -1,6 +1,6 @@
-import type { ApiClient } from './api-client.ts';
 import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';
+import type { ApiClient } from './api-client.ts';
 
 export interface JoinToken {
   readonly id: string;

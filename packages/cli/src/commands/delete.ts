@@ -1,9 +1,8 @@
-import { type ApiClient, ApiFailure } from '../client/api-client.ts';
+import { type ManifestRun, runManifests } from '../apply/manifest-run.ts';
+import { type ApiClient, ApiFailure, failureLine } from '../client/api-client.ts';
 import { lines } from '../client/lines.ts';
 import { discover, pathOf, qualifiedName, selectionsOf, type Target } from '../client/resources.ts';
 import type { Terminal } from '../terminal/terminal.ts';
-import { failureLine } from './failure-line.ts';
-import { type ManifestRun, runManifests } from '../apply/manifest-run.ts';
 
 export interface DeleteOptions extends ManifestRun {
   readonly selector?: string;

@@ -1,11 +1,10 @@
 import { formatAge } from '@berth/api';
 import type { World } from '@berth/world';
-import { type ApiClient, ApiFailure } from '../client/api-client.ts';
+import { type ApiClient, ApiFailure, failureLine } from '../client/api-client.ts';
 import { discover, pathOf, type ResourceInfo, selectionsOf } from '../client/resources.ts';
 import { cellText } from '../terminal/plain-text.ts';
 import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';
-import { failureLine } from './failure-line.ts';
 import { outline } from './outline.ts';
 
 interface Described {

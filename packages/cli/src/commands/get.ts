@@ -1,5 +1,5 @@
 import { formatYaml } from '@berth/api';
-import { type ApiClient, ApiFailure } from '../client/api-client.ts';
+import { type ApiClient, ApiFailure, failureLine } from '../client/api-client.ts';
 import {
   discover,
   pathOf,
@@ -10,7 +10,6 @@ import {
 } from '../client/resources.ts';
 import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';
-import { failureLine } from './failure-line.ts';
 import { type GetOptions, namespaceOf } from './get-options.ts';
 import {
   bodyOf,

@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
+import type { ManifestRun } from '../apply/manifest-run.ts';
 import { pointInTimeFlag } from '../client/point-in-time.ts';
 import type { RestoreOptions } from '../restore/restore.ts';
 import type { DiffOptions } from './diff.ts';
 import { oneOf, wholeNumber } from './flag-values.ts';
 import type { HistoryOptions } from './history.ts';
-import type { ManifestRun } from '../apply/manifest-run.ts';
 import type { ObjectCommands } from './object-commands.ts';
 import type { WhyOptions } from './why.ts';
 

@@ -1,7 +1,7 @@
 import type { ApiClient } from '../client/api-client.ts';
+import { createToken } from '../client/token.ts';
 import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';
-import { createToken } from '../client/token.ts';
 
 /** A Raft member as returned by `GET /berth/v1/members`. */
 export interface MemberEntry {

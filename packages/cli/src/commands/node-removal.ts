@@ -1,9 +1,9 @@
 import type { World } from '@berth/world';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
+import type { JoinToken } from '../client/token.ts';
 import { confirmed } from '../terminal/confirmation.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { volumesOnlyOn } from './node-data.ts';
-import type { JoinToken } from '../client/token.ts';
 
 export interface NodeRemovalFlags {
   readonly drain: boolean;

@@ -32,7 +32,9 @@ export function tokenCommand(token: Command, { terminal, withClient }: ObjectCom
   token
     .command('list')
     .description('list tokens and their expiry times, without their secrets')
-    .action(async () => withClient(async (client) => (await import('../client/token.ts')).listTokens(client, terminal)));
+    .action(async () =>
+      withClient(async (client) => (await import('../client/token.ts')).listTokens(client, terminal)),
+    );
   token
     .command('revoke <id>')
     .description('revoke a token so that it can no longer be used to join')

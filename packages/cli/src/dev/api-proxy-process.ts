@@ -3,11 +3,11 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import type { World } from '@berth/world';
 import { berthProgram } from '../installation.ts';
+import { launch, signal } from '../machine/launched-process.ts';
+import { waitFor } from '../machine/waiting.ts';
 import type { HostPlan } from './cluster-plan.ts';
 import type { ClusterState, DevDirectory } from './cluster-state.ts';
-import { launch, signal } from '../machine/launched-process.ts';
 import { apiPort } from './process-arguments.ts';
-import { waitFor } from '../machine/waiting.ts';
 
 /** The conventional port of a Kubernetes API server. */
 export const defaultPort = 6443;

@@ -3,6 +3,7 @@ import type { World } from '@berth/world';
 import { ApiClient } from '../client/api-client.ts';
 import { type ClusterAccess, loadKubeconfig } from '../client/kubeconfig.ts';
 import { createToken } from '../client/token.ts';
+import { waitFor } from '../machine/waiting.ts';
 import type { Steps } from '../terminal/steps.ts';
 import { allOrAbort } from './all-or-abort.ts';
 import { defaultPort, launchApiProxy } from './api-proxy-process.ts';
@@ -14,7 +15,6 @@ import type { Fleet } from './fleet.ts';
 import { localKubeconfig } from './local-kubeconfig.ts';
 import { footprintOf } from './machine-footprint.ts';
 import { apiUrl, type JoinOptions } from './process-arguments.ts';
-import { waitFor } from '../machine/waiting.ts';
 
 /** Long enough for slow or busy machines. A process that exits is detected immediately. */
 const startTimeoutMs = 180_000;

@@ -1,11 +1,11 @@
 import { join } from 'node:path';
+import { isAlive } from '../machine/launched-process.ts';
+import type { WatchedProcess } from '../machine/waiting.ts';
 import type { BringUp } from './bring-up.ts';
 import type { HostPlan } from './cluster-plan.ts';
 import { type ClusterState, emptyState, runningProcess, writeState } from './cluster-state.ts';
 import { isMember } from './data-directory.ts';
-import { isAlive } from '../machine/launched-process.ts';
 import { type JoinOptions, processArguments } from './process-arguments.ts';
-import type { WatchedProcess } from '../machine/waiting.ts';
 
 /** Starts the processes that are not running, and records each one in the state file immediately. */
 export class ClusterStart {

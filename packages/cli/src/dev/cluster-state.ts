@@ -1,8 +1,8 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import type { ClusterPlan } from './cluster-plan.ts';
 import { removeEmptyDirectory } from '../machine/empty-directory.ts';
 import { isAlive, type LaunchedProcess } from '../machine/launched-process.ts';
+import type { ClusterPlan } from './cluster-plan.ts';
 
 /** The state of the local cluster, stored in one file for the `berth dev` commands. */
 export interface ClusterState {

@@ -1,5 +1,6 @@
 import type { World } from '@berth/world';
 import type { ApiClient } from '../client/api-client.ts';
+import { signal, terminate } from '../machine/launched-process.ts';
 import type { Steps } from '../terminal/steps.ts';
 import { expectFreePort } from './api-proxy-process.ts';
 import { bringUp } from './bring-up.ts';
@@ -33,7 +34,6 @@ import { buildHelloImage, deployHello, helloUrl } from './demo/deploy-hello.ts';
 import type { Fleet, LinkQuality } from './fleet.ts';
 import { blocksInUse, type ClusterNetworks, freeNetworks } from './free-networks.ts';
 import { isolatedFleet } from './isolated/isolated-fleet.ts';
-import { signal, terminate } from '../machine/launched-process.ts';
 import { localFleet } from './local-fleet.ts';
 import { expectNetworksFree, freeNumber, isolatedClusters, networksOf, plainClusters } from './machine-footprint.ts';
 

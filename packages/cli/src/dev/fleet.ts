@@ -1,6 +1,6 @@
+import type { LaunchedProcess } from '../machine/launched-process.ts';
 import type { Steps } from '../terminal/steps.ts';
 import type { HostPlan } from './cluster-plan.ts';
-import type { LaunchedProcess } from '../machine/launched-process.ts';
 
 /** The quality of the link between two data centers. */
 export interface LinkQuality {

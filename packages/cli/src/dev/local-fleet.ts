@@ -1,15 +1,15 @@
 import { rmSync } from 'node:fs';
 import { berthProgram } from '../installation.ts';
+import { removeEmptyDirectory } from '../machine/empty-directory.ts';
+import { launch } from '../machine/launched-process.ts';
+import { run } from '../machine/machine-command.ts';
 import type { Steps } from '../terminal/steps.ts';
 import { type ClusterPlan, type HostPlan, nodesOf } from './cluster-plan.ts';
 import { type DevDirectory, devDirectory, removeState } from './cluster-state.ts';
 import { machinePid } from './container/own-container.ts';
 import { clusterIdOf } from './data-directory.ts';
-import { removeEmptyDirectory } from '../machine/empty-directory.ts';
 import type { Fleet } from './fleet.ts';
 import { eachContainer, hostEngineSocket, removeImages } from './host-engine.ts';
-import { launch } from '../machine/launched-process.ts';
-import { run } from '../machine/machine-command.ts';
 import { bridgeOwner, footprintOf, plainClusters } from './machine-footprint.ts';
 
 /** The parent of the agents' runtime directories. */

@@ -1,6 +1,6 @@
 import type { PersistentVolume } from '@berth/api';
-import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import type { ComparedObject } from '../apply/object-difference.ts';
+import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import { specOf, withSpec } from './restorable-object.ts';
 import { findObject, mergePatch, type Restoration } from './restoration.ts';
 

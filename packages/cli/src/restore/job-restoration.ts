@@ -1,6 +1,6 @@
 import type { ChangeRecord, Job } from '@berth/api';
-import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import type { ComparedObject } from '../apply/object-difference.ts';
+import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import { isSameIncarnation, specOf, withSpec } from './restorable-object.ts';
 import { findObject, mergePatch, objectPath, type Restoration } from './restoration.ts';
 

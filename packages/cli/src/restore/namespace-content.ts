@@ -1,6 +1,6 @@
+import type { ComparedObject } from '../apply/object-difference.ts';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import { discover, pathOf, type ResourceInfo, type Target } from '../client/resources.ts';
-import type { ComparedObject } from '../apply/object-difference.ts';
 import { controllerOf, kindOf, specOf } from './restorable-object.ts';
 
 export interface PastObject {

@@ -1,6 +1,6 @@
+import type { ComparedObject } from '../apply/object-difference.ts';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import { pathOf, qualifiedName, type Target } from '../client/resources.ts';
-import type { ComparedObject } from '../apply/object-difference.ts';
 import { withoutAllocations } from './restorable-object.ts';
 
 /** How one object is restored. */

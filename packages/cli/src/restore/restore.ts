@@ -1,8 +1,7 @@
-import { type ApiClient, ApiFailure } from '../client/api-client.ts';
+import { type ComparedObject, objectDiff, printDiff } from '../apply/object-difference.ts';
+import { type ApiClient, ApiFailure, failureLine } from '../client/api-client.ts';
 import { localTime } from '../client/point-in-time.ts';
 import { discover, selectionsOf, type Target } from '../client/resources.ts';
-import { failureLine } from '../commands/failure-line.ts';
-import { type ComparedObject, objectDiff, printDiff } from '../apply/object-difference.ts';
 import { confirmed } from '../terminal/confirmation.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { claimRestoration } from './claim-restoration.ts';

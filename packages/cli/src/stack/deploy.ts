@@ -7,8 +7,8 @@ import {
   volumeHandoverAnnotation,
 } from '@berth/api';
 import { type ExpectedObject, type Stack, type StackService, stackLabel } from '@berth/compose';
-import { pathOf } from '../client/resources.ts';
 import type { LiveObject } from '../apply/apply.ts';
+import { pathOf } from '../client/resources.ts';
 import { type OutgoingImage, outgoingImage, sendImages } from '../image/image-transfer.ts';
 import { NamespaceImages } from '../image/node-images.ts';
 import { contentKey, contentsOf, isContent, isVersion, plainKey } from './content-versions.ts';

@@ -1,10 +1,10 @@
 import { type ApiObject, type Kind, kindOfObject, resources } from '@berth/api';
 import { stackLabel } from '@berth/compose';
 import type { World } from '@berth/world';
+import { type Applied, applyOne, type LiveObject } from '../apply/apply.ts';
 import { type ApiClient, ApiFailure, type ApiRequest } from '../client/api-client.ts';
 import type { ManifestObject } from '../client/manifests.ts';
 import { pathOf, qualifiedName, type ResourceInfo, type Target } from '../client/resources.ts';
-import { type Applied, applyOne, type LiveObject } from '../apply/apply.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 
 /** A stack's name and namespace, and the dependencies of its commands. */

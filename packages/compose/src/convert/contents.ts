@@ -1,7 +1,7 @@
 import { base64Encode, type ConfigMap, type KeyToPath, type Secret, type Volume, type VolumeMount } from '@berth/api';
 import type { Fields } from '../document/fields.ts';
-import { baseName, hostPath, isAbsolute } from '../syntax/file-path.ts';
 import { parseMode } from '../document/units.ts';
+import { baseName, hostPath, isAbsolute } from '../syntax/file-path.ts';
 import {
   annotationsOf,
   type ComposeService,

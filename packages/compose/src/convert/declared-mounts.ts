@@ -1,7 +1,7 @@
 import type { Origin } from '../document/compose-value.ts';
 import type { Fields } from '../document/fields.ts';
-import { hostPath, resolvePath } from '../syntax/file-path.ts';
 import { parseBytes } from '../document/units.ts';
+import { hostPath, resolvePath } from '../syntax/file-path.ts';
 import { checkContainerPath } from './commands.ts';
 import { type ComposeService, type Conversion, imageName } from './object-parts.ts';
 

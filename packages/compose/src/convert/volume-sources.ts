@@ -1,7 +1,7 @@
 import { isNfsOption, type PersistentVolumeClaim } from '@berth/api';
 import type { Fields } from '../document/fields.ts';
-import { hostPath, isAbsolute } from '../syntax/file-path.ts';
 import { parseBytes } from '../document/units.ts';
+import { hostPath, isAbsolute } from '../syntax/file-path.ts';
 import { deployedVolumes } from './cluster-facts.ts';
 import type { NamedMount } from './declared-mounts.ts';
 import {

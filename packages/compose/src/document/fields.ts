@@ -1,4 +1,3 @@
-import { parseBytes, parseDecimal, parseFlag, parseInteger, parseSeconds } from './units.ts';
 import {
   below,
   type ComposeValue,
@@ -8,6 +7,7 @@ import {
   type TextValue,
 } from './compose-value.ts';
 import type { Problems } from './problems.ts';
+import { parseBytes, parseDecimal, parseFlag, parseInteger, parseSeconds } from './units.ts';
 
 /**
  * Reads the entries of a map by name. A value of the wrong type is recorded as an error and treated as absent, so that

@@ -1,7 +1,7 @@
 import { type Origin, wholeFile } from '../document/compose-value.ts';
 import type { Variables } from '../document/interpolation.ts';
-import { dirName, resolvePath } from '../syntax/file-path.ts';
 import { parseFlag } from '../document/units.ts';
+import { dirName, resolvePath } from '../syntax/file-path.ts';
 import { type ReadingContext, readEnvFile } from './project-files.ts';
 
 /** The options that select the files of a project. */

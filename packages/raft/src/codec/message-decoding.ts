@@ -4,9 +4,9 @@ import { type Checksum, entryFrameOverheadBytes, parseEntryFrame } from '../type
 import { type LogIndex, logIndex } from '../types/log-index.ts';
 import { type MemberId, memberId } from '../types/member-id.ts';
 import { type Term, term } from '../types/term.ts';
+import { WireError, WireReader } from '../wire/wire-reader.ts';
 import { readBase } from './base-codec.ts';
 import { keyOf, messageCodes, messageLayoutVersion, rejectionCodes, statusCodes } from './message-codes.ts';
-import { WireError, WireReader } from '../wire/wire-reader.ts';
 
 /** Never throws, whatever the bytes. */
 export type DecodedMessage =

@@ -1,7 +1,7 @@
 import type { Append, Forward, ForwardRejected, Message, MessageKind } from '../contract/message.ts';
+import { WireWriter } from '../wire/wire-writer.ts';
 import { writeBase } from './base-codec.ts';
 import { messageCodes, messageLayoutVersion, rejectionCodes, statusCodes } from './message-codes.ts';
-import { WireWriter } from '../wire/wire-writer.ts';
 
 /**
  * The wire form of a message. Deterministic. Every message begins with: layout version (1 byte), kind (1), then from, to, incarnation and

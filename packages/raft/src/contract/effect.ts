@@ -1,5 +1,5 @@
-import type { Configuration } from '../types/configuration.ts';
 import type { ChangeRejection } from '../membership/membership-change.ts';
+import type { Configuration } from '../types/configuration.ts';
 import type { Entry, ProposalId } from '../types/entry.ts';
 import type { HardState } from '../types/hard-state.ts';
 import type { LogIndex } from '../types/log-index.ts';

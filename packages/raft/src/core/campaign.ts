@@ -1,7 +1,7 @@
 import type { PreVoteResponse, VoteResponse } from '../contract/message.ts';
 import type { CampaignCause } from '../contract/notice.ts';
-import { isVoter } from '../types/configuration.ts';
 import { tally } from '../membership/quorum.ts';
+import { isVoter } from '../types/configuration.ts';
 import { entryKinds } from '../types/entry.ts';
 import { indexAfter } from '../types/log-index.ts';
 import type { MemberId } from '../types/member-id.ts';

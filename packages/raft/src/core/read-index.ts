@@ -1,6 +1,6 @@
 import type { ReadRequest, ReadResponse } from '../contract/message.ts';
-import { isVoter } from '../types/configuration.ts';
 import { quorumValue } from '../membership/quorum.ts';
+import { isVoter } from '../types/configuration.ts';
 import { higherIndex, type LogIndex } from '../types/log-index.ts';
 import type { MemberId } from '../types/member-id.ts';
 import { broadcastHeartbeat } from './heartbeat-sending.ts';

@@ -1,4 +1,3 @@
-import { type Configuration, findMember, isJoint, isVoter } from '../types/configuration.ts';
 import { encodeConfiguration } from '../membership/configuration-codec.ts';
 import {
   type ChangeRejection,
@@ -7,6 +6,7 @@ import {
   type MembershipChange,
 } from '../membership/membership-change.ts';
 import { isQuorum } from '../membership/quorum.ts';
+import { type Configuration, findMember, isJoint, isVoter } from '../types/configuration.ts';
 import { entryKinds, noOrigin } from '../types/entry.ts';
 import { indexAfter, type LogIndex } from '../types/log-index.ts';
 import type { MemberId } from '../types/member-id.ts';

@@ -1,5 +1,5 @@
-import type { Configuration } from '../types/configuration.ts';
 import { decodeConfiguration } from '../membership/configuration-codec.ts';
+import type { Configuration } from '../types/configuration.ts';
 import { type Entry, entryKinds } from '../types/entry.ts';
 import { entryPayload } from '../types/entry-frame.ts';
 import { assertInvariant } from '../types/invariant.ts';

@@ -1,7 +1,7 @@
+import type { Configuration, Member } from '../types/configuration.ts';
+import { type MemberId, memberId } from '../types/member-id.ts';
 import { WireError, WireReader } from '../wire/wire-reader.ts';
 import { WireWriter } from '../wire/wire-writer.ts';
-import { type MemberId, memberId } from '../types/member-id.ts';
-import type { Configuration, Member } from '../types/configuration.ts';
 
 /** A cluster has at most this many members, learners included. */
 export const maxMembers = 256;

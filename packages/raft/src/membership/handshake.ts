@@ -1,5 +1,5 @@
-import type { MemberId } from '../types/member-id.ts';
 import { type Configuration, findMember } from '../types/configuration.ts';
+import type { MemberId } from '../types/member-id.ts';
 
 /** Exchanged by two members before the first message on a connection (rule 44). */
 export interface Handshake {

@@ -1,5 +1,5 @@
-import type { MemberId } from '../types/member-id.ts';
 import { type Configuration, findMember, isJoint, isVoter, type Member, sortedIds } from '../types/configuration.ts';
+import type { MemberId } from '../types/member-id.ts';
 import { maxMembers } from './configuration-codec.ts';
 
 export type MembershipChange =

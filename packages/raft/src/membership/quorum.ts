@@ -1,5 +1,5 @@
-import type { MemberId } from '../types/member-id.ts';
 import type { Configuration } from '../types/configuration.ts';
+import type { MemberId } from '../types/member-id.ts';
 
 /** Members needed for a majority of `count`. */
 export function majority(count: number): number {

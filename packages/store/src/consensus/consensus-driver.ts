@@ -14,7 +14,7 @@ import {
 } from '@berth/raft';
 import type { World } from '@berth/world';
 import type { AdminRequest } from '../link/admin.ts';
-import type { CoreIdentity, CoreOptions, FromCore, ToCore } from '../link/core-messages.ts';
+import type { CoreIdentity, CoreOptions, FromCore, StateFound, ToCore } from '../link/core-messages.ts';
 import { isNeededToFreeSpace } from '../state/low-disk-commands.ts';
 import { PeerCredentials } from '../transport/peer-credentials.ts';
 import { PeerTransport } from '../transport/peer-transport.ts';
@@ -34,7 +34,6 @@ import { nextToPromote } from './promotion.ts';
 import { wasRemoved } from './removal.ts';
 import { RoundTrips } from './round-trips.ts';
 import { SnapshotTraffic } from './snapshot-traffic.ts';
-import type { StateFound } from './start-log.ts';
 import { Ticker } from './ticker.ts';
 
 /** Supported versions of the Raft message format. */

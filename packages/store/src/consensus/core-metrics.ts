@@ -1,26 +1,6 @@
-import { inspect, type Notice, type RaftState, type RaftStatus } from '@berth/raft';
-import type { HistogramCounts } from '../link/histogram.ts';
+import { inspect, type Notice, type RaftState } from '@berth/raft';
+import type { CoreMetrics } from '../link/core-messages.ts';
 import type { LogWriter } from './log-writer.ts';
-
-/** Metrics of the consensus thread, sampled about once a second. Times are in milliseconds. */
-export interface CoreMetrics {
-  readonly status: RaftStatus;
-  /** Notices since the start, counted by kind. Campaigns and step-downs are counted by cause. */
-  readonly notices: Readonly<Record<string, number>>;
-  readonly syncMs: HistogramCounts;
-  readonly batchEntries: HistogramCounts;
-  /** Longest delay of a tick in the last second. */
-  readonly loopLagMs: number;
-  /** 99th percentile of the tick delay over the last ten seconds. */
-  readonly loopLagMsP99: number;
-  /** Number of leadership transfers that this member started because its thread lagged. */
-  readonly lagAbdications: number;
-  readonly freeBytes: number;
-  readonly messagesIn: number;
-  readonly messagesOut: number;
-  readonly messagesDropped: number;
-  readonly messagesBad: number;
-}
 
 /** Notices whose reason is free text, which cannot be used as a label. */
 const freeTextKinds: ReadonlySet<Notice['kind']> = new Set(['halted', 'bad-message']);

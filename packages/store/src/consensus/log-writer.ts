@@ -1,7 +1,7 @@
 import type { Persist } from '@berth/raft';
 import type { World } from '@berth/world';
-import type { ChainIndex } from './chain-index.ts';
 import { Histogram } from '../link/histogram.ts';
+import type { ChainIndex } from './chain-index.ts';
 import type { LogBatchWriter, LogDatabase } from './log-database.ts';
 import type { StoredBase } from './log-records.ts';
 import type { PromiseFile, Promises, Watermark } from './promise-file.ts';

@@ -1,11 +1,11 @@
 import type { World } from '@berth/world';
-import type { CoreOptions } from '../link/core-messages.ts';
+import type { CoreOptions, StateFound } from '../link/core-messages.ts';
+import { StorageFindings, type StorageReport } from '../link/storage-report.ts';
 import { DataDirectory, dataDirectoryId } from './data-directory.ts';
 import { initializeDirectory } from './initialization.ts';
 import { LogDatabase } from './log-database.ts';
 import { type Identity, PromiseFile, type Promises } from './promise-file.ts';
-import { type StartedLog, type StateFound, startLog } from './start-log.ts';
-import { StorageFindings, type StorageReport } from '../link/storage-report.ts';
+import { type StartedLog, startLog } from './start-log.ts';
 
 /** A member's data directory, verified and ready for writes. */
 export interface OpenedDirectory {

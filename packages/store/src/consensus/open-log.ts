@@ -1,12 +1,12 @@
 import { type Entry, type HardState, type LogBase, LogSummarizer, type LogSummary, term } from '@berth/raft';
 import { CodecError } from '../codec/byte-reader.ts';
 import { checkLevelFiles } from '../leveldb/level-files.ts';
+import type { StorageFindings } from '../link/storage-report.ts';
 import { ChainIndex, nextChain } from './chain-index.ts';
 import type { DataDirectory } from './data-directory.ts';
 import { LogDatabase, parseRecord } from './log-database.ts';
 import type { StoredBase } from './log-records.ts';
 import type { Promises } from './promise-file.ts';
-import type { StorageFindings } from '../link/storage-report.ts';
 
 /** The verified part of a log. Problems are recorded in the findings; nothing has been changed on disk yet. */
 export interface OpenedLog {

@@ -6,23 +6,14 @@ import {
   LogSummarizer,
   type StoredState,
 } from '@berth/raft';
+import type { StateFound } from '../link/core-messages.ts';
+import type { StorageFindings } from '../link/storage-report.ts';
 import { ChainIndex } from './chain-index.ts';
 import { type DataDirectory, nextStateDirectory } from './data-directory.ts';
 import { LogDatabase } from './log-database.ts';
 import type { LogWriterStart } from './log-writer.ts';
 import { highestTerm, LogUnusable, type OpenedLog, openLog } from './open-log.ts';
 import type { Promises } from './promise-file.ts';
-import type { StorageFindings } from '../link/storage-report.ts';
-
-/** The main thread's result of opening a state directory. */
-export type StateFound =
-  /**
-   * Verified and applied up to `base.index`. `salvaged` describes corruption that was repaired by dropping the history.
-   */
-  | { readonly kind: 'whole'; readonly base: LogBase; readonly salvaged?: string }
-  /** Nothing there yet. */
-  | { readonly kind: 'empty' }
-  | { readonly kind: 'damaged'; readonly reason: string };
 
 /** A usable log: verified, reconciled with the state, and with any possible data loss recorded. */
 export interface StartedLog {

@@ -1,6 +1,6 @@
 import { type Configuration, emptyConfiguration, findMember, memberId, type RoleKind } from '@berth/raft';
-import type { StorageReport } from '../link/storage-report.ts';
 import { LeadershipNotifier } from '../leadership-notifier.ts';
+import type { StorageReport } from '../link/storage-report.ts';
 import { decodeAddress, memberAddress, statusMembers } from '../member-record.ts';
 import type { Leadership, StoreStatus } from '../store.ts';
 

@@ -1,7 +1,6 @@
 import type { World } from '@berth/world';
-import type { StorageReport } from '../link/storage-report.ts';
 import { boundedRange } from '../key-range.ts';
-import type { HistoryPage } from '../mvcc/history-page.ts';
+import type { StorageReport } from '../link/storage-report.ts';
 import { checkRevision, currentRangeResponse, firstChange, pastRangeResponse } from '../range-response.ts';
 import { checkRange, checkTxn } from '../request-validation.ts';
 import type { Revision } from '../revision.ts';
@@ -9,6 +8,7 @@ import { SnapshotSource } from '../snapshot/snapshot-source.ts';
 import { withDeletionMark } from '../state/low-disk-commands.ts';
 import type {
   Fence,
+  HistoryPage,
   HistoryRequest,
   Leadership,
   RangeRequest,

@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import type { Entry, Proposal } from '@berth/raft';
 import type { World } from '@berth/world';
-import type { StorageReport } from '../link/storage-report.ts';
 import type { AdminOutcome, AdminRequest } from '../link/admin.ts';
 import type { CoreIdentity, FromCore } from '../link/core-messages.ts';
 import { packProposals } from '../link/proposal-packing.ts';
+import type { StorageReport } from '../link/storage-report.ts';
 import type { Outcome } from '../state/state-machine.ts';
 import type { PeerTls, RestrictedServers } from '../transport/peer-credentials.ts';
 import { ClusterView } from './cluster-view.ts';

@@ -1,14 +1,13 @@
 import type { BoundedRange } from '../key-range.ts';
 import { gapAt, revisionFrom } from '../mvcc/history-breaks.ts';
-import { type HistoryPage, pageTransactions, recentPage } from '../mvcc/history-page.ts';
+import { pageTransactions, recentPage } from '../mvcc/history-page.ts';
 import type { KeySpace } from '../mvcc/key-space.ts';
 import { PastView } from '../mvcc/past-view.ts';
 import { RecentHistory } from '../mvcc/recent-history.ts';
-import type { Transaction } from '../mvcc/transaction.ts';
 import { type Revision, revision } from '../revision.ts';
 import { HistoryDamage, readHistory, wallMsAt } from '../state/history-reader.ts';
 import type { StateDatabase } from '../state/state-database.ts';
-import type { KeyValue } from '../store.ts';
+import type { HistoryPage, KeyValue, Transaction } from '../store.ts';
 import { StoreError } from '../store-error.ts';
 
 const recentBytesMax = 16 * 1024 * 1024;

@@ -1,4 +1,4 @@
-import type { CoreMetrics } from '../consensus/core-metrics.ts';
+import type { CoreMetrics } from '../link/core-messages.ts';
 import type { ScrubReport } from './scrubber.ts';
 
 /** Store metrics, which the server exports. */

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { Entry, LogBase } from '@berth/raft';
 import type { World } from '@berth/world';
 import { unpackFrames } from '../consensus/frame-packing.ts';
-import type { StateFound } from '../consensus/start-log.ts';
+import type { StateFound } from '../link/core-messages.ts';
 import { defaultRetention, type Retention, segmentBytesOf } from '../retention.ts';
 import type { ImportedState } from '../snapshot/snapshot-import.ts';
 import { type LoadedMachine, type OpenedMachine, openMachine, StateDamage, StateInUse } from '../state/load-machine.ts';

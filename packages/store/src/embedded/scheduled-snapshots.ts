@@ -1,8 +1,8 @@
 import { mkdir, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { World } from '@berth/world';
-import type { EmbeddedStore } from './embedded-store.ts';
 import { type SnapshotDescription, saveSnapshot } from '../snapshot/snapshot-file.ts';
+import type { EmbeddedStore } from './embedded-store.ts';
 
 export interface ScheduledSnapshotsOptions {
   readonly world: World;

@@ -1,8 +1,8 @@
 import { etcdV3 } from '@berth/wire';
 import { clockResetCause } from '../mvcc/history-breaks.ts';
-import { type Transaction, transactionBytes } from '../mvcc/transaction.ts';
+import { transactionBytes } from '../mvcc/transaction.ts';
 import { revision } from '../revision.ts';
-import type { StoreEvent } from '../store.ts';
+import type { StoreEvent, Transaction } from '../store.ts';
 import { asciiText, type EtcdKeys } from './etcd-keys.ts';
 import { decodeStamp, type Stamp } from './etcd-txn.ts';
 

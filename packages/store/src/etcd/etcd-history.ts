@@ -1,6 +1,5 @@
-import type { HistoryPage } from '../mvcc/history-page.ts';
 import { pageTransactions } from '../mvcc/history-page.ts';
-import type { Transaction } from '../mvcc/transaction.ts';
+import type { HistoryPage, Transaction } from '../store.ts';
 import { StoreError } from '../store-error.ts';
 import type { EtcdChannel } from './etcd-channel.ts';
 import { storeErrorOf } from './etcd-errors.ts';

@@ -1,9 +1,10 @@
 import type { etcdV3 } from '@berth/wire';
 import type { World } from '@berth/world';
 import type { ClientDuplexStream } from '@grpc/grpc-js';
-import { type HistoryPage, recentPage } from '../mvcc/history-page.ts';
+import { recentPage } from '../mvcc/history-page.ts';
 import { RecentHistory } from '../mvcc/recent-history.ts';
 import { type Revision, revision } from '../revision.ts';
+import type { HistoryPage } from '../store.ts';
 import { StoreError } from '../store-error.ts';
 import type { EtcdChannel } from './etcd-channel.ts';
 import { type EngineEvent, type EventGroup, groupEvents } from './etcd-event-groups.ts';

@@ -1,10 +1,10 @@
 import type { World } from '@berth/world';
-import type { HistoryPage } from '../mvcc/history-page.ts';
 import { checkRevision } from '../range-response.ts';
 import { checkRange, checkTxn } from '../request-validation.ts';
 import { defaultRetention, type Retention } from '../retention.ts';
 import { type Revision, revision } from '../revision.ts';
 import type {
+  HistoryPage,
   HistoryRequest,
   Leadership,
   MemberAddress,

@@ -4,16 +4,16 @@ import type {
   Notice,
   ProposalId,
   ProposalRejection,
+  RaftStatus,
   ReadFailure,
   RoleKind,
   SnapshotMeta,
 } from '@berth/raft';
-import type { CoreMetrics } from '../consensus/core-metrics.ts';
-import type { StateFound } from '../consensus/start-log.ts';
-import type { StorageReport } from './storage-report.ts';
 import type { PeerTls, RestrictedServers } from '../transport/peer-credentials.ts';
 import type { AdminOutcome, AdminRequest } from './admin.ts';
+import type { HistogramCounts } from './histogram.ts';
 import type { PackedProposals } from './proposal-packing.ts';
+import type { StorageReport } from './storage-report.ts';
 
 /** The options of the consensus thread. */
 export interface CoreOptions {
@@ -135,3 +135,33 @@ export type FromCore =
   /** Durability can no longer be guaranteed: the process must exit. */
   | { readonly kind: 'fatal'; readonly reason: string }
   | { readonly kind: 'stopped' };
+
+/** Metrics of the consensus thread, sampled about once a second. Times are in milliseconds. */
+export interface CoreMetrics {
+  readonly status: RaftStatus;
+  /** Notices since the start, counted by kind. Campaigns and step-downs are counted by cause. */
+  readonly notices: Readonly<Record<string, number>>;
+  readonly syncMs: HistogramCounts;
+  readonly batchEntries: HistogramCounts;
+  /** Longest delay of a tick in the last second. */
+  readonly loopLagMs: number;
+  /** 99th percentile of the tick delay over the last ten seconds. */
+  readonly loopLagMsP99: number;
+  /** Number of leadership transfers that this member started because its thread lagged. */
+  readonly lagAbdications: number;
+  readonly freeBytes: number;
+  readonly messagesIn: number;
+  readonly messagesOut: number;
+  readonly messagesDropped: number;
+  readonly messagesBad: number;
+}
+
+/** The main thread's result of opening a state directory. */
+export type StateFound =
+  /**
+   * Verified and applied up to `base.index`. `salvaged` describes corruption that was repaired by dropping the history.
+   */
+  | { readonly kind: 'whole'; readonly base: LogBase; readonly salvaged?: string }
+  /** Nothing there yet. */
+  | { readonly kind: 'empty' }
+  | { readonly kind: 'damaged'; readonly reason: string };

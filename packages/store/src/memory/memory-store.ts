@@ -1,7 +1,7 @@
 import type { World } from '@berth/world';
 import { boundedRange } from '../key-range.ts';
 import { LeadershipNotifier } from '../leadership-notifier.ts';
-import { type HistoryPage, recentPage } from '../mvcc/history-page.ts';
+import { recentPage } from '../mvcc/history-page.ts';
 import { KeySpace } from '../mvcc/key-space.ts';
 import { PastView } from '../mvcc/past-view.ts';
 import { RecentHistory } from '../mvcc/recent-history.ts';
@@ -10,6 +10,7 @@ import { checkRange, checkTxn } from '../request-validation.ts';
 import { defaultRetention, type Retention } from '../retention.ts';
 import { type Revision, revision } from '../revision.ts';
 import type {
+  HistoryPage,
   HistoryRequest,
   Leadership,
   MemberAddress,

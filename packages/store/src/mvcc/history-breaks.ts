@@ -1,8 +1,4 @@
-/** An inclusive range of revisions that a restore or recovery skipped. */
-export interface RevisionGap {
-  readonly from: number;
-  readonly to: number;
-}
+import type { RevisionGap } from '../store.ts';
 
 /** The places where the history is not one run of consecutive revisions with ascending times. */
 export interface HistoryBreaks {

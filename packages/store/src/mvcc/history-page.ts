@@ -1,16 +1,8 @@
+import type { HistoryPage } from '../store.ts';
 import type { RecentHistory } from './recent-history.ts';
-import type { Transaction } from './transaction.ts';
 
 /** A watcher that catches up gets this many transactions per turn of the event loop. */
 export const pageTransactions = 256;
-
-/** A contiguous part of the history. */
-export interface HistoryPage {
-  /** Oldest first. */
-  readonly transactions: readonly Transaction[];
-  /** Nothing else happened up to and including this revision, which is at least the first one asked for. */
-  readonly through: number;
-}
 
 /** The page of `history` that starts at `from`. `history` must reach back that far. */
 export function recentPage(

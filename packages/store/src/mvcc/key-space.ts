@@ -6,6 +6,7 @@ import type {
   Operation,
   OperationResponse,
   StoreEvent,
+  Transaction,
   TxnRequest,
   TxnResponse,
 } from '../store.ts';
@@ -15,7 +16,7 @@ import { HashedKeyValue } from './hashed-key-value.ts';
 import { clockResetCause, clockResetsMax, type HistoryBreaks, noBreaks } from './history-breaks.ts';
 import { OrderedMap } from './ordered-map.ts';
 import { StateHash } from './state-hash.ts';
-import { type Transaction, transactionBytes } from './transaction.ts';
+import { transactionBytes } from './transaction.ts';
 
 /** Outcome of one transaction. `transaction` is absent when nothing changed. */
 export interface Applied {

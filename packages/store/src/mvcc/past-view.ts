@@ -1,7 +1,7 @@
 import { type BoundedRange, inRange } from '../key-range.ts';
-import type { KeyValue } from '../store.ts';
+import type { KeyValue, Transaction } from '../store.ts';
 import type { OrderedMap } from './ordered-map.ts';
-import { eventKey, type Transaction } from './transaction.ts';
+import { eventKey } from './transaction.ts';
 
 /**
  * The state of a range at an old revision: the current state, with each key that has changed since reverted to its

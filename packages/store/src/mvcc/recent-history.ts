@@ -1,4 +1,4 @@
-import type { Transaction } from './transaction.ts';
+import type { Transaction } from '../store.ts';
 
 /**
  * The newest transactions, ascending by revision, in memory. A queue over an array whose dead front is cut off now and then,

@@ -1,17 +1,4 @@
-import type { Revision } from '../revision.ts';
 import type { StoreEvent } from '../store.ts';
-
-/** One step of the history: everything that changed at one revision. */
-export interface Transaction {
-  readonly revision: Revision;
-  /** The proposer's wall clock, never lower than that of the revision before. */
-  readonly wallMs: number;
-  readonly cause: string;
-  /** In the order of the operations; each key at most once. */
-  readonly events: readonly StoreEvent[];
-  /** Size of keys and values, for the history limits. */
-  readonly bytes: number;
-}
 
 const eventOverheadBytes = 64;
 

@@ -1,6 +1,5 @@
 import { CodecError } from '../codec/byte-reader.ts';
-import type { Transaction } from '../mvcc/transaction.ts';
-import type { KeyValue } from '../store.ts';
+import type { KeyValue, Transaction } from '../store.ts';
 import { isReference } from './state-records.ts';
 
 /**

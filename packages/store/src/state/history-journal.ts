@@ -1,5 +1,5 @@
 import { ByteWriter } from '../codec/byte-writer.ts';
-import type { Transaction } from '../mvcc/transaction.ts';
+import type { Transaction } from '../store.ts';
 import { writeTransaction } from './state-records.ts';
 
 /** Memory kept for the next round. */

@@ -1,5 +1,5 @@
 import { CodecError } from '../codec/byte-reader.ts';
-import type { Transaction } from '../mvcc/transaction.ts';
+import type { Transaction } from '../store.ts';
 import { resolvePreviousValues } from './previous-values.ts';
 import type { StateDatabase } from './state-database.ts';
 import { decodeTransaction, recordKeys } from './state-records.ts';

@@ -1,6 +1,5 @@
 import { CodecError, unlessDamaged } from '../codec/byte-reader.ts';
-import type { Transaction } from '../mvcc/transaction.ts';
-import type { KeyValue } from '../store.ts';
+import type { KeyValue, Transaction } from '../store.ts';
 import type { StateDatabase } from './state-database.ts';
 import { decodeTransaction, decodeValue, recordKeys, referredTo, withPrevious } from './state-records.ts';
 

@@ -1,9 +1,8 @@
 import { type Entry, entryKinds, entryOrigin, entryPayload } from '@berth/raft';
 import { ValueSlab } from '../codec/value-slab.ts';
 import { KeySpace } from '../mvcc/key-space.ts';
-import type { Transaction } from '../mvcc/transaction.ts';
 import type { Revision } from '../revision.ts';
-import type { TxnResponse } from '../store.ts';
+import type { Transaction, TxnResponse } from '../store.ts';
 import type { StoreErrorCode } from '../store-error.ts';
 import { unreachable } from '../unreachable.ts';
 import { type Command, decodeCommand } from './command.ts';

@@ -1,9 +1,9 @@
 import { ByteReader, CodecError } from '../codec/byte-reader.ts';
 import type { ByteWriter } from '../codec/byte-writer.ts';
 import { unsealed, unverified } from '../codec/checksum.ts';
-import { eventKey, type Transaction, transactionBytes } from '../mvcc/transaction.ts';
+import { eventKey, transactionBytes } from '../mvcc/transaction.ts';
 import { revision } from '../revision.ts';
-import type { KeyValue, StoreEvent } from '../store.ts';
+import type { KeyValue, StoreEvent, Transaction } from '../store.ts';
 
 /**
  * Keys of the state database: one letter for the kind of record, then its name. Every value is sealed with a checksum over its key

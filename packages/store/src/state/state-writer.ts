@@ -1,8 +1,7 @@
 import type { LogBase } from '@berth/raft';
 import type { Timers } from '@berth/world';
-import type { Transaction } from '../mvcc/transaction.ts';
 import { type Revision, revision } from '../revision.ts';
-import type { KeyValue } from '../store.ts';
+import type { KeyValue, Transaction } from '../store.ts';
 import { HistoryJournal } from './history-journal.ts';
 import { purgeHistory } from './history-purge.ts';
 import { type HistorySegment, HistorySegments } from './history-segments.ts';

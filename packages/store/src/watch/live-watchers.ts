@@ -1,5 +1,5 @@
 import type { BoundedRange } from '../key-range.ts';
-import type { Transaction } from '../mvcc/transaction.ts';
+import type { Transaction } from '../store.ts';
 import { eventsIn } from './event-filter.ts';
 import type { Watcher } from './watcher.ts';
 

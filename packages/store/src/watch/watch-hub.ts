@@ -1,11 +1,9 @@
 import type { World } from '@berth/world';
 import { boundedRange } from '../key-range.ts';
-import type { HistoryPage } from '../mvcc/history-page.ts';
-import type { Transaction } from '../mvcc/transaction.ts';
 import { firstChange } from '../range-response.ts';
 import { checkWatch } from '../request-validation.ts';
 import type { Revision } from '../revision.ts';
-import type { WatchEnd, WatchRequest, WatchSink } from '../store.ts';
+import type { HistoryPage, Transaction, WatchEnd, WatchRequest, WatchSink } from '../store.ts';
 import { StoreError } from '../store-error.ts';
 import { BookmarkClock } from './bookmark-clock.ts';
 import { LiveWatchers } from './live-watchers.ts';

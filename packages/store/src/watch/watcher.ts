@@ -1,7 +1,6 @@
 import type { BoundedRange } from '../key-range.ts';
-import type { Transaction } from '../mvcc/transaction.ts';
 import type { Revision } from '../revision.ts';
-import type { StoreEvent, WatchEnd, WatchSink } from '../store.ts';
+import type { StoreEvent, Transaction, WatchEnd, WatchSink } from '../store.ts';
 import { eventsIn } from './event-filter.ts';
 
 /** One watch: the next revision it needs, and the calls to its sink. The sink is not called after `end`. */

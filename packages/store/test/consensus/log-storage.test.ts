@@ -7,8 +7,7 @@ import { ClassicLevel } from 'classic-level';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { LogWriter } from '../../src/consensus/log-writer.ts';
 import { type OpenedDirectory, openDirectory } from '../../src/consensus/open-directory.ts';
-import type { StateFound } from '../../src/consensus/start-log.ts';
-import type { CoreOptions } from '../../src/link/core-messages.ts';
+import type { CoreOptions, StateFound } from '../../src/link/core-messages.ts';
 import { encodeAddress } from '../../src/member-record.ts';
 import { testDirectory } from '../test-directory.ts';
 

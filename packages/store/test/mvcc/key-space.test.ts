@@ -3,8 +3,8 @@ import { expect, test } from 'vitest';
 import { type Operation, prefixRange, type TxnRequest } from '../../src/index.ts';
 import { KeySpace } from '../../src/mvcc/key-space.ts';
 import { PastView } from '../../src/mvcc/past-view.ts';
-import type { Transaction } from '../../src/mvcc/transaction.ts';
 import { checkTxn } from '../../src/request-validation.ts';
+import type { Transaction } from '../../src/store.ts';
 
 const names = ['a', 'b', 'c', 'd'];
 const name = fc.constantFrom(...names);

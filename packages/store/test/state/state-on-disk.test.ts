@@ -5,7 +5,6 @@ import { expect, test } from 'vitest';
 import { AppliedState } from '../../src/embedded/applied-state.ts';
 import { type Operation, prefixRange } from '../../src/index.ts';
 import { boundedRange } from '../../src/key-range.ts';
-import type { Transaction } from '../../src/mvcc/transaction.ts';
 import { revision } from '../../src/revision.ts';
 import type { SnapshotForm } from '../../src/snapshot/snapshot-format.ts';
 import { importSnapshot } from '../../src/snapshot/snapshot-import.ts';
@@ -16,6 +15,7 @@ import { type LoadedMachine, loadMachine } from '../../src/state/load-machine.ts
 import { StateDatabase } from '../../src/state/state-database.ts';
 import { StateMachine } from '../../src/state/state-machine.ts';
 import { freshStart, startOf } from '../../src/state/state-writer.ts';
+import type { Transaction } from '../../src/store.ts';
 import { testDirectory } from '../test-directory.ts';
 
 const directory = await testDirectory('state-on-disk');

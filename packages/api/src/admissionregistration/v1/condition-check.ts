@@ -1,9 +1,9 @@
-import type { MatchCondition } from './rule.ts';
 import { type CelType, dynType, typeText } from '../../cel/check/cel-type.ts';
 import { ExpressionError } from '../../cel/syntax/expression-error.ts';
 import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { checkQualifiedName } from '../../text/name-format.ts';
 import { compileAdmissionExpression, conditionVariables, policyVariables } from '../expression-types.ts';
+import type { MatchCondition } from './rule.ts';
 
 /** The maximum number of match conditions of a webhook or policy. */
 const matchConditionsMax = 64;

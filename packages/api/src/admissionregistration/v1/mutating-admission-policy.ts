@@ -1,5 +1,3 @@
-import { checkMutations } from './mutation-check.ts';
-import { checkPolicyExpressions } from './policy-check.ts';
 import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, specDiffers } from '../../kind/kind.ts';
@@ -10,7 +8,9 @@ import { atomicList, mergedBy } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { type MatchResources, matchResources } from './match-resources.ts';
+import { checkMutations } from './mutation-check.ts';
 import { type ParamKind, paramKind, paramKindText } from './parameters.ts';
+import { checkPolicyExpressions } from './policy-check.ts';
 import { type MatchCondition, matchCondition } from './rule.ts';
 import { type Variable, variable } from './validating-admission-policy.ts';
 

@@ -1,8 +1,8 @@
-import type { Mutation } from './mutating-admission-policy.ts';
 import { type CelType, typeText } from '../../cel/check/cel-type.ts';
 import { ExpressionError } from '../../cel/syntax/expression-error.ts';
 import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { compileMutation } from '../mutation-expression.ts';
+import type { Mutation } from './mutating-admission-policy.ts';
 
 /** Validates that each mutation has an expression and that it compiles. */
 export function checkMutations(

@@ -1,11 +1,11 @@
-import type { ParamKind } from './parameters.ts';
-import type { MatchCondition } from './rule.ts';
-import type { AuditAnnotation, Validation, Variable } from './validating-admission-policy.ts';
 import { type CelType, dynType } from '../../cel/check/cel-type.ts';
 import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { checkQualifiedName } from '../../text/name-format.ts';
-import { checkExpressionField, checkMatchConditions } from './condition-check.ts';
 import { policyVariables } from '../expression-types.ts';
+import { checkExpressionField, checkMatchConditions } from './condition-check.ts';
+import type { ParamKind } from './parameters.ts';
+import type { MatchCondition } from './rule.ts';
+import type { AuditAnnotation, Validation, Variable } from './validating-admission-policy.ts';
 
 /** The maximum number of audit annotations of a policy. */
 const auditAnnotationsMax = 20;

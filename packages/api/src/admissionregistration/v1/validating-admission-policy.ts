@@ -1,4 +1,3 @@
-import { checkPolicyExpressions } from './policy-check.ts';
 import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../../kind/kind.ts';
@@ -12,6 +11,7 @@ import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { type MatchResources, matchResources } from './match-resources.ts';
 import { type ParamKind, paramKind, paramKindText } from './parameters.ts';
+import { checkPolicyExpressions } from './policy-check.ts';
 import { type MatchCondition, matchCondition } from './rule.ts';
 
 export interface Variable {

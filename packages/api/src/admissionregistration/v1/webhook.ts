@@ -1,4 +1,3 @@
-import { checkMatchConditions } from './condition-check.ts';
 import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type LabelSelector, labelSelector } from '../../meta/v1/label-selector.ts';
 import { required } from '../../schema/field.ts';
@@ -7,6 +6,7 @@ import { atomicList, mergedBy } from '../../schema/field-options.ts';
 import { repeatedIndexes } from '../../schema/field-validation.ts';
 import { type FieldsOf, type Message, message } from '../../schema/message.ts';
 import { checkDns1035Label, checkDnsSubdomain } from '../../text/name-format.ts';
+import { checkMatchConditions } from './condition-check.ts';
 import { type MatchCondition, matchCondition, type RuleWithOperations, ruleWithOperations } from './rule.ts';
 import { checkClientConfig, clientConfigMessage, type WebhookClientConfig } from './webhook-client-config.ts';
 

@@ -1,4 +1,6 @@
 import { type PodTemplateSpec, podTemplateSpec } from '../../core/v1/pod-template.ts';
+import { templateColumns } from '../../core/v1/template-columns.ts';
+import { checkCollisionCount } from '../../core/v1/workload-status.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, numberColumn, orNone, textColumn } from '../../kind/table-column.ts';
@@ -12,9 +14,7 @@ import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { checkRolloutAnnotations } from './rollout-annotations.ts';
-import { templateColumns } from '../../core/v1/template-columns.ts';
 import { fillDaemonSetStrategy } from './workload-defaults.ts';
-import { checkCollisionCount } from '../../core/v1/workload-status.ts';
 import { checkDaemonSetSpec, checkDaemonSetStrategy } from './workload-validation.ts';
 
 const noDaemons = {

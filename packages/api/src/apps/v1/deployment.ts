@@ -1,4 +1,6 @@
 import { warnOfPodNames } from '../../core/v1/pod-warnings.ts';
+import { templateColumns } from '../../core/v1/template-columns.ts';
+import { checkCollisionCount, checkReplicaCounts } from '../../core/v1/workload-status.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, scaleSubresource, specDiffers, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, numberColumn, textColumn } from '../../kind/table-column.ts';
@@ -11,8 +13,6 @@ import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { type DeploymentSpec, deploymentSpec } from './deployment-spec.ts';
 import { checkRolloutAnnotations } from './rollout-annotations.ts';
-import { templateColumns } from '../../core/v1/template-columns.ts';
-import { checkCollisionCount, checkReplicaCounts } from '../../core/v1/workload-status.ts';
 
 export interface DeploymentCondition {
   readonly type: string;

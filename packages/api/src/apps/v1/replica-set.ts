@@ -1,5 +1,7 @@
 import { type PodTemplateSpec, podTemplateSpec } from '../../core/v1/pod-template.ts';
 import { warnOfPodNames } from '../../core/v1/pod-warnings.ts';
+import { templateColumns } from '../../core/v1/template-columns.ts';
+import { checkReplicaCounts } from '../../core/v1/workload-status.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, scaleSubresource, specDiffers, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, numberColumn } from '../../kind/table-column.ts';
@@ -10,8 +12,6 @@ import { mergedBy } from '../../schema/field-options.ts';
 import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
-import { templateColumns } from '../../core/v1/template-columns.ts';
-import { checkReplicaCounts } from '../../core/v1/workload-status.ts';
 import { checkReplicaSetSpec } from './workload-validation.ts';
 
 export interface ReplicaSetCondition {

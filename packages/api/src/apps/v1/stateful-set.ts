@@ -1,3 +1,5 @@
+import { templateColumns } from '../../core/v1/template-columns.ts';
+import { checkCollisionCount, checkReplicaCounts } from '../../core/v1/workload-status.ts';
 import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, scaleSubresource, specDiffers, statusSubresource } from '../../kind/kind.ts';
@@ -11,8 +13,6 @@ import { type Message, message } from '../../schema/message.ts';
 import { checkDnsLabel } from '../../text/name-format.ts';
 import { checkRolloutAnnotations } from './rollout-annotations.ts';
 import { type StatefulSetSpec, statefulSetSpec } from './stateful-set-spec.ts';
-import { templateColumns } from '../../core/v1/template-columns.ts';
-import { checkCollisionCount, checkReplicaCounts } from '../../core/v1/workload-status.ts';
 
 export interface StatefulSetCondition {
   readonly type: string;

@@ -1,10 +1,10 @@
 import type { PodSpec } from '../../core/v1/pod-spec.ts';
 import type { PodTemplateSpec } from '../../core/v1/pod-template.ts';
+import { checkTemplate, checkTemplateLabels } from '../../core/v1/template-validation.ts';
 import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { isValidSelector, type LabelSelector } from '../../meta/v1/label-selector.ts';
 import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
 import { percentOf } from '../../quantity/int-or-string.ts';
-import { matchesLabels } from '../../selector/label-requirement.ts';
 import { labelSelectorTerms } from '../../selector/label-selector-match.ts';
 import type { DaemonSetSpec, DaemonSetUpdateStrategy } from './daemon-set.ts';
 import type { DeploymentSpec, DeploymentStrategy } from './deployment-spec.ts';
@@ -98,32 +98,6 @@ function checkSelector(
   else if (selector !== undefined && labelSelectorTerms(selector).length === 0)
     errors.invalid('selector', selector, 'empty selector is invalid for deployment');
   else checkTemplateLabels(selector, template, errors);
-}
-
-/**
- * A workload whose selector does not match its own pods would create pods endlessly. An absent selector matches
- * nothing.
- */
-export function checkTemplateLabels(
-  selector: LabelSelector | undefined,
-  template: PodTemplateSpec | undefined,
-  errors: FieldErrorList,
-): void {
-  const labels = template?.metadata?.labels;
-  if (selector === undefined || !matchesLabels(labelSelectorTerms(selector), labels))
-    errors.invalid('template.metadata.labels', labels ?? {}, '`selector` does not match template `labels`');
-}
-
-/** Pods of long-running workloads must always restart and cannot have a deadline. */
-export function checkTemplate(template: PodTemplateSpec | undefined, errors: FieldErrorList): void {
-  const spec = template?.spec;
-  if (spec === undefined) return;
-  if (spec.restartPolicy !== undefined && spec.restartPolicy !== 'Always') {
-    errors.unsupported('template.spec.restartPolicy', spec.restartPolicy, ['Always']);
-  }
-  if (spec.activeDeadlineSeconds !== undefined) {
-    errors.forbidden('template.spec.activeDeadlineSeconds', 'activeDeadlineSeconds in ReplicaSet is not Supported');
-  }
 }
 
 /** A number of pods, or a percentage up to 100. */

@@ -1,6 +1,6 @@
-import { templateColumns } from '../../core/v1/template-columns.ts';
 import { type ObjectReference, objectReference } from '../../core/v1/object-reference.ts';
 import { warnOfPodNames } from '../../core/v1/pod-warnings.ts';
+import { templateColumns } from '../../core/v1/template-columns.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, none, numberColumn, textColumn } from '../../kind/table-column.ts';

@@ -1,6 +1,6 @@
-import { checkTemplateLabels } from '../../apps/v1/workload-validation.ts';
 import { withClaimDefaults } from '../../core/v1/pod-defaults.ts';
 import type { PodTemplateSpec } from '../../core/v1/pod-template.ts';
+import { checkTemplateLabels } from '../../core/v1/template-validation.ts';
 import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { isValidSelector } from '../../meta/v1/label-selector.ts';
 import type { ObjectMeta } from '../../meta/v1/object-meta.ts';

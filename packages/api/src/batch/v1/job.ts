@@ -1,5 +1,5 @@
-import { templateColumns } from '../../core/v1/template-columns.ts';
 import { warnOfPodNames } from '../../core/v1/pod-warnings.ts';
+import { templateColumns } from '../../core/v1/template-columns.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, textColumn } from '../../kind/table-column.ts';

@@ -1,3 +1,4 @@
+import { signerName } from '../../core/v1/signer-name.ts';
 import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind } from '../../kind/kind.ts';
@@ -7,7 +8,6 @@ import { nested, text } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain, checkPathSegment } from '../../text/name-format.ts';
 import { pemBlocks } from '../../text/pem-blocks.ts';
-import { signerName } from '../../core/v1/signer-name.ts';
 
 export interface ClusterTrustBundleSpec {
   readonly signerName?: string;

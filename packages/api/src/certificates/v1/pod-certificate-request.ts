@@ -1,3 +1,5 @@
+import { checkSignerAnnotations } from '../../core/v1/signer-annotations.ts';
+import { certificateSecondsMax, daySeconds, hourSeconds, signerName } from '../../core/v1/signer-name.ts';
 import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, statusSubresource } from '../../kind/kind.ts';
@@ -10,8 +12,6 @@ import { mergedBy } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { dnsSubdomain } from '../../schema/text-formats.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
-import { checkSignerAnnotations } from '../../core/v1/signer-annotations.ts';
-import { certificateSecondsMax, daySeconds, hourSeconds, signerName } from '../../core/v1/signer-name.ts';
 
 export interface PodCertificateRequestSpec {
   readonly signerName: string;

@@ -1,4 +1,3 @@
-import type { PolicyRule } from '../../rbac/v1/policy-rule.ts';
 import type { Node } from './node.ts';
 
 /** Images that are loaded onto nodes for one namespace are named `berth.local/NAMESPACE/NAME:TAG`. No registry is ever asked for such a name. */
@@ -6,11 +5,6 @@ const host = 'berth.local';
 
 /** The API group and resource of the permission to list, load and inspect the images of a namespace. */
 export const nodeImages = { group: 'images.berth.dev', plural: 'nodeimages' } as const;
-
-export const nodeImageRules: readonly PolicyRule[] = [
-  { apiGroups: [nodeImages.group], resources: ['nodeimages'], verbs: ['get', 'list'] },
-  { apiGroups: [nodeImages.group], resources: ['nodeimages/inspect', 'nodeimages/load'], verbs: ['create'] },
-];
 
 const component = '[a-z0-9]+(?:(?:[._]|__|-+)[a-z0-9]+)*';
 const repositoryAndTag = new RegExp(`^${component}(?:/${component})*:\\w[\\w.-]{0,127}$`);

@@ -1,5 +1,5 @@
-import type { NodeSelector, NodeSelectorRequirement } from './node-affinity.ts';
 import { type LabelOperator, type LabelRequirement, matchesLabels } from '../../selector/label-requirement.ts';
+import type { NodeSelector, NodeSelectorRequirement } from './node-affinity.ts';
 
 const operators: Readonly<Record<string, LabelOperator>> = {
   In: 'in',

@@ -5,7 +5,6 @@ import { filled } from '../../schema/field.ts';
 import { list, nested, quantityMap, text, textMap, texts, time } from '../../schema/field-builder.ts';
 import { atomicList, mergedBy } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
-import { namedStorageClass } from './class-choice.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { withBothSources, withoutUnknownSource } from './claim-source.ts';
 import {
@@ -15,6 +14,7 @@ import {
   fillClaim,
   warnOfClassAnnotation,
 } from './claim-validation.ts';
+import { namedStorageClass } from './class-choice.ts';
 import { shortAccessModes, withFinalizer } from './persistent-volume.ts';
 import { type PersistentVolumeClaimSpec, persistentVolumeClaimSpec } from './volume-claim.ts';
 

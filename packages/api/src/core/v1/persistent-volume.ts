@@ -5,9 +5,9 @@ import { ageColumn, nameColumn, textColumn, wide } from '../../kind/table-column
 import { deepEqual } from '../../schema/deep-equal.ts';
 import { given, nested, text, time } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
-import { namedStorageClass } from './class-choice.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { checkAccessAndClass, checkStorageSize, warnOfClassAnnotation } from './claim-validation.ts';
+import { namedStorageClass } from './class-choice.ts';
 import { type PersistentVolumeSpec, persistentVolumeSpec, volumeSourceOf } from './persistent-volume-spec.ts';
 
 const shortNames: Readonly<Record<string, string>> = {

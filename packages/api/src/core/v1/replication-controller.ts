@@ -1,6 +1,3 @@
-import { templateColumns } from './template-columns.ts';
-import { checkReplicaCounts } from './workload-status.ts';
-import { checkTemplate, checkTemplateLabels } from '../../apps/v1/workload-validation.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, scaleSubresource, specDiffers, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, numberColumn } from '../../kind/table-column.ts';
@@ -12,6 +9,9 @@ import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { type PodTemplateSpec, podTemplateSpec } from './pod-template.ts';
 import { warnOfPodNames } from './pod-warnings.ts';
+import { templateColumns } from './template-columns.ts';
+import { checkTemplate, checkTemplateLabels } from './template-validation.ts';
+import { checkReplicaCounts } from './workload-status.ts';
 
 export interface ReplicationControllerCondition {
   readonly type: string;

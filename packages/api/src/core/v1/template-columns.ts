@@ -1,8 +1,8 @@
-import type { PodTemplateSpec } from './pod-template.ts';
 import { type Column, orNone, textColumn, wide } from '../../kind/table-column.ts';
 import type { LabelSelector } from '../../meta/v1/label-selector.ts';
 import { printLabelRequirements } from '../../selector/label-requirement.ts';
 import { labelSelectorTerms } from '../../selector/label-selector-match.ts';
+import type { PodTemplateSpec } from './pod-template.ts';
 
 interface Workload {
   readonly spec: { readonly selector?: LabelSelector; readonly template?: PodTemplateSpec };

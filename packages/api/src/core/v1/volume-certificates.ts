@@ -1,11 +1,11 @@
-import { checkSignerAnnotations } from './signer-annotations.ts';
-import { checkCertificateLifetime, signerName } from './signer-name.ts';
 import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type LabelSelector, labelSelector } from '../../meta/v1/label-selector.ts';
 import { required } from '../../schema/field.ts';
 import { flag, int32, nested, text, textMap } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
+import { checkSignerAnnotations } from './signer-annotations.ts';
+import { checkCertificateLifetime, signerName } from './signer-name.ts';
 
 export interface ClusterTrustBundleProjection {
   readonly name?: string;

@@ -1,8 +1,8 @@
-import { typeFields } from '../../kind/api-object.ts';
 import { flag, int64, nested, text, texts } from '../../schema/field-builder.ts';
 import { atomicList } from '../../schema/field-options.ts';
 import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
+import { typeFields } from './type-meta.ts';
 
 export interface Preconditions {
   readonly uid?: string;

@@ -1,14 +1,9 @@
-import { typeFields } from '../../kind/api-object.ts';
+import type { StatusCause, StatusDetails, StatusFields } from '../../errors/status.ts';
 import { int32, list, nested, text } from '../../schema/field-builder.ts';
 import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { type ListMeta, listMeta } from './list-meta.ts';
-
-export interface StatusCause {
-  readonly reason?: string;
-  readonly message?: string;
-  readonly field?: string;
-}
+import { typeFields } from './type-meta.ts';
 
 const statusCause: Message<StatusCause> = message({
   name: 'meta.v1.StatusCause',
@@ -19,15 +14,6 @@ const statusCause: Message<StatusCause> = message({
     field: text(3, 'Path of the field, e.g. spec.containers[0].name.'),
   },
 });
-
-export interface StatusDetails {
-  readonly name?: string;
-  readonly group?: string;
-  readonly kind?: string;
-  readonly causes?: readonly StatusCause[];
-  readonly retryAfterSeconds?: number;
-  readonly uid?: string;
-}
 
 const statusDetails: Message<StatusDetails> = message({
   name: 'meta.v1.StatusDetails',
@@ -42,15 +28,8 @@ const statusDetails: Message<StatusDetails> = message({
   },
 });
 
-export interface Status {
-  readonly kind?: string;
-  readonly apiVersion?: string;
+export interface Status extends StatusFields {
   readonly metadata?: ListMeta;
-  readonly status?: string;
-  readonly message?: string;
-  readonly reason?: string;
-  readonly details?: StatusDetails;
-  readonly code?: number;
 }
 
 export const status: Message<Status> = message({

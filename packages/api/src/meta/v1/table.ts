@@ -1,5 +1,7 @@
-import type { Cell } from '../../kind/table-column.ts';
 import type { ListMeta } from './list-meta.ts';
+
+/** One cell of a table row. Strings are ready to print. */
+export type Cell = string | number | bigint | boolean | null;
 
 /** What `kubectl get` prints, for clients that ask for `as=Table`. */
 export interface Table {

@@ -1,3 +1,4 @@
+import { isMarkedDefault } from '../../core/v1/class-choice.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind } from '../../kind/kind.ts';
 import { ageColumn, type Column, nameColumn, textColumn } from '../../kind/table-column.ts';
@@ -8,7 +9,6 @@ import { repeatedIndexes } from '../../schema/field-validation.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { qualifiedName } from '../../schema/text-formats.ts';
 import { checkDnsSubdomain, checkQualifiedName } from '../../text/name-format.ts';
-import { isMarkedDefault } from '../../core/v1/class-choice.ts';
 
 export interface TopologySelectorLabelRequirement {
   readonly key: string;

@@ -1,6 +1,6 @@
-import { localVolumeLocation } from './local-volume.ts';
 import type { PersistentVolume } from '../../core/v1/persistent-volume.ts';
 import type { ConfigReference } from '../../core/v1/pod-references.ts';
+import { localVolumeLocation } from './local-volume.ts';
 
 /** The name of the VolumeAttachment for a volume and a node. */
 export function attachmentName(volume: string, node: string): string {

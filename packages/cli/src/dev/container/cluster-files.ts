@@ -2,8 +2,8 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { extract } from 'tar-stream';
-import type { ClusterState, DevDirectory } from '../cluster-state.ts';
 import { removeEmptyDirectory } from '../../machine/empty-directory.ts';
+import type { ClusterState, DevDirectory } from '../cluster-state.ts';
 import type { ClusterContainer } from './cluster-container.ts';
 
 /** What remains in the cluster's container: nothing, data for the next `up`, or running processes. */

@@ -1,7 +1,7 @@
 import { mkdirSync, realpathSync, renameSync, writeFileSync } from 'node:fs';
 import { basename, delimiter, join } from 'node:path';
-import { hostEngineSocket } from '../host-engine.ts';
 import { run } from '../../machine/machine-command.ts';
+import { hostEngineSocket } from '../host-engine.ts';
 import { machinePid } from './own-container.ts';
 
 /** Programs that agents need and that images often lack. */

@@ -4,12 +4,12 @@ import type { Deployment } from '@berth/api';
 import type { World } from '@berth/world';
 import Docker from 'dockerode';
 import { type ApiClient, ApiFailure } from '../../client/api-client.ts';
+import { waitFor } from '../../machine/waiting.ts';
 import type { Steps } from '../../terminal/steps.ts';
 import { type ClusterPlan, nodesOf } from '../cluster-plan.ts';
 import type { Fleet } from '../fleet.ts';
 import { imageLabel } from '../host-engine.ts';
 import { inLimitedParallel } from '../limited-parallel.ts';
-import { waitFor } from '../../machine/waiting.ts';
 import { helloDeploymentPath, helloImage, helloManifests, helloNodePort } from './hello-manifests.ts';
 import { demoFile, nodeImageTar } from './node-image.ts';
 

@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { run, runIn } from '../../machine/machine-command.ts';
 import type { ClusterPlan, HostPlan } from '../cluster-plan.ts';
 import type { LinkQuality } from '../fleet.ts';
-import { run, runIn } from '../../machine/machine-command.ts';
 import { footprintOf } from '../machine-footprint.ts';
 
 export interface LinkState extends LinkQuality {

@@ -2,13 +2,13 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node
 import { join } from 'node:path';
 import type { World } from '@berth/world';
 import { berthProgram } from '../../installation.ts';
+import { type LaunchedProcess, launch, processOf } from '../../machine/launched-process.ts';
+import { waitFor } from '../../machine/waiting.ts';
 import type { ClusterPlan, HostPlan } from '../cluster-plan.ts';
 import type { DevDirectory } from '../cluster-state.ts';
 import type { Fleet } from '../fleet.ts';
-import { type LaunchedProcess, launch, processOf } from '../../machine/launched-process.ts';
 import { inLimitedParallel } from '../limited-parallel.ts';
 import { footprintOf, runDirectoryOwner } from '../machine-footprint.ts';
-import { waitFor } from '../../machine/waiting.ts';
 import { cgroupTree, untilEmpty } from './cgroup-tree.ts';
 import { applyLinkRules, disconnectHost, type LinkState, makeFabric, removeFabric, routePods } from './fabric.ts';
 import { bootHost, childrenOf, type HostDirectories, hasOwnVarLib, initPid, killHost } from './isolated-host.ts';

@@ -3,8 +3,8 @@ import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync, write
 import { join } from 'node:path';
 import type { World } from '@berth/world';
 import Docker from 'dockerode';
-import type { ClusterPlan, HostPlan } from '../cluster-plan.ts';
 import { waitFor } from '../../machine/waiting.ts';
+import type { ClusterPlan, HostPlan } from '../cluster-plan.ts';
 import type { CgroupTree } from './cgroup-tree.ts';
 import { connectHost, deleteVeth, namespaceOf } from './fabric.ts';
 

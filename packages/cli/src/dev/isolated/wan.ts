@@ -2,9 +2,9 @@ import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'nod
 import { join } from 'node:path';
 import type { World } from '@berth/world';
 import { berthProgram } from '../../installation.ts';
-import type { ClusterPlan } from '../cluster-plan.ts';
 import { isAlive, type LaunchedProcess, launch, signal, terminate } from '../../machine/launched-process.ts';
 import { waitFor } from '../../machine/waiting.ts';
+import type { ClusterPlan } from '../cluster-plan.ts';
 import { bridgeOf, fabricNamespace, inFabric } from './fabric.ts';
 import type { WanDelays } from './wan-emulator.ts';
 
