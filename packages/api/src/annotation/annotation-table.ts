@@ -191,7 +191,7 @@ const workloadRules: readonly AnnotationRule[] = [
   state('autoscaling.alpha.kubernetes.io/conditions', autoscaler, '`status.conditions` in `autoscaling/v1`.'),
   state('autoscaling.alpha.kubernetes.io/current-metrics', autoscaler, '`status.currentMetrics` in `autoscaling/v1`.'),
   state('berth.dev/autoscaler-memory', autoscaler, 'Recent recommendations, for stabilization.'),
-  state('The last ten scaling decisions.', autoscaler, 'The last ten decisions.'),
+  state('berth.dev/scaling-decisions', autoscaler, 'The last ten scaling decisions.'),
 ];
 
 const storageRules: readonly AnnotationRule[] = [
@@ -227,7 +227,11 @@ const storageRules: readonly AnnotationRule[] = [
   state('volume.kubernetes.io/selected-node', claim, 'The node for which the volume is provisioned.'),
   state('volume.kubernetes.io/storage-provisioner', claim, 'The provisioner that should create the volume.'),
   state('volume.beta.kubernetes.io/storage-provisioner', claim, 'Deprecated name of the preceding annotation.'),
-  state('Expanding the claim requires no action on the node.', claim, 'Nodes have nothing to do when the claim grows.'),
+  state(
+    'volume.kubernetes.io/node-expansion-not-required',
+    claim,
+    'Expanding the claim requires no action on the node.',
+  ),
 ];
 
 const clusterRules: readonly AnnotationRule[] = [
