@@ -21,8 +21,8 @@ const coloured = "printf '\\033[1;4;38;2;90;200;90m%s sails\\033[0m\\n' $((40 + 
 async function visitPod(): Promise<{ readonly page: Page; pageErrors(): readonly string[] }> {
   const { pageErrors, page } = await openPage(browser, {});
   await page.goto(`${host.url}/dashboard/#/applications/pods/default/box`);
-  await page.getByLabel('Or enter with a token').fill(token);
-  await page.getByRole('button', { name: 'Enter' }).click();
+  await page.getByLabel('Or sign in with a token').fill(token);
+  await page.getByRole('button', { name: 'Sign in' }).click();
   await page.getByRole('heading', { level: 1, name: 'box' }).waitFor();
   // Requests before the sign-in get 401.
   return { page, pageErrors: () => pageErrors.filter((each) => !each.includes('401')) };
@@ -30,7 +30,7 @@ async function visitPod(): Promise<{ readonly page: Page; pageErrors(): readonly
 
 test('a user who signs in with a token sees container logs as plain text', async () => {
   const { pageErrors, page } = await visitPod();
-  const log = page.getByRole('log', { name: 'Output of the containers' });
+  const log = page.getByRole('log', { name: 'Container logs' });
   await log.getByText('waiting for guests').waitFor();
   expect(await log.getByRole('listitem').allTextContents()).toEqual(['ready <b>now</b>', 'waiting for guests']);
   expect(pageErrors()).toEqual([]);
@@ -44,6 +44,6 @@ test('a shell opens in the page, whose content security policy allows only its o
   await shell.getByText('42 sails').first().waitFor();
   expect(await accessibilityViolations(page)).toEqual([]);
   await shell.getByRole('textbox', { name: 'Terminal input' }).pressSequentially('exit\n');
-  await shell.getByText('The shell has ended.').waitFor();
+  await shell.getByText('The shell has exited.').waitFor();
   expect(pageErrors()).toEqual([]);
 });

@@ -41,7 +41,7 @@ test('the page stays responsive while the time slider is dragged', async () => {
   const { page } = await visit(browser, fleet);
   await page.getByRole('heading', { name: '1,000 nodes ready, 600 pods running' }).waitFor();
   await page.evaluate(longestPause);
-  const line = page.getByRole('slider', { name: 'Moment that the page shows' });
+  const line = page.getByRole('slider', { name: 'Time shown' });
   const { height = 0, width = 0, x = 0, y = 0 } = (await line.boundingBox()) ?? {};
   await page.mouse.move(x + width - 6, y + height / 2);
   await page.mouse.down();

@@ -35,7 +35,7 @@ const setImage = (name: string, image: string): Promise<object> =>
 
 test('the node overview groups nodes by location and updates live', async () => {
   const { pageErrors, page } = await visit(browser, fleet);
-  await page.getByRole('heading', { name: '4 nodes ready, 3 pods running, 2 in trouble' }).waitFor();
+  await page.getByRole('heading', { name: '4 nodes ready, 3 pods running, 2 unhealthy' }).waitFor();
   expect(await page.getByRole('region', { name: 'dc-1' }).getByRole('link').count()).toBe(2);
   await fleet.send({
     method: 'PATCH',
@@ -55,12 +55,12 @@ test('an application shows its replicas and can be scaled', async () => {
   const { pageErrors, page } = await visit(browser, fleet);
   await open(page, 'Applications');
   await page.getByRole('link', { name: /^web Deployment .*3 of 3 ready/ }).click();
-  await page.getByRole('spinbutton', { name: 'Copies' }).fill('5');
+  await page.getByRole('spinbutton', { name: 'Replicas' }).fill('5');
   await page.getByRole('button', { name: 'Scale' }).click();
   await page.getByText('Deployment in default, 5 of 5 ready').waitFor();
   expect(await page.getByRole('row').filter({ hasText: 'Running' }).count()).toBe(5);
   // Pods on hollow nodes have no logs, and the page reports that.
-  await page.getByText(/^The output of web-\S+ cannot be read\.$/).waitFor();
+  await page.getByText(/^The logs of web-\S+ cannot be read\.$/).waitFor();
   expect(pageErrors.filter((each) => !each.includes('/log?'))).toEqual([]);
 });
 
@@ -68,12 +68,12 @@ test('a rollout shows old and new replicas and what it waits for, and can be rol
   const { page } = await visit(browser, fleet);
   await setImage('web', 'example/missing:2');
   await open(page, 'Rollouts');
-  await page.getByRole('link', { name: /^web default on its way/ }).click();
-  await page.getByRole('region', { name: 'Old copies of web' }).getByText('example/web:1').waitFor();
-  await page.getByRole('region', { name: 'New copies of web' }).getByText('example/missing:2').waitFor();
-  await page.getByText(/new cop(?:y|ies) not ready: ImagePullBackOff/).waitFor();
-  await page.getByRole('button', { name: 'Undo' }).click();
-  await page.getByRole('group', { name: 'Go back to revision 1?' }).getByRole('button', { name: 'Undo' }).click();
+  await page.getByRole('link', { name: /^web default in progress/ }).click();
+  await page.getByRole('region', { name: 'Old replicas of web' }).getByText('example/web:1').waitFor();
+  await page.getByRole('region', { name: 'New replicas of web' }).getByText('example/missing:2').waitFor();
+  await page.getByText(/new replicas? not ready: ImagePullBackOff/).waitFor();
+  await page.getByRole('button', { name: 'Roll back' }).click();
+  await page.getByRole('group', { name: 'Roll back to revision 1?' }).getByRole('button', { name: 'Roll back' }).click();
   await page.getByText('Deployment in default, done').waitFor();
 });
 
@@ -82,13 +82,13 @@ test('an unschedulable pod is explained rule by rule, with suggestions', async (
   await open(page, 'Why');
   await page.getByRole('link', { name: /^PodUnschedulable deployment \S+\/huge / }).click();
   const reasons = page.getByRole('article', { name: /^Pod huge-/ });
-  await reasons.getByRole('heading', { name: '0 of 4 nodes would take it' }).waitFor();
+  await reasons.getByRole('heading', { name: '0 of 4 nodes can run this pod' }).waitFor();
   await reasons
-    .getByText(/^It would fit on node-\d if it asked for at most \S+ cpu\.$/)
+    .getByText(/^It would fit on node-\d if it requested at most \S+ cpu\.$/)
     .first()
     .waitFor();
   await reasons.getByRole('cell', { name: 'Insufficient cpu' }).first().waitFor();
-  await page.getByText(/^server-1 leads\. server-1 answers you, at revision/).waitFor();
+  await page.getByText(/^server-1 is the leader\. You are connected to server-1, at revision/).waitFor();
   expect(pageErrors).toEqual([]);
 });
 
@@ -149,8 +149,8 @@ test('a service account signs in with its token and sees its own namespace', asy
   });
   const { page } = await openPage(browser, {});
   await page.goto(`${fleet.url}/dashboard/`);
-  await page.getByLabel('Or enter with a token').fill(made.status.token);
-  await page.getByRole('button', { name: 'Enter' }).click();
+  await page.getByLabel('Or sign in with a token').fill(made.status.token);
+  await page.getByRole('button', { name: 'Sign in' }).click();
   await page.getByRole('link', { name: /^mailer / }).click();
   await page.getByRole('button', { name: 'Scale' }).click();
   await page.getByText(/is forbidden: User "system:serviceaccount:default:viewer" cannot patch/).waitFor();
@@ -179,13 +179,13 @@ test('a user with a role in one namespace starts in that namespace and sees its 
   });
   const { page } = await openPage(browser, {});
   await page.goto(`${fleet.url}/dashboard/`);
-  await page.getByLabel('Or enter with a token').fill(made.status.token);
-  await page.getByRole('button', { name: 'Enter' }).click();
+  await page.getByLabel('Or sign in with a token').fill(made.status.token);
+  await page.getByRole('button', { name: 'Sign in' }).click();
   await page.getByRole('link', { name: /^mailer / }).waitFor();
   await open(page, 'Why');
   await page.getByRole('link', { name: /huge-/ }).click();
-  await page.getByRole('heading', { name: /^0 of \d nodes would take it/ }).waitFor();
-  await page.getByRole('heading', { name: 'How it came to this' }).waitFor();
+  await page.getByRole('heading', { name: /^0 of \d nodes can run this pod/ }).waitFor();
+  await page.getByRole('heading', { name: 'Chain of causes' }).waitFor();
   expect(await page.getByText(/forbidden/).count()).toBe(0);
   await open(page, 'Timeline');
   await page.getByText(/created Deployment huge/).waitFor();
@@ -202,10 +202,10 @@ test('the page reloads its stylesheet after a failed request', async () => {
 test('signing out returns to the sign-in form', async () => {
   const { page } = await visit(browser, fleet);
   await page.locator('summary', { hasText: 'berth-admin@server-1' }).click();
-  await page.getByRole('button', { name: 'Leave' }).click();
-  await page.getByLabel('Or enter with a token').fill('nobody');
-  await page.getByRole('button', { name: 'Enter' }).click();
-  await page.getByText('this token is not accepted').waitFor();
+  await page.getByRole('button', { name: 'Sign out' }).click();
+  await page.getByLabel('Or sign in with a token').fill('nobody');
+  await page.getByRole('button', { name: 'Sign in' }).click();
+  await page.getByText('the token is not valid: it has expired or belongs to another cluster').waitFor();
 });
 
 describe.each(['light', 'dark'] as const)('on a phone, %s', (colorScheme) => {
@@ -214,7 +214,7 @@ describe.each(['light', 'dark'] as const)('on a phone, %s', (colorScheme) => {
     ['Applications', /applications/],
     ['Rollouts', /rollout/],
     ['Why', /problems?$/],
-    ['Timeline', /What happened/],
+    ['Timeline', /Change history/],
   ])('%s has no accessibility violations and fits the screen', async (view, heading) => {
     const { page } = await visit(browser, fleet, { colorScheme, width: 360 });
     await open(page, view);

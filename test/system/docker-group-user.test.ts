@@ -106,12 +106,12 @@ test('a failing command prints the same error and exit code as for root', async 
   expect([code, stdout, stderr]).toEqual([
     1,
     '',
-    'berth: no host is called "node-9"; there are server-1, server-2, server-3, node-1, node-2, node-3, node-4\n',
+    'berth: host "node-9" not found; available hosts: server-1, server-2, server-3, node-1, node-2, node-3, node-4\n',
   ]);
 });
 
 test('npm run down leaves nothing behind, not even the helper image', async () => {
-  expect(await succeeding('npm', 'run', 'down', '--silent')).toContain('The local cluster is gone.');
+  expect(await succeeding('npm', 'run', 'down', '--silent')).toContain('The local cluster was removed.');
   expect(existsSync(devDirectory)).toBe(false);
   await expectNoLeftovers(devDirectory, before);
   expect(await imagesOfBerth()).toEqual([]);

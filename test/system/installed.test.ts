@@ -60,7 +60,7 @@ test('with only the Docker socket, Node and BusyBox, berth starts a cluster with
   await run('docker', ['rm', '--force', first]);
   await run('docker', ['run', '--detach', '--name', first, ...volume, installedImage, ...idle]);
   const printed = await inside(first, 'berth dev up --demo --dcs 1 --nodes 1 --servers 1');
-  expect(printed).toMatch(/^✓ container berth-dev holds the cluster/);
+  expect(printed).toMatch(/^✓ container berth-dev for the cluster/);
   expect(printed).toContain('kubeconfig /root/.berth/dev/kubeconfig');
   expect(await inside(first, 'berth get nodes')).toMatch(/^node-1 +Ready /m);
   const [url = ''] = /http:\S+/.exec(printed) ?? [];
@@ -75,7 +75,7 @@ test('after that container is removed, another one finds the cluster and removes
   await run('docker', ['run', '--detach', '--name', second, ...volume, installedImage, ...idle]);
   expect(await inside(second, 'berth get nodes')).toMatch(/^node-1 +Ready /m);
   expect(await inside(second, 'berth dev status')).toMatch(/^server-1 .* running /m);
-  expect(await inside(second, 'berth dev down')).toContain('The local cluster is gone.');
+  expect(await inside(second, 'berth dev down')).toContain('The local cluster was removed.');
   await run('docker', ['rm', '--force', second]);
   await expectNoLeftovers(podDirectories, before);
   expect(await run('docker', ['volume', 'ls', '--quiet', '--filter', 'label=berth.dev/local-cluster'])).toBe('');

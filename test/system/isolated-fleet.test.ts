@@ -165,10 +165,10 @@ describe('links between data centers', () => {
   });
 
   test.each([
-    [['link', 'dc-1', 'dc-3', '--cut'], 'a data center is a number from 1 to 2, got 3'],
-    [['link', 'dc-1', 'dc-1', '--cut'], 'a link joins two different data centers'],
-    [['link', 'dc-1', 'dc-2'], 'say how the link is to be: --latency, --loss and --cut, or --heal'],
-    [['kill', 'node-9'], 'no host is called "node-9"'],
+    [['link', 'dc-1', 'dc-3', '--cut'], 'the data center must be a number from 1 to 2, got 3'],
+    [['link', 'dc-1', 'dc-1', '--cut'], 'a link requires two different data centers'],
+    [['link', 'dc-1', 'dc-2'], 'specify either faults (--latency, --loss, --cut) or --heal'],
+    [['kill', 'node-9'], 'host "node-9" not found'],
   ])('berth dev %s is rejected with an error message', async (args, sentence) => {
     const { code, stderr } = await cluster.attemptBerth(['dev', ...args]);
     expect([code, stderr.trim()]).toEqual([1, expect.stringContaining(sentence)]);

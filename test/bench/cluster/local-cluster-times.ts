@@ -29,7 +29,7 @@ export async function localClusterTimes(series: Series, { starts, usual }: Repet
 /** Returns the duration that the command reports, from its first step to the demo's first response. */
 async function startWithDemo(cluster: Cluster): Promise<number> {
   const output = await cluster.dev('up', '--demo', '--port', '0');
-  const took = /from start to answering demo in ([\d.]+) s/.exec(output)?.[1];
+  const took = /from start to a responding demo in ([\d.]+) s/.exec(output)?.[1];
   if (took === undefined) throw new Error(`berth dev up did not print its duration:\n${output}`);
   return Number(took) * 1000;
 }

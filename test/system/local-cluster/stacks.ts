@@ -74,7 +74,7 @@ export function stacks(cluster: Cluster): void {
   test('deploy returns when everything is ready, and the published port responds', async () => {
     const { code, stderr, stdout } = await deploy(composeFile(image));
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
-    expect(stdout).toMatch(/✓ setup: done[\s\S]*✓ web: 2\/2 ready[\s\S]*web answers at /);
+    expect(stdout).toMatch(/✓ setup: done[\s\S]*✓ web: 2\/2 ready[\s\S]*web is available at /);
     expect(await answer()).toMatch(/^web-\S+ version 1\n$/);
     expect(await cluster.berth('stack', 'logs', 'blog', 'setup')).toMatch(/^setup-\S+ \| somebody was here\n$/);
   });
@@ -106,7 +106,7 @@ export function stacks(cluster: Cluster): void {
   });
 
   test('rm keeps the volumes unless --volumes is given', async () => {
-    expect(await cluster.berth('stack', 'rm', 'blog')).toContain('volumes stay, with their data: data');
+    expect(await cluster.berth('stack', 'rm', 'blog')).toContain('volumes and their data were kept: data');
     expect(await cluster.kubectl.run('get', 'pods,services', '-n', 'blog', '-o', 'name')).toBe('');
     expect(await cluster.berth('stack', 'rm', 'blog', '--volumes')).toContain('namespace/blog deleted');
   });

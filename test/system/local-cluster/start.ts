@@ -39,7 +39,7 @@ export function start(cluster: Cluster, printed: () => string): void {
   });
 
   test('the demo responds within the guaranteed time, and the startup time is printed', async () => {
-    const tookSeconds = Number(/from start to answering demo in ([\d.]+) s/.exec(printed())?.[1]);
+    const tookSeconds = Number(/from start to a responding demo in ([\d.]+) s/.exec(printed())?.[1]);
     record(guarantees.demoAnswers, tookSeconds * 1000);
     expect(tookSeconds * 1000).toBeLessThan(testTimeoutMs(guarantees.demoAnswers));
     const answer = await httpGet(demoUrl(printed()), 20_000);
@@ -96,7 +96,7 @@ export function start(cluster: Cluster, printed: () => string): void {
   test('a second npm run up reports that the cluster is running', async () => {
     const before = await cluster.hosts();
     const output = await npmRunUp(cluster);
-    expect(output).toContain('running already');
+    expect(output).toContain('already running');
     expect(output).toContain(demoUrl(printed()));
     expect(await cluster.hosts()).toEqual(before);
   });

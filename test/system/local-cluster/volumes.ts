@@ -112,7 +112,7 @@ export function volumes(cluster: Cluster): void {
       withinMs,
       poll: () =>
         kubectl.run('get', 'pod', pod, '--ignore-not-found', '-o', 'jsonpath={.status.conditions[*].message}'),
-      condition: (message) => message.includes(`claim "data-${pod}" lies on node ${node}`),
+      condition: (message) => message.includes(`claim "data-${pod}" is stored on node ${node}`),
     });
     await kubectl.run('uncordon', node);
     await ready();
