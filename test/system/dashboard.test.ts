@@ -72,8 +72,11 @@ test('a rollout shows old and new replicas and what it waits for, and can be rol
   await page.getByRole('region', { name: 'Old replicas of web' }).getByText('example/web:1').waitFor();
   await page.getByRole('region', { name: 'New replicas of web' }).getByText('example/missing:2').waitFor();
   await page.getByText(/new replicas? not ready: ImagePullBackOff/).waitFor();
-  await page.getByRole('button', { name: 'Roll back' }).click();
-  await page.getByRole('group', { name: 'Roll back to revision 1?' }).getByRole('button', { name: 'Roll back' }).click();
+  await page.getByRole('button', { name: 'Roll back', exact: true }).click();
+  await page
+    .getByRole('group', { name: 'Roll back to revision 1?' })
+    .getByRole('button', { name: 'Roll back' })
+    .click();
   await page.getByText('Deployment in default, done').waitFor();
 });
 

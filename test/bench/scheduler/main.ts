@@ -46,7 +46,7 @@ async function main(args: readonly string[]): Promise<number> {
       { at, load: `${loadBefore} to ${loadText()}, scan ${calibration.toFixed(1)} us` },
     );
   }
-  const machine = `${availableParallelism()} x ${cpus()[0]?.model ?? 'unknown processor'}, Node ${process.versions.node}`;
+  const machine = `${availableParallelism()} x ${cpus()[0]?.model ?? 'unknown CPU'}, Node ${process.versions.node}`;
   const missed = results.filter((result) => !isPassed(result));
   process.stdout.write(
     `${table(results)}\n\ncalibration: full scan of 10,000 nodes in ${calibration.toFixed(1)} us (${machine}, load ${loadText()})\n`,
@@ -57,7 +57,7 @@ async function main(args: readonly string[]): Promise<number> {
   return missed.length === 0 ? 0 : 1;
 }
 
-/** Processes that wanted a processor in the last minute: figures of a crowded machine are no better than that. */
+/** The one-minute load average. Results from a busy machine are less reliable. */
 function loadText(): string {
   return (loadavg()[0] ?? 0).toFixed(1);
 }

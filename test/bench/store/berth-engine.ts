@@ -115,7 +115,7 @@ export class BerthEngine implements Engine {
     const { host = '127.0.0.1', launch = anywhere } = this.#site.placement?.(index) ?? {};
     const name = `server-${index + 1}`;
     const options = {
-      dataDirectory: join(this.#site.folder, name),
+      dataDirectory: join(this.#site.directory, name),
       member: { name, apiAddress: '', gatewayAddress: '', peerAddress: `${host}:${await freePort()}` },
       tls: await this.#ca.server(name),
       timings: { tickMs: 50, heartbeatMs, electionMs },

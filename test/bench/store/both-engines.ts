@@ -12,8 +12,8 @@ export interface BothEngines {
 
 /** Starts a new cluster of each engine for the duration of the measurement. */
 export async function withBoth<T>(site: EngineSite, measure: (engines: BothEngines) => Promise<T>): Promise<T> {
-  await using berth = await BerthEngine.start({ ...site, folder: join(site.folder, 'berth') });
-  await using etcd = await EtcdEngine.start({ ...site, folder: join(site.folder, 'etcd') });
+  await using berth = await BerthEngine.start({ ...site, directory: join(site.directory, 'berth') });
+  await using etcd = await EtcdEngine.start({ ...site, directory: join(site.directory, 'etcd') });
   return await measure({ berth, etcd });
 }
 

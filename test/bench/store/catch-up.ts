@@ -55,7 +55,7 @@ export const catchUp: Part = {
   },
 };
 
-async function followerReturns(engine: Engine, { extent, tell }: Bench): Promise<CaughtUp> {
+async function followerReturns(engine: Engine, { extent, log }: Bench): Promise<CaughtUp> {
   const leader = await engine.leader();
   const follower = (leader + 1) % size;
   const endpoint = engine.endpoints[leader] as string;
@@ -63,7 +63,7 @@ async function followerReturns(engine: Engine, { extent, tell }: Bench): Promise
   const beganMs = performance.now();
   await write(engine, leader, extent.entries);
   const rate = (extent.entries * 1000) / (performance.now() - beganMs);
-  tell(`${engine.name}: ${extent.entries} entries written, ${rate.toFixed(0)}/s`);
+  log(`${engine.name}: ${extent.entries} entries written, ${rate.toFixed(0)}/s`);
   await pause(extent.warmUpMs);
   await using writes = new PacedWrites(endpoint, pacePerSecond);
   await pause(extent.warmUpMs + extent.runMs);
@@ -77,7 +77,7 @@ async function followerReturns(engine: Engine, { extent, tell }: Bench): Promise
   await pause(Math.max(0, startMs + windowMsMin - doneMs));
   const p99Meanwhile = writes.p99Ms(startMs, Math.max(doneMs, startMs + windowMsMin));
   const seconds = (doneMs - startMs) / 1000;
-  tell(
+  log(
     `${engine.name}: caught up in ${seconds.toFixed(1)} s; p99 ${p99Before.toFixed(1)} -> ${p99Meanwhile.toFixed(1)} ms`,
   );
   return { seconds, slowdown: p99Meanwhile / p99Before };

@@ -14,7 +14,7 @@ export const core: Part = {
   about: 'absolute floors of the consensus core, without state and without clients (Berth alone)',
   extent: ({ pairs, runMs, warmUpMs }) => `${pairs} runs of ${runMs / 1000} s after ${warmUpMs / 1000} s of warm-up`,
   async measure(bench) {
-    await using berth = await BerthEngine.start({ folder: bench.folder }, 'core');
+    await using berth = await BerthEngine.start({ directory: bench.directory }, 'core');
     const own = { kind: 'own', unit: '/s', better: 'higher', etcd: [] } as const;
     const rows: Row[] = [];
     for (const [outstanding, gate] of [
@@ -29,7 +29,7 @@ export const core: Part = {
   },
 };
 
-async function runs(berth: BerthEngine, outstanding: number, { extent, tell }: Bench): Promise<number[]> {
+async function runs(berth: BerthEngine, outstanding: number, { extent, log }: Bench): Promise<number[]> {
   const { warmUpMs, runMs, pairs } = extent;
   const figures: number[] = [];
   const before = await usageOf(berth.pids);
@@ -41,6 +41,6 @@ async function runs(berth: BerthEngine, outstanding: number, { extent, tell }: B
   // The warm-up is as busy as the rest.
   const commits = figures.reduce((sum, perSecond) => sum + (perSecond * (warmUpMs + runMs)) / 1000, 0);
   const cost = `${(((cpuMs - before.cpuMs) * 1000) / commits).toFixed(0)} us of CPU time each, all members`;
-  tell(`${outstanding} outstanding: ${figures.map((figure) => figure.toFixed(0)).join(' ')}/s, ${cost}`);
+  log(`${outstanding} outstanding: ${figures.map((figure) => figure.toFixed(0)).join(' ')}/s, ${cost}`);
   return figures;
 }

@@ -29,8 +29,8 @@ class CoreAlone {
   async start({ options }: MemberSetup): Promise<void> {
     await mkdir(options.dataDirectory, { recursive: true });
     const { core } = compileOptions({ ...options, world: realWorld });
-    const tell = (message: FromCore): void => this.#onMessage(message);
-    this.#driver = await ConsensusDriver.start(realWorld, core, tell, async () => ({ kind: 'empty' }));
+    const log = (message: FromCore): void => this.#onMessage(message);
+    this.#driver = await ConsensusDriver.start(realWorld, core, log, async () => ({ kind: 'empty' }));
   }
 
   async answer(question: MemberRequest): Promise<unknown> {

@@ -6,8 +6,8 @@ const writes = 200;
 const block = Buffer.alloc(4096, 's');
 
 /** The lower bound of any engine's write latency: the median milliseconds to append 4 KiB to a file and sync it. */
-export async function diskSyncMs(folder: string): Promise<number> {
-  const path = join(folder, 'sync-latency');
+export async function diskSyncMs(directory: string): Promise<number> {
+  const path = join(directory, 'sync-latency');
   const file = await open(path, 'w');
   try {
     const took: number[] = [];

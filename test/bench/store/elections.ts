@@ -41,7 +41,7 @@ async function electionsUnderLoad(
   engine: Engine,
   saturation: number,
   firstPauseMs: number,
-  { extent, tell }: Bench,
+  { extent, log }: Bench,
 ): Promise<number> {
   const ratePerSecond = saturation * loadPart;
   const runMs = extent.electionMinutes * 60_000;
@@ -66,6 +66,6 @@ async function electionsUnderLoad(
   const { requestsPerSecond: reached, p99Ms, failures } = await loaded;
   const elected = (await engine.term()) - before;
   const load90 = `${reached.toFixed(0)} writes/s of ${saturation.toFixed(0)}/s`;
-  tell(`${engine.name}: ${elected} elections; ${load90}, p99 ${p99Ms.toFixed(0)} ms, ${failures} failures`);
+  log(`${engine.name}: ${elected} elections; ${load90}, p99 ${p99Ms.toFixed(0)} ms, ${failures} failures`);
   return elected;
 }

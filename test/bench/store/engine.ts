@@ -29,7 +29,7 @@ export interface Engine extends AsyncDisposable {
 
 /** The data directory and network placement of the members. */
 export interface EngineSite {
-  readonly folder: string;
+  readonly directory: string;
   placement?(member: number): Placement;
 }
 

@@ -13,7 +13,7 @@ interface EtcdMember {
   readonly name: string;
   readonly endpoint: string;
   readonly peerUrl: string;
-  readonly folder: string;
+  readonly directory: string;
   readonly launch: Launcher;
   child: ChildProcess | undefined;
 }
@@ -118,7 +118,7 @@ export class EtcdEngine implements Engine {
     await etcdctl(this.#at(0), 'member', 'remove', id);
     await this.kill(index);
     this.#members.pop();
-    await rm(etcdMember.folder, { recursive: true });
+    await rm(etcdMember.directory, { recursive: true });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -134,8 +134,8 @@ export class EtcdEngine implements Engine {
     const { host = '127.0.0.1', launch = anywhere } = this.#site.placement?.(index) ?? {};
     const name = `m${index}`;
     const [endpoint, peer] = [`${host}:${await freePort()}`, `${host}:${await freePort()}`];
-    const folder = join(this.#site.folder, name);
-    const etcdMember = { name, endpoint, peerUrl: `http://${peer}`, folder, launch, child: undefined };
+    const directory = join(this.#site.directory, name);
+    const etcdMember = { name, endpoint, peerUrl: `http://${peer}`, directory, launch, child: undefined };
     this.#members.push(etcdMember);
     return etcdMember;
   }
@@ -143,7 +143,7 @@ export class EtcdEngine implements Engine {
   #launch(etcdMember: EtcdMember, state: 'new' | 'existing'): void {
     const settings = {
       name: etcdMember.name,
-      'data-dir': etcdMember.folder,
+      'data-dir': etcdMember.directory,
       'listen-client-urls': `http://${etcdMember.endpoint}`,
       'advertise-client-urls': `http://${etcdMember.endpoint}`,
       'listen-peer-urls': etcdMember.peerUrl,

@@ -19,7 +19,7 @@ export interface ReachedLoad extends Pick<LoadPlan, 'kind' | 'clients'> {
  * The ratio of the generators' rate against a no-op server on the same CPUs to their rate against an engine, as the
  * minimum over all loads. Below 2, the generators are the bottleneck.
  */
-export async function generatorHeadroom(loads: readonly ReachedLoad[], tell: Bench['tell']): Promise<number> {
+export async function generatorHeadroom(loads: readonly ReachedLoad[], log: Bench['log']): Promise<number> {
   const endpoint = `127.0.0.1:${await freePort()}`;
   const server = fork(program, [endpoint]);
   const target = { endpoints: [endpoint], leader: async () => 0, place: () => anywhere };
@@ -29,7 +29,7 @@ export async function generatorHeadroom(loads: readonly ReachedLoad[], tell: Ben
     for (const { kind, clients, requestsPerSecond } of loads) {
       const alone = await load(target, { ...plan, kind, clients });
       const headroom = alone.requestsPerSecond / requestsPerSecond;
-      tell(
+      log(
         `generators alone, ${kind}, ${clients} clients: ${alone.requestsPerSecond.toFixed(0)}/s, ${headroom.toFixed(2)} times`,
       );
       headrooms.push(headroom);

@@ -25,18 +25,18 @@ function transfersFor(kills: number): number {
   return Math.ceil(kills / 2);
 }
 
-async function interruptionRows(engines: BothEngines, { extent, tell }: Bench): Promise<Row[]> {
+async function interruptionRows(engines: BothEngines, { extent, log }: Bench): Promise<Row[]> {
   const { kills } = extent;
   // Measure planned transfers first, while all members are warm.
   const transfers = await inPairs(engines, transfersFor(kills), (engine) =>
     transferLeadership(engine).catch((error: unknown) => {
       // This row fails, but the other rows remain valid.
-      tell(`a planned transfer failed: ${String(error)}`);
+      log(`a planned transfer failed: ${String(error)}`);
       return Number.POSITIVE_INFINITY;
     }),
   );
   const gaps = await inPairs(engines, kills, killLeader);
-  tell(`kills of the leader: ${gaps.map(({ berth, etcd }) => `${berth.toFixed(0)}/${etcd.toFixed(0)}`).join(' ')} ms`);
+  log(`kills of the leader: ${gaps.map(({ berth, etcd }) => `${berth.toFixed(0)}/${etcd.toFixed(0)}`).join(' ')} ms`);
   const of = (pick: (values: readonly number[]) => number): { berth: number; etcd: number }[] => [
     { berth: pick(gaps.map(({ berth }) => berth)), etcd: pick(gaps.map(({ etcd }) => etcd)) },
   ];

@@ -22,7 +22,7 @@ import { steady } from './steady-load.ts';
 const endSignals = ['SIGINT', 'SIGTERM'] as const;
 const parts: readonly Part[] = [steady, interruptions, elections, catchUp, newMember, slowLinks, core, stalls];
 
-/** Exit code of the whole. */
+/** Returns the exit code. */
 async function main(args: readonly string[]): Promise<number> {
   let options: BenchOptions | undefined;
   try {
@@ -50,7 +50,7 @@ async function main(args: readonly string[]): Promise<number> {
   return missed.length === 0 ? 0 : 1;
 }
 
-/** Notes what came out at once, so that a part that fails takes nothing along. Answers with what was missed. */
+/** Measures one part and reports it at once, so that a later failure does not lose it. Returns the missed rows. */
 async function measurePart(part: Part, options: BenchOptions, command: string): Promise<string[]> {
   const { extent, output } = options;
   const date = new Date().toISOString().slice(0, 10);
@@ -64,7 +64,7 @@ async function measurePart(part: Part, options: BenchOptions, command: string): 
   tell(`${part.name}: ${part.about}`);
   try {
     const syncBefore = await diskSyncMs(folder);
-    const rows: Row[] = await part.measure({ extent, folder, tell: (line) => tell(`  ${line}`) });
+    const rows: Row[] = await part.measure({ extent, directory: folder, log: (line) => tell(`  ${line}`) });
     const loads = [loadBefore, loadavg()[0] ?? 0] as const;
     const syncsMs = [syncBefore, await diskSyncMs(folder)] as const;
     const circumstances = { command, date, extent: part.extent(extent), etcdVersion: versionOfEtcd(), loads, syncsMs };

@@ -31,13 +31,13 @@ export const newMember: Part = {
   },
 };
 
-async function memberJoins(engine: Engine, { tell }: Bench): Promise<number> {
+async function memberJoins(engine: Engine, { log }: Bench): Promise<number> {
   const wanted = (await appliedRevision(engine.endpoints[await engine.leader()] as string)) ?? 0;
   const beganMs = performance.now();
   await engine.join();
   await hasApplied(engine.endpoints.at(-1) as string, wanted);
   const seconds = (performance.now() - beganMs) / 1000;
-  tell(`${engine.name}: joined in ${seconds.toFixed(1)} s`);
+  log(`${engine.name}: joined in ${seconds.toFixed(1)} s`);
   await engine.leave();
   return seconds;
 }

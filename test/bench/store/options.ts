@@ -10,15 +10,15 @@ export interface BenchOptions {
   readonly output: string;
 }
 
-/** Numbers, all whole and at least 1: name, default, what it is. */
+/** The positive integer flags, with their default and description. */
 const numbers = {
-  'warm-up': ['2', 'seconds before each run that do not count'],
-  run: ['5', 'seconds that count'],
+  'warm-up': ['2', 'seconds of warm-up before each run'],
+  run: ['5', 'seconds measured in each run'],
   pairs: ['3', 'runs of each engine'],
   kills: ['20', 'leaders to kill'],
   'election-minutes': ['2', 'minutes of load with pauses'],
   entries: ['200000', 'entries by which a follower is behind'],
-  'state-mib': ['256', 'size of the state that a new member is given'],
+  'state-mib': ['256', 'size of the state that a new member receives'],
   stalls: ['20', 'stalls of 500 ms of each kind'],
 } as const;
 
@@ -86,7 +86,7 @@ ${lines([
 function chosen(all: readonly Part[], names: readonly string[]): readonly Part[] {
   for (const name of names) {
     if (all.some((part) => part.name === name)) continue;
-    throw new RangeError(`no part is called "${name}", expected one of: ${all.map((part) => part.name).join(', ')}`);
+    throw new RangeError(`unknown part "${name}", expected one of: ${all.map((part) => part.name).join(', ')}`);
   }
   return names.length === 0 ? all : all.filter(({ name }) => names.includes(name));
 }

@@ -17,9 +17,9 @@ export interface Extent {
 export interface Bench {
   readonly extent: Extent;
   /** An empty directory on the measured disk. */
-  readonly folder: string;
+  readonly directory: string;
   /** Prints a progress line. */
-  tell(line: string): void;
+  log(line: string): void;
 }
 
 /** Rows that are measured together, with clusters of their own. */

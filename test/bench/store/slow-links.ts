@@ -21,12 +21,12 @@ export const slowLinks: Part = {
   },
 };
 
-async function rowsAt(roundTripMs: number, { extent, folder, tell }: Bench): Promise<Row[]> {
+async function rowsAt(roundTripMs: number, { extent, directory, log }: Bench): Promise<Row[]> {
   const { warmUpMs, runMs, pairs } = extent;
   await using network = await MemberNetwork.create(size);
   await network.delay(roundTripMs / 2);
   const site = {
-    folder: join(folder, String(roundTripMs)),
+    directory: join(directory, String(roundTripMs)),
     placement: (member: number) => ({ host: network.address(member), launch: network.launcher(member) }),
   };
   return await withBoth(site, async (engines) => {
@@ -37,7 +37,7 @@ async function rowsAt(roundTripMs: number, { extent, folder, tell }: Bench): Pro
     const rates = pairsOf(many, ({ requestsPerSecond }) => requestsPerSecond);
     const shown = (values: typeof rates): string =>
       values.map(({ berth, etcd }) => `${berth.toFixed(1)}/${etcd.toFixed(1)}`).join(' ');
-    tell(`${roundTripMs} ms: p50 ${shown(latencies)} ms, ${shown(rates)} writes/s (Berth/etcd)`);
+    log(`${roundTripMs} ms: p50 ${shown(latencies)} ms, ${shown(rates)} writes/s (Berth/etcd)`);
     const what = `round trips of ${roundTripMs} ms`;
     return [
       {

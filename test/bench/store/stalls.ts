@@ -25,14 +25,14 @@ export const stalls: Part = {
   about: 'elections when a process stalls for 500 ms (Berth alone)',
   extent: (extent) => `${extent.stalls} stalls of each kind`,
   async measure(bench) {
-    await using berth = await BerthEngine.start({ folder: bench.folder });
+    await using berth = await BerthEngine.start({ directory: bench.directory });
     await using _writes = new WriteStream(berth.endpoints, writePauseMs);
     await pause(metricsDelayMs);
     return await stallRows(berth, bench);
   },
 };
 
-async function stallRows(berth: BerthEngine, { extent, tell }: Bench): Promise<Row[]> {
+async function stallRows(berth: BerthEngine, { extent, log }: Bench): Promise<Row[]> {
   let before = await seen(berth);
   const begin = before;
   let longestMs = 0;
@@ -48,7 +48,7 @@ async function stallRows(berth: BerthEngine, { extent, tell }: Bench): Promise<R
     const now = await seen(berth);
     const elections = `${now.elections - before.elections} elections, ${now.campaigns - before.campaigns} campaigns`;
     const changes = `${elections}, ${now.transfers - before.transfers} of them leadership transfers`;
-    tell(`stalls: ${trial} of ${extent.stalls}; in the last of them ${changes}; longest ${longestMs.toFixed(0)} ms`);
+    log(`stalls: ${trial} of ${extent.stalls}; in the last of them ${changes}; longest ${longestMs.toFixed(0)} ms`);
     before = now;
   }
   const own = { kind: 'own', unit: '', better: 'lower', gate: 0, target: 0, etcd: [] } as const;

@@ -24,7 +24,7 @@ export const steady: Part = {
   measure: (bench) => withBoth(bench, (engines) => steadyRows(engines, bench)),
 };
 
-async function steadyRows(engines: BothEngines, { extent, tell }: Bench): Promise<Row[]> {
+async function steadyRows(engines: BothEngines, { extent, log }: Bench): Promise<Row[]> {
   const { warmUpMs, runMs, pairs } = extent;
   const measure = async (kind: LoadPlan['kind'], clients: number, ratePerSecond?: number): Promise<Both[]> => {
     const plan = { kind, clients, ratePerSecond, warmUpMs, runMs, valueBytes };
@@ -33,7 +33,7 @@ async function steadyRows(engines: BothEngines, { extent, tell }: Bench): Promis
       ({ berth, etcd }) => `${berth.requestsPerSecond.toFixed(0)}/${etcd.requestsPerSecond.toFixed(0)}`,
     );
     const failures = measured.reduce((sum, { berth, etcd }) => sum + berth.failures + etcd.failures, 0);
-    tell(`${kind}, ${clients} clients: ${shown.join(' ')} requests/s (Berth/etcd), ${failures} failures`);
+    log(`${kind}, ${clients} clients: ${shown.join(' ')} requests/s (Berth/etcd), ${failures} failures`);
     return measured;
   };
   const memory = await memoryWhenFilled(engines);
@@ -55,7 +55,7 @@ async function steadyRows(engines: BothEngines, { extent, tell }: Bench): Promis
     { kind: 'batch', clients: 16, requestsPerSecond: fastest(batch) },
     { kind: 'read', clients: 64, requestsPerSecond: fastest([...read64, ...stale]) },
   ];
-  const headroom = await generatorHeadroom(reached, tell);
+  const headroom = await generatorHeadroom(reached, log);
   return [
     {
       ...lower,
