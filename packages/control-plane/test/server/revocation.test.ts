@@ -44,7 +44,7 @@ const kinds = Object.keys(ownEndpoints) as Kind[];
 /** A key that was never registered can join with a token like any new key. */
 const everyEndpoint = (kind: Kind): readonly Endpoint[] =>
   (Object.keys(endpoints) as Endpoint[]).filter(
-    (endpoint) => endpoint !== 'joining with the old key' || !kind.endsWith('of before'),
+    (endpoint) => endpoint !== 'joining with the old key' || !kind.endsWith('without a record'),
   );
 
 let directory: Awaited<ReturnType<typeof temporaryDirectory>>;
@@ -56,7 +56,7 @@ beforeAll(async () => {
   cluster = await TestCluster.start(directory.path);
   const admin = await cluster.admin('s1');
   agentToken = (await admin.send('/berth/v1/tokens', { method: 'POST', body: { role: 'agent' } })).body.token;
-  const authority = await cachedAuthorizer('s1');
+  const authority = await caOf('s1');
   callers = {
     'an administrator': await newAdmin(admin, authority, 'jane'),
     'an administrator without a record': await certified(authority, { kind: 'admin', name: 'berth-admin' }),
@@ -80,7 +80,7 @@ function addressesOf(name: string): ServerAddresses {
 }
 
 /** The CA, which every server has on disk. */
-async function cachedAuthorizer(name: string): Promise<CertificateAuthority> {
+async function caOf(name: string): Promise<CertificateAuthority> {
   const pki = `${cluster.member(name).dataDir}/pki`;
   const [certificate, privateKey] = await Promise.all(
     ['ca.crt', 'ca.key'].map((file) => readFile(`${pki}/${file}`, 'utf8')),
@@ -141,7 +141,7 @@ async function others(wanted: Answer, kind: Kind, asked: readonly Endpoint[]): P
   return lines;
 }
 
-test.each(kinds)('%s is let in where it belongs', async (kind) => {
+test.each(kinds)('%s is accepted at its own endpoints', async (kind) => {
   expect(await others('accepted', kind, ownEndpoints[kind])).toEqual([]);
 });
 
@@ -187,7 +187,7 @@ describe('revocation', () => {
     expect(known.status).toBe(401);
   });
 
-  test.each(kinds)('%s is refused at every door of every server', async (kind) => {
+  test.each(kinds)('%s is rejected at every endpoint of every server', async (kind) => {
     expect(await others('rejected', kind, everyEndpoint(kind))).toEqual([]);
   });
 
