@@ -98,6 +98,7 @@ export type * from './autoscaling/v2/horizontal-pod-autoscaler.ts';
 export type * from './autoscaling/v2/metric.ts';
 export type * from './autoscaling/v2/metric-status.ts';
 export type * from './autoscaling/v2/scaling-behavior.ts';
+export { backoffDelay, nextBackoffDelay } from './backoff.ts';
 export { type CronSchedule, parseCronSchedule } from './batch/cron-schedule.ts';
 export { latestCronTime, nextCronTime } from './batch/cron-time.ts';
 export type * from './batch/v1/cron-job.ts';
@@ -484,7 +485,17 @@ export {
 export { formatAge, formatDuration } from './text/age.ts';
 export { parseDurationMs } from './text/duration.ts';
 export { checkEndpointAddress } from './text/endpoint-address.ts';
-export { isIpAddress } from './text/ip-address.ts';
+export { isIpAddress, isIpv4 } from './text/ip-address.ts';
+export {
+  type Cidr,
+  cidrContains,
+  cidrOf,
+  cidrSize,
+  formatCidr,
+  formatIpv4,
+  parseCidr,
+  parseIpv4,
+} from './text/ipv4.ts';
 export { type LinearPattern, linearPattern } from './text/linear-pattern.ts';
 export { checkDnsSubdomain, checkQualifiedName } from './text/name-format.ts';
 export { generatedName, nameSuffix, nameSuffixLength } from './text/name-suffix.ts';

@@ -1,14 +1,13 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { checkQualifiedName, parseQuantity, regionLabel, type Taint, zoneLabel } from '@berth/api';
+import { checkQualifiedName, parseIpv4, parseQuantity, regionLabel, type Taint, zoneLabel } from '@berth/api';
 import { Flags, type FlagTable, UsageError, usageText } from '@berth/flags';
 import { messageOf } from '@berth/world';
 import { type AgentOptions, logLevels } from './agent-options.ts';
 import type { NamedDevice } from './device/device-inventory.ts';
 import { isMember } from './identity/node-identity.ts';
 import type { ImageCleaningOptions } from './image/image-cleaner.ts';
-import { parseIpv4 } from './network/ipv4.ts';
 import type { ResourceList } from './node/node-resources.ts';
 import { defaultLogDir } from './volume/pod-directories.ts';
 

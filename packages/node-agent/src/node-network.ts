@@ -1,4 +1,5 @@
 import type { Node } from '@berth/api';
+import { type Cidr, parseCidr } from '@berth/api';
 import type { World } from '@berth/world';
 import { ClusterZone } from './dns/cluster-zone.ts';
 import { DnsForwarder } from './dns/dns-forwarder.ts';
@@ -12,7 +13,6 @@ import type { Log } from './logging/log.ts';
 import type { Machine } from './machine.ts';
 import { ClusterNetwork, type ClusterNetworkOptions } from './network/cluster-network.ts';
 import { HealthCheckPorts } from './network/health-check-ports.ts';
-import { type Cidr, parseCidr } from './network/ipv4.ts';
 import { machineAddresses } from './network/machine-addresses.ts';
 import { MachinePodNetwork } from './network/machine-pod-network.ts';
 import type { NodeScope } from './pod-model/container-identity.ts';

@@ -1,16 +1,16 @@
+import { cidrContains, cidrOf, formatCidr, formatIpv4, parseCidr, parseIpv4 } from '@berth/api';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { AddressPool, gatewayOf } from '../src/network/address-pool.ts';
-import { blockOf, contains, formatCidr, formatIpv4, parseCidr, parseIpv4 } from '../src/network/ipv4.ts';
 import { neededRoutes } from '../src/network/node-routes.ts';
 
 test('addresses and CIDRs round-trip through parsing and formatting', () => {
   fc.assert(
     fc.property(fc.nat(2 ** 32 - 1), fc.integer({ min: 0, max: 32 }), (address, prefix) => {
       expect(parseIpv4(formatIpv4(address))).toBe(address);
-      const block = blockOf(address, prefix);
+      const block = cidrOf(address, prefix);
       expect(parseCidr(formatCidr(block))).toEqual(block);
-      expect(contains(block, address)).toBe(true);
+      expect(cidrContains(block, address)).toBe(true);
     }),
   );
 });

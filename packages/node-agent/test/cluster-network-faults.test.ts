@@ -1,11 +1,11 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { parseCidr } from '@berth/api';
 import { expect, onTestFinished, test } from 'vitest';
 import type { HostCommands } from '../src/host/host-commands.ts';
 import { silentLog } from '../src/logging/log.ts';
 import { ClusterNetwork } from '../src/network/cluster-network.ts';
-import { parseCidr } from '../src/network/ipv4.ts';
 import type { NftTool } from '../src/network/nft-tool.ts';
 import { FakeWorld } from './support/fake-world.ts';
 import { endpoint, port, service } from './support/network-table.ts';

@@ -1,7 +1,7 @@
+import { parseCidr } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { parseCidr } from '../src/network/ipv4.ts';
 import { checkedNetworkTable } from '../src/network/network-table-check.ts';
 import { rulesetReplacement } from '../src/network/ruleset.ts';
 import { serviceRuleset } from '../src/network/service-ruleset.ts';

@@ -1,8 +1,8 @@
+import { parseCidr } from '@berth/api';
 import { expect, test } from 'vitest';
 import { HostCommands } from '../src/host/host-commands.ts';
 import { silentLog } from '../src/logging/log.ts';
 import { nodeTableName, vethName } from '../src/network/interface-names.ts';
-import { parseCidr } from '../src/network/ipv4.ts';
 import { MachinePodNetwork } from '../src/network/machine-pod-network.ts';
 import type { NftTool } from '../src/network/nft-tool.ts';
 import type { ObservedContainer } from '../src/pod-model/observed-container.ts';

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
+import { parseIpv4 } from '@berth/api';
 
 /** The networks of a local cluster, which are not otherwise in use on this machine. */
 export interface ClusterNetworks {
@@ -47,7 +48,7 @@ export function blocksInUse(): readonly Block[] {
 /** `10.89.0.0/16` as numbers. */
 export function parseBlock(cidr: string): Block {
   const [address = '', bits = '32'] = cidr.split('/');
-  const base = address.split('.').reduce((sum, octet) => sum * 256 + Number(octet), 0);
+  const base = parseIpv4(address);
   return { base, mask: 2 ** 32 - 2 ** (32 - Number(bits)) };
 }
 

@@ -1,3 +1,4 @@
+import { nextBackoffDelay } from '@berth/api';
 import { ObjectIndex, objectKey, type StoredObject } from '@berth/registry';
 import type { Logger } from 'pino';
 import type { ExtensionChange } from '../loops/loop-ports.ts';
@@ -75,7 +76,7 @@ export class MetadataInformer implements Disposable {
         if (lastError !== String(error))
           log.warn({ resource: this.client.kind.resource, err: error }, 'the garbage collector cannot watch a kind');
         lastError = String(error);
-        pauseMs = error instanceof TooManyObjectsError ? tooManyObjectsDelayMs : Math.min(pauseMs * 2, pauseMsMax);
+        pauseMs = error instanceof TooManyObjectsError ? tooManyObjectsDelayMs : nextBackoffDelay(pauseMs, pauseMsMax);
         if (error instanceof TooManyObjectsError) this.forget();
       }
       await world.timers.sleep(pauseMs, signal).catch(() => undefined);

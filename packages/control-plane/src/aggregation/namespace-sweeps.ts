@@ -1,4 +1,4 @@
-import { type Namespace, type ObjectMeta, resources, type Stored } from '@berth/api';
+import { type Namespace, nextBackoffDelay, type ObjectMeta, resources, type Stored } from '@berth/api';
 import type { ExtensionContent, ExtensionRemainder } from '@berth/controllers';
 import type { ObjectCache, Registry } from '@berth/registry';
 import { messageOf, type World } from '@berth/world';
@@ -89,7 +89,7 @@ export class NamespaceSweeps implements Disposable {
       if (await this.#isDue(namespace)) {
         sweep.content = await this.#sweep(namespace.metadata.name, signal);
         if (Object.values(sweep.content).every(({ length }) => length === 0)) return;
-        pauseMs = Math.min(pauseMs * 2, pauseMsMax);
+        pauseMs = nextBackoffDelay(pauseMs, pauseMsMax);
       }
       await this.#options.world.timers.sleep(pauseMs, signal).catch(() => undefined);
     }

@@ -1,13 +1,15 @@
 import { isIPv4 } from 'node:net';
-import { type ApiObject, type FieldErrorList, forbidden, resources, type Service } from '@berth/api';
 import {
-  type AdmissionRequest,
-  type AdmissionStep,
-  containsAddress,
-  type ObjectCache,
+  type ApiObject,
+  cidrContains,
+  type FieldErrorList,
+  forbidden,
+  parseCidr,
   parseIpv4,
-  parseIpv4Range,
-} from '@berth/registry';
+  resources,
+  type Service,
+} from '@berth/api';
+import type { AdmissionRequest, AdmissionStep, ObjectCache } from '@berth/registry';
 import type { MemberAddress } from '@berth/store';
 import type { Authorize } from './access.ts';
 
@@ -140,7 +142,7 @@ function reservedAddressError(
     ['service', options.serviceCidr],
     ['pod', options.podCidr],
   ] as const) {
-    if (isIPv4(ip) && containsAddress(parseIpv4Range(range), parseIpv4(ip)))
+    if (isIPv4(ip) && cidrContains(parseCidr(range), parseIpv4(ip)))
       return `must be outside the ${what} range ${range}`;
   }
   const addresses = options

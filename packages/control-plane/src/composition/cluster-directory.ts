@@ -1,5 +1,5 @@
-import { resources } from '@berth/api';
-import { formatIpv4, parseIpv4Range, storageKey } from '@berth/registry';
+import { formatIpv4, parseCidr, resources } from '@berth/api';
+import { storageKey } from '@berth/registry';
 import type { MemberAddress, Store } from '@berth/store';
 import { serverList } from '../cluster/server-list.ts';
 import type { ClusterSettings } from '../join/join-messages.ts';
@@ -8,7 +8,7 @@ import type { ServerStore } from './server-store.ts';
 
 /** The first address of the service range belongs to the service `kubernetes`. */
 export function kubernetesServiceIp({ serviceCidr }: ClusterSettings): string {
-  return formatIpv4(parseIpv4Range(serviceCidr).first + 1);
+  return formatIpv4(parseCidr(serviceCidr).base + 1);
 }
 
 /** The names in every server certificate, for clients inside and outside the cluster. */

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { containsAddress, type Ipv4Range, parseIpv4Range } from '@berth/registry';
+import { type Cidr, cidrContains, parseCidr } from '@berth/api';
 import { readStoppedMember, type Store } from '@berth/store';
 import { messageOf, type World } from '@berth/world';
 import type { Logger } from 'pino';
@@ -182,7 +182,7 @@ async function bootstrapCluster(
   assertUnchanged(stored?.settings ?? {}, given);
   const settings = { ...defaultSettings, ...given, ...stored?.settings };
   const pods = rangeOf('--pod-cidr', settings.podCidr);
-  const outside = stored?.nodeCidrs.find((cidr) => !containsAddress(pods, parseIpv4Range(cidr).first));
+  const outside = stored?.nodeCidrs.find((cidr) => !cidrContains(pods, parseCidr(cidr).base));
   if (outside !== undefined)
     throw new Error(
       `a node in the store has the pod network ${outside}, which is not within ${settings.podCidr}: start the server with the --pod-cidr of the cluster`,
@@ -204,15 +204,15 @@ async function readExistingCa(dataDir: string, world: World): Promise<Certificat
 function checkSettings({ clusterDomain, podCidr, serviceCidr }: ClusterSettings): void {
   const pods = rangeOf('--pod-cidr', podCidr);
   const services = rangeOf('--service-cidr', serviceCidr);
-  if (containsAddress(pods, services.first) || containsAddress(services, pods.first))
+  if (cidrContains(pods, services.base) || cidrContains(services, pods.base))
     throw new Error(`--pod-cidr ${podCidr} and --service-cidr ${serviceCidr} must not overlap`);
   const error = nameError(clusterDomain);
   if (error !== undefined) throw new Error(`--cluster-domain: ${error}`);
 }
 
-function rangeOf(flag: string, text: string): Ipv4Range {
+function rangeOf(flag: string, text: string): Cidr {
   try {
-    return parseIpv4Range(text);
+    return parseCidr(text);
   } catch (error) {
     throw new Error(`${flag}: ${messageOf(error)}`, { cause: error });
   }

@@ -1,3 +1,4 @@
+import { backoffDelay } from '@berth/api';
 import type { World } from '@berth/world';
 import type { Logger } from 'pino';
 import { JoinError, type Joined, joinCluster } from '../join/join-client.ts';
@@ -36,7 +37,7 @@ export function serverJoining(options: ServerJoiningOptions): (keys: KeyPairPem)
         if (!(error instanceof JoinError) || !error.retry) throw error;
         log.warn({ url }, `cannot join yet: ${error.message}`);
       }
-      await world.timers.sleep(Math.min(firstPauseMs * 2 ** Math.floor(attempt / urls.length), longestPauseMs));
+      await world.timers.sleep(backoffDelay(Math.floor(attempt / urls.length), firstPauseMs, longestPauseMs));
     }
   };
 }

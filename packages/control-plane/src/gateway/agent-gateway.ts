@@ -1,4 +1,5 @@
 import type { ConfigKind } from '@berth/api';
+import { backoffDelay } from '@berth/api';
 import type { ObjectCache, ObjectChange, Registry } from '@berth/registry';
 import type { Store } from '@berth/store';
 import type { agentV1, serverV1 } from '@berth/wire';
@@ -282,7 +283,7 @@ export class AgentGateway implements AsyncDisposable {
           { node: session.nodeName, err: error },
           'waiting for a quorum to confirm the state of a session',
         );
-        await world.timers.sleep(Math.min(200 * 2 ** attempt, 2_000), session.ended).catch(() => undefined);
+        await world.timers.sleep(backoffDelay(attempt, 200, 2_000), session.ended).catch(() => undefined);
       }
     }
     return 0;

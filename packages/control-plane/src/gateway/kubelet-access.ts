@@ -1,6 +1,6 @@
 import { isIPv4 } from 'node:net';
-import { ApiError, resources } from '@berth/api';
-import { containsAddress, type ObjectCache, parseIpv4, parseIpv4Range, type Requester } from '@berth/registry';
+import { ApiError, cidrContains, parseCidr, parseIpv4, resources } from '@berth/api';
+import type { ObjectCache, Requester } from '@berth/registry';
 import type { agentV1 } from '@berth/wire';
 import { messageOf, type World } from '@berth/world';
 import { type handleUnaryCall, status } from '@grpc/grpc-js';
@@ -56,7 +56,7 @@ export function mayBeCertified(
   peer: string,
 ): boolean {
   if (!isIPv4(ip)) return false;
-  if (['127.0.0.0/8', serviceCidr].some((range) => containsAddress(parseIpv4Range(range), parseIpv4(ip)))) return false;
+  if (['127.0.0.0/8', serviceCidr].some((range) => cidrContains(parseCidr(range), parseIpv4(ip)))) return false;
   return !isServerAddress(ip) || peer.replace(/^::ffff:/, '').startsWith(`${ip}:`);
 }
 

@@ -4,12 +4,13 @@ import {
   dnsAliasesOf,
   type Endpoint,
   type EndpointSlice,
+  formatIpv4,
   type Node,
+  parseIpv4,
   type Service,
   type ServicePort,
   zoneLabel,
 } from '@berth/api';
-import { formatIpv4, parseIpv4 } from '@berth/registry';
 import type { agentV1 } from '@berth/wire';
 import { clusterDnsKey, dnsSettings } from './dns-settings.ts';
 

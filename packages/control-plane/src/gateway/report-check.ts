@@ -1,15 +1,18 @@
 import { isIPv4 } from 'node:net';
 import {
+  cidrContains,
   type Kind,
   type Message,
   type Node,
   type NodeStatus,
   type Pod,
   type PodStatus,
+  parseCidr,
+  parseIpv4,
   resources,
   type Stored,
 } from '@berth/api';
-import { containsAddress, type ObjectCache, parseIpv4, parseIpv4Range } from '@berth/registry';
+import type { ObjectCache } from '@berth/registry';
 import type { agentV1 } from '@berth/wire';
 import type { Logger } from 'pino';
 import type { RecordEvent } from '../loops/event-recorder.ts';
@@ -132,7 +135,7 @@ export class ReportCheck {
     const node = this.#self();
     const block = node?.spec.podCIDR;
     const isOwn = pod?.spec.hostNetwork === true && hasAddress(node, ip);
-    const isInBlock = isIPv4(ip) && (block === undefined || containsAddress(parseIpv4Range(block), parseIpv4(ip)));
+    const isInBlock = isIPv4(ip) && (block === undefined || cidrContains(parseCidr(block), parseIpv4(ip)));
     if (isOwn || isInBlock) return true;
     this.#onDropped(`pod address ${JSON.stringify(ip)}: it is not in the node's pod CIDR ${block}`);
     return false;

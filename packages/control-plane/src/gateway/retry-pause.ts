@@ -1,4 +1,4 @@
-import { ApiError, statusReasons } from '@berth/api';
+import { ApiError, backoffDelay, statusReasons } from '@berth/api';
 import type { Timers } from '@berth/world';
 
 const firstPauseMs = 100;
@@ -11,5 +11,5 @@ export function mayRetry(error: unknown): boolean {
 
 /** 100 ms, doubling to 5 s. `attempt` counts from 0. Rejects when the signal is aborted. */
 export function retryPause(timers: Timers, attempt: number, signal: AbortSignal): Promise<void> {
-  return timers.sleep(Math.min(firstPauseMs * 2 ** attempt, longestPauseMs), signal);
+  return timers.sleep(backoffDelay(attempt, firstPauseMs, longestPauseMs), signal);
 }

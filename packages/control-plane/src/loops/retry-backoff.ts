@@ -1,3 +1,5 @@
+import { backoffDelay } from '@berth/api';
+
 const firstDelayMs = 5;
 const longestDelayMs = 60_000;
 
@@ -8,7 +10,7 @@ export class RetryBackoff {
   nextDelayMs(key: string, longestMs: number = longestDelayMs): number {
     const failures = this.#failures.get(key) ?? 0;
     this.#failures.set(key, failures + 1);
-    return Math.min(longestMs, firstDelayMs * 2 ** Math.min(failures, 20));
+    return backoffDelay(Math.min(failures, 20), firstDelayMs, longestMs);
   }
 
   /** Resets the backoff of a key after a success. */

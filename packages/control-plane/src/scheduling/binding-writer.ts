@@ -1,4 +1,4 @@
-import { ApiError, type Pod } from '@berth/api';
+import { ApiError, backoffDelay, type Pod } from '@berth/api';
 import type { Registry, WriteContext } from '@berth/registry';
 import { devicesAnnotation } from '@berth/scheduler';
 import type { World } from '@berth/world';
@@ -92,7 +92,7 @@ export class BindingWriter {
   #releaseAfterBackoff(uid: string): void {
     const failures = (this.#failures.get(uid) ?? 0) + 1;
     this.#failures.set(uid, failures);
-    const pauseMs = Math.min(retryMs * 2 ** (failures - 1), retryMsMax);
+    const pauseMs = backoffDelay(failures - 1, retryMs, retryMsMax);
     this.#pauses.get(uid)?.[Symbol.dispose]();
     if (this.#isClosed) return;
     const pause = this.#options.world.timers.after(pauseMs, () => {

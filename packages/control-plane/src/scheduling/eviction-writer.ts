@@ -1,4 +1,4 @@
-import { ApiError, type Pod, resources } from '@berth/api';
+import { ApiError, nextBackoffDelay, type Pod, resources } from '@berth/api';
 import type { Registry, WriteContext } from '@berth/registry';
 import type { World } from '@berth/world';
 
@@ -74,7 +74,7 @@ export class EvictionWriter {
       if (this.#isClosed || !this.#evicting.has(uid)) return;
       const again = (): void => {
         this.#pauses.delete(uid);
-        this.#try(victim, preemptor, node, Math.min(pauseMs * 2, retryMsMax));
+        this.#try(victim, preemptor, node, nextBackoffDelay(pauseMs, retryMsMax));
       };
       this.#pauses.set(uid, this.#options.world.timers.after(pauseMs, again));
     }

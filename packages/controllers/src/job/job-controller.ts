@@ -1,4 +1,5 @@
 import {
+  backoffDelay,
   formatTime,
   type Job,
   type JobStatus,
@@ -223,7 +224,7 @@ function freeIndexes(
 
 function remainingBackoffMs({ count, lastMs }: Failures, now: Now): number {
   if (count === 0) return 0;
-  const backoffMs = Math.min(initialBackoffMs * 2 ** (count - 1), maxBackoffMs);
+  const backoffMs = backoffDelay(count - 1, initialBackoffMs, maxBackoffMs);
   return remainingDelayMs(lastMs, backoffMs, now);
 }
 

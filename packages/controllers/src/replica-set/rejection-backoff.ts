@@ -1,4 +1,4 @@
-import { type Pod, parseTime, type Stored } from '@berth/api';
+import { backoffDelay, type Pod, parseTime, type Stored } from '@berth/api';
 import type { Now } from '../controller.ts';
 import { remainingDelayMs } from '../stored-time.ts';
 
@@ -14,7 +14,7 @@ export function rejectionBackoffMs(pods: readonly Stored<Pod>[], missing: number
   const rounds = Math.floor(rejected.length / Math.max(1, missing));
   if (rounds === 0) return 0;
   const lastMs = Math.max(...rejected.map(({ metadata }) => parseTime(metadata.creationTimestamp) ?? 0));
-  return remainingDelayMs(lastMs, Math.min(maxBackoffMs, initialBackoffMs * 2 ** (rounds - 1)), now);
+  return remainingDelayMs(lastMs, backoffDelay(rounds - 1, initialBackoffMs, maxBackoffMs), now);
 }
 
 /** The node gave a reason for the failure, and no container ever ran. */

@@ -1,6 +1,6 @@
+import { parseCidr } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import { gatewayOf } from '../network/address-pool.ts';
-import { parseCidr } from '../network/ipv4.ts';
 
 export const dnsPort = 53;
 

@@ -1,4 +1,5 @@
 import type { Duplex } from 'node:stream';
+import { nextBackoffDelay } from '@berth/api';
 import { drained } from '@berth/wire';
 import type { World } from '@berth/world';
 import type Docker from 'dockerode';
@@ -146,7 +147,7 @@ async function resize(
 
 /** A command may close its output and keep running, so poll until it exits. */
 async function exitCodeOf(exec: Docker.Exec, world: World): Promise<number> {
-  for (let pauseMs = pollMsMin; ; pauseMs = Math.min(pauseMs * 2, pollMsMax)) {
+  for (let pauseMs = pollMsMin; ; pauseMs = nextBackoffDelay(pauseMs, pollMsMax)) {
     const { Running: running, ExitCode: exitCode } = await exec.inspect();
     if (!running && exitCode !== null) return exitCode;
     await world.timers.sleep(pauseMs);
@@ -161,7 +162,11 @@ async function hangUp(exec: Docker.Exec, world: World, containerId: string): Pro
   const startedMs = world.clock.monotonicMs();
   let hungUpMs: number | undefined;
   try {
-    for (let pauseMs = pollMsMin; ; pauseMs = Math.min(pauseMs * 2, hungUpMs === undefined ? beginMsMax : pollMsMax)) {
+    for (
+      let pauseMs = pollMsMin;
+      ;
+      pauseMs = nextBackoffDelay(pauseMs, hungUpMs === undefined ? beginMsMax : pollMsMax)
+    ) {
       const { ExitCode: exitCode, Pid: pid, Running: running } = await exec.inspect();
       const nowMs = world.clock.monotonicMs();
       if (exitCode !== null && !running) return;

@@ -1,4 +1,5 @@
 import { X509Certificate } from 'node:crypto';
+import { nextBackoffDelay } from '@berth/api';
 import type { World } from '@berth/world';
 import { messageOf } from '../engine/engine-error.ts';
 import type { Log } from '../logging/log.ts';
@@ -50,7 +51,7 @@ export async function keepCertificateFresh(options: RenewalOptions): Promise<voi
       pauseMs = 0;
       continue;
     }
-    const longerPauseMs = pauseMs === 0 ? retryMsMin : Math.min(pauseMs * 2, retryMsMax);
+    const longerPauseMs = pauseMs === 0 ? retryMsMin : nextBackoffDelay(pauseMs, retryMsMax);
     try {
       await renewOrRejoin(options);
       log.info({}, 'certificate renewed');

@@ -1,4 +1,5 @@
 import { createHash, X509Certificate } from 'node:crypto';
+import { nextBackoffDelay } from '@berth/api';
 import { jitteredDelayMs, type World } from '@berth/world';
 import type { Log } from '../logging/log.ts';
 import { certificateRequest, newPrivateKey } from './certificate-request.ts';
@@ -44,7 +45,7 @@ export async function joinCluster(options: JoinOptions): Promise<NodeIdentity> {
     }
     if ((attempt + 1) % servers.length > 0) continue;
     await world.timers.sleep(jitteredDelayMs(world.random, pauseMs), signal);
-    pauseMs = Math.min(pauseMs * 2, retryMsMax);
+    pauseMs = nextBackoffDelay(pauseMs, retryMsMax);
   }
 }
 

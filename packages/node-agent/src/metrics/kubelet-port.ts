@@ -4,6 +4,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { createServer, type Server } from 'node:https';
 import type { AddressInfo, Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
+import { nextBackoffDelay } from '@berth/api';
 import { aeadCipherSuites } from '@berth/wire';
 import type { World } from '@berth/world';
 import { SharedSlots } from '../concurrency/shared-slots.ts';
@@ -91,7 +92,7 @@ export class KubeletPort implements AsyncDisposable {
     const { host, log, onListening, port, world } = this.#options;
     const { signal } = this.#stop;
     let lastError = '';
-    for (let pauseMs = retryMsMin; !signal.aborted; pauseMs = Math.min(pauseMs * 2, retryMsMax)) {
+    for (let pauseMs = retryMsMin; !signal.aborted; pauseMs = nextBackoffDelay(pauseMs, retryMsMax)) {
       try {
         await this.#renewCertificate();
         if (!this.#server.listening && !signal.aborted) {

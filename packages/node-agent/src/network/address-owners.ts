@@ -1,5 +1,5 @@
+import { cidrContains, parseCidr, parseIpv4 } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
-import { contains, parseCidr, parseIpv4 } from './ipv4.ts';
 import type { LocalNode, Protocol, ServiceTarget } from './service-targets.ts';
 
 /** A predicate on a local address and port. `0.0.0.0` means all addresses. */
@@ -82,7 +82,7 @@ class OwnerTable {
     this.#isTaken = isTaken;
     const ranges = [...podCidrs, ...(serviceCidr === undefined ? [] : [serviceCidr])].map(parseCidr);
     const clusterIps = new Set(targets.map(({ clusterIp }) => clusterIp));
-    this.#isInternal = (ip) => clusterIps.has(ip) || ranges.some((range) => contains(range, parseIpv4(ip)));
+    this.#isInternal = (ip) => clusterIps.has(ip) || ranges.some((range) => cidrContains(range, parseIpv4(ip)));
     for (const { name, nodePort, protocol } of targets)
       if (nodePort !== 0) this.#owners.set(`${protocol} ${everywhere} ${nodePort}`, name);
     for (const { healthCheckNodePort: port = 0, name, namespace } of services)

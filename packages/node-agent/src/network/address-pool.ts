@@ -1,4 +1,4 @@
-import { type Cidr, formatIpv4, parseIpv4, sizeOf } from './ipv4.ts';
+import { type Cidr, cidrSize, formatIpv4, parseIpv4 } from '@berth/api';
 
 /** The first address of a node's range belongs to its bridge, which is the pods' gateway and DNS server. */
 export function gatewayOf(range: Cidr): string {
@@ -28,7 +28,7 @@ export class AddressPool {
   reserve(): string | undefined {
     const taken = new Set([...this.#inUse()].filter((text) => text !== '').map(parseIpv4));
     const first = this.#range.base + 2;
-    const count = sizeOf(this.#range) - 3;
+    const count = cidrSize(this.#range) - 3;
     for (let step = 1; step <= count; step += 1) {
       const candidate = first + ((this.#last - first + step + count) % count);
       if (taken.has(candidate) || this.#reserved.has(candidate)) continue;

@@ -1,3 +1,4 @@
+import { type Cidr, formatCidr } from '@berth/api';
 import { agentV1 } from '@berth/wire';
 import type { World } from '@berth/world';
 import type { HostCommands } from '../host/host-commands.ts';
@@ -6,7 +7,6 @@ import type { NodeScope } from '../pod-model/container-identity.ts';
 import type { PortPredicate } from './address-owners.ts';
 import { dropFlows, staleFlows } from './connection-tracking.ts';
 import { serviceTableName } from './interface-names.ts';
-import { type Cidr, formatCidr } from './ipv4.ts';
 import { listeningPorts } from './listening-ports.ts';
 import { type MachineAddresses, machineAddresses } from './machine-addresses.ts';
 import { NetworkOwnership } from './network-ownership.ts';

@@ -1,6 +1,6 @@
+import { cidrContains, cidrOf, parseIpv4 } from '@berth/api';
 import type { HostCommands } from '../host/host-commands.ts';
 import { isBerthBridge } from './interface-names.ts';
-import { blockOf, contains, parseIpv4 } from './ipv4.ts';
 
 /** The IPv4 addresses of this network namespace, and its directly connected subnets. */
 export interface MachineAddresses {
@@ -27,8 +27,8 @@ export async function machineAddresses(commands: HostCommands): Promise<MachineA
   const own = new Set(found.map(({ local }) => local));
   const links = found
     .filter(({ prefixlen }) => prefixlen < 32)
-    .map(({ ifname, local, prefixlen }) => ({ ifname, block: blockOf(parseIpv4(local), prefixlen) }));
-  const interfaceOf = (address: string) => links.find(({ block }) => contains(block, parseIpv4(address)))?.ifname;
+    .map(({ ifname, local, prefixlen }) => ({ ifname, block: cidrOf(parseIpv4(local), prefixlen) }));
+  const interfaceOf = (address: string) => links.find(({ block }) => cidrContains(block, parseIpv4(address)))?.ifname;
   return {
     own: [...own],
     isOwn: (address) => own.has(address),

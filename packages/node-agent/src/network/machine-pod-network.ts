@@ -1,4 +1,5 @@
 import type { Pod } from '@berth/api';
+import { type Cidr, formatCidr } from '@berth/api';
 import type { World } from '@berth/world';
 import { messageOf } from '../engine/engine-error.ts';
 import type { HostCommands } from '../host/host-commands.ts';
@@ -13,7 +14,6 @@ import { joinFirewalld } from './firewalld.ts';
 import { allowForwarding, isForwardingLost } from './forward-rules.ts';
 import { hostPortsOf, parseHostPorts, takenHostPort } from './host-ports.ts';
 import { bridgeName, vethName } from './interface-names.ts';
-import { type Cidr, formatCidr } from './ipv4.ts';
 import { machineMtu } from './machine-mtu.ts';
 import { markUnmanagedInNetworkd } from './networkd.ts';
 import type { KernelTables, NftTool } from './nft-tool.ts';

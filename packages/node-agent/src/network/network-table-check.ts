@@ -1,5 +1,5 @@
+import { type Cidr, cidrContains, cidrOf, cidrSize, formatCidr, formatIpv4, parseCidr, parseIpv4 } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
-import { blockOf, type Cidr, contains, formatCidr, formatIpv4, parseCidr, parseIpv4, sizeOf } from './ipv4.ts';
 
 export interface CheckedTable {
   readonly table: agentV1.NetworkTable;
@@ -65,7 +65,7 @@ export function checkedNetworkTable(received: agentV1.NetworkTable, podCidr: Cid
     ({ nodeName }) => `node ${nodeName}`,
     (route) => {
       const block = parseCidr(route.podCidr);
-      if (!overlaps(podCidr, block) || sizeOf(block) > sizeOf(podCidr)) {
+      if (!overlaps(podCidr, block) || cidrSize(block) > cidrSize(podCidr)) {
         throw new RangeError(`its pod CIDR must be within ${formatCidr(podCidr)}, got ${route.podCidr}`);
       }
       const taken = blocks.find((other) => overlaps(other, block));
@@ -85,7 +85,7 @@ function serviceName({ namespace, name }: agentV1.ServiceEntry): string {
 /** Accepts only unicast addresses. The host's loopback must not be reachable through a service. */
 function hostAddress(text: string): string {
   const address = parseIpv4(text);
-  if ([loopback, nonUnicast, thisNetwork].some((block) => contains(block, address))) {
+  if ([loopback, nonUnicast, thisNetwork].some((block) => cidrContains(block, address))) {
     throw new RangeError(`${text} is not a valid host address`);
   }
   return formatIpv4(address);
@@ -95,7 +95,7 @@ function hostAddress(text: string): string {
 function sourceRange(text: string): string {
   const [, address = '', prefix = ''] = /^([0-9.]+)\/(\d{1,2})$/.exec(text) ?? [];
   if (prefix === '' || Number(prefix) > 32) throw new RangeError(`expected a CIDR such as 10.0.0.0/8, got ${text}`);
-  return formatCidr(blockOf(parseIpv4(address), Number(prefix)));
+  return formatCidr(cidrOf(parseIpv4(address), Number(prefix)));
 }
 
 /** An empty list allows all clients, so a list with only invalid ranges must be turned into one that allows none. */
@@ -109,5 +109,5 @@ function portNumber(value: number): number {
 }
 
 function overlaps(a: Cidr, b: Cidr): boolean {
-  return contains(a, b.base) || contains(b, a.base);
+  return cidrContains(a, b.base) || cidrContains(b, a.base);
 }

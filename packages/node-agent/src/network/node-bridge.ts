@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
+import type { Cidr } from '@berth/api';
 import type { HostCommands } from '../host/host-commands.ts';
 import { gatewayOf } from './address-pool.ts';
-import type { Cidr } from './ipv4.ts';
 
 /**
  * Creates or repairs the node's bridge. Pods have /32 addresses and send all traffic, even to each other, via the

@@ -1,8 +1,8 @@
 import { writeFile } from 'node:fs/promises';
+import { type Cidr, cidrContains, parseCidr } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import type { HostCommands } from '../host/host-commands.ts';
 import { routeProtocol } from './interface-names.ts';
-import { type Cidr, contains, parseCidr } from './ipv4.ts';
 import type { MachineAddresses } from './machine-addresses.ts';
 
 /** A route to `podCidr` via `nodeIp`. */
@@ -79,7 +79,7 @@ async function switchLoopback(interfaces: readonly (string | undefined)[], value
 
 function isInside(cluster: Cidr, destination: string | undefined): boolean {
   try {
-    return contains(cluster, parseCidr(destination ?? '').base);
+    return cidrContains(cluster, parseCidr(destination ?? '').base);
   } catch {
     return false;
   }

@@ -1,6 +1,6 @@
+import { cidrContains, parseCidr, parseIpv4 } from '@berth/api';
 import { addressOwners, type OwnersInput } from './address-owners.ts';
 import { addTargetChains } from './endpoint-chains.ts';
-import { contains, parseCidr, parseIpv4 } from './ipv4.ts';
 import type { Chain, NamedSet, Ruleset } from './ruleset.ts';
 import { kernelProtocols, serviceTargets } from './service-targets.ts';
 
@@ -56,7 +56,7 @@ export function serviceRuleset(input: ServiceRulesetInput): ServiceRuleset {
     for (const ip of nodePortExceptions) programs.set(keyOf(ip, nodePort), '');
     for (const { ip, isLocal } of target.endpoints) {
       if (isLocal) hairpins.set(`${ip} . ${ip}`, '');
-      if (!podBlocks.some((block) => contains(block, parseIpv4(ip)))) others.set(ip, '');
+      if (!podBlocks.some((block) => cidrContains(block, parseIpv4(ip)))) others.set(ip, '');
     }
   }
   const cidrs = (list: readonly string[]) => new Map([...new Set(list)].sort().map((cidr) => [cidr, '']));

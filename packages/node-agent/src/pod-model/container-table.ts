@@ -1,3 +1,4 @@
+import { nextBackoffDelay } from '@berth/api';
 import type { World } from '@berth/world';
 import type { ContainerRunState } from '../engine/container-record.ts';
 import type { Engine, EngineEvent } from '../engine/engine.ts';
@@ -212,7 +213,7 @@ export class ContainerTable implements AsyncDisposable {
       if (signal.aborted) return;
       this.#setHealthy(false);
       await world.timers.sleep(pauseMs, signal).catch(() => undefined);
-      pauseMs = Math.min(pauseMs * 2, reconnectMsMax);
+      pauseMs = nextBackoffDelay(pauseMs, reconnectMsMax);
     }
   }
 

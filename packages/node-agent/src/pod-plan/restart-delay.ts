@@ -1,3 +1,5 @@
+import { backoffDelay, nextBackoffDelay } from '@berth/api';
+
 /**
  * Kubernetes' backoff: the first restart is immediate, then 10 s, doubling up to 5 minutes. It resets after a 10-minute
  * run.
@@ -30,7 +32,7 @@ export function afterCrash(run: EndedRun): RestartDelay {
   const delaySeconds = dueSecondsOf(run);
   return {
     delaySeconds,
-    backoffSeconds: delaySeconds === 0 ? firstSeconds : Math.min(delaySeconds * 2, longestSeconds),
+    backoffSeconds: delaySeconds === 0 ? firstSeconds : nextBackoffDelay(delaySeconds, longestSeconds),
   };
 }
 
@@ -47,5 +49,5 @@ export function afterLostSandbox(run: EndedRun): RestartDelay {
  * The same backoff without the immediate first retry, for failures that leave no container: pulls, volumes, sandboxes.
  */
 export function retryDelayMs(failures: number): number {
-  return Math.min(firstSeconds * 2 ** Math.max(0, failures - 1), longestSeconds) * 1000;
+  return backoffDelay(Math.max(0, failures - 1), firstSeconds, longestSeconds) * 1000;
 }

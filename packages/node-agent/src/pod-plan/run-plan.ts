@@ -1,4 +1,4 @@
-import { type Pod, secondsToMs } from '@berth/api';
+import { backoffDelay, type Pod, secondsToMs } from '@berth/api';
 import { matchesSpec } from '../pod-model/config-hash.ts';
 import type { ObservedMember } from '../pod-model/observed-container.ts';
 import { isRunningMember, type ObservedSandbox } from '../pod-model/observed-container.ts';
@@ -66,7 +66,7 @@ function planUnexpectedRuns(draft: PlanDraft, situation: PodSituation, pod: Pod,
 function planFiles(draft: PlanDraft, { workerState, nowMs }: PodSituation): void {
   if (workerState.files.kind === 'pending') draft.add({ kind: 'prepare-files' });
   if (!('failure' in workerState.files)) return;
-  const dueMs = workerState.files.failure.atMs + Math.min(2000 * 2 ** (workerState.files.failure.count - 1), 120_000);
+  const dueMs = workerState.files.failure.atMs + backoffDelay(workerState.files.failure.count - 1, 2000, 120_000);
   if (nowMs >= dueMs) draft.add({ kind: 'prepare-files' });
   else draft.wakeAt(dueMs);
 }

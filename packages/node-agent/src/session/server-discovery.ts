@@ -1,3 +1,4 @@
+import { nextBackoffDelay } from '@berth/api';
 import type { World } from '@berth/world';
 import { messageOf } from '../engine/engine-error.ts';
 import type { Log } from '../logging/log.ts';
@@ -37,7 +38,7 @@ export class ServerDiscovery implements AsyncDisposable {
     const nowMs = world.clock.monotonicMs();
     if (this.#asking !== undefined || urls.length === 0 || nowMs < this.#notBeforeMs) return;
     this.#notBeforeMs = nowMs + this.#pauseMs;
-    this.#pauseMs = Math.min(this.#pauseMs * 2, pauseMsMax);
+    this.#pauseMs = nextBackoffDelay(this.#pauseMs, pauseMsMax);
     this.#asking = this.#ask(urls).finally(() => {
       this.#asking = undefined;
     });

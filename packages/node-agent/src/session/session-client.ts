@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { backoffDelay, nextBackoffDelay } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import { jitteredDelayMs, type World } from '@berth/world';
 import { type CallOptions, Metadata, type ServiceError, status } from '@grpc/grpc-js';
@@ -198,7 +199,7 @@ export class SessionClient implements AsyncDisposable {
         await this.#pause(backoffMs);
       } else if (await this.#attempt(handlers)) {
         await this.#pause(pauseMs);
-        pauseMs = Math.min(pauseMs * 2, pauseMsMax);
+        pauseMs = nextBackoffDelay(pauseMs, pauseMsMax);
       }
     }
   }
@@ -241,7 +242,7 @@ export class SessionClient implements AsyncDisposable {
         wasWelcomed: this.#wasWelcomed,
         isDuplicate: this.#rejection !== undefined,
       },
-      connectMs: Math.min(connectMsMin * 2 ** (this.#rotation.rounds - 1), connectMsMax),
+      connectMs: backoffDelay(this.#rotation.rounds - 1, connectMsMin, connectMsMax),
       world,
       onWelcome: (welcome, from) => this.#begin(welcome, from, handlers),
       onMessage: (payload, from) => {
@@ -337,7 +338,7 @@ export class SessionClient implements AsyncDisposable {
     const { log, world } = this.#options;
     if (current.state !== 'leaving') log.warn({ address: current.session.address, reason }, 'session ended');
     this.#shortSessions = world.clock.monotonicMs() - current.sinceMs < shortMs ? this.#shortSessions + 1 : 0;
-    if (this.#shortSessions > 1) this.#backoffMs = Math.min(pauseMsMin * 2 ** (this.#shortSessions - 2), pauseMsMax);
+    if (this.#shortSessions > 1) this.#backoffMs = backoffDelay(this.#shortSessions - 2, pauseMsMin, pauseMsMax);
     if (kind === 'removed') this.#removed(reason, handlers);
     if (kind === 'duplicate') this.#rejected(reason, handlers);
     if (kind !== 'lost') this.#backoffMs = rejectedPauseMs;

@@ -1,24 +1,34 @@
-import { type FieldErrorList, internalError } from '@berth/api';
+import {
+  type Cidr,
+  cidrContains,
+  cidrSize,
+  type FieldErrorList,
+  formatCidr,
+  formatIpv4,
+  internalError,
+  isIpv4,
+  parseCidr,
+  parseIpv4,
+} from '@berth/api';
 import type { AdditionalOperations } from '../transaction/additional-operations.ts';
 import { AllocationPool, type Candidates } from '../transaction/allocation-pool.ts';
-import { containsAddress, formatIpv4, type Ipv4Range, parseIpv4, parseIpv4Range } from './ipv4-range.ts';
 
 const addresses = new AllocationPool('cluster-ips');
 
 /** Allocates the cluster IPs of Services. */
 export class ClusterIpAllocation {
-  readonly #range: Ipv4Range;
+  readonly #range: Cidr;
   readonly #candidates: Candidates;
 
   constructor(range: string) {
-    this.#range = parseIpv4Range(range);
+    this.#range = parseCidr(range);
     this.#candidates = candidatesOf(this.#range);
   }
 
   async allocateAny(additionalOps: AdditionalOperations): Promise<string> {
     const address = await addresses.draw(additionalOps.reader, this.#candidates, additionalOps.integer, new Set());
     if (address === undefined)
-      throw internalError(`failed to allocate a cluster IP: range ${this.#range.text} is full`);
+      throw internalError(`failed to allocate a cluster IP: range ${formatCidr(this.#range)} is full`);
     additionalOps.take(addresses, address);
     return address;
   }
@@ -26,9 +36,9 @@ export class ClusterIpAllocation {
   async allocateRequested(additionalOps: AdditionalOperations, address: string, errors: FieldErrorList): Promise<void> {
     const reject = (why: string): void =>
       errors.invalid('spec.clusterIPs', [address], `failed to allocate IP ${address}: ${why}`);
-    const number = parseIpv4(address);
-    const { first, size, text } = this.#range;
-    if (!containsAddress(this.#range, number) || number === first || number === first + size - 1)
+    const number = isIpv4(address) ? parseIpv4(address) : Number.NaN;
+    const [first, size, text] = [this.#range.base, cidrSize(this.#range), formatCidr(this.#range)];
+    if (!cidrContains(this.#range, number) || number === first || number === first + size - 1)
       reject(`the provided IP (${address}) is not in the valid range. The range of valid IPs is ${text}`);
     else if (await addresses.isTaken(additionalOps.reader, address)) reject('provided IP is already allocated');
     else additionalOps.take(addresses, address);
@@ -43,12 +53,12 @@ export class ClusterIpAllocation {
  * As in Kubernetes, dynamic allocation prefers the upper part of the range, which keeps the lower addresses free for
  * static requests until nothing else is left. The first and last address of the range are never used.
  */
-function candidatesOf(range: Ipv4Range): Candidates {
-  const usable = range.size - 2;
-  const reserved = Math.min(Math.max(16, Math.floor(range.size / 16)), 256, Math.floor(usable / 2));
+function candidatesOf(range: Cidr): Candidates {
+  const usable = cidrSize(range) - 2;
+  const reserved = Math.min(Math.max(16, Math.floor(cidrSize(range) / 16)), 256, Math.floor(usable / 2));
   return {
     count: usable,
     preferred: usable - reserved,
-    at: (index) => formatIpv4(range.first + 1 + ((index + reserved) % usable)),
+    at: (index) => formatIpv4(range.base + 1 + ((index + reserved) % usable)),
   };
 }

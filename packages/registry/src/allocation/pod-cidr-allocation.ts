@@ -1,8 +1,16 @@
-import { type FieldErrorList, internalError } from '@berth/api';
+import {
+  type Cidr,
+  cidrContains,
+  cidrSize,
+  type FieldErrorList,
+  formatCidr,
+  formatIpv4,
+  internalError,
+  parseCidr,
+} from '@berth/api';
 import type { Clock } from '@berth/world';
 import type { AdditionalOperations } from '../transaction/additional-operations.ts';
 import { AllocationPool } from '../transaction/allocation-pool.ts';
-import { formatIpv4, type Ipv4Range, parseIpv4Range } from './ipv4-range.ts';
 
 /** Every node gets a /24 for its pods. */
 const prefixLength = 24;
@@ -15,13 +23,13 @@ const blocks = new AllocationPool('pod-cidrs');
 
 /** Allocates the pod CIDRs of nodes from the cluster's pod network. */
 export class PodCidrAllocation {
-  readonly #network: Ipv4Range;
+  readonly #network: Cidr;
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   /** Blocks reserved for writes that may still be pending, with the time of reservation; oldest first. */
   readonly #offered = new Map<string, number>();
 
   constructor(network: string, clock: Pick<Clock, 'monotonicMs'>) {
-    this.#network = parseIpv4Range(network);
+    this.#network = parseCidr(network);
     this.#clock = clock;
   }
 
@@ -34,7 +42,7 @@ export class PodCidrAllocation {
     this.#forgetOldOffers();
     const address =
       this.#lowest((each) => !taken.has(each) && !this.#offered.has(each)) ?? this.#lowest((each) => !taken.has(each));
-    if (address === undefined) throw internalError(`no pod address block is left in ${this.#network.text}`);
+    if (address === undefined) throw internalError(`no pod address block is left in ${formatCidr(this.#network)}`);
     this.#offered.delete(address);
     this.#offered.set(address, this.#clock.monotonicMs());
     additionalOps.take(blocks, address);
@@ -58,8 +66,8 @@ export class PodCidrAllocation {
   }
 
   #lowest(isWanted: (address: string) => boolean): string | undefined {
-    for (let offset = 0; offset < this.#network.size; offset += blockSize) {
-      const address = formatIpv4(this.#network.first + offset);
+    for (let offset = 0; offset < cidrSize(this.#network); offset += blockSize) {
+      const address = formatIpv4(this.#network.base + offset);
       if (isWanted(address)) return address;
     }
     return undefined;
@@ -75,14 +83,14 @@ export class PodCidrAllocation {
 
   /** The first address of a block of this pool; undefined for any other string. */
   #address(cidr: string): string | undefined {
-    let block: Ipv4Range;
+    let block: Cidr;
     try {
-      block = parseIpv4Range(cidr);
+      block = parseCidr(cidr);
     } catch {
       return undefined;
     }
-    const { first, size } = this.#network;
-    const ours = block.size === blockSize && block.first >= first && block.first + blockSize <= first + size;
-    return ours ? formatIpv4(block.first) : undefined;
+    const ours =
+      cidrSize(block) === blockSize && cidrSize(this.#network) >= blockSize && cidrContains(this.#network, block.base);
+    return ours ? formatIpv4(block.base) : undefined;
   }
 }

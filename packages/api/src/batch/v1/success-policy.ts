@@ -29,7 +29,7 @@ export const successPolicy: Message<SuccessPolicy> = message({
   description: 'Rules that let a Job succeed before all indexes have succeeded.',
   fields: {
     rules: required(
-      list(1, 'The Job succeeds as soon as any rule is met.', successPolicyRule, { ...atomicList, itemsMax: 20 }),
+      list(1, 'The Job succeeds as soon as one rule is met.', successPolicyRule, { ...atomicList, itemsMax: 20 }),
     ),
   },
 });

@@ -1,6 +1,16 @@
 import { isIPv4 } from 'node:net';
-import { badRequest, notFound, type Pod, resources, type Service, serviceUnavailable } from '@berth/api';
-import { containsAddress, type ObjectCache, parseIpv4, parseIpv4Range } from '@berth/registry';
+import {
+  badRequest,
+  cidrContains,
+  notFound,
+  type Pod,
+  parseCidr,
+  parseIpv4,
+  resources,
+  type Service,
+  serviceUnavailable,
+} from '@berth/api';
+import type { ObjectCache } from '@berth/registry';
 import type { World } from '@berth/world';
 import type { ResourcePath } from '../../http/resource-path.ts';
 
@@ -74,11 +84,11 @@ function targetInPod(pod: Pod, scheme: ProxyTarget['scheme'], port: number): Pro
 }
 
 /** Loopback, link-local and similar ranges, which would reach the server's own machine or network. */
-const forbiddenRanges = ['0.0.0.0/8', '127.0.0.0/8', '169.254.0.0/16', '224.0.0.0/3'].map(parseIpv4Range);
+const forbiddenRanges = ['0.0.0.0/8', '127.0.0.0/8', '169.254.0.0/16', '224.0.0.0/3'].map(parseCidr);
 
 /** A manually managed endpoint, such as an external database. */
 function targetAt(address: string, scheme: ProxyTarget['scheme'], port: number): ProxyTarget {
-  if (!isIPv4(address) || forbiddenRanges.some((range) => containsAddress(range, parseIpv4(address))))
+  if (!isIPv4(address) || forbiddenRanges.some((range) => cidrContains(range, parseIpv4(address))))
     throw badRequest(`address not allowed: ${address}`);
   return { scheme, route: { kind: 'address', address }, port, host: `${address}:${port}` };
 }

@@ -1,4 +1,4 @@
-import { isIPv4 } from 'node:net';
+import { isIpv4 } from './ip-address.ts';
 
 /** A block of IPv4 addresses; `base` has no bits set beyond the prefix. */
 export interface Cidr {
@@ -8,7 +8,7 @@ export interface Cidr {
 
 /** An address as a number in [0, 2^32). Throws a RangeError on anything but four decimal parts without leading zeros. */
 export function parseIpv4(text: string): number {
-  if (!isIPv4(text)) throw new RangeError(`expected an IPv4 address such as 10.0.0.1, got ${JSON.stringify(text)}`);
+  if (!isIpv4(text)) throw new RangeError(`expected an IPv4 address such as 10.0.0.1, got ${JSON.stringify(text)}`);
   return text.split('.').reduce((value, part) => value * 256 + Number(part), 0);
 }
 
@@ -33,16 +33,16 @@ export function formatCidr({ base, prefix }: Cidr): string {
   return `${formatIpv4(base)}/${prefix}`;
 }
 
-export function sizeOf({ prefix }: Cidr): number {
+export function cidrSize({ prefix }: Cidr): number {
   return 2 ** (32 - prefix);
 }
 
-export function contains(cidr: Cidr, address: number): boolean {
-  return address >= cidr.base && address < cidr.base + sizeOf(cidr);
+export function cidrContains(cidr: Cidr, address: number): boolean {
+  return address >= cidr.base && address < cidr.base + cidrSize(cidr);
 }
 
 /** The CIDR of length `prefix` that contains an address. */
-export function blockOf(address: number, prefix: number): Cidr {
+export function cidrOf(address: number, prefix: number): Cidr {
   const size = 2 ** (32 - prefix);
   return { base: address - (address % size), prefix };
 }
