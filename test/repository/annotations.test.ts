@@ -12,7 +12,7 @@ const acting = sources.filter(({ file }) => !/^packages\/(?:cli|compose|dashboar
 /** Places that look an annotation up by a key that is computed, with the reason why the table still covers them. */
 const computedKeys: Readonly<Record<string, string>> = {
   'packages/api/src/annotation/annotation-changes.ts': 'applies the table',
-  'packages/api/src/pod-security/baseline-checks.ts': 'refuses seccomp annotations, which have no effect',
+  'packages/api/src/pod-security/baseline-checks.ts': 'rejects seccomp annotations, which have no effect',
   'packages/api/src/autoscaling/v1/autoscaler-conversion.ts': 'loops over the autoscaling.alpha.kubernetes.io keys',
   'packages/controllers/src/volume/pending-claim.ts': 'compares the annotations that it is about to write',
   'packages/scheduler/src/pod/scheduling-view.ts': 'copies the keys in schedulingAnnotations',
@@ -35,7 +35,7 @@ function lookups(code: string): readonly string[] {
   ];
 }
 
-/** The key, or its fixed beginning, that an expression stands for; undefined when it is computed. */
+/** Returns the key, or its fixed prefix, that an expression evaluates to, or undefined if it is computed. */
 function resolve(expression: string, code: string): string | undefined {
   const literal = /^['`]([^'`$]+)/.exec(expression)?.[1];
   if (literal !== undefined) return literal;

@@ -23,13 +23,13 @@ test('the page names the verbs that a kind lacks', () => {
   for (const sentence of lacking) expect(page).toContain(sentence);
 });
 
-test('the page of differences names every field that is refused', () => {
-  const listed = rowsUnder('Fields that are refused').flatMap(([fields = '']) => words(fields));
-  expect([...listed].sort()).toEqual([...refusedFields()].sort());
+test('the page of differences lists every unsupported field', () => {
+  const listed = rowsUnder('Unsupported fields').flatMap(([fields = '']) => words(fields));
+  expect([...listed].sort()).toEqual([...unsupportedFields()].sort());
 });
 
-/** Every field of a stored kind that says why it is refused, as `Message.field`. */
-function refusedFields(): ReadonlySet<string> {
+/** Returns every field of a stored kind that the schema marks as unsupported, as `Message.field`. */
+function unsupportedFields(): ReadonlySet<string> {
   const found = new Set<string>();
   const seen = new Set<Message<object>>();
   const visit = (message: Message<object>): void => {

@@ -11,15 +11,15 @@ function tableUnder(heading: string): PageTable {
   return table;
 }
 
-test('every row of the page says what to do', () => {
-  const silent = tables.flatMap(({ heading, columns, rows }) => {
+test('every error on the page has a remedy', () => {
+  const withoutRemedy = tables.flatMap(({ heading, columns, rows }) => {
     const todo = columns.indexOf('what to do');
     return rows.filter((row) => todo >= 0 && (row[todo] ?? '') === '').map(([name]) => `${heading}: ${name}`);
   });
-  expect(silent).toEqual([]);
+  expect(withoutRemedy).toEqual([]);
 });
 
-test('what a client is told of a refusal of the store is a reason that the page explains', () => {
-  const answers = tableUnder('Refusals of the store').rows.map(([, , , answer = '']) => codeOf(answer));
-  expect(answers.filter((reason) => !(reason in statusReasons))).toEqual([]);
+test('every store error maps to a documented status reason', () => {
+  const reasons = tableUnder('Store errors').rows.map(([, , , answer = '']) => codeOf(answer));
+  expect(reasons.filter((reason) => !(reason in statusReasons))).toEqual([]);
 });

@@ -16,7 +16,7 @@ const allowed: ReadonlySet<string> = new Set([
   'Unlicense',
 ]);
 
-/** Old packages that name their licence in a form the lock file does not carry. */
+/** Old packages that declare their licence in a form that the lock file does not record. */
 const namedElsewhere: Readonly<Record<string, string>> = { buildcheck: 'MIT', 'cpu-features': 'MIT', ssh2: 'MIT' };
 
 interface LockedPackage {
@@ -24,9 +24,9 @@ interface LockedPackage {
   readonly link?: boolean;
 }
 
-test('every dependency has a licence that Berth may be shipped with', () => {
+test('every dependency has a licence that allows shipping it with Berth', () => {
   const lock = JSON.parse(readSource('package-lock.json')) as { packages: Record<string, LockedPackage> };
-  const refused = Object.entries(lock.packages)
+  const disallowed = Object.entries(lock.packages)
     .filter(([path, locked]) => path.startsWith('node_modules/') && locked.link !== true)
     .map(([path, locked]) => {
       const licence = locked.license ?? namedElsewhere[path.slice('node_modules/'.length)] ?? 'unknown';
@@ -34,5 +34,5 @@ test('every dependency has a licence that Berth may be shipped with', () => {
     })
     .filter(({ licence }) => !licence.split(/ OR | AND /).some((name) => allowed.has(name.replaceAll(/[()]/g, ''))))
     .map(({ path, licence }) => `${path}: ${licence}`);
-  expect(refused).toEqual([]);
+  expect(disallowed).toEqual([]);
 });

@@ -1,12 +1,12 @@
 import { existsSync, statSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
 import { expect, test } from 'vitest';
-import { anchorsOf, linksOf } from './markdown.ts';
+import { anchorsOf, linksOf, tablesOf, withoutLinkTargets } from './markdown.ts';
 import { readSource, root, sourceFiles } from './source-tree.ts';
 
 const pages = sourceFiles().filter((file) => file.endsWith('.md'));
 
-test.each(pages)('every relative link of %s leads somewhere', (page) => {
+test.each(pages)('every relative link in %s resolves', (page) => {
   const broken = linksOf(readSource(page))
     .map(({ target }) => target)
     .filter((target) => !/^[a-z]+:/.test(target))
@@ -14,7 +14,7 @@ test.each(pages)('every relative link of %s leads somewhere', (page) => {
   expect(broken).toEqual([]);
 });
 
-test('every page of the documentation is in its index', () => {
+test('the index of the manual lists every page', () => {
   const listed = new Set(linksOf(readSource('docs/README.md')).map(({ target }) => normalize(join('docs', target))));
   const missing = pages.filter(
     (page) => page.startsWith('docs/') && page !== 'docs/README.md' && !isDecision(page) && !listed.has(page),
@@ -22,12 +22,22 @@ test('every page of the documentation is in its index', () => {
   expect(missing).toEqual([]);
 });
 
-test('every decision is in the list of decisions, with a number of its own', () => {
+test('the index of decision records lists every record, and their numbers are unique', () => {
   const decisions = pages.filter(isDecision);
   const listed = linksOf(readSource('docs/decisions/README.md')).map(({ target }) => `docs/decisions/${target}`);
   expect(listed.filter(isDecision)).toEqual(decisions);
   const numbers = decisions.map((page) => Number(page.slice('docs/decisions/'.length).split('-')[0]));
   expect(numbers).toEqual([...new Set(numbers)]);
+});
+
+test('every decision record has a status, which the index repeats', () => {
+  const listed = tablesOf(readSource('docs/decisions/README.md')).flatMap(({ rows }) =>
+    rows.map(([, , status]) => status),
+  );
+  const stated = pages
+    .filter(isDecision)
+    .map((page) => /^\*\*Status:\*\* (.+)\.$/m.exec(readSource(page))?.[1] ?? `none in ${page}`);
+  expect(stated.map((status) => withoutLinkTargets(status).toLowerCase())).toEqual(listed);
 });
 
 function isDecision(page: string): boolean {
@@ -39,7 +49,7 @@ function resolves(page: string, target: string): boolean {
   const file = path === '' ? page : normalize(join(dirname(page), path));
   if (file.startsWith('..') || !existsSync(root + file)) return false;
   if (anchor === undefined) return true;
-  // Of code: the name of what is meant.
+  // In a link to source code, the anchor names an identifier in the file.
   if (file.endsWith('.ts')) return new RegExp(`\\b${anchor.split('.')[0]}\\b`).test(readSource(file));
   return !statSync(root + file).isDirectory() && anchorsOf(readSource(file)).has(anchor);
 }

@@ -1,4 +1,4 @@
-/** A table of a page, with the headings it stands under. Cells are trimmed and keep their marks. */
+/** A Markdown table and its heading. Cells are trimmed and keep their Markdown formatting. */
 export interface PageTable {
   /** Text of the nearest heading above. */
   readonly heading: string;
@@ -11,7 +11,7 @@ export interface PageBlock {
   readonly language: string;
   readonly words: readonly string[];
   readonly text: string;
-  /** Of the opening fence, counted from 1. */
+  /** The line of the opening fence, counted from 1. */
   readonly line: number;
 }
 
@@ -22,6 +22,7 @@ export interface PageLink {
 
 const fence = /^```(?<info>.*)$/;
 const tableRow = /^\|(?<cells>.*)\|$/;
+const link = /!?\[(?<text>(?:[^\][]|\[[^\]]*\])*)\]\((?<target>[^()\s]+)\)/g;
 const heading = /^#+ (?<text>.*)$/;
 
 export function blocksOf(page: string): readonly PageBlock[] {
@@ -64,19 +65,27 @@ export function tablesOf(page: string): readonly PageTable[] {
   return tables;
 }
 
-/** Inline links and pictures outside of code. */
+/** Returns the inline links and images outside code blocks. */
 export function linksOf(page: string): readonly PageLink[] {
-  const matches = proseOf(page).matchAll(/!?\[(?<text>(?:[^\][]|\[[^\]]*\])*)\]\((?<target>[^()\s]+)\)/g);
+  const matches = proseOf(page).matchAll(link);
   return [...matches].map(({ groups }) => ({ text: groups?.['text'] ?? '', target: groups?.['target'] ?? '' }));
 }
 
-/** What `#…` in a link may name, as forges make it of headings. */
-export function anchorsOf(page: string): ReadonlySet<string> {
-  const texts = proseOf(page)
+/** Replaces each link and image with its text. */
+export function withoutLinkTargets(text: string): string {
+  return text.replaceAll(link, '$<text>');
+}
+
+export function headingsOf(page: string): readonly string[] {
+  return proseOf(page)
     .split('\n')
     .flatMap((line) => heading.exec(line)?.groups?.['text'] ?? []);
+}
+
+/** Returns the anchors that Git hosting sites generate from the page's headings. */
+export function anchorsOf(page: string): ReadonlySet<string> {
   return new Set(
-    texts.map((text) =>
+    headingsOf(page).map((text) =>
       text
         .toLowerCase()
         .replaceAll(/[^\p{Letter}\p{Number} _-]/gu, '')
@@ -85,18 +94,19 @@ export function anchorsOf(page: string): ReadonlySet<string> {
   );
 }
 
-/** The one code span of a cell; throws when there is none, since a row without a name is a mistake in the page. */
+/** Returns the first code span of a cell. Throws if there is none, because the row then has no name. */
 export function codeOf(cell: string): string {
   const code = /`(?<code>[^`]+)`/.exec(cell)?.groups?.['code'];
   if (code === undefined) throw new Error(`no code in the cell "${cell}"`);
   return code;
 }
 
-function proseOf(page: string): string {
+/** Blanks the lines of code blocks, so that line numbers stay the same. */
+export function proseOf(page: string): string {
   const lines: string[] = [];
   let inside = false;
   for (const line of page.split('\n')) {
-    const isFence = fence.test(line);
+    const isFence = fence.test(line.trimStart());
     lines.push(inside || isFence ? '' : line);
     if (isFence) inside = !inside;
   }

@@ -4,10 +4,11 @@ import { codeOf, tablesOf } from './markdown.ts';
 import { readSource } from './source-tree.ts';
 import { metricsOf } from './tables/metric-tables.ts';
 
-// The page of metrics is compared with what a real server and agent export; whatever graphs and alerts name must stand there.
+// Another test compares docs/metrics.md with what a real server and agent export. Dashboards and alerts may use only
+// the metrics on that page.
 
-/** Given to every series by the scrape. */
-const ofTheScrape = ['job', 'instance', 'node', 'zone', 'le'];
+/** Labels that Prometheus adds to every series, and the bucket label of histograms. */
+const scrapeLabels = ['job', 'instance', 'node', 'zone', 'le'];
 
 const labelsOf = new Map<string, readonly string[]>(
   tablesOf(readSource('docs/metrics.md'))
@@ -22,8 +23,8 @@ for (const name of ['process_cpu_seconds_total', 'process_resident_memory_bytes'
 
 interface Expression {
   readonly text: string;
-  /** Texts that are filled in with labels. */
-  readonly shown: string;
+  /** Legends and alert annotations, which can refer to labels. */
+  readonly template: string;
 }
 
 interface Dashboard {
@@ -43,15 +44,15 @@ const alerts = rules?.value as Alerts;
 const expressions: readonly Expression[] = [
   ...dashboard.panels
     .flatMap(({ targets = [] }) => targets)
-    .map(({ expr, legendFormat }) => ({ text: expr, shown: legendFormat })),
+    .map(({ expr, legendFormat }) => ({ text: expr, template: legendFormat })),
   ...alerts.groups
     .flatMap(({ rules }) => rules)
-    .map(({ annotations, expr }) => ({ text: expr, shown: JSON.stringify(annotations) })),
+    .map(({ annotations, expr }) => ({ text: expr, template: JSON.stringify(annotations) })),
 ];
 
-test('graphs and alerts name only metrics and labels that are there', () => {
+test('dashboards and alerts use only existing metrics and labels', () => {
   expect(expressions.length).toBeGreaterThan(30);
-  for (const { shown, text } of expressions) {
+  for (const { template, text } of expressions) {
     const plain = text.replaceAll(/"[^"]*"/g, '""');
     const metrics = plain.match(/\b(?:up|(?:berth|apiserver|process|nodejs)_\w+)\b/g) ?? [];
     expect(metrics, text).not.toEqual([]);
@@ -59,11 +60,11 @@ test('graphs and alerts name only metrics and labels that are there', () => {
       metrics.filter((name) => !labelsOf.has(name)),
       text,
     ).toEqual([]);
-    const known = new Set([...ofTheScrape, ...metrics.flatMap((name) => labelsOf.get(name) ?? [])]);
+    const known = new Set([...scrapeLabels, ...metrics.flatMap((name) => labelsOf.get(name) ?? [])]);
     const named = [
       ...[...plain.matchAll(/(\w+)\s*(?:=~|!~|!=|=)\s*""/g)].map(([, label]) => label ?? ''),
       ...[...plain.matchAll(/\bby \(([^)]*)\)/g)].flatMap(([, list = '']) => list.split(/,\s*/)),
-      ...[...shown.matchAll(/\{\{\s*(?:\$labels\.)?(\w+)\s*\}\}/g)].map(([, label]) => label ?? ''),
+      ...[...template.matchAll(/\{\{\s*(?:\$labels\.)?(\w+)\s*\}\}/g)].map(([, label]) => label ?? ''),
     ];
     expect(
       named.filter((label) => !known.has(label)),
@@ -72,7 +73,7 @@ test('graphs and alerts name only metrics and labels that are there', () => {
   }
 });
 
-test('the page says what to do at every alert', () => {
+test('the monitoring page has a remedy for every alert', () => {
   const [listed] = tablesOf(readSource('docs/monitoring.md')).filter(({ columns }) => columns[0] === 'alert');
   const names = alerts.groups.flatMap(({ rules }) => rules).map(({ alert }) => alert);
   expect(listed?.rows.map(([name = '']) => codeOf(name))).toEqual(names);

@@ -2,37 +2,39 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { blocksOf } from './markdown.ts';
-import { runnableBlocks } from './runnable-blocks.ts';
+import { clusterBlocks, clusterScripts, runnableBlocks } from './runnable-blocks.ts';
 import { readSource, root, sourceFiles } from './source-tree.ts';
 
-const alone = runnableBlocks.filter(({ needsCluster }) => !needsCluster);
-const stories = Map.groupBy(
-  runnableBlocks.filter(({ needsCluster }) => needsCluster),
-  ({ page }) => page,
-);
+const standaloneBlocks = runnableBlocks.filter(({ needsCluster }) => !needsCluster);
 
-test.each(alone)('the commands at $page:$line run', async ({ commands }) => {
+test.each(standaloneBlocks)('the commands at $page:$line run', async ({ commands }) => {
   await expect(promisify(execFile)('sh', ['-euc', commands], { cwd: root })).resolves.toBeDefined();
 });
 
-test.each([...stories])('%s takes down the cluster that it starts', (_page, blocks) => {
+test.each([...clusterBlocks])('%s removes the cluster that it starts', (_page, blocks) => {
   expect(blocks.at(0)?.commands).toMatch(/\b(?:npm run up|dev up)\b/);
   expect(blocks.at(-1)?.commands).toMatch(/\b(?:npm run down|dev down)\b/);
 });
 
-test('fences name only languages and words that mean something', () => {
+test('pages that share a cluster remove it only once, at the end', () => {
+  const script = clusterScripts.find(({ pages }) => pages.includes(' and '))?.script ?? '';
+  expect(script.match(/^npm run down$/gm)).toHaveLength(1);
+  expect(script).toMatch(/npm run down$/);
+});
+
+test('code fences use only known languages and tags', () => {
   const machines = ['machine-1', 'machine-2', 'machine-3'];
   // Run by test/system/local-cluster/team.ts.
   const users = ['as-administrator', 'as-team-member'];
   const known = new Set(['', 'text', 'sh', 'ts', 'json', 'yaml', 'ini', 'runnable', 'cluster', ...machines, ...users]);
-  const odd = sourceFiles()
+  const unknown = sourceFiles()
     .filter((file) => file.endsWith('.md'))
     .flatMap((page) =>
       blocksOf(readSource(page)).flatMap(({ language, line, words }) =>
         [language, ...words].filter((word) => !known.has(word)).map((word) => `${page}:${line}: ${word}`),
       ),
     );
-  expect(odd).toEqual([]);
+  expect(unknown).toEqual([]);
 });
 
 test('every npm script that a page names exists', () => {

@@ -2,10 +2,10 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
-/** Root of the repository, with a slash at its end. */
+/** The root directory of the repository, with a trailing slash. */
 export const root: string = fileURLToPath(new URL('../../', import.meta.url));
 
-/** Files that are or could be committed, relative to the root, in order. */
+/** Lists tracked files and untracked files that are not ignored, sorted and relative to the root. */
 export function sourceFiles(): readonly string[] {
   const listed = execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard'], {
     cwd: root,
@@ -19,7 +19,10 @@ export function readSource(file: string): string {
   return readFileSync(root + file, 'utf8');
 }
 
-/** A TypeScript file without its comments. Texts that look like comments go as well, which is no harm for a search. */
+/**
+ * Reads a TypeScript file without its comments. Strings that look like comments are removed too, which is harmless for
+ * searches.
+ */
 export function readCode(file: string): string {
   return readSource(file).replaceAll(/\/\*[\s\S]*?\*\/|(?<!:)\/\/.*$/gm, '');
 }

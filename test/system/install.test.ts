@@ -6,7 +6,7 @@ import { root } from './support/command.ts';
 import { until } from './support/waiting.ts';
 
 /** Blocks of the page whose words say on which machines they are typed, in their order. */
-const blocks = blocksOf(readFileSync(`${root}docs/getting-started.md`, 'utf8')).filter(({ words }) =>
+const blocks = blocksOf(readFileSync(`${root}docs/install.md`, 'utf8')).filter(({ words }) =>
   words.some((word) => word.startsWith('machine-')),
 );
 

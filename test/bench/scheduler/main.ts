@@ -10,7 +10,6 @@ import { steadinessRows } from './load/steadiness-rows.ts';
 import { topologyWorkloads } from './load/topology-workloads.ts';
 import { calibrationUs } from './measure.ts';
 import { qualityRows } from './openb/quality-rows.ts';
-import { recordResults } from './record.ts';
 import { table } from './report.ts';
 
 const all: readonly Benchmark[] = [
@@ -26,7 +25,7 @@ const all: readonly Benchmark[] = [
 ];
 
 /**
- * Runs the benchmarks whose ids begin with one of the arguments, all without any, and keeps the results in the page; 1 when a gate
+ * Runs the benchmarks whose ids begin with one of the arguments, all without any, and prints the results. Returns 1 when a gate
  * is missed or a placement is wrong.
  */
 async function main(args: readonly string[]): Promise<number> {
@@ -36,15 +35,7 @@ async function main(args: readonly string[]): Promise<number> {
   const results: Result[] = [];
   for (const benchmark of chosen) {
     process.stderr.write(`${benchmark.id} ${benchmark.what}\n`);
-    const loadBefore = loadText();
-    const result = { benchmark, ...(await benchmark.run()) };
-    results.push(result);
-    const at = new Date().toISOString().slice(0, 16).replace('T', ' ');
-    recordResults(
-      [result],
-      all.map(({ id }) => id),
-      { at, load: `${loadBefore} to ${loadText()}, scan ${calibration.toFixed(1)} us` },
-    );
+    results.push({ benchmark, ...(await benchmark.run()) });
   }
   const machine = `${availableParallelism()} x ${cpus()[0]?.model ?? 'unknown CPU'}, Node ${process.versions.node}`;
   const missed = results.filter((result) => !isPassed(result));

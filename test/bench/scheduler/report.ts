@@ -1,9 +1,9 @@
 import { type Benchmark, isPassed, type Result, reaches } from './benchmark.ts';
 
-export const header: readonly string[] = ['id', 'what', 'value', 'unit', 'gate', 'goal', 'met', 'note'];
+const header: readonly string[] = ['id', 'what', 'value', 'unit', 'gate', 'goal', 'met', 'note'];
 
 /** The cells of one row of the table. */
-export function cellsOf(result: Result): readonly string[] {
+function cellsOf(result: Result): readonly string[] {
   const { benchmark, value, note = '', violations } = result;
   const remarks = violations.length === 0 ? note : `${violations.length} violations: ${violations[0]}; ${note}`;
   const { id, what, unit } = benchmark;

@@ -1,5 +1,5 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { rmSync } from 'node:fs';
+import { appendFileSync, rmSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { loadavg } from 'node:os';
 import { join } from 'node:path';
@@ -12,8 +12,7 @@ import { interruptions } from './interruptions.ts';
 import { newMember } from './new-member.ts';
 import { type BenchOptions, benchOptions, usage } from './options.ts';
 import type { Part } from './part.ts';
-import { record } from './record.ts';
-import { partReport, reportTable } from './report.ts';
+import { partReport } from './report.ts';
 import { isMet, type Row } from './row.ts';
 import { slowLinks } from './slow-links.ts';
 import { stalls } from './stalls.ts';
@@ -68,18 +67,23 @@ async function measurePart(part: Part, options: BenchOptions, command: string): 
     const loads = [loadBefore, loadavg()[0] ?? 0] as const;
     const syncsMs = [syncBefore, await diskSyncMs(folder)] as const;
     const circumstances = { command, date, extent: part.extent(extent), etcdVersion: versionOfEtcd(), loads, syncsMs };
-    record(output, part.name, partReport(rows, circumstances));
-    process.stdout.write(`${reportTable(rows)}\n\n`);
+    printReport(part.name, partReport(rows, circumstances), output);
     return rows.filter((row) => !isMet(row)).map(({ what }) => what);
   } catch (error) {
     const reason = messageOf(error);
-    record(output, part.name, `Could not be measured on ${date} by \`${command}\`: ${reason}`);
+    printReport(part.name, `Could not be measured on ${date} by \`${command}\`: ${reason}`, output);
     tell(`${part.name} could not be measured: ${error instanceof Error ? error.stack : reason}`);
     return [part.name];
   } finally {
     for (const signal of endSignals) process.off(signal, interrupted);
     await rm(folder, { recursive: true, force: true });
   }
+}
+
+function printReport(part: string, report: string, output: string | undefined): void {
+  const section = `## ${part}\n\n${report}\n\n`;
+  process.stdout.write(section);
+  if (output !== undefined) appendFileSync(output, section);
 }
 
 function versionOfEtcd(): string {

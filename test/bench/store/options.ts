@@ -1,13 +1,12 @@
 import { parseArgs } from 'node:util';
 import type { Extent, Part } from './part.ts';
-import { defaultPage } from './record.ts';
 
 export interface BenchOptions {
   readonly extent: Extent;
   readonly parts: readonly Part[];
   /** Where both keep their data. */
   readonly folder: string;
-  readonly output: string;
+  readonly output: string | undefined;
 }
 
 /** The positive integer flags, with their default and description. */
@@ -34,7 +33,7 @@ export function benchOptions(args: readonly string[], all: readonly Part[]): Ben
       ...Object.fromEntries(names.map((name) => [name, { type: 'string' as const }])),
       only: { type: 'string', multiple: true, default: [] },
       folder: { type: 'string', default: '/var/tmp' },
-      output: { type: 'string', default: defaultPage },
+      output: { type: 'string' },
       help: { type: 'boolean', short: 'h', default: false },
     },
   });
@@ -66,7 +65,7 @@ export function usage(all: readonly Part[]): string {
   );
   return `Usage: npm run bench:store -- [options] [--only PART ...]
 
-Measures Berth's store beside etcd on this machine and notes it in test/bench/results/store.md. Needs etcd and etcdctl; "links"
+Measures Berth's store beside etcd on this machine and prints the results. Needs etcd and etcdctl; "links"
 needs root. Exit code 1 when a gate of the first release is missed, 2 when the command line is wrong.
 
 Parts:
@@ -77,7 +76,7 @@ ${lines([
   ...options,
   ['--only PART ...', 'measures these parts only'],
   ['--folder FOLDER', 'on the disk to be measured (/var/tmp)'],
-  ['--output FILE', 'page to note it in'],
+  ['--output FILE', 'also appends the results to this file'],
   ['--help', 'prints this'],
 ])}
 `;

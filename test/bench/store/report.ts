@@ -45,7 +45,7 @@ function spreadOf(values: readonly number[]): number {
   return (Math.max(...values) - Math.min(...values)) / median(values);
 }
 
-export function reportTable(rows: readonly Row[]): string {
+function reportTable(rows: readonly Row[]): string {
   const cells = rows.map((row) => {
     const sign = row.better === 'lower' ? '<=' : '>=';
     const [gate, target] = [row.gate, row.target].map((bound) => `${sign} ${bound.toLocaleString('en')}`);

@@ -5,10 +5,10 @@ const page = 'docs/api.md';
 
 export const apiTables: readonly TableSource[] = [
   { page, heading: 'Kinds', rows: kindRows },
-  { page, heading: 'Sub-resources', rows: subresourceRows },
+  { page, heading: 'Subresources', rows: subresourceRows },
   {
     page,
-    heading: 'Stored, but not acted on yet',
+    heading: 'Kinds that are stored but have no effect',
     rows: () =>
       [...Map.groupBy(kinds, ({ noEffect }) => noEffect)].flatMap(([what, alike]) =>
         what === undefined ? [] : [[alike.map(({ kind }) => code(kind)).join(', '), what]],
@@ -20,17 +20,17 @@ export const apiTables: readonly TableSource[] = [
 function kindRows(): readonly PageRow[] {
   return [...Map.groupBy(kinds, ({ apiVersion }) => apiVersion)].map(([apiVersion, members]) => [
     code(apiVersion),
-    members.map(shownKind).join(', '),
+    members.map(formatKind).join(', '),
   ]);
 }
 
-function shownKind({ kind, namespaced, shortNames }: (typeof kinds)[number]): string {
+function formatKind({ kind, namespaced, shortNames }: (typeof kinds)[number]): string {
   const short = shortNames.length === 0 ? '' : ` (${shortNames.map(code).join(', ')})`;
   return `${namespaced ? kind : `*${kind}*`}${short}`;
 }
 
 function subresourceRows(): readonly PageRow[] {
-  // Whatever has a status has it as a sub-resource, which needs no list.
+  // Every kind with a status has the `status` subresource, so the table omits it.
   const pairs = kinds.flatMap(({ kind, subresources }) =>
     subresources.filter(({ name }) => name !== 'status').map(({ name }) => ({ kind, name })),
   );

@@ -4,12 +4,12 @@ import { agentFlags } from '@berth/node-agent';
 import { code, codes, type PageRow, type TableSource } from './page-rows.ts';
 
 const page = 'docs/cli.md';
-/** So many commands have a flag with one meaning before it is told once for all of them. */
-const commonFrom = 3;
+/** A flag that this many commands share, with the same description, is documented once for all of them. */
+const commonFlagMinCommands = 3;
 
 export const commandTables: readonly TableSource[] = [
   { page, heading: 'Commands', rows: commandRows },
-  { page, heading: 'Flags that many commands have', rows: commonFlagRows },
+  { page, heading: 'Common flags', rows: commonFlagRows },
   {
     page,
     heading: 'berth server',
@@ -21,7 +21,7 @@ export const commandTables: readonly TableSource[] = [
 type Command = Awaited<ReturnType<typeof berthCommand>>;
 
 interface CommandHelp {
-  /** With what it takes, e.g. `berth scale <type> [names...]`. */
+  /** The command with its arguments, e.g. `berth scale <type> [names...]`. */
   readonly call: string;
   readonly meaning: string;
   readonly flags: readonly FlagHelp[];
@@ -32,7 +32,7 @@ interface FlagHelp {
   readonly meaning: string;
 }
 
-/** Every command that does something, as the command line itself tells. */
+/** Collects the help of every command that has no subcommands. */
 async function commandHelps(): Promise<readonly CommandHelp[]> {
   const visit = (command: Command, path: string): readonly CommandHelp[] => {
     const help = command.createHelp();
@@ -48,12 +48,12 @@ async function commandHelps(): Promise<readonly CommandHelp[]> {
   return visit(await berthCommand(processTerminal()), 'berth');
 }
 
-/** Commands that kubectl has as well, and their flags that it has not. */
+/** Commands that kubectl also has, and those of their flags that kubectl lacks. */
 const likeKubectl = /^berth (?:get|describe|logs|exec|port-forward|cp|apply|delete|scale)\b/;
 const ownFlags = /^--(?:at|no-wait|dry-run)\b/;
 
-/** What a flag means is told of the command, with others that have the same one, or by kubectl's manual. */
-function placeOf(
+/** Decides where a flag is explained: with its command, among the common flags, or in kubectl's manual. */
+function sectionOf(
   { call }: CommandHelp,
   { flag, meaning }: FlagHelp,
   common: ReadonlyMap<string, FlagHelp>,
@@ -63,10 +63,12 @@ function placeOf(
 }
 
 function commonFlags(helps: readonly CommandHelp[]): ReadonlyMap<string, FlagHelp> {
-  const told = helps.flatMap((help) => help.flags.filter((flag) => placeOf(help, flag, new Map()) === 'own'));
-  const alike = Map.groupBy(told, ({ flag, meaning }) => `${flag} ${meaning}`);
+  const ownOptions = helps.flatMap((help) => help.flags.filter((flag) => sectionOf(help, flag, new Map()) === 'own'));
+  const alike = Map.groupBy(ownOptions, ({ flag, meaning }) => `${flag} ${meaning}`);
   return new Map(
-    [...alike].flatMap(([key, flags]) => (flags[0] && flags.length >= commonFrom ? [[key, flags[0]] as const] : [])),
+    [...alike].flatMap(([key, flags]) =>
+      flags[0] && flags.length >= commonFlagMinCommands ? [[key, flags[0]] as const] : [],
+    ),
   );
 }
 
@@ -78,7 +80,7 @@ async function commandRows(): Promise<readonly PageRow[]> {
       own = [],
       common: shared = [],
       kubectl = [],
-    } = Object.groupBy(help.flags, (flag) => placeOf(help, flag, common));
+    } = Object.groupBy(help.flags, (flag) => sectionOf(help, flag, common));
     const lines = [
       help.meaning,
       ...(kubectl.length === 0 ? [] : [`as in kubectl: ${shortFlags(kubectl)}`]),

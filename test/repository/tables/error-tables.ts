@@ -1,6 +1,6 @@
 import { statusReasons } from '@berth/api';
 import { storeErrors } from '@berth/store';
-import { code, kept, type TableSource } from './page-rows.ts';
+import { code, preservedCells, type TableSource } from './page-rows.ts';
 
 const page = 'docs/errors.md';
 const ifYes = (holds: boolean): string => (holds ? 'yes' : '');
@@ -8,25 +8,25 @@ const ifYes = (holds: boolean): string => (holds ? 'yes' : '');
 export const errorTables: readonly TableSource[] = [
   {
     page,
-    heading: 'Reasons of a Status',
-    rows: (present) =>
+    heading: 'API status reasons',
+    rows: (existing) =>
       Object.entries(statusReasons).map(([reason, { httpCode, meaning, retry }]) => [
         code(reason),
         String(httpCode),
         ifYes(retry),
         meaning,
-        ...kept(present, code(reason), 4),
+        ...preservedCells(existing, code(reason), 4),
       ]),
   },
   {
     page,
-    heading: 'Refusals of the store',
-    rows: (present) =>
+    heading: 'Store errors',
+    rows: (existing) =>
       Object.entries(storeErrors).map(([name, { meaning, outcome, retry }]) => [
         code(name),
         ifYes(retry),
         `${meaning}${outcome === 'unknown' ? ': **outcome unknown**' : ''}`,
-        ...kept(present, code(name), 3),
+        ...preservedCells(existing, code(name), 3),
       ]),
   },
 ];

@@ -35,15 +35,18 @@ const units: Readonly<Record<string, number>> = {
   '%': 0.01,
 };
 
-/** Bytes, milliseconds or a share in the unit that the page has chosen: `1.5 MiB`, `10 min`, `3 %`. */
-function inUnitOf(shown: string, value: number): string {
-  const unit = /^[\d.,]+(?: (\S+))?$/.exec(shown)?.[1] ?? '';
+/** Formats bytes, milliseconds or a fraction in the unit that the page uses: `1.5 MiB`, `10 min`, `3 %`. */
+function inUnitOf(formatted: string, value: number): string {
+  const unit = /^[\d.,]+(?: (\S+))?$/.exec(formatted)?.[1] ?? '';
   const factor = units[unit];
-  if (factor === undefined) throw new Error(`${page}: "${shown}" is no amount with a known unit`);
+  if (factor === undefined) throw new Error(`${page}: "${formatted}" is not a number with a known unit`);
   return `${Number((value / factor).toFixed(3)).toLocaleString('en')} ${unit}`.trim();
 }
 
-/** The number that a source file gives to a constant or a field, e.g. `bodyBytes` or `tokenTtlSeconds.default`; seconds become milliseconds. */
+/**
+ * Reads the value of a constant or field, e.g. `bodyBytes` or `tokenTtlSeconds.default`. Seconds are converted to
+ * milliseconds.
+ */
 function valueIn(source: string, name: string): number {
   const [outer = '', inner] = name.split('.');
   const value =
@@ -51,15 +54,15 @@ function valueIn(source: string, name: string): number {
   return /seconds/i.test(outer) ? value * 1000 : value;
 }
 
-/** The first of `NAME = NUMBER`, `NAME: NUMBER` and `NAME: … ?? NUMBER`. */
+/** Evaluates the first match of `NAME = NUMBER`, `NAME: NUMBER` or `NAME: … ?? NUMBER`. */
 function numberNamed(name: string, source: string): number {
   const pattern = new RegExp(
     `\\b${name}(?:: number)?\\s*[=:]\\s*(?:[\\w.]+ \\?\\? )?(?<value>[\\d(][^,;}\\n]*|[KM]iB)[,;}\\s]`,
   );
   const value = pattern.exec(source)?.groups?.['value'];
-  if (value === undefined) throw new Error(`no number is called ${name}`);
+  if (value === undefined) throw new Error(`found no numeric constant named ${name}`);
   const arithmetic = value.replaceAll('_', '').replaceAll(/[a-z]\w*/gi, (word) => String(wordValue(word, source)));
-  if (!/^[\d\s.*+<()-]+$/.test(arithmetic)) throw new Error(`${name} is more than arithmetic: ${value}`);
+  if (!/^[\d\s.*+<()-]+$/.test(arithmetic)) throw new Error(`${name} is not a plain arithmetic expression: ${value}`);
   return Number(new Function(`return ${arithmetic}`)());
 }
 

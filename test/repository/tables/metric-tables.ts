@@ -7,20 +7,20 @@ import { agentMetrics } from '../../../packages/node-agent/src/metrics/agent-met
 import type { PageTable } from '../markdown.ts';
 import { code, type PageRow, type TableSource } from './page-rows.ts';
 
-/** Made by prom-client for every process; the page names them as a group. */
-const ofTheProcess = /^(?:process|nodejs)_/;
-/** The last ones to appear: a server registers them when it begins to lead. */
-const ofLeaders = 'berth_scheduler_binding_seconds';
+/** The default metrics of prom-client, which the page mentions as a group. */
+const processMetrics = /^(?:process|nodejs)_/;
+/** The last metric to appear: a server registers it when it becomes the leader. */
+const leaderMetric = 'berth_scheduler_binding_seconds';
 
 const page = 'docs/metrics.md';
 
 export const metricTables: readonly TableSource[] = [
-  { page, heading: 'Of a server', rows: async (present) => metricRows(present, await leadersExposition()) },
-  { page, heading: 'Of an agent', rows: async (present) => metricRows(present, await agentExposition()) },
+  { page, heading: 'Server metrics', rows: async (existing) => metricRows(existing, await scrapeLeader()) },
+  { page, heading: 'Agent metrics', rows: async (existing) => metricRows(existing, await scrapeAgent()) },
 ];
 
-/** Of the consensus core: for whoever looks into it, and the texts of a scrape say what they are. */
-const ofTheCore =
+/** Internal Raft metrics. They share one row, because their help texts explain them to the few users who need them. */
+const raftInternals =
   /^berth_raft_(?:\w+_index|term|is_leader|leader_id|feature_level|messages_\w+|peer_\w+|batch_entries|loop_\w+)$/;
 
 export interface Metric {
@@ -29,7 +29,7 @@ export interface Metric {
   readonly isHistogram: boolean;
 }
 
-/** What a row says of its metrics: `` `NAME{LABEL,LABEL}` ``, and of histograms so in the second cell. */
+/** Parses the metrics of a row: `` `NAME{LABEL,LABEL}` `` in the first cell, and the histogram marker in the second. */
 export function metricsOf([cell = '', meaning = '']: PageRow): readonly Metric[] {
   return [...cell.matchAll(/`([a-z0-9_]+)(?:\{(.*?)\})?`/g)].map(([, name = '', labels = '']) => {
     return { name, labels: labels === '' ? [] : labels.split(','), isHistogram: meaning.endsWith(histogramMark) };
@@ -38,12 +38,12 @@ export function metricsOf([cell = '', meaning = '']: PageRow): readonly Metric[]
 
 const histogramMark = '(histogram)';
 
-/** Labels that have no value yet are those that the page has already. */
-function metricRows(present: PageTable, exposition: string): readonly PageRow[] {
-  const before = new Map(present.rows.flatMap(metricsOf).map(({ labels, name }) => [name, labels]));
+/** A label that has no value yet is missing from the scrape, so labels that the page already lists are kept. */
+function metricRows(existing: PageTable, exposition: string): readonly PageRow[] {
+  const before = new Map(existing.rows.flatMap(metricsOf).map(({ labels, name }) => [name, labels]));
   const help = new Map([...exposition.matchAll(/^# HELP (\S+) (.*)$/gm)].map(([, name, text]) => [name, text]));
   const rows = [...exposition.matchAll(/^# TYPE (\S+) (\S+)$/gm)]
-    .filter(([, name = '']) => !ofTheProcess.test(name))
+    .filter(([, name = '']) => !processMetrics.test(name))
     .map(([, name = '', type]) => {
       const labels = [...new Set([...(before.get(name) ?? []), ...labelsIn(exposition, name)])];
       const text = (help.get(name) ?? '').replace(/\.$/, '');
@@ -53,11 +53,11 @@ function metricRows(present: PageTable, exposition: string): readonly PageRow[] 
       ];
     })
     .sort(([a = ''], [b = '']) => (a < b ? -1 : 1));
-  const isOfCore = ([cell = '']: PageRow): boolean => ofTheCore.test(/`(\w+)/.exec(cell)?.[1] ?? '');
-  const core = rows.filter(isOfCore).map(([cell]) => cell);
+  const isRaftInternal = ([cell = '']: PageRow): boolean => raftInternals.test(/`(\w+)/.exec(cell)?.[1] ?? '');
+  const core = rows.filter(isRaftInternal).map(([cell]) => cell);
   return [
-    ...rows.filter((row) => !isOfCore(row)),
-    ...(core.length === 0 ? [] : [[core.join(' '), 'the state of the consensus core']]),
+    ...rows.filter((row) => !isRaftInternal(row)),
+    ...(core.length === 0 ? [] : [[core.join(' '), 'Internal state of Raft']]),
   ];
 }
 
@@ -67,20 +67,20 @@ function labelsIn(exposition: string, name: string): readonly string[] {
   return [...new Set(labels)].filter((label) => label !== 'le');
 }
 
-async function leadersExposition(): Promise<string> {
-  await using folder = await temporaryDirectory();
+async function scrapeLeader(): Promise<string> {
+  await using directory = await temporaryDirectory();
   const ports = await freePorts(3);
   const flags = ['--metrics-listen', '127.0.0.1:0'];
-  await using server = await startTestServer({ name: 's1', dataDir: folder.path, ports, flags });
+  await using server = await startTestServer({ name: 's1', dataDir: directory.path, ports, flags });
   await server.ready();
   for (;;) {
-    const answer = await fetch(`http://127.0.0.1:${server.metricsPort}/metrics`);
-    const exposition = await answer.text();
-    if (exposition.includes(ofLeaders)) return exposition;
+    const response = await fetch(`http://127.0.0.1:${server.metricsPort}/metrics`);
+    const exposition = await response.text();
+    if (exposition.includes(leaderMetric)) return exposition;
   }
 }
 
-function agentExposition(): Promise<string> {
+function scrapeAgent(): Promise<string> {
   const zero = (): number => 0;
   const no = (): boolean => false;
   const { probes, registry } = agentMetrics({

@@ -1,21 +1,26 @@
 import type { PageTable } from '../markdown.ts';
 
-/** A table of the documentation that says what the code says: `npm run tables` writes its rows, a test compares them. */
+/**
+ * A table in the manual that is generated from the code. `npm run tables` writes its rows, and a test compares them.
+ */
 export interface TableSource {
   readonly page: string;
   readonly heading: string;
-  /** All rows under the head. Cells that only the page has, such as advice, come from the present table. */
-  rows(present: PageTable): readonly PageRow[] | Promise<readonly PageRow[]>;
+  /**
+   * Returns all rows below the header. Cells that are not generated, such as remedies, are taken from the existing
+   * table.
+   */
+  rows(existing: PageTable): readonly PageRow[] | Promise<readonly PageRow[]>;
 }
 
-/** Cells, as they are read. */
+/** The cells of a row, without the escaping of `|`. */
 export type PageRow = readonly string[];
 
 export const code = (text: string): string => `\`${text}\``;
 export const codes = (texts: readonly string[]): string => texts.map(code).join(' ');
 
-/** The cells that follow the generated ones in the present row of the same name. */
-export function kept(present: PageTable, first: string, from: number): PageRow {
-  const row = present.rows.find(([name]) => name === first);
-  return present.columns.slice(from).map((_, index) => row?.[from + index] ?? '');
+/** Returns the cells that follow the generated ones in the existing row with the same first cell. */
+export function preservedCells(existing: PageTable, first: string, from: number): PageRow {
+  const row = existing.rows.find(([name]) => name === first);
+  return existing.columns.slice(from).map((_, index) => row?.[from + index] ?? '');
 }

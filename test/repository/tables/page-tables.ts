@@ -8,7 +8,7 @@ import { metricTables } from './metric-tables.ts';
 import type { TableSource } from './page-rows.ts';
 import { stackTables } from './stack-tables.ts';
 
-/** Every table of the documentation that says what the code says. */
+/** Every table in the manual that is generated from the code. */
 export const pageTables: readonly TableSource[] = [
   ...annotationTables,
   ...apiTables,

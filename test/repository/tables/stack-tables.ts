@@ -13,12 +13,12 @@ import { codes, type PageRow, type TableSource } from './page-rows.ts';
 const page = 'docs/stacks.md';
 
 export const stackTables: readonly TableSource[] = [
-  { page, heading: 'Keys of services', rows: () => rowsOfFate('served', keyRows(serviceKeys)) },
-  { page, heading: 'Service keys without effect', rows: () => rowsOfFate('without effect', keyRows(serviceKeys)) },
-  { page, heading: 'Refused service keys', rows: () => rowsOfFate('refused', keyRows(serviceKeys)) },
+  { page, heading: 'Service keys with differences', rows: () => rowsWithSupport('served', keyRows(serviceKeys)) },
+  { page, heading: 'Service keys without effect', rows: () => rowsWithSupport('without effect', keyRows(serviceKeys)) },
+  { page, heading: 'Unsupported service keys', rows: () => rowsWithSupport('refused', keyRows(serviceKeys)) },
   {
     page,
-    heading: 'Other keys',
+    heading: 'Top-level, network, volume, config and secret keys',
     rows: () =>
       rowsOf([
         ...keyRows(projectKeys),
@@ -31,31 +31,34 @@ export const stackTables: readonly TableSource[] = [
 ];
 
 const nameOf = ([key]: readonly [string, KeySupport]): string => key;
-const fates = ['served', 'without effect', 'refused'] as const;
+const supportLevels = ['served', 'without effect', 'refused'] as const;
 
-type Fate = (typeof fates)[number];
+type SupportLevel = (typeof supportLevels)[number];
 
-/** What is served comes first, then what is not, with its fate. */
+const prefixes: Readonly<Record<SupportLevel, string>> = {
+  served: '',
+  'without effect': 'no effect: ',
+  refused: 'unsupported: ',
+};
+
+/** Lists the supported keys first, and then the others with their support level. */
 function rowsOf(keys: readonly (readonly [string, KeySupport])[]): readonly PageRow[] {
-  return fates.flatMap((support) =>
-    rowsOfFate(support, keys).map(([names = '', text = '']) => [
-      names,
-      support === 'served' ? text : `${support}: ${text}`,
-    ]),
+  return supportLevels.flatMap((support) =>
+    rowsWithSupport(support, keys).map(([names = '', text = '']) => [names, prefixes[support] + text]),
   );
 }
 
-/** One row for all keys of which the same is true. */
-function rowsOfFate(support: Fate, keys: readonly (readonly [string, KeySupport])[]): readonly PageRow[] {
-  const ofFate = keys.filter(([, fact]) => fact.support === support && fact.text !== '');
-  return [...Map.groupBy(ofFate, ([, { text }]) => text)].map(([text, alike]) => [
-    codes(gathered(alike.map(nameOf), keys.map(nameOf))),
+/** Puts keys with the same description into one row. */
+function rowsWithSupport(support: SupportLevel, keys: readonly (readonly [string, KeySupport])[]): readonly PageRow[] {
+  const matching = keys.filter(([, fact]) => fact.support === support && fact.text !== '');
+  return [...Map.groupBy(matching, ([, { text }]) => text)].map(([text, alike]) => [
+    codes(collapseKeys(alike.map(nameOf), keys.map(nameOf))),
     text,
   ]);
 }
 
-/** `KEY.*` in place of all keys below one, when all of them are among these. */
-function gathered(keys: readonly string[], all: readonly string[]): readonly string[] {
+/** Replaces the keys below `KEY` with `KEY.*` if the list contains all of them. */
+function collapseKeys(keys: readonly string[], all: readonly string[]): readonly string[] {
   const names = keys.map((key) => {
     const above = key.slice(0, key.lastIndexOf('.') + 1);
     const siblings = all.filter((each) => above !== '' && each.startsWith(above));

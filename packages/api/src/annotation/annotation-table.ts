@@ -51,7 +51,7 @@ const podRules: readonly AnnotationRule[] = [
       'engine.berth.dev/',
       pod,
       { description: 'a JSON object', validate: engineSettingsError },
-      'Sets [engine options](pod-model.md#what-kubernetes-has-no-field-for) of the container: `init`, `ulimits`, `fill`, `seeds`, `devices`, `user`, `group`, `groups`.',
+      'Sets [engine options](pod-lifecycle.md#docker-container-options) of the container: `init`, `ulimits`, `fill`, `seeds`, `devices`, `user`, `group`, `groups`.',
     ),
     isImmutable: true,
     podSecurity: { allowed: `no \`devices\`; \`ulimits\` up to ${engineLimitsText}`, checks: engineChecks },
