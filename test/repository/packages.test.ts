@@ -21,7 +21,7 @@ test.each(names)('%s has a README of half a page that says what it may import an
   const text = readSource(`packages/${name}/README.md`);
   expect(text).toMatch(new RegExp(`^# (?:@berth/)?${name}\\n`));
   expect(text).toMatch(/\bimports?\b/i);
-  expect(text).toMatch(/\bread first\b/i);
+  expect(text).toMatch(/^## Where to start$/m);
   expect(text.split('\n').length - codeLines(text)).toBeLessThanOrEqual(50);
 });
 

@@ -45,7 +45,7 @@ const containerStateTerminated: Message<ContainerStateTerminated> = message({
   name: 'core.v1.ContainerStateTerminated',
   description: 'The container has terminated.',
   fields: {
-    exitCode: filled(int32(1, 'The exit code of the main process.')),
+    exitCode: filled(int32(1, 'The exit code with which the main process terminated.')),
     signal: int32(2, 'The signal that terminated the container.'),
     reason: text(3, 'A machine-readable reason, e.g. Completed or OOMKilled.'),
     message: text(4, 'The termination message of the container.'),
@@ -179,7 +179,7 @@ export const containerStatus: Message<ContainerStatus> = message({
     allocatedResources: quantityMap(10, 'The resources that the node has allocated to the container.'),
     resources: nested(11, 'The requests and limits currently applied.', resourceRequirements),
     volumeMounts: list(12, 'The status of the volume mounts.', volumeMountStatus, mergedBy('mountPath')),
-    user: nested(13, 'The user identity of the first process.', containerUser),
+    user: nested(13, 'The user identity with which the first process started.', containerUser),
     allocatedResourcesStatus: list(14, 'The health of the allocated devices.', resourceStatus, mergedBy('name')),
     stopSignal: text(15, 'The effective stop signal of the container.', { keepZero: true }),
   },
