@@ -11,7 +11,7 @@ import { json } from '../support/scripted-server.ts';
 /**
  * Seeded random interference with the agent's containers. For a longer run:
  * `BERTH_MEDDLING_STEPS=500 BERTH_MEDDLING_SEED=7 npm test -- --project unit packages/node-agent/test/engine/chaos.test.ts`.
- * `npm run meddle` does the same to a whole cluster, including its engines and hosts.
+ * `npm run chaos` does the same to a whole cluster, including its engines and hosts.
  */
 const steps = Number(process.env['BERTH_MEDDLING_STEPS'] ?? 12);
 const seed = Number(process.env['BERTH_MEDDLING_SEED'] ?? 1);
@@ -59,7 +59,7 @@ test(`despite external interference with its containers, each pod converges, and
   const ofNode = () => engine.list({ 'berth.dev/node': node.name });
   for (let step = 0; step < steps; step += 1) {
     const all = (await ofNode()).toSorted((a, b) => (a.name < b.name ? -1 : 1));
-    const [what = '', meddle] = Object.entries(disruptions)[draw(Object.keys(disruptions).length)] ?? [];
+    const [what = '', disrupt] = Object.entries(disruptions)[draw(Object.keys(disruptions).length)] ?? [];
     const chosen = all[draw(Math.max(1, all.length))];
     if (draw(6) === 0) {
       history.push('agent replaced');
@@ -67,7 +67,7 @@ test(`despite external interference with its containers, each pod converges, and
     } else if (chosen !== undefined) {
       history.push(`${what} ${chosen.name}`);
       // The container may have exited or been removed in the meantime, which is fine.
-      await meddle?.(docker.getContainer(chosen.id)).catch(() => undefined);
+      await disrupt?.(docker.getContainer(chosen.id)).catch(() => undefined);
     }
   }
   const running = async () => {
