@@ -1,5 +1,5 @@
 import { fileURLToPath } from 'node:url';
-import { defineConfig, type ViteUserConfig } from 'vitest/config';
+import { defaultExclude, defineConfig, type ViteUserConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
 /** Every test runs behind a proxy that is not there: nothing inside a cluster may go through one. Nothing but gRPC reads this variable. */
@@ -8,7 +8,7 @@ const env = { grpc_proxy: 'http://127.0.0.1:9' };
 /** Where the launcher keeps compiled code: without it, every thread and process that a test starts strips all types anew. */
 const compileCache = fileURLToPath(new URL('node_modules/.cache/berth', import.meta.url));
 
-/** The local cluster keeps all cores busy by itself: it comes last, when the unit tests beside the system tests are over. */
+/** The local cluster keeps all cores busy by itself: it comes last, when the tests beside the system tests are over. */
 class BusiestLast extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const rank = ({ moduleId }: TestSpecification): number =>
@@ -17,29 +17,56 @@ class BusiestLast extends BaseSequencer {
   }
 }
 
+/**
+ * Tests that start processes, use sockets, open stores on disk or are slow. They are named `*.integration.test.ts`,
+ * except in these directories, where nearly every test is of that kind.
+ */
+const integrationTests = [
+  'packages/*/test/**/*.integration.test.ts',
+  'packages/control-plane/test/{admission,browser,custom-resources,released,server,streams,tenancy}/**/*.test.ts',
+  'packages/node-agent/test/engine/**/*.test.ts',
+  'packages/simulation/test/**/*.test.ts',
+  'packages/store/test/{embedded,etcd,snapshot}/**/*.test.ts',
+  'test/{packaging,repository}/**/*.test.ts',
+];
+
+/** The settings of both the unit and the integration tests. */
+const sharedSettings = {
+  env: { ...env, NODE_COMPILE_CACHE: compileCache },
+  // Vitest would leave one core idle, which is half of a small machine.
+  maxWorkers: '100%',
+  // To load the modules anew for each file would take half of the time; hardly one of them keeps anything between tests.
+  isolate: false,
+  // Node loads the modules itself, as in production: behind Vite every use of an imported name is a call of a getter, and every file is
+  // transformed anew in every run. So there is no `vi.mock`: what a test replaces comes in through a port.
+  experimental: { viteModuleRunner: false, nodeLoader: false },
+  // By itself V8 marks the whole heap for every 64 MiB of buffers, and this heap holds the modules of all tests.
+  execArgv: ['--external-memory-accounted-in-global-limit'],
+  // They end what hangs, and say nothing about how fast a machine has to be: tests have no limits of their own.
+  testTimeout: 180_000,
+  hookTimeout: 180_000,
+  expect: { poll: { timeout: 60_000 } },
+};
+
 const config: ViteUserConfig = defineConfig({
   test: {
     sequence: { sequencer: BusiestLast },
     projects: [
       {
         test: {
+          ...sharedSettings,
           name: 'unit',
-          env: { ...env, NODE_COMPILE_CACHE: compileCache },
-          include: ['packages/*/test/**/*.test.ts', 'test/{repository,packaging}/**/*.test.ts'],
+          include: ['packages/*/test/**/*.test.ts'],
+          exclude: [...defaultExclude, ...integrationTests],
+          setupFiles: ['test/property-seed.ts', 'test/unit-guard.ts'],
+        },
+      },
+      {
+        test: {
+          ...sharedSettings,
+          name: 'integration',
+          include: integrationTests,
           setupFiles: ['test/property-seed.ts'],
-          // Vitest would leave one core idle, which is half of a small machine.
-          maxWorkers: '100%',
-          // To load the modules anew for each file would take half of the time; hardly one of them keeps anything between tests.
-          isolate: false,
-          // Node loads the modules itself, as in production: behind Vite every use of an imported name is a call of a getter, and every file is
-          // transformed anew in every run. So there is no `vi.mock`: what a test replaces comes in through a port.
-          experimental: { viteModuleRunner: false, nodeLoader: false },
-          // By itself V8 marks the whole heap for every 64 MiB of buffers, and this heap holds the modules of all tests.
-          execArgv: ['--external-memory-accounted-in-global-limit'],
-          // They end what hangs, and say nothing about how fast a machine has to be: tests have no limits of their own.
-          testTimeout: 180_000,
-          hookTimeout: 180_000,
-          expect: { poll: { timeout: 60_000 } },
         },
       },
       {

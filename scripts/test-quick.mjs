@@ -1,9 +1,12 @@
-// npm run test:quick: types, style, dead code, the repository checks, and those unit tests of the changed packages that the change reaches.
+// npm run test:quick: types, style, dead code, the repository checks, and those unit and integration tests of the changed
+// packages that the change reaches.
 // Compared is with where this branch left the one it follows; `npm run test:quick -- COMMIT` compares with that commit.
 import { spawnSync } from 'node:child_process';
 import { runChecks, toolEnvironment } from './checks.mjs';
 import { ensurePackages, root, runHere } from './setup.mjs';
 import { fail } from './terminal.mjs';
+
+const projects = ['--project', 'unit', '--project', 'integration'];
 
 /** The output of a command; undefined when it fails. */
 function outputOf(command, ...args) {
@@ -25,7 +28,7 @@ function testsReachedSince(commit) {
   const created = outputOf('git', 'ls-files', '--others', '--exclude-standard') ?? '';
   const packages = new Set(`${changed}${created}`.match(/^packages\/[^/]+\//gm));
   if (packages.size === 0) return [];
-  const listed = outputOf('vitest', 'list', '--project', 'unit', '--changed', commit, '--filesOnly', '--json') ?? '[]';
+  const listed = outputOf('vitest', 'list', ...projects, '--changed', commit, '--filesOnly', '--json') ?? '[]';
   return JSON.parse(listed)
     .map(({ file }) => file.slice(root.length))
     .filter((file) => !file.includes('/test/engine/') && [...packages].some((folder) => file.startsWith(folder)));
@@ -35,7 +38,7 @@ try {
   await ensurePackages();
   await runChecks();
   const tests = testsReachedSince(process.argv[2] ?? branchPoint());
-  process.exitCode = await runHere('vitest', ['run', '--project', 'unit', 'test/repository', ...tests], {
+  process.exitCode = await runHere('vitest', ['run', ...projects, 'test/repository', ...tests], {
     env: toolEnvironment,
   });
 } catch (error) {

@@ -1,29 +1,31 @@
-// npm test: sets the machine up, then checks types, style and dead code, and runs all unit and system tests.
-// Arguments go to vitest: `npm test -- --project unit packages/raft`.
+// npm test: sets the machine up, then checks types, style and dead code, and runs all unit, integration and system tests.
+// Arguments go to vitest: `npm test -- --project integration packages/store`.
 import { availableParallelism } from 'node:os';
 import { runChecks, toolEnvironment } from './checks.mjs';
 import { ensureDocker, ensurePackages, ensureTools, runHere } from './setup.mjs';
 import { fail } from './terminal.mjs';
 
-/** These unit tests use the machine's Docker Engine and network, which system tests want for themselves. */
+/** These integration tests use the machine's Docker Engine and network, which system tests want for themselves. */
 const engineTests = 'packages/node-agent/test/engine/';
+
+const projects = ['--project', 'unit', '--project', 'integration'];
 
 function runTests(args, env = {}) {
   return runHere('vitest', ['run', ...args], { env: { ...toolEnvironment, ...env } });
 }
 
-/** System tests run one after the other and mostly wait: unit tests run beside them, on half of the cores. */
+/** System tests run one after the other and mostly wait: the other tests run beside them, on half of the cores. */
 async function runAll() {
   await runChecks();
   const workers = String(Math.ceil(availableParallelism() / 2));
   // Two reports on one terminal: neither may redraw it.
   const plain = { CI: 'true' };
   const [unit, system] = await Promise.all([
-    runTests(['--project', 'unit', '--exclude', `${engineTests}**`], { ...plain, VITEST_MAX_WORKERS: workers }),
+    runTests([...projects, '--exclude', `${engineTests}**`], { ...plain, VITEST_MAX_WORKERS: workers }),
     runTests([engineTests, 'test/system/', '.system.ts'], plain),
   ]);
   const outcome = (code) => (code === 0 ? 'passed' : 'FAILED');
-  process.stdout.write(`\nunit tests ${outcome(unit)}; engine and system tests ${outcome(system)}\n`);
+  process.stdout.write(`\nunit and integration tests ${outcome(unit)}; engine and system tests ${outcome(system)}\n`);
   return unit || system;
 }
 

@@ -1,5 +1,5 @@
 import type { Pod } from '@berth/api';
-import { dice } from '../../packages/node-agent/test/support/dice.ts';
+import { dice } from '@berth/testing';
 import type { Cluster } from '../system/support/cluster.ts';
 import { untilObjects } from '../system/support/object-watch.ts';
 import { seconds, until } from '../system/support/waiting.ts';

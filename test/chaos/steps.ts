@@ -1,4 +1,4 @@
-import type { Dice } from '../../packages/node-agent/test/support/dice.ts';
+import type { Dice } from '@berth/testing';
 import { root } from '../system/support/command.ts';
 import type { ChaosHost, EngineSettings, Signal } from './chaos-host.ts';
 import { removalOnly } from './workloads.ts';

@@ -1,15 +1,15 @@
 import { execFile } from 'node:child_process';
-import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { temporaryDirectory } from '@berth/testing';
 import { expect, test } from 'vitest';
 import { root } from './source-tree.ts';
 
 const committed = `${root}packages/wire/src/generated`;
 
 test('packages/wire matches the code generated from proto/', async () => {
-  await using directory = await temporaryDirectory();
+  await using directory = await temporaryDirectory('wire');
   // Needs protoc, which `npm test` installs.
   await promisify(execFile)(process.execPath, [`${root}scripts/generate-wire.mjs`, directory.path], { cwd: root });
   expect(await contentsOf(committed)).toEqual(await contentsOf(directory.path));
@@ -20,9 +20,4 @@ async function contentsOf(directory: string): Promise<Readonly<Record<string, st
   const files = names.filter((name) => name.endsWith('.ts')).sort();
   const texts = await Promise.all(files.map((name) => readFile(join(directory, name), 'utf8')));
   return Object.fromEntries(files.map((name, index) => [name, texts[index] ?? '']));
-}
-
-async function temporaryDirectory(): Promise<AsyncDisposable & { readonly path: string }> {
-  const path = await mkdtemp(join(tmpdir(), 'berth-wire-'));
-  return { path, [Symbol.asyncDispose]: () => rm(path, { recursive: true, force: true }) };
 }

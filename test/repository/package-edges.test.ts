@@ -44,6 +44,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'world',
   ],
   cli: ['api', 'compose', 'control-plane', 'node-agent', 'store', 'wire', 'world'],
+  testing: ['world'],
 };
 
 const files = sourceFiles();

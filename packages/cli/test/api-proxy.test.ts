@@ -1,9 +1,9 @@
 import { createServer as createTlsServer, type Server as TlsServer } from 'node:https';
 import { type AddressInfo, connect, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { freePorts, until } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { afterEach, expect, test } from 'vitest';
-import { freePorts } from '../../store/test/free-port.ts';
 import { startApiProxy } from '../src/dev/api-proxy.ts';
 import { serverTls } from './cluster-fixture.ts';
 
@@ -77,18 +77,18 @@ async function asked(backend: Backend, times: number): Promise<void> {
   while (backend.questions < enough) await realWorld.timers.sleep(5);
 }
 
-async function until(port: number, wanted: string | undefined): Promise<void> {
-  while ((await ask(port)) !== wanted) await realWorld.timers.sleep(5);
+async function untilAnswer(port: number, wanted: string | undefined): Promise<void> {
+  await until(async () => (await ask(port)) === wanted, 5);
 }
 
 test('a connection goes to the first server that is ready, and to another while it is not', async () => {
   const [one, two] = [await openBackend('one'), await openBackend('two')];
   const port = await startProxy([one.address, two.address]);
-  await until(port, 'one');
+  await untilAnswer(port, 'one');
   one.ready = false;
-  await until(port, 'two');
+  await untilAnswer(port, 'two');
   one.ready = true;
-  await until(port, 'one');
+  await untilAnswer(port, 'one');
 });
 
 test('if no server is ready, the first that accepts the connection can report why', async () => {
@@ -102,7 +102,7 @@ test('if no server is ready, the first that accepts the connection can report wh
 test('no connection fails when a server dies while connections are being opened', async () => {
   const [one, two] = [await openBackend('one'), await openBackend('two')];
   const port = await startProxy([one.address, two.address]);
-  await until(port, 'one');
+  await untilAnswer(port, 'one');
   const asking = Array.from({ length: 20 }, async (_, index) => {
     if (index === 5) await one[Symbol.asyncDispose]();
     return ask(port);
@@ -129,7 +129,7 @@ test('connections to a failed server are closed only once another server is read
   const [one, two] = [await openBackend('one'), await openBackend('two')];
   two.ready = false;
   const port = await startProxy([one.address, two.address]);
-  await until(port, 'one');
+  await untilAnswer(port, 'one');
   const { closed } = await enter(port);
   one.ready = false;
   expect(await Promise.race([closed, asked(one, 5).then(() => 'open')])).toBe('open');
@@ -146,14 +146,14 @@ test('a server that is briefly not ready, as during a leader election, keeps its
       if (one.ready || one.questions < questionsMax) probe();
     });
   const port = await startProxy([one.address, two.address], { ...realWorld, timers: { ...realWorld.timers, every } });
-  await until(port, 'one');
+  await untilAnswer(port, 'one');
   const { client, closed } = await enter(port);
   one.ready = false;
   questionsMax = one.questions + 10;
   expect(await Promise.race([closed, asked(one, 10).then(() => 'open')])).toBe('open');
-  await until(port, 'two');
+  await untilAnswer(port, 'two');
   one.ready = true;
-  await until(port, 'one');
+  await untilAnswer(port, 'one');
   expect(client.destroyed).toBe(false);
   client.destroy();
 });
@@ -162,7 +162,7 @@ test('closing the proxy closes all connections', async () => {
   const backend = await openBackend('one');
   const options = { port: 0, servers: [backend.address], ca: tls.ca, world: realWorld, probeIntervalMs: 10 };
   const proxy = await startApiProxy(options);
-  await until(proxy.port, 'one');
+  await untilAnswer(proxy.port, 'one');
   const client = connect({ host: '127.0.0.1', port: proxy.port });
   client.on('error', () => undefined);
   const closed = new Promise((resolve) => client.once('close', resolve));

@@ -2,8 +2,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseServerOptions, type Server, type ServerEnvironment, startServer } from '@berth/control-plane';
+import { freePorts } from '@berth/testing';
 import { electionTimeout } from '../../control-plane/test/server/test-cluster.ts';
-import { freePorts } from '../../store/test/free-port.ts';
 import { ApiClient } from '../src/client/api-client.ts';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';
 

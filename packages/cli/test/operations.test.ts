@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { cp, mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { eventually } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { ApiClient } from '../src/client/api-client.ts';
@@ -25,23 +26,11 @@ const configMaps = '/api/v1/namespaces/default/configmaps';
 const secrets = '/api/v1/namespaces/default/secrets';
 
 async function put(client: ApiClient, name: string): Promise<void> {
-  await until(async () => client.json({ method: 'POST', path: configMaps, body: { metadata: { name } } }));
-}
-
-/** Retries until it succeeds, because a starting cluster rejects requests briefly. */
-async function until<T>(attempt: () => Promise<T>): Promise<T> {
-  for (;;) {
-    const outcome = await attempt().then(
-      (value) => ({ value }),
-      () => undefined,
-    );
-    if (outcome !== undefined) return outcome.value;
-    await realWorld.timers.sleep(20);
-  }
+  await eventually(async () => client.json({ method: 'POST', path: configMaps, body: { metadata: { name } } }));
 }
 
 async function untilVoters(client: ApiClient, count: number): Promise<void> {
-  await until(async () => {
+  await eventually(async () => {
     const { items } = await readMembers(client);
     expect(items.filter(({ role }) => role === 'voter')).toHaveLength(count);
   });
@@ -77,7 +66,7 @@ test('members change roles, and invalid changes are rejected with a message', as
   const terminal = recordingTerminal();
   await changeMember(client, terminal, 'transfer', 's2');
   expect(terminal.take().out).toEqual(['s2 is now the leader']);
-  await until(() => changeMember(client, terminal, 'transfer', 's1'));
+  await eventually(() => changeMember(client, terminal, 'transfer', 's1'));
   await expect(changeMember(client, terminal, 'demote', 's7')).rejects.toThrow('there is no member "s7"');
 });
 
@@ -169,7 +158,7 @@ test('without a quorum, recover queries the running servers, prints the steps an
   expect(await lookForSurvivors(client, terminal)).toBe(0);
   expect(terminal.take().out.at(-1)).toBe('The cluster has a leader, so no recovery is needed.');
   await servers.stop('s2');
-  await until(async () => {
+  await eventually(async () => {
     expect((await readMembers(client)).items.some(({ leader }) => leader)).toBe(false);
   });
   expect(await lookForSurvivors(client, terminal)).toBe(0);

@@ -1,7 +1,7 @@
+import { dice } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
 import { propertySeed } from '../../../test/property-seed.ts';
-import { dice } from '../../node-agent/test/support/dice.ts';
 import type { ApiClient } from '../src/client/api-client.ts';
 import { get } from '../src/commands/get.ts';
 import { recordingTerminal } from './cluster-fixture.ts';

@@ -3,9 +3,9 @@ import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from '
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { freePorts } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
-import { freePorts } from '../../store/test/free-port.ts';
 import { ApiClient } from '../src/client/api-client.ts';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';
 import { type InstallFlags, install } from '../src/service/install.ts';

@@ -1,8 +1,8 @@
 import { connect, createServer, type Socket } from 'node:net';
 import type { Pod } from '@berth/api';
+import { freePort } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { freePort } from '../../store/test/free-port.ts';
 import { deploy } from '../src/stack/deploy.ts';
 import { serviceState } from '../src/stack/service-state.ts';
 import { showChanges } from '../src/stack/stack-changes.ts';

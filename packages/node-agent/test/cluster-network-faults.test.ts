@@ -2,12 +2,12 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseCidr } from '@berth/api';
+import { FakeWorld } from '@berth/testing';
 import { expect, onTestFinished, test } from 'vitest';
 import type { HostCommands } from '../src/host/host-commands.ts';
 import { silentLog } from '../src/logging/log.ts';
 import { ClusterNetwork } from '../src/network/cluster-network.ts';
 import type { NftTool } from '../src/network/nft-tool.ts';
-import { FakeWorld } from './support/fake-world.ts';
 import { endpoint, port, service } from './support/network-table.ts';
 
 test('flows to a removed endpoint are dropped even if applying the table needed a retry', async () => {

@@ -13,6 +13,7 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
+import { FakeWorld } from '@berth/testing';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { ContainerLogs, logLingerMs } from '../src/container-logs/container-logs.ts';
 import { LogDirectory } from '../src/container-logs/log-directory.ts';
@@ -23,7 +24,6 @@ import { identityLabels, type MemberIdentity } from '../src/pod-model/container-
 import type { ObservedContainer } from '../src/pod-model/observed-container.ts';
 import { PodDirectories } from '../src/volume/pod-directories.ts';
 import { recordEntry, rotateEngineLog } from './support/engine-log.ts';
-import { FakeWorld } from './support/fake-world.ts';
 
 const identity: MemberIdentity = {
   uid: 'u1',

@@ -1,6 +1,7 @@
 import { appendFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { FakeWorld } from '@berth/testing';
 import Docker from 'dockerode';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { dockerLogs } from '../src/engine/docker-logs.ts';
@@ -11,7 +12,6 @@ import type { LogFormat } from '../src/engine/log-format.ts';
 import { LogLines } from '../src/engine/log-lines.ts';
 import { recordLog } from '../src/engine/record-log.ts';
 import { recordEntry, rotateEngineLog } from './support/engine-log.ts';
-import { FakeWorld } from './support/fake-world.ts';
 
 const filesKept = 5;
 const world = new FakeWorld();

@@ -1,6 +1,7 @@
 import { createServer as createHttpServer } from 'node:http';
 import { type AddressInfo, createServer } from 'node:net';
 import type { Container, Probe } from '@berth/api';
+import { FakeWorld } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { Server, ServerCredentials } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
@@ -11,7 +12,6 @@ import { LifecycleHooks } from '../src/probe/lifecycle-hooks.ts';
 import { NodeProber } from '../src/probe/node-prober.ts';
 import { portNumber, probesOf } from '../src/probe/probe-settings.ts';
 import { aPod, FakeNode } from './support/fake-node.ts';
-import { FakeWorld } from './support/fake-world.ts';
 
 // Processes and sockets are slow on a busy host.
 

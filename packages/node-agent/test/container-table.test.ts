@@ -1,3 +1,4 @@
+import { FakeWorld } from '@berth/testing';
 import { expect, test } from 'vitest';
 import type { ContainerRecord } from '../src/engine/container-record.ts';
 import { EngineError } from '../src/engine/engine-error.ts';
@@ -5,7 +6,6 @@ import { FakeEngine } from '../src/engine/fake-engine.ts';
 import { silentLog } from '../src/logging/log.ts';
 import { ContainerTable } from '../src/pod-model/container-table.ts';
 import { aPod, FakeNode } from './support/fake-node.ts';
-import { FakeWorld } from './support/fake-world.ts';
 
 /** An engine that delays its next listing until the test releases it, and returns the state at the time of the call. */
 class SlowListing extends FakeEngine {

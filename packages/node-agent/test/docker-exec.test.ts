@@ -1,8 +1,8 @@
 import { PassThrough } from 'node:stream';
+import { FakeWorld } from '@berth/testing';
 import type Docker from 'dockerode';
 import { expect, test } from 'vitest';
 import { runDockerExec } from '../src/engine/docker-exec.ts';
-import { FakeWorld } from './support/fake-world.ts';
 
 /** An engine that is slow to start a command, which then runs until it is killed. */
 function busyEngine() {

@@ -1,10 +1,10 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { PassThrough } from 'node:stream';
+import { FakeWorld } from '@berth/testing';
 import type Docker from 'dockerode';
 import { expect, test } from 'vitest';
 import { openDockerExec } from '../src/engine/docker-process.ts';
-import { FakeWorld } from './support/fake-world.ts';
 
 test('a command that starts minutes after its client disconnected still gets SIGHUP', async () => {
   const world = new FakeWorld();

@@ -1,10 +1,10 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { FakeWorld } from '@berth/testing';
 import { expect, onTestFinished, test } from 'vitest';
 import { silentLog } from '../src/logging/log.ts';
 import { DriverRegistry } from '../src/volume/csi/driver-registry.ts';
-import { FakeWorld } from './support/fake-world.ts';
 import { intercept } from './support/file-faults.ts';
 import { driverName, StorageDriver } from './support/storage-driver.ts';
 

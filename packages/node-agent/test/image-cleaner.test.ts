@@ -1,6 +1,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { FakeWorld } from '@berth/testing';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { RegistryCredentials } from '../src/engine/engine.ts';
 import { EngineError } from '../src/engine/engine-error.ts';
@@ -11,7 +12,6 @@ import { ImageUse } from '../src/image/image-use.ts';
 import { silentLog } from '../src/logging/log.ts';
 import { ConfigStore } from '../src/pod-spec/config-store.ts';
 import { aPod, bareSpec } from './support/fake-node.ts';
-import { FakeWorld } from './support/fake-world.ts';
 
 const minute = 60_000;
 let directory: string;

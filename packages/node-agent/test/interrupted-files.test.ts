@@ -2,6 +2,7 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { localVolumeDriver, type PersistentVolume } from '@berth/api';
+import { FakeWorld } from '@berth/testing';
 import { csiV1 } from '@berth/wire';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { silentLog } from '../src/logging/log.ts';
@@ -15,7 +16,6 @@ import { LocalVolumes } from '../src/volume/local-volumes.ts';
 import type { MountTool } from '../src/volume/mount-tool.ts';
 import { PodDirectories } from '../src/volume/pod-directories.ts';
 import { VolumeDisk } from '../src/volume/volume-disk.ts';
-import { FakeWorld } from './support/fake-world.ts';
 import { failing, intercept, killedAt } from './support/file-faults.ts';
 import { driverMount } from './support/storage-driver.ts';
 

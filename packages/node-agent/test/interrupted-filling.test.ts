@@ -13,13 +13,13 @@ import { cp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
+import { dice } from '@berth/testing';
 import { type Header, pack } from 'tar-stream';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { Engine } from '../src/engine/engine.ts';
 import { directAccess } from '../src/volume/files/volume-operations.ts';
 import { fillFromImage } from '../src/volume/image-files.ts';
 import { PodDirectories } from '../src/volume/pod-directories.ts';
-import { dice } from './support/dice.ts';
 import { beforeEveryCall, intercept } from './support/file-faults.ts';
 
 const owner = { uid: process.getuid?.() ?? 0, gid: process.getgid?.() ?? 0 };

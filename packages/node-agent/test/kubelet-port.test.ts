@@ -5,12 +5,12 @@ import { get, type RequestOptions } from 'node:https';
 import { type AddressInfo, createServer } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { setImmediate as turn } from 'node:timers/promises';
+import { FakeWorld } from '@berth/testing';
 import type { agentV1 } from '@berth/wire';
 import { beforeEach, expect, test } from 'vitest';
 import { silentLog } from '../src/logging/log.ts';
 import { textType } from '../src/metrics/kubelet-endpoints.ts';
 import { KubeletPort, type KubeletPortOptions } from '../src/metrics/kubelet-port.ts';
-import { FakeWorld } from './support/fake-world.ts';
 import { TestAuthority } from './support/test-authority.ts';
 
 let authority: TestAuthority;

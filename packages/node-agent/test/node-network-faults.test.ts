@@ -1,4 +1,5 @@
 import { parseCidr } from '@berth/api';
+import { FakeWorld } from '@berth/testing';
 import { expect, test } from 'vitest';
 import { HostCommands } from '../src/host/host-commands.ts';
 import { silentLog } from '../src/logging/log.ts';
@@ -7,7 +8,6 @@ import { MachinePodNetwork } from '../src/network/machine-pod-network.ts';
 import type { NftTool } from '../src/network/nft-tool.ts';
 import type { ObservedContainer } from '../src/pod-model/observed-container.ts';
 import { aPod } from './support/fake-node.ts';
-import { FakeWorld } from './support/fake-world.ts';
 import { intercept } from './support/file-faults.ts';
 
 const scope = { clusterId: 'c', nodeName: 'n1' };

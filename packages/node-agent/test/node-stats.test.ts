@@ -2,6 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { localVolumeDriver, type PersistentVolume, type PersistentVolumeClaim } from '@berth/api';
+import { FakeWorld } from '@berth/testing';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { interfaceStats } from '../src/cgroup/cgroup-stats.ts';
 import { CgroupUsage } from '../src/cgroup/usage-source.ts';
@@ -17,7 +18,6 @@ import { NodeStatsReader } from '../src/usage/node-stats.ts';
 import { StorageStats } from '../src/usage/storage-stats.ts';
 import { PodDirectories } from '../src/volume/pod-directories.ts';
 import { aPod } from './support/fake-node.ts';
-import { FakeWorld } from './support/fake-world.ts';
 
 let root: string;
 let world: FakeWorld;

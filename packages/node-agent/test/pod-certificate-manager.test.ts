@@ -1,12 +1,12 @@
 import { createPrivateKey, createPublicKey, verify } from 'node:crypto';
 import type { Pod, PodCertificateRequest, Volume } from '@berth/api';
 import { formatTime } from '@berth/api';
+import { FakeWorld } from '@berth/testing';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { newPodKey, podKeyProof } from '../src/identity/pod-key.ts';
 import { ConfigStore } from '../src/pod-spec/config-store.ts';
 import type { IssuedCertificate } from '../src/volume/certificate-plan.ts';
 import { PodCertificateManager } from '../src/volume/pod-certificate-manager.ts';
-import { FakeWorld } from './support/fake-world.ts';
 
 const metadata = { name: 'web', namespace: 'shop', uid: 'u1' };
 const pod: Pod = { apiVersion: 'v1', kind: 'Pod', metadata, spec: { containers: [] } };

@@ -1,9 +1,9 @@
 import type { Pod } from '@berth/api';
+import { FakeWorld } from '@berth/testing';
 import { beforeEach, expect, test } from 'vitest';
 import { readExposition } from '../src/usage/exposition.ts';
 import { SeriesReader, seriesPerNodeMax, seriesPerPodMax } from '../src/usage/series-reader.ts';
 import { aPod } from './support/fake-node.ts';
-import { FakeWorld } from './support/fake-world.ts';
 
 let world: FakeWorld;
 let pods: Pod[];

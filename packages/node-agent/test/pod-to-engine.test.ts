@@ -2,6 +2,7 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Container, Pod, PodSpec, Volume, VolumeMount } from '@berth/api';
+import { FakeWorld } from '@berth/testing';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { ContainerSpecBuilder } from '../src/container/container-spec-builder.ts';
 import { dockerContainerBody } from '../src/engine/docker-container-body.ts';
@@ -11,7 +12,6 @@ import { directAccess } from '../src/volume/files/volume-operations.ts';
 import type { MountTool } from '../src/volume/mount-tool.ts';
 import { PodDirectories } from '../src/volume/pod-directories.ts';
 import { aPod, scope } from './support/fake-node.ts';
-import { FakeWorld } from './support/fake-world.ts';
 
 const features = ['apparmor', 'seccomp'];
 

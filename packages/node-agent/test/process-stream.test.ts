@@ -1,11 +1,11 @@
 import { duplexPair, Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
+import { FakeWorld } from '@berth/testing';
 import { ChannelSocket, channel } from '@berth/wire';
 import type Docker from 'dockerode';
 import { expect, test } from 'vitest';
 import { openDockerExec } from '../src/engine/docker-process.ts';
 import { serveProcess } from '../src/tunnel/process-stream.ts';
-import { FakeWorld } from './support/fake-world.ts';
 
 /** Serves a command whose client sends `text` and leaves. `closed` lists the channels that the server closes before it ends the connection. */
 async function serve(options: { readonly tty: boolean; readonly closed: readonly number[] }) {

@@ -1,6 +1,7 @@
 import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { FakeWorld } from '@berth/testing';
 import { expect, onTestFinished, test } from 'vitest';
 import type { PullWatcher, RegistryCredentials } from '../src/engine/engine.ts';
 import { EngineError } from '../src/engine/engine-error.ts';
@@ -10,7 +11,6 @@ import { PrivateImages } from '../src/image/private-images.ts';
 import { silentLog } from '../src/logging/log.ts';
 import { ConfigStore } from '../src/pod-spec/config-store.ts';
 import { aPod, FakeNode } from './support/fake-node.ts';
-import { FakeWorld } from './support/fake-world.ts';
 
 /** Its registry accepts only the listed users, or all clients if none is listed. */
 class GuardedEngine extends FakeEngine {

@@ -1,9 +1,9 @@
+import { FakeWorld } from '@berth/testing';
 import { expect, test } from 'vitest';
 import { chosenRuntime } from '../src/container/runtime-choice.ts';
 import { FakeEngine } from '../src/engine/fake-engine.ts';
 import { ConfigStore } from '../src/pod-spec/config-store.ts';
 import { aPod } from './support/fake-node.ts';
-import { FakeWorld } from './support/fake-world.ts';
 
 const engine = new FakeEngine({ world: new FakeWorld() });
 const config = new ConfigStore();

@@ -4,6 +4,7 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { CSIDriverSpec } from '@berth/api';
+import { FakeWorld } from '@berth/testing';
 import { type agentV1, csiV1 } from '@berth/wire';
 import { realWorld } from '@berth/world';
 import { status } from '@grpc/grpc-js';
@@ -17,7 +18,6 @@ import { DriverRegistry, type StorageDriver as RegisteredDriver } from '../src/v
 import { type DriverMount, DriverVolumes } from '../src/volume/csi/driver-volumes.ts';
 import { PodDirectories } from '../src/volume/pod-directories.ts';
 import { TokenManager } from '../src/volume/token-manager.ts';
-import { FakeWorld } from './support/fake-world.ts';
 import { driverMount, driverName as name, StorageDriver } from './support/storage-driver.ts';
 import { claimed, inline } from './support/volume-uses.ts';
 

@@ -1,6 +1,6 @@
+import { FakeWorld } from '@berth/testing';
 import { expect, test } from 'vitest';
 import { TokenManager } from '../src/volume/token-manager.ts';
-import { FakeWorld } from './support/fake-world.ts';
 
 /** Each token encodes its request. */
 function openManager() {

@@ -1,6 +1,7 @@
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { FakeWorld } from '@berth/testing';
 import type { agentV1 } from '@berth/wire';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { CgroupUsage, machineReading, type UsageReading, type UsageSource } from '../src/cgroup/usage-source.ts';
@@ -8,7 +9,6 @@ import { silentLog } from '../src/logging/log.ts';
 import type { ObservedContainer } from '../src/pod-model/observed-container.ts';
 import { ProbeTiming } from '../src/usage/probe-timing.ts';
 import { UsageMeter } from '../src/usage/usage-meter.ts';
-import { FakeWorld } from './support/fake-world.ts';
 import { runningContainer } from './support/running-container.ts';
 
 describe('container usage from cgroups', () => {

@@ -2,6 +2,7 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, wr
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { directoryCreatedAnnotation, localVolumeDriver, type PersistentVolume } from '@berth/api';
+import { FakeWorld } from '@berth/testing';
 import type { agentV1 } from '@berth/wire';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { silentLog } from '../src/logging/log.ts';
@@ -9,7 +10,6 @@ import { directAccess } from '../src/volume/files/volume-operations.ts';
 import { LocalVolumes } from '../src/volume/local-volumes.ts';
 import { PodDirectories } from '../src/volume/pod-directories.ts';
 import { VolumeDisk } from '../src/volume/volume-disk.ts';
-import { FakeWorld } from './support/fake-world.ts';
 import { intercept } from './support/file-faults.ts';
 
 let dataDir: string;

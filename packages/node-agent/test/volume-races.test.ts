@@ -13,12 +13,12 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
+import { type Dice, dice } from '@berth/testing';
 import { pack } from 'tar-stream';
 import { expect, test } from 'vitest';
 import { propertySeed } from '../../../test/property-seed.ts';
 import { writeAtomically } from '../src/volume/atomic-writer.ts';
 import { directAccess, type OperationName } from '../src/volume/files/volume-operations.ts';
-import { type Dice, dice } from './support/dice.ts';
 import { beforeEveryCall } from './support/file-faults.ts';
 
 const owner = { uid: process.getuid?.() ?? 0, gid: process.getgid?.() ?? 0 };

@@ -1,11 +1,11 @@
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { FakeWorld } from '@berth/testing';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { OpenPath } from '../src/volume/files/open-path.ts';
 import { removeTree } from '../src/volume/files/remove-tree.ts';
 import { VolumeWorker } from '../src/volume/files/volume-worker.ts';
-import { FakeWorld } from './support/fake-world.ts';
 
 let root: string;
 let world: FakeWorld;

@@ -1,5 +1,6 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { until } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import {
   type CoreTimings,
@@ -11,7 +12,7 @@ import {
 } from '../src/index.ts';
 import { TestCa } from './certificates.ts';
 import './compile-cache.ts';
-import { freePort } from './free-port.ts';
+import { freePort } from '@berth/testing';
 import { testDirectory } from './test-directory.ts';
 
 /**
@@ -147,9 +148,4 @@ export async function leadershipOf(store: EmbeddedStore, kind: Leadership['kind'
     if (leadership.kind === kind) resolve(leadership);
   });
   return await promise;
-}
-
-/** Polls until the condition holds or the test times out. */
-export async function until(holds: () => boolean): Promise<void> {
-  while (!holds()) await realWorld.timers.sleep(10);
 }

@@ -1,6 +1,6 @@
 import { connect, createServer, type Server, type Socket } from 'node:net';
+import { freePort } from '@berth/testing';
 import { type EtcdServer, startEtcdMember } from './etcd-server.ts';
-import { freePort } from './free-port.ts';
 
 export interface EtcdCluster extends AsyncDisposable {
   readonly members: readonly EtcdServer[];

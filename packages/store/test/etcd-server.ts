@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { rm } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freePort } from './free-port.ts';
+import { freePort } from '@berth/testing';
 import { testDirectory } from './test-directory.ts';
 
 /** Kills etcd when the parent's pipe closes, even if the parent was killed. */

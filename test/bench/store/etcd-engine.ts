@@ -3,8 +3,8 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
+import { freePort } from '@berth/testing';
 import type { Launcher } from '../../../packages/store/test/embedded/process-cluster.ts';
-import { freePort } from '../../../packages/store/test/free-port.ts';
 import { anywhere, type Engine, type EngineSite, electionMs, heartbeatMs, size } from './engine.ts';
 
 const run = promisify(execFile);

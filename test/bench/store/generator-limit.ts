@@ -1,7 +1,7 @@
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
-import { freePort } from '../../../packages/store/test/free-port.ts';
+import { freePort } from '@berth/testing';
 import { anywhere } from './engine.ts';
 import { load } from './load.ts';
 import type { LoadPlan } from './load-plan.ts';

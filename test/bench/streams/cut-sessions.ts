@@ -1,9 +1,9 @@
 import { request } from 'node:https';
 import type { Duplex } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
+import { type Dice, dice } from '@berth/testing';
 import { SpdyConnection } from '@berth/wire';
 import { type ClusterAccess, findKubeconfig, loadKubeconfig } from '../../../packages/cli/src/client/kubeconfig.ts';
-import { type Dice, dice } from '../../../packages/node-agent/test/support/dice.ts';
 import { root, run } from '../../system/support/command.ts';
 import type { BenchPod } from './bench-pod.ts';
 import { type HeldResources, heldResourcesOf } from './held-resources.ts';

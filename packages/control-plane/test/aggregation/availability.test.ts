@@ -1,6 +1,6 @@
 import { resources } from '@berth/api';
+import { FakeWorld } from '@berth/testing';
 import { expect, test } from 'vitest';
-import { FakeWorld } from '../../../node-agent/test/support/fake-world.ts';
 import { ExtensionApis } from '../../src/aggregation/extension-apis.ts';
 import { openServer } from '../http/server-fixture.ts';
 

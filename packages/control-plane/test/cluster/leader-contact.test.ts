@@ -1,6 +1,6 @@
 import { memoryStore } from '@berth/store';
+import { FakeWorld } from '@berth/testing';
 import { expect, test } from 'vitest';
-import { FakeWorld } from '../../../node-agent/test/support/fake-world.ts';
 import { LeaderContact } from '../../src/cluster/leader-contact.ts';
 
 const leader = { memberId: '2', name: 's2', apiAddress: '', gatewayAddress: '', peerAddress: '' };

@@ -1,8 +1,8 @@
 import { memoryStore } from '@berth/store';
+import { FakeWorld } from '@berth/testing';
 import { pino } from 'pino';
 import { Registry } from 'prom-client';
 import { expect, test } from 'vitest';
-import { FakeWorld } from '../../../node-agent/test/support/fake-world.ts';
 import { ServerClocks } from '../../src/cluster/server-clocks.ts';
 
 const dayMs = 86_400_000;

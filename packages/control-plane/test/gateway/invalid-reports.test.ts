@@ -1,10 +1,10 @@
 import { type EndpointSlice, type Node, type Pod, resources } from '@berth/api';
 import { allControllers, defaultTimings, type View } from '@berth/controllers';
 import { createRegistry } from '@berth/registry';
+import { dice } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { pino } from 'pino';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { dice } from '../../../node-agent/test/support/dice.ts';
 import { PlainObjects } from '../../../registry/test/plain-objects.ts';
 import { admin } from '../../../registry/test/registry-fixture.ts';
 import { type GatewayFixture, openGatewayFixture } from './gateway-fixture.ts';

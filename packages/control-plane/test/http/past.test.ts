@@ -1,7 +1,7 @@
+import { type Dice, dice } from '@berth/testing';
 import { realWorld, type World } from '@berth/world';
 import { expect, test } from 'vitest';
 import { propertySeed as seed } from '../../../../test/property-seed.ts';
-import { type Dice, dice } from '../../../node-agent/test/support/dice.ts';
 import { openServer, type Reply, type ServerFixture } from './server-fixture.ts';
 
 /** Time stands still until the test moves it. */

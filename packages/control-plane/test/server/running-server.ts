@@ -1,12 +1,11 @@
 import { readFileSync } from 'node:fs';
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { readFile, rm } from 'node:fs/promises';
 import type { IncomingMessage } from 'node:http';
 import { type Agent, request } from 'node:https';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import type { Writable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { type MemoryStore, memoryStore } from '@berth/store';
+import { temporaryDirectory as emptyDirectory, type TemporaryDirectory } from '@berth/testing';
 import { realWorld, type World } from '@berth/world';
 import { parse } from 'yaml';
 import { markerFileOf } from '../../src/composition/server-marker.ts';
@@ -15,7 +14,7 @@ import { type Server, startServer } from '../../src/server.ts';
 import { parseServerOptions } from '../../src/server-options.ts';
 import type { AgentIdentity } from '../gateway/scripted-agent.ts';
 
-export { freePorts } from '../../../store/test/free-port.ts';
+export { freePorts } from '@berth/testing';
 
 export interface ServerArguments {
   readonly name: string;
@@ -58,12 +57,13 @@ export function inMemory(): { readonly openStore: OpenServerStore; readonly stor
   };
 }
 
-export async function temporaryDirectory(): Promise<AsyncDisposable & { readonly path: string }> {
-  const path = await mkdtemp(join(tmpdir(), 'berth-server-'));
+export async function temporaryDirectory(): Promise<TemporaryDirectory> {
+  const directory = await emptyDirectory('server');
   return {
-    path,
+    path: directory.path,
     async [Symbol.asyncDispose]() {
-      for (const each of [path, markerFileOf(path)]) await rm(each, { recursive: true, force: true });
+      await directory[Symbol.asyncDispose]();
+      await rm(markerFileOf(directory.path), { recursive: true, force: true });
     },
   };
 }

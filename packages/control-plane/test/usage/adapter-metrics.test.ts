@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import { labelSelectorTerms, type Pod, resources, type Stored } from '@berth/api';
+import { FakeWorld } from '@berth/testing';
 import { expect, test } from 'vitest';
-import { FakeWorld } from '../../../node-agent/test/support/fake-world.ts';
 import type { ExtensionApi } from '../../src/aggregation/extension-apis.ts';
 import { AdapterMetrics } from '../../src/usage/adapter-metrics.ts';
 

@@ -2,15 +2,15 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, rmdirSync, writeFileSync } from 'node:fs';
 import type { Pod } from '@berth/api';
+import { dice } from '@berth/testing';
 import Docker from 'dockerode';
 import { expect, onTestFailed, onTestFinished, test } from 'vitest';
-import { dice } from '../support/dice.ts';
 import { EngineNode, engine, testImage, untilTerminated } from '../support/engine-node.ts';
 import { json } from '../support/scripted-server.ts';
 
 /**
  * Seeded random interference with the agent's containers. For a longer run:
- * `BERTH_MEDDLING_STEPS=500 BERTH_MEDDLING_SEED=7 npm test -- --project unit packages/node-agent/test/engine/chaos.test.ts`.
+ * `BERTH_MEDDLING_STEPS=500 BERTH_MEDDLING_SEED=7 npm test -- --project integration packages/node-agent/test/engine/chaos.test.ts`.
  * `npm run chaos` does the same to a whole cluster, including its engines and hosts.
  */
 const steps = Number(process.env['BERTH_MEDDLING_STEPS'] ?? 12);

@@ -1,4 +1,5 @@
 import type { Container, Pod, PodSpec, PodStatus } from '@berth/api';
+import { FakeWorld } from '@berth/testing';
 import { StartLimiter } from '../../src/concurrency/start-limiter.ts';
 import type { ContainerSpec } from '../../src/engine/container-spec.ts';
 import type { FakeEngineOptions } from '../../src/engine/fake-engine.ts';
@@ -10,7 +11,6 @@ import { ContainerTable } from '../../src/pod-model/container-table.ts';
 import type { PodEvent, PodPorts } from '../../src/pod-model/pod-ports.ts';
 import type { PodSituation } from '../../src/pod-model/pod-situation.ts';
 import { resourceSettings } from '../../src/pod-spec/resource-settings.ts';
-import { FakeWorld } from './fake-world.ts';
 import { RestartableEngine } from './restartable-engine.ts';
 
 export const scope: NodeScope = { clusterId: 'cluster', nodeName: 'n1' };

@@ -1,9 +1,9 @@
+import type { FakeWorld } from '@berth/testing';
 import type { ContainerRecord } from '../../src/engine/container-record.ts';
 import type { ContainerSpec } from '../../src/engine/container-spec.ts';
 import type { EngineWatcher } from '../../src/engine/engine.ts';
 import { EngineError } from '../../src/engine/engine-error.ts';
 import { FakeEngine, type FakeEngineOptions } from '../../src/engine/fake-engine.ts';
-import type { FakeWorld } from './fake-world.ts';
 
 export const interruptibleCalls = ['create', 'start', 'inspect', 'signal', 'remove'] as const;
 type Call = (typeof interruptibleCalls)[number];

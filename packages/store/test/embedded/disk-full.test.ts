@@ -1,11 +1,11 @@
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { freePort } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { StoreError } from '../../src/index.ts';
 import { TestCa } from '../certificates.ts';
 import { testTimings } from '../embedded-cluster.ts';
-import { freePort } from '../free-port.ts';
 import { testDirectory } from '../test-directory.ts';
 import { MemberProcess } from './process-cluster.ts';
 

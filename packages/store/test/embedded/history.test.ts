@@ -1,7 +1,8 @@
+import { until } from '@berth/testing';
 import { afterAll, describe, expect, test } from 'vitest';
 import { type EmbeddedStore, prefixRange, type Revision, revision } from '../../src/index.ts';
 import { expectError, Recorder } from '../contract/subject.ts';
-import { EmbeddedCluster, leadershipOf, until } from '../embedded-cluster.ts';
+import { EmbeddedCluster, leadershipOf } from '../embedded-cluster.ts';
 
 const cluster = await EmbeddedCluster.start(1, { maintenanceEveryMs: 50, retention: { historyBytes: 40_000 } });
 afterAll(() => cluster[Symbol.asyncDispose]());

@@ -1,6 +1,7 @@
+import { until } from '@berth/testing';
 import { afterAll, expect, test } from 'vitest';
 import type { EmbeddedStore } from '../../src/index.ts';
-import { EmbeddedCluster, until } from '../embedded-cluster.ts';
+import { EmbeddedCluster } from '../embedded-cluster.ts';
 
 const cluster = await EmbeddedCluster.start(3);
 afterAll(() => cluster[Symbol.asyncDispose]());

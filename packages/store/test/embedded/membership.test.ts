@@ -1,10 +1,10 @@
 import { rm } from 'node:fs/promises';
 import type { PeerStatus } from '@berth/raft';
+import { freePort, until } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { afterAll, describe, expect, test } from 'vitest';
 import { type EmbeddedStore, openEmbeddedStore, StoreError } from '../../src/index.ts';
-import { EmbeddedCluster, leadershipOf, until } from '../embedded-cluster.ts';
-import { freePort } from '../free-port.ts';
+import { EmbeddedCluster, leadershipOf } from '../embedded-cluster.ts';
 
 const cluster = await EmbeddedCluster.start(3);
 afterAll(() => cluster[Symbol.asyncDispose]());

@@ -13,8 +13,8 @@ import {
 } from '../../src/index.ts';
 import { TestCa } from '../certificates.ts';
 import '../compile-cache.ts';
+import { freePort } from '@berth/testing';
 import { testTimings } from '../embedded-cluster.ts';
-import { freePort } from '../free-port.ts';
 import { testDirectory } from '../test-directory.ts';
 import type { MemberAnswer, MemberRequest } from './member-process.ts';
 

@@ -1,9 +1,10 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { until } from '@berth/testing';
 import { afterAll, describe, expect, test } from 'vitest';
 import { prefixRange, type Revision, revision, type Store } from '../../src/index.ts';
 import { expectError, Recorder } from '../contract/subject.ts';
-import { EmbeddedCluster, leadershipOf, until } from '../embedded-cluster.ts';
+import { EmbeddedCluster, leadershipOf } from '../embedded-cluster.ts';
 
 const cluster = await EmbeddedCluster.start(3, {
   log: { checkpointEntries: 40, trailingEntries: 10, snapshotChunkBytes: 4096 },

@@ -1,11 +1,12 @@
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { until } from '@berth/testing';
 import { afterAll, expect, test } from 'vitest';
 import { type EmbeddedStore, prefixRange, type Revision } from '../../src/index.ts';
 import { LevelTable } from '../../src/leveldb/level-table.ts';
 import { recordKeys } from '../../src/state/state-records.ts';
 import { expectError } from '../contract/subject.ts';
-import { EmbeddedCluster, leadershipOf, until } from '../embedded-cluster.ts';
+import { EmbeddedCluster, leadershipOf } from '../embedded-cluster.ts';
 
 const cluster = await EmbeddedCluster.start(1, { log: { checkpointEntries: 20, trailingEntries: 5 } });
 afterAll(() => cluster[Symbol.asyncDispose]());

@@ -1,7 +1,8 @@
 import { open, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { until } from '@berth/testing';
 import { expect, test } from 'vitest';
-import { EmbeddedCluster, until } from '../embedded-cluster.ts';
+import { EmbeddedCluster } from '../embedded-cluster.ts';
 
 test('a file that is corrupted under a running server is reported once, in a message and in the metrics', async () => {
   const reported: string[] = [];

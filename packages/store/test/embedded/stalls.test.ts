@@ -1,6 +1,7 @@
+import { until } from '@berth/testing';
 import { afterAll, expect, test } from 'vitest';
 import type { EmbeddedStore } from '../../src/index.ts';
-import { EmbeddedCluster, testTimings, until } from '../embedded-cluster.ts';
+import { EmbeddedCluster, testTimings } from '../embedded-cluster.ts';
 
 // All three members share this test's thread as their main thread, so blocking it blocks all of them.
 const cluster = await EmbeddedCluster.start(3);

@@ -1,3 +1,4 @@
+import { eventually } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
 import { type EtcdStoreOptions, openEtcdStore, prefixRange, type Store } from '../../src/index.ts';
@@ -71,14 +72,4 @@ function endpointsOf({
 
 async function put(store: Store, key: string, value: string): Promise<void> {
   await store.txn({ compare: [], success: [{ kind: 'put', key, value: Buffer.from(value) }] });
-}
-
-async function eventually<T>(attempt: () => Promise<T>): Promise<T> {
-  for (;;) {
-    try {
-      return await attempt();
-    } catch {
-      await realWorld.timers.sleep(100);
-    }
-  }
 }

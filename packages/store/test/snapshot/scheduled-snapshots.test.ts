@@ -1,9 +1,10 @@
 import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { until } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { afterAll, expect, test } from 'vitest';
 import { type ScheduledSnapshotsOptions, scheduledSnapshots, verifySnapshot } from '../../src/index.ts';
-import { EmbeddedCluster, until } from '../embedded-cluster.ts';
+import { EmbeddedCluster } from '../embedded-cluster.ts';
 import { testDirectory } from '../test-directory.ts';
 
 const hour = 3_600_000;

@@ -1,5 +1,6 @@
 import { open, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { until } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -17,7 +18,7 @@ import {
   saveSnapshot,
   verifySnapshot,
 } from '../../src/index.ts';
-import { EmbeddedCluster, leadershipOf, until } from '../embedded-cluster.ts';
+import { EmbeddedCluster, leadershipOf } from '../embedded-cluster.ts';
 import { testDirectory } from '../test-directory.ts';
 
 let cluster: EmbeddedCluster;

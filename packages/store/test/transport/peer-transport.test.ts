@@ -1,11 +1,11 @@
 import { emptyConfiguration, memberId } from '@berth/raft';
+import { freePort } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
 import { encodeAddress } from '../../src/member-record.ts';
 import { PeerCredentials } from '../../src/transport/peer-credentials.ts';
 import { PeerTransport } from '../../src/transport/peer-transport.ts';
 import { TestCa } from '../certificates.ts';
-import { freePort } from '../free-port.ts';
 
 /** Timers never fire. */
 const never: Disposable = { [Symbol.dispose]: () => undefined };

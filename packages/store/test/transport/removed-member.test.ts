@@ -1,12 +1,11 @@
 import { type Configuration, foundingConfiguration, memberId } from '@berth/raft';
+import { freePort, until } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
 import { encodeAddress } from '../../src/member-record.ts';
 import { PeerCredentials } from '../../src/transport/peer-credentials.ts';
 import { PeerTransport } from '../../src/transport/peer-transport.ts';
 import { TestCa } from '../certificates.ts';
-import { until } from '../embedded-cluster.ts';
-import { freePort } from '../free-port.ts';
 
 test('a member that missed its removal is notified when it reconnects, and then stops reconnecting', async () => {
   const ca = await TestCa.create();
