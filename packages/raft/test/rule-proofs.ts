@@ -131,7 +131,7 @@ export const ruleProofs: Readonly<Record<number, RuleProof>> = {
   49: {
     tests: [
       [
-        'store/test/consensus/snapshot-install.test.ts',
+        'store/test/consensus/snapshot-install.integration.test.ts',
         'rule 49: a crash after any step of an install leaves the old state or the new one',
       ],
     ],
@@ -145,7 +145,7 @@ export const ruleProofs: Readonly<Record<number, RuleProof>> = {
   52: { scenarios: ['snapshot', 'snapshot-limits'] },
   53: {
     scenarios: ['compaction', 'compaction-bytes'],
-    tests: [['store/test/consensus/log-storage.test.ts', 'a compacted log starts after its base']],
+    tests: [['store/test/consensus/log-storage.integration.test.ts', 'a compacted log starts after its base']],
   },
   54: {
     tests: [
@@ -169,14 +169,20 @@ export const ruleProofs: Readonly<Record<number, RuleProof>> = {
   56: {
     tests: [
       ['raft/test/core.test.ts', 'rule 56: a core does not start on %s'],
-      ['store/test/consensus/log-storage.test.ts', 'rule 56: every single corruption starts in a named state'],
+      [
+        'store/test/consensus/log-storage.integration.test.ts',
+        'rule 56: every single corruption starts in a named state',
+      ],
     ],
     search: ['quarantine after data loss'],
   },
   57: {
     scenarios: ['quarantine'],
     tests: [
-      ['store/test/consensus/log-storage.test.ts', 'rule 57: a torn tail is discarded, a damaged entry quarantines'],
+      [
+        'store/test/consensus/log-storage.integration.test.ts',
+        'rule 57: a torn tail is discarded, a damaged entry quarantines',
+      ],
     ],
     plans: ['a member with corrupt acknowledged records stays quarantined until it has recovered'],
     search: ['quarantine after data loss'],
@@ -187,7 +193,12 @@ export const ruleProofs: Readonly<Record<number, RuleProof>> = {
     search: ['no leader with a hung disk'],
   },
   59: {
-    tests: [['store/test/consensus/log-storage.test.ts', 'rule 59: a directory is opened by one process at a time']],
+    tests: [
+      [
+        'store/test/consensus/log-storage.integration.test.ts',
+        'rule 59: a directory is opened by one process at a time',
+      ],
+    ],
   },
   60: {
     plans: ['clients retry after timeouts, and every command is applied once'],
