@@ -31,7 +31,7 @@ function testsReachedSince(commit) {
   const listed = outputOf('vitest', 'list', ...projects, '--changed', commit, '--filesOnly', '--json') ?? '[]';
   return JSON.parse(listed)
     .map(({ file }) => file.slice(root.length))
-    .filter((file) => !file.includes('/test/engine/') && [...packages].some((folder) => file.startsWith(folder)));
+    .filter((file) => !file.includes('/test/engine/') && [...packages].some((directory) => file.startsWith(directory)));
 }
 
 try {

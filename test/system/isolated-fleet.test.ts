@@ -169,9 +169,9 @@ describe('links between data centers', () => {
     [['link', 'dc-1', 'dc-1', '--cut'], 'a link requires two different data centers'],
     [['link', 'dc-1', 'dc-2'], 'specify either faults (--latency, --loss, --cut) or --heal'],
     [['kill', 'node-9'], 'host "node-9" not found'],
-  ])('berth dev %s is rejected with an error message', async (args, sentence) => {
+  ])('berth dev %s is rejected with an error message', async (args, message) => {
     const { code, stderr } = await cluster.attemptBerth(['dev', ...args]);
-    expect([code, stderr.trim()]).toEqual([1, expect.stringContaining(sentence)]);
+    expect([code, stderr.trim()]).toEqual([1, expect.stringContaining(message)]);
   });
 });
 

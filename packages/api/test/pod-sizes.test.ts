@@ -47,7 +47,7 @@ test.each([
     counts: '2',
   },
   { what: 'wants less, and has it', wants: '1', has: '1', more: { observedGeneration: 2 }, counts: '1' },
-  { what: 'waits for room', wants: '2', has: '1', more: pending('Deferred'), counts: '2' },
+  { what: 'waits for capacity', wants: '2', has: '1', more: pending('Deferred'), counts: '2' },
   { what: 'wants what the node will never have', wants: '99', has: '1', more: pending('Infeasible'), counts: '1' },
 ])('a pod that $what counts as $counts', ({ counts, has, more, wants }) => {
   const spec = countedSpec(aPod(wants, reported(has, more)));

@@ -31,9 +31,9 @@ test.each([
   [['get', 'pods'], 'berth: no kubeconfig found: start a local cluster with `berth dev up`'],
   [['dev', 'status'], 'berth: there is no local cluster; `berth dev up` starts one'],
   [['kubeconfig', '--data-dir', '/nowhere'], 'berth: /nowhere/admin.kubeconfig does not exist'],
-])('berth %j fails with a message', (args, sentence) => {
+])('berth %j fails with a message', (args, message) => {
   const { code, err, out } = berth(...args);
-  expect(err).toContain(sentence);
+  expect(err).toContain(message);
   expect([code, out]).toEqual([1, '']);
 });
 

@@ -8,15 +8,15 @@ import { boundingSet } from '../src/dev/elevation/capabilities.ts';
 import { chownToCaller, groupFiles } from '../src/dev/elevation/elevated-process.ts';
 import { type Architecture, elevationProgram } from '../src/dev/elevation/elevation-program.ts';
 
-let folder: string;
+let directory: string;
 let program: string;
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'berth-elevation-'));
-  program = join(folder, 'elevate');
+  directory = await mkdtemp(join(tmpdir(), 'berth-elevation-'));
+  program = join(directory, 'elevate');
   const architecture: Architecture = process.arch === 'arm64' ? 'arm64' : 'amd64';
   writeFileSync(program, elevationProgram(architecture), { mode: 0o755 });
 });
-afterAll(() => rm(folder, { recursive: true, force: true }));
+afterAll(() => rm(directory, { recursive: true, force: true }));
 
 interface Ended {
   readonly code: number;
@@ -71,7 +71,7 @@ test('the capabilities of root are read from the kernel, in its order', () => {
 });
 
 test('cgroups are found with v1, v2 and the hybrid layout', () => {
-  const root = join(folder, 'cgroup');
+  const root = join(directory, 'cgroup');
   mkdirSync(root);
   expect(groupFiles('0::/user.slice/user-1000.slice/session-3.scope\n', root)).toEqual([
     `${root}/user.slice/user-1000.slice/session-3.scope/cgroup.procs`,
@@ -85,14 +85,14 @@ test('cgroups are found with v1, v2 and the hybrid layout', () => {
 });
 
 test('the user gets ownership of the kubeconfig and logs, but not of server and node data', () => {
-  const dev = join(folder, 'dev');
+  const dev = join(directory, 'dev');
   mkdirSync(join(dev, 'logs'), { recursive: true });
   mkdirSync(join(dev, 'data/server-1'), { recursive: true });
   for (const file of ['kubeconfig', 'logs/server-1.log', 'data/server-1/ca.key']) writeFileSync(join(dev, file), '');
   const isRoot = process.geteuid?.() === 0;
   const [uid, gid] = isRoot ? [4242, 4243] : [process.getuid?.() ?? 0, process.getgid?.() ?? 0];
   const dataOwner = statSync(join(dev, 'data')).uid;
-  chownToCaller({ uid, gid, callerPid: process.pid, folder }, dev);
+  chownToCaller({ uid, gid, callerPid: process.pid, folder: directory }, dev);
   for (const path of ['', 'kubeconfig', 'logs', 'logs/server-1.log']) {
     const { gid: group, uid: user } = statSync(join(dev, path));
     expect([path, user, group]).toEqual([path, uid, gid]);
@@ -100,6 +100,6 @@ test('the user gets ownership of the kubeconfig and logs, but not of server and 
   for (const path of ['data', 'data/server-1', 'data/server-1/ca.key']) {
     expect(statSync(join(dev, path)).uid).toBe(dataOwner);
   }
-  chownToCaller({ uid, gid, callerPid: process.pid, folder }, join(folder, 'gone'));
-  expect(existsSync(join(folder, 'gone'))).toBe(false);
+  chownToCaller({ uid, gid, callerPid: process.pid, folder: directory }, join(directory, 'gone'));
+  expect(existsSync(join(directory, 'gone'))).toBe(false);
 });

@@ -24,7 +24,7 @@ export class TestMachine implements AsyncDisposable {
 
   /** Points the fake `systemctl` at this machine. */
   enter(): void {
-    process.env['UNIT_FOLDER'] = this.units;
+    process.env['UNIT_DIRECTORY'] = this.units;
     process.env['UNIT_STATE'] = join(this.directory, 'running');
   }
 

@@ -22,8 +22,8 @@ async function asked(args: readonly string[], phase = 'Running'): Promise<unknow
   const terminal = { line: () => undefined, error: () => undefined };
   const withClient = async (use: (client: ApiClient) => Promise<unknown>): Promise<unknown> => use(client);
   streamCommands(berth, { terminal, withClient } as unknown as ObjectCommands);
-  const sentence = await berth.parseAsync(args, { from: 'user' }).catch((error: Error) => error.message);
-  return queries[0] ?? sentence;
+  const message = await berth.parseAsync(args, { from: 'user' }).catch((error: Error) => error.message);
+  return queries[0] ?? message;
 }
 
 test.each([
@@ -51,8 +51,8 @@ test.each([
   [['exec', 'web', '--colour', '--', 'ls'], 'unknown option --colour: put the command after "--"'],
   [['exec', 'web', '-c', 'other'], 'no command given: put it after "--"'],
   [['cp', '/nowhere', 'web:/tmp'], '/nowhere: no such file or directory'],
-])('berth %j fails with a message', async (args, sentence) => {
-  expect(await asked(args)).toBe(sentence);
+])('berth %j fails with a message', async (args, message) => {
+  expect(await asked(args)).toBe(message);
 });
 
 test('port-forward fails for a pod that is not running', async () => {

@@ -1,6 +1,6 @@
 #!/bin/bash
 # A fake systemctl for tests: keeps the ExecStart program of a Berth unit running, with the flags from its file.
-# UNIT_FOLDER is the directory of the units, and UNIT_STATE a directory for runtime state.
+# UNIT_DIRECTORY is the directory of the units, and UNIT_STATE a directory for runtime state.
 set -eu
 verb=$1
 shift
@@ -10,7 +10,7 @@ if [ "${1-}" = --now ]; then
   shift
 fi
 unit=${1-}
-file=$UNIT_FOLDER/$unit
+file=$UNIT_DIRECTORY/$unit
 state=$UNIT_STATE/$unit
 
 stop() {

@@ -37,7 +37,7 @@ export function convert(
     Object.keys(texts).flatMap((name) => (name.startsWith(`${path}/`) ? [name.slice(path.length + 1)] : []));
   const files: ProjectFiles = {
     read: (path) => (Object.hasOwn(texts, path) ? new TextEncoder().encode(texts[path]) : undefined),
-    kindOf: (path) => (Object.hasOwn(texts, path) ? 'file' : list(path).length > 0 ? 'folder' : undefined),
+    kindOf: (path) => (Object.hasOwn(texts, path) ? 'file' : list(path).length > 0 ? 'directory' : undefined),
     list,
     measure(path) {
       const all = [texts[path] ?? '', ...list(path).map((name) => texts[`${path}/${name}`])].join('');

@@ -159,13 +159,13 @@ describe.each([
 });
 
 test.each(['configs', 'secrets'])('a file in %s is limited to 1 MiB', (section) => {
-  const refusalsAt = (bytes: number) =>
+  const errorsAt = (bytes: number) =>
     convert({
       'compose.yaml': `services: {web: {image: a}}\n${section}: {large: {file: large}}`,
       large: 'x'.repeat(bytes),
     }).errors;
-  expect(refusalsAt(2 ** 20)).toEqual([]);
-  expect(refusalsAt(2 ** 20 + 1)).toEqual([expect.stringContaining('the limit is 1048576')]);
+  expect(errorsAt(2 ** 20)).toEqual([]);
+  expect(errorsAt(2 ** 20 + 1)).toEqual([expect.stringContaining('the limit is 1048576')]);
 });
 
 test.each<[string, readonly string[]]>([

@@ -8,7 +8,7 @@ export function outline(stack: Stack): string {
 
 function serviceLines({ name, waitsFor, workload }: StackService, stack: Stack): readonly string[] {
   const spec = workload.spec.template.spec;
-  const copies = 'replicas' in workload.spec && workload.spec.replicas !== 1 ? ` x${workload.spec.replicas}` : '';
+  const replicas = 'replicas' in workload.spec && workload.spec.replicas !== 1 ? ` x${workload.spec.replicas}` : '';
   const images = (spec?.containers ?? []).map(({ image }) => image).join(' + ');
   const volumes = new Map((spec?.volumes ?? []).map((volume) => [volume.name, volume]));
   const mounts = (spec?.containers ?? []).flatMap(({ volumeMounts = [] }) =>
@@ -23,7 +23,7 @@ function serviceLines({ name, waitsFor, workload }: StackService, stack: Stack):
   );
   const order = waitsFor.map(({ condition, service }) => `  after ${service} ${condition.replace('service_', '')}`);
   return [
-    `${name}: ${workload.kind}${copies} of ${images}`,
+    `${name}: ${workload.kind}${replicas} of ${images}`,
     ...order,
     ...hostPorts,
     ...opened(workload.metadata.name, stack),

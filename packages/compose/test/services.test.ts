@@ -57,8 +57,8 @@ test.each([
   [1, false],
   [65_535, false],
   [65_536, true],
-])('ports go from 1 to 65535 (%i, rejected: %s)', (port, isRefused) => {
-  expect(convert(`services: {web: {image: a, ports: ["8080:${port}"]}}`).errors.length > 0).toBe(isRefused);
+])('ports go from 1 to 65535 (%i, rejected: %s)', (port, isRejected) => {
+  expect(convert(`services: {web: {image: a, ports: ["8080:${port}"]}}`).errors.length > 0).toBe(isRejected);
 });
 
 test('max_replicas_per_node 0 means no limit', () => {

@@ -36,6 +36,7 @@ export interface ServerTimings {
 
 /** The schedule of automatic snapshots. */
 export interface SnapshotSchedule {
+  /** The directory that snapshots are saved in. */
   readonly folder: string;
   readonly everyMs: number;
   /** How many of the newest snapshots are kept. */

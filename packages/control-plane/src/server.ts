@@ -93,7 +93,7 @@ async function openKubeconfig(
   const wanted = {
     world,
     dataDir: dataDirectory.dataDir,
-    get authority() {
+    get ca() {
       return trust.issuer;
     },
     server,

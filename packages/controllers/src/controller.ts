@@ -251,7 +251,7 @@ export interface OwnerIsGone {
 
 /** No remaining dependent blocks the deletion of an owner. */
 export interface NoBlockingDependents {
-  readonly kind: 'nobodyHolds';
+  readonly kind: 'noBlockingDependents';
   readonly owner: Dependent;
   readonly propagation: 'Orphan' | 'Foreground';
 }

@@ -7,7 +7,6 @@ import { lockDataDirectory } from './identity/directory-lock.ts';
 import { IdentityFiles, type KnownServer, type NodeIdentity } from './identity/node-identity.ts';
 import type { Log } from './logging/log.ts';
 import { processLog } from './logging/process-log.ts';
-import { type Machine, openMachine } from './machine.ts';
 import { agentInstruments, agentMetrics } from './metrics/agent-metrics.ts';
 import { KubeletPort } from './metrics/kubelet-port.ts';
 import { agentEndpoints, MetricsServer } from './metrics/metrics-server.ts';
@@ -19,6 +18,7 @@ import { nodeEndpoints } from './node-endpoints.ts';
 import { describeNode } from './node-facts.ts';
 import { writeNodeRecord } from './node-record.ts';
 import { openNodeWork } from './node-work.ts';
+import { type Host, openHost } from './open-host.ts';
 import type { NodeScope } from './pod-model/container-identity.ts';
 import { ensureSandboxImage } from './sandbox/sandbox-image.ts';
 import { openServerLink } from './server-link.ts';
@@ -54,11 +54,11 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   stack.use(await lockDataDirectory(options.dataDir));
   const identityRef: IdentityRef = { current: await findIdentity(options, { files, world, log, signal: stop.signal }) };
   const servers = stack.use(await KnownServers.open(files, identityRef.current.servers, log));
-  const machine = await openMachine(options, world, log, stop.signal);
+  const host = await openHost(options, world, log, stop.signal);
   const { nodeName, clusterId } = identityRef.current;
   const scope = { clusterId, nodeName };
-  const facts = await prepareNode(options, machine, scope, identityRef.current);
-  const sandboxImage = await ensureSandboxImage(machine.engine, machine.engineInfo.architecture);
+  const facts = await prepareNode(options, host, scope, identityRef.current);
+  const sandboxImage = await ensureSandboxImage(host.engine, host.engineInfo.architecture);
 
   // The session is constructed first, because the node's components send requests through it. The link starts it.
   const reports = new ReportQueue(() => session.flush());
@@ -75,7 +75,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   const work = stack.use(
     await openNodeWork({
       options,
-      machine,
+      host,
       identity: identityRef.current,
       scope,
       facts,
@@ -105,7 +105,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     ...work.notReady(),
     ...(session.connected ? [] : [session.rejection ?? 'no server can be reached']),
   ];
-  const images = { engine: machine.engine, provide: work.images.provide.bind(work.images) };
+  const images = { engine: host.engine, provide: work.images.provide.bind(work.images) };
   const kubelet = nodeEndpoints({ options, work, metrics, identity: () => identityRef.current, world });
   const endpoints = agentEndpoints({ registry: metrics.registry, kubelet, notReady, images });
   stack.use(
@@ -161,15 +161,15 @@ interface IdentityRef {
 /** Writes the node record for a later cleanup, assigns the node's address if requested, and inspects the host. */
 async function prepareNode(
   options: AgentOptions,
-  machine: Machine,
+  host: Host,
   scope: NodeScope,
   identity: NodeIdentity,
 ): Promise<NodeFacts> {
   const { containerLogDir, dataDir, runtimeDir, engineSocket, machinePid, nodeIp } = options;
   const hostProcess = machinePid === undefined ? {} : { machinePid };
   await writeNodeRecord(dataDir, { ...scope, runtimeDir, engineSocket, containerLogDir, ...hostProcess });
-  if (options.createNodeIp && nodeIp !== undefined) await addNodeAddress(machine.commands, bridgeName(scope), nodeIp);
-  return describeNode(options, machine, nodeIp ?? (await addressTowards(serverHost(identity))));
+  if (options.createNodeIp && nodeIp !== undefined) await addNodeAddress(host.commands, bridgeName(scope), nodeIp);
+  return describeNode(options, host, nodeIp ?? (await addressTowards(serverHost(identity))));
 }
 
 interface IdentityDependencies {

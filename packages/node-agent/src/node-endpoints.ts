@@ -15,7 +15,7 @@ import {
 } from './metrics/kubelet-endpoints.ts';
 import { MetricText } from './metrics/metric-text.ts';
 import { statsSummary } from './metrics/stats-summary.ts';
-import { nodeVersion } from './node/machine-facts.ts';
+import { nodeVersion } from './node/host-facts.ts';
 import type { NodeWork } from './node-work.ts';
 import { isMember, isSandbox } from './pod-model/observed-container.ts';
 import { NodeStatsReader } from './usage/node-stats.ts';
@@ -32,8 +32,8 @@ export interface NodeEndpointsOptions {
 /** The kubelet endpoints that monitoring tools read. Every response is computed on request. */
 export function nodeEndpoints(parts: NodeEndpointsOptions): KubeletEndpoints {
   const { metrics, options, work, world } = parts;
-  const { config, containers, machine, usage } = work;
-  const { commands, engineInfo } = machine;
+  const { config, containers, host, usage } = work;
+  const { commands, engineInfo } = host;
   const engineDirectory = engineInfo.rootDirectory;
   const reader = new NodeStatsReader({
     containers: () => containers.existing(),
@@ -41,7 +41,7 @@ export function nodeEndpoints(parts: NodeEndpointsOptions): KubeletEndpoints {
     filePrefix: commands.filePrefix,
     clock: world.clock,
   });
-  const storage = new StorageStats({ ...machine, engineDirectory, config, world });
+  const storage = new StorageStats({ ...host, engineDirectory, config, world });
   const summary: KubeletEndpoint['render'] = async (query) => {
     const pods = new Map(podsOf(work).map((pod) => [pod.metadata.uid, pod]));
     return await statsSummary({
@@ -53,7 +53,7 @@ export function nodeEndpoints(parts: NodeEndpointsOptions): KubeletEndpoints {
       storage:
         query.get('only_cpu_and_memory') === 'true'
           ? undefined
-          : { stats: storage, dataDir: machine.directories.onDisk, engineDirectory },
+          : { stats: storage, dataDir: host.directories.onDisk, engineDirectory },
     });
   };
   const ofMetrics = (render: KubeletEndpoint['render']): KubeletEndpoint => ({
@@ -146,7 +146,7 @@ function kubeletConfiguration({ options, work }: NodeEndpointsOptions): object {
     clusterDNS: address === '' ? [] : [address],
     maxPods: podsMax,
     systemReserved: reserved,
-    cgroupDriver: work.machine.engineInfo.cgroupDriver,
+    cgroupDriver: work.host.engineInfo.cgroupDriver,
     imageGCHighThresholdPercent: imageCleaning.highPercent,
     imageGCLowThresholdPercent: imageCleaning.lowPercent,
     podLogsDir: containerLogDir && `${containerLogDir}/pods`,

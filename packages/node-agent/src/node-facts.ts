@@ -1,19 +1,19 @@
 import { hostnameLabel } from '@berth/api';
 import type { AgentOptions } from './agent-options.ts';
 import { deviceCapacity } from './device/device-inventory.ts';
-import type { Machine } from './machine.ts';
-import { diskSpace, nodeSystemInfo } from './node/machine-facts.ts';
+import { diskSpace, nodeSystemInfo } from './node/host-facts.ts';
 import { nodeAllocatable, nodeCapacity } from './node/node-resources.ts';
 import type { NodeFacts } from './node/node-status.ts';
+import type { Host } from './open-host.ts';
 
 /** Collects the static properties of the Node. */
-export async function describeNode(options: AgentOptions, machine: Machine, nodeIp: string): Promise<NodeFacts> {
-  const { engineInfo, commands, directories } = machine;
+export async function describeNode(options: AgentOptions, host: Host, nodeIp: string): Promise<NodeFacts> {
+  const { engineInfo, commands, directories } = host;
   const { cpus, memoryBytes, architecture } = engineInfo;
   const { totalBytes: diskBytes } = await diskSpace(directories.own(options.dataDir));
   const capacity = {
     ...nodeCapacity({ cpus, memoryBytes, diskBytes }, options.podsMax),
-    ...deviceCapacity(machine.devices),
+    ...deviceCapacity(host.devices),
   };
   return {
     name: options.name,

@@ -1,18 +1,18 @@
 import type { World } from '@berth/world';
 import type { AgentOptions } from './agent-options.ts';
-import type { Machine } from './machine.ts';
 import { DiskWatch } from './node/disk-watch.ts';
-import { diskSpace, memoryAvailableBytes, pidsInUse } from './node/machine-facts.ts';
+import { diskSpace, memoryAvailableBytes, pidsInUse } from './node/host-facts.ts';
 import { NodeWatch, type NodeWatchOptions } from './node/node-watch.ts';
 import type { NodeStorage } from './node-storage.ts';
+import type { Host } from './open-host.ts';
 
 /** Watches everything on this machine that the Node's conditions report. */
 export function openNodeWatch(
-  { machine, options, world }: { readonly machine: Machine; readonly options: AgentOptions; readonly world: World },
+  { host, options, world }: { readonly host: Host; readonly options: AgentOptions; readonly world: World },
   storage: NodeStorage,
   onChange: NodeWatchOptions['onChange'],
 ): NodeWatch {
-  const { engine, engineInfo, directories, imageDirectory } = machine;
+  const { engine, engineInfo, directories, imageDirectory } = host;
   const disks = [
     { path: options.dataDir, holds: "the agent's data" },
     { path: directories.onDisk, holds: 'emptyDir volumes' },
@@ -26,7 +26,7 @@ export function openNodeWatch(
     world,
     disks: new DiskWatch(disks, (path) => diskSpace(directories.own(path)), world.timers),
     memoryAvailableBytes,
-    pidsFreeShare: async () => 1 - (await pidsInUse()) / machine.pidsMax,
+    pidsFreeShare: async () => 1 - (await pidsInUse()) / host.pidsMax,
     volumeProblems: () => storage.disk.problems(),
     unresponsiveVolumes: () => storage.access.unresponsivePaths(),
     onChange,

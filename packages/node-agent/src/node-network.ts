@@ -10,11 +10,11 @@ import { clusterNameServers, configuredServers, dnsPort, parseNameServer } from 
 import { messageOf } from './engine/engine-error.ts';
 import type { NodeIdentity } from './identity/node-identity.ts';
 import type { Log } from './logging/log.ts';
-import type { Machine } from './machine.ts';
 import { ClusterNetwork, type ClusterNetworkOptions } from './network/cluster-network.ts';
 import { HealthCheckPorts } from './network/health-check-ports.ts';
-import { machineAddresses } from './network/machine-addresses.ts';
-import { MachinePodNetwork } from './network/machine-pod-network.ts';
+import { hostAddresses } from './network/host-addresses.ts';
+import { HostPodNetwork } from './network/host-pod-network.ts';
+import type { Host } from './open-host.ts';
 import type { NodeScope } from './pod-model/container-identity.ts';
 import type { ObservedContainer } from './pod-model/observed-container.ts';
 import type { EventSink } from './pod-model/pod-ports.ts';
@@ -26,7 +26,7 @@ const checkIntervalMs = 5000;
 const fullCheckEvery = 12;
 
 export interface NodeNetworkOptions extends Required<Pick<ClusterNetworkOptions, 'reservedAddresses'>> {
-  readonly machine: Machine;
+  readonly host: Host;
   readonly identity: NodeIdentity;
   readonly scope: NodeScope;
   readonly nodeIp: string;
@@ -39,7 +39,7 @@ export interface NodeNetworkOptions extends Required<Pick<ClusterNetworkOptions,
 
 /** The node's networking: pod interfaces, services, host ports and DNS. */
 export class NodeNetwork implements AsyncDisposable {
-  readonly pods: MachinePodNetwork;
+  readonly pods: HostPodNetwork;
   readonly cluster: ClusterNetwork;
   readonly #options: NodeNetworkOptions;
   readonly #stop = new AbortController();
@@ -56,12 +56,12 @@ export class NodeNetwork implements AsyncDisposable {
 
   constructor(options: NodeNetworkOptions) {
     this.#options = options;
-    const { machine, identity, scope, nodeIp, world, log, containers, events, onApplied } = options;
-    const { commands, nft } = machine;
+    const { host, identity, scope, nodeIp, world, log, containers, events, onApplied } = options;
+    const { commands, nft } = host;
     const { podCidr, serviceCidr, clusterDomain } = identity.settings;
     this.#zone = new ClusterZone(clusterDomain, { services: [] }, nodeIp);
     const hostPortIps = () => (this.cluster.isShared ? [nodeIp] : []);
-    this.pods = new MachinePodNetwork({ commands, nft, world, log, scope, hostPortIps, containers, events });
+    this.pods = new HostPodNetwork({ commands, nft, world, log, scope, hostPortIps, containers, events });
     this.cluster = new ClusterNetwork({
       commands,
       nft,
@@ -121,10 +121,10 @@ export class NodeNetwork implements AsyncDisposable {
   }
 
   async #openHealthChecks(): Promise<void> {
-    const { log, machine, nodeIp, scope } = this.#options;
+    const { log, host, nodeIp, scope } = this.#options;
     // Nodes that share a machine each answer at their own address.
-    const host = (await machineAddresses(machine.commands)).isCreatedByBerth(nodeIp) ? nodeIp : '0.0.0.0';
-    this.#healthChecks ??= new HealthCheckPorts({ nodeName: scope.nodeName, host, log });
+    const listenIp = (await hostAddresses(host.commands)).isCreatedByBerth(nodeIp) ? nodeIp : '0.0.0.0';
+    this.#healthChecks ??= new HealthCheckPorts({ nodeName: scope.nodeName, host: listenIp, log });
     this.#updateHealthChecks();
   }
 
@@ -133,15 +133,15 @@ export class NodeNetwork implements AsyncDisposable {
   }
 
   async #openDns(): Promise<void> {
-    const { machine, world, log } = this.#options;
-    const { filePrefix } = machine.commands;
+    const { host, world, log } = this.#options;
+    const { filePrefix } = host.commands;
     const forwarder = new DnsForwarder(world, async (name) => {
       const servers =
         configuredServers(this.cluster.current?.dns, name) ?? (await hostResolver(filePrefix)).nameservers;
       // A query must not come back to an agent, which would forward it again.
       return servers.filter((server) => {
-        const { host, port } = parseNameServer(server);
-        return port !== dnsPort || (host !== this.pods.gateway && !this.#nameServers.has(host));
+        const { host: ip, port } = parseNameServer(server);
+        return port !== dnsPort || (ip !== this.pods.gateway && !this.#nameServers.has(ip));
       });
     });
     const responder = new DnsResponder({ zone: () => this.#currentZone(), forwarder, world });
@@ -175,7 +175,7 @@ export class NodeNetwork implements AsyncDisposable {
   }
 
   async #verify(whole: boolean): Promise<void> {
-    const tables = await this.#options.machine.nft.tables();
+    const tables = await this.#options.host.nft.tables();
     await this.pods.verify(tables);
     await this.cluster.verify(tables);
     if (!whole) return;

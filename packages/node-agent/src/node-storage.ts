@@ -1,6 +1,6 @@
 import type { World } from '@berth/world';
 import type { Log } from './logging/log.ts';
-import type { Machine } from './machine.ts';
+import type { Host } from './open-host.ts';
 import type { EventSink } from './pod-model/pod-ports.ts';
 import type { ConfigView } from './pod-spec/config-store.ts';
 import type { ReportQueue } from './session/report-queue.ts';
@@ -15,7 +15,7 @@ import { VolumeDisk } from './volume/volume-disk.ts';
 import { VolumeMounter } from './volume/volume-mounter.ts';
 
 export interface NodeStorageOptions extends Pick<DriverMounterOptions, 'onDue' | 'tokens'> {
-  readonly machine: Pick<Machine, 'commands' | 'engine' | 'directories' | 'mounts'>;
+  readonly host: Pick<Host, 'commands' | 'engine' | 'directories' | 'mounts'>;
   /** The labels that every container of this node has. */
   readonly labels: Readonly<Record<string, string>>;
   readonly kubeletDir: string;
@@ -41,15 +41,15 @@ export interface NodeStorage extends Disposable {
 }
 
 export function createNodeStorage(options: NodeStorageOptions): NodeStorage {
-  const { config, events, kubeletDir, log, machine, onDrivers, onDue, reports, tokens, world } = options;
-  const { directories, mounts } = machine;
+  const { config, events, kubeletDir, log, host, onDrivers, onDue, reports, tokens, world } = options;
+  const { directories, mounts } = host;
   const access = new VolumeWorker({ world });
   const disk = new VolumeDisk(directories, world.timers);
   const localVolumes = new LocalVolumes({
     directories,
     disk,
     access,
-    quota: new DirectoryQuota(machine.commands),
+    quota: new DirectoryQuota(host.commands),
     world,
     log,
     report: (report) => reports.folder(report),
@@ -75,7 +75,7 @@ export function createNodeStorage(options: NodeStorageOptions): NodeStorage {
   return {
     access,
     disk,
-    imageVolumes: new ImageVolumes({ ...machine, labels: options.labels }),
+    imageVolumes: new ImageVolumes({ ...host, labels: options.labels }),
     localVolumes,
     drivers,
     mounter: new VolumeMounter({ directories, mounts, access, config, localVolumes, drivers, events }),

@@ -5,26 +5,26 @@ import { CgroupUsage } from './cgroup/usage-source.ts';
 import { openContainerLogs } from './container-logs/open-container-logs.ts';
 import { hostResolver } from './dns/host-resolver.ts';
 import { killOrphans } from './host/orphan-processes.ts';
+import { hostPodPorts, type NodeContext, type PodComponents } from './host-pod-ports.ts';
 import { ImageCleaner } from './image/image-cleaner.ts';
 import { EngineImageProvider } from './image/image-provider.ts';
 import { ImageUse } from './image/image-use.ts';
 import { PrivateImages } from './image/private-images.ts';
-import type { Machine } from './machine.ts';
-import { machinePodPorts, type NodeContext, type PodComponents } from './machine-pod-ports.ts';
 import type { AgentGauges } from './metrics/agent-metrics.ts';
-import { diskSpace } from './node/machine-facts.ts';
+import { diskSpace } from './node/host-facts.ts';
 import { nodeStatus } from './node/node-status.ts';
 import type { NodeWatch } from './node/node-watch.ts';
 import { openNodeWatch } from './node-health.ts';
 import { NodeNetwork, type NodeNetworkOptions } from './node-network.ts';
 import { createNodeStorage, type NodeStorage } from './node-storage.ts';
+import type { Host } from './open-host.ts';
 import { PodManager } from './pod/pod-manager.ts';
 import { scopeLabels } from './pod-model/container-identity.ts';
 import { ContainerTable } from './pod-model/container-table.ts';
 import { isMember, type ObservedContainer } from './pod-model/observed-container.ts';
 import { specifiedContainers } from './pod-model/pod-situation.ts';
 import { ConfigStore } from './pod-spec/config-store.ts';
-import { MachineHealthChecker } from './probe/health-check.ts';
+import { HostHealthChecker } from './probe/health-check.ts';
 import { NodeProber } from './probe/node-prober.ts';
 import { EventReports } from './session/event-reports.ts';
 import type { ReportQueue } from './session/report-queue.ts';
@@ -35,7 +35,7 @@ import { ProbeTiming } from './usage/probe-timing.ts';
 import { type AddressedPod, fetchText, SeriesReader } from './usage/series-reader.ts';
 import { UsageMeter } from './usage/usage-meter.ts';
 import { PodCertificateManager, type RequestCertificate } from './volume/pod-certificate-manager.ts';
-import { MachinePodFiles } from './volume/pod-files.ts';
+import { HostPodFiles } from './volume/pod-files.ts';
 import { type RequestToken, TokenManager } from './volume/token-manager.ts';
 
 export interface NodeWorkOptions extends NodeContext {
@@ -47,13 +47,13 @@ export interface NodeWorkOptions extends NodeContext {
 
 /** The components that run pods on this node. They keep working while no server is reachable. */
 export interface NodeWork extends AsyncDisposable {
-  readonly machine: Machine;
+  readonly host: Host;
   /** The runtime directory, as a path in the agent's mount namespace. */
   readonly runtimeDir: string;
   readonly config: ConfigStore;
   readonly reports: ReportQueue;
   readonly network: NodeNetwork;
-  readonly files: MachinePodFiles;
+  readonly files: HostPodFiles;
   readonly tokens: TokenManager;
   readonly storage: NodeStorage;
   readonly containers: ContainerTable;
@@ -71,15 +71,15 @@ export interface NodeWork extends AsyncDisposable {
  * engine's containers are known. No pod is assigned before that, because the caller connects to a server afterwards.
  */
 export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> {
-  const { options, machine, scope, reports, world, log } = context;
+  const { options, host, scope, reports, world, log } = context;
   await using stack = new AsyncDisposableStack();
 
   const imageUse = await ImageUse.open(join(options.dataDir, 'images.json'), world, log);
-  const privateImages = await PrivateImages.open(join(options.dataDir, 'private-images.json'), machine.engine, log);
-  const logs = await openContainerLogs({ ...options, machine, onGap: () => context.metrics.logGaps.inc(), world, log });
+  const privateImages = await PrivateImages.open(join(options.dataDir, 'private-images.json'), host.engine, log);
+  const logs = await openContainerLogs({ ...options, host, onGap: () => context.metrics.logGaps.inc(), world, log });
   stack.use(logs);
   const onLost = (containerIds: readonly string[]) => void killOrphans(containerIds, log);
-  const containers = stack.use(await ContainerTable.open({ engine: machine.engine, world, scope, log, onLost }));
+  const containers = stack.use(await ContainerTable.open({ engine: host.engine, world, scope, log, onLost }));
 
   // Do not await between here and `subscribe`: the callbacks may run only once all components exist.
   const onDue = (uid: string): void => podManager.filesDue(uid);
@@ -93,7 +93,7 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
     onDue,
   });
   const storage = createNodeStorage({
-    machine,
+    host,
     labels: scopeLabels(scope),
     kubeletDir: options.kubeletDir,
     config,
@@ -107,8 +107,8 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
   });
   const files = createPodFiles(context, network, config, { storage, tokens, certificates });
   const images = new EngineImageProvider({
-    engine: machine.engine,
-    defaultRegistry: machine.engineInfo.defaultRegistry,
+    engine: host.engine,
+    defaultRegistry: host.engineInfo.defaultRegistry,
     config,
     events: new EventReports(reports),
     world,
@@ -131,16 +131,16 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
   );
   const imageCleaner = new ImageCleaner({
     ...options.imageCleaning,
-    engine: machine.engine,
+    engine: host.engine,
     use: imageUse,
     usedNow: () => imagesOf(containers.existing()),
     wanted: () => podManager.pods().flatMap(imageReferences),
-    disk: () => diskSpace(machine.directories.own(machine.imageDirectory)),
+    disk: () => diskSpace(host.directories.own(host.imageDirectory)),
     world,
     log,
     onRemoved: () => context.metrics.imagesRemoved.inc(),
   });
-  const diskContext = { ...machine, engineDirectory: machine.engineInfo.rootDirectory };
+  const diskContext = { ...host, engineDirectory: host.engineInfo.rootDirectory };
   const diskGuard = new DiskGuard({
     pods: () => podManager.reported(),
     measure: (pod) => diskUse(diskContext, pod, containers.ofPod(pod.metadata.uid ?? '')),
@@ -149,7 +149,7 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
     log,
   });
   const seriesReader = new SeriesReader({ pods: () => runningPods(podManager), fetchText, clock: world.clock });
-  const groups = new CgroupUsage(machine.commands);
+  const groups = new CgroupUsage(host.commands);
   const meter = new UsageMeter({
     source: groups,
     containers: () => containers.existing(),
@@ -191,8 +191,8 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
 
   const running = stack.move();
   return {
-    machine,
-    runtimeDir: machine.directories.own(options.runtimeDir),
+    host,
+    runtimeDir: host.directories.own(options.runtimeDir),
     config,
     reports,
     network,
@@ -235,13 +235,13 @@ function imagesOf(containers: readonly ObservedContainer[]): readonly string[] {
 }
 
 function createNetwork(
-  { machine, identity, scope, facts, metrics, reports, reservedAddresses, world, log }: NodeWorkOptions,
+  { host, identity, scope, facts, metrics, reports, reservedAddresses, world, log }: NodeWorkOptions,
   containers: ContainerTable,
   onChange: () => void,
 ): NodeNetwork {
   const [nodeIp = ''] = facts.addresses;
   return new NodeNetwork({
-    machine,
+    host,
     identity,
     scope,
     nodeIp,
@@ -259,7 +259,7 @@ function createNetwork(
 }
 
 function createPodFiles(
-  { machine, facts }: NodeWorkOptions,
+  { host, facts }: NodeWorkOptions,
   network: NodeNetwork,
   config: ConfigStore,
   {
@@ -267,10 +267,10 @@ function createPodFiles(
     storage,
     tokens,
   }: Pick<NodeWork, 'storage' | 'tokens'> & { readonly certificates: PodCertificateManager },
-): MachinePodFiles {
-  const { directories, mounts, commands } = machine;
+): HostPodFiles {
+  const { directories, mounts, commands } = host;
   const { name: nodeName, addresses: hostIps, allocatable } = facts;
-  return new MachinePodFiles({
+  return new HostPodFiles({
     directories,
     mounts,
     tokens,
@@ -290,10 +290,10 @@ function createPodManager(
   context: NodeWorkOptions,
   components: Omit<PodComponents, 'checker' | 'events' | 'podOf'>,
 ): { readonly podManager: PodManager; readonly prober: NodeProber } {
-  const { machine, facts, metrics, reports, world } = context;
+  const { host, facts, metrics, reports, world } = context;
   const hostIps = () => facts.addresses;
   const events = new EventReports(reports);
-  const checker = new MachineHealthChecker(machine.engine, world);
+  const checker = new HostHealthChecker(host.engine, world);
   const statuses = new StatusReports({
     reports,
     world,
@@ -314,7 +314,7 @@ function createPodManager(
     },
   });
   const podManager: PodManager = new PodManager({
-    ports: machinePodPorts(context, { ...components, events, checker, podOf: (uid) => podManager.find(uid)?.pod }),
+    ports: hostPodPorts(context, { ...components, events, checker, podOf: (uid) => podManager.find(uid)?.pod }),
     hostIps,
     allocatable: facts.allocatable,
     onStatus: (pod, status) => statuses.status(pod, status),

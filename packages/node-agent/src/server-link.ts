@@ -2,7 +2,7 @@ import type { Server } from 'node:http';
 import type { World } from '@berth/world';
 import type { NodeIdentity } from './identity/node-identity.ts';
 import type { Log } from './logging/log.ts';
-import { nodeVersion } from './node/machine-facts.ts';
+import { nodeVersion } from './node/host-facts.ts';
 import { describedNode, type NodeFacts } from './node/node-status.ts';
 import type { NodeWork } from './node-work.ts';
 import { isMember, isSandbox } from './pod-model/observed-container.ts';
@@ -38,7 +38,7 @@ export interface ServerLinkOptions {
 /** Connects the node to the control plane: applies the servers' messages and sends the node's reports. */
 export function openServerLink(options: ServerLinkOptions): AsyncDisposable {
   const { identity, session, facts, work, endpoints, world, log, onCaBundle, onRemoved, onUnreachable } = options;
-  const { machine, podManager, containers, config, network, files, reports, watch, storage } = work;
+  const { host, podManager, containers, config, network, files, reports, watch, storage } = work;
   const processId = world.random.uuid();
   const checkpoint = new Checkpoint(work.runtimeDir);
   const assignment = new NodeAssignment({
@@ -53,9 +53,9 @@ export function openServerLink(options: ServerLinkOptions): AsyncDisposable {
     onRemoveFolder: (request) => void storage.localVolumes.remove(request),
     leftovers: () => files.uids(),
   });
-  const dialer = new NetworkDialer({ commands: machine.commands, world });
+  const dialer = new NetworkDialer({ commands: host.commands, world });
   const tunnels = new TunnelHandler({
-    engine: machine.engine,
+    engine: host.engine,
     dialer,
     pages: endpoints,
     identity,
@@ -119,7 +119,7 @@ export function openServerLink(options: ServerLinkOptions): AsyncDisposable {
       assignment.end();
       onRemoved();
     },
-    onDuplicate: () => void assignment.giveWay(),
+    onDuplicate: () => void assignment.yieldToDuplicate(),
     hello: () => ({
       nodeName: facts.name,
       processId,

@@ -21,7 +21,7 @@ function table(services: readonly agentV1.ServiceEntry[], more: Partial<ServiceR
     podCidrs: ['10.244.0.0/16'],
     serviceCidr: '10.96.0.0/16',
     localNodes: [{ nodeName: 'n1', nodeIp, podCidr: '10.244.1.0/24', zone: '' }],
-    machineAddresses: [nodeIp, otherNodeIp, serverIp],
+    hostAddresses: [nodeIp, otherNodeIp, serverIp],
     createdAddresses: [],
     isTaken: () => false,
     ...more,

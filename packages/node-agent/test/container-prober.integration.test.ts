@@ -7,7 +7,7 @@ import { Server, ServerCredentials } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
 import { FakeEngine } from '../src/engine/fake-engine.ts';
 import { ContainerProber, type ProbeReport } from '../src/probe/container-prober.ts';
-import { type CheckTarget, type HealthResult, MachineHealthChecker } from '../src/probe/health-check.ts';
+import { type CheckTarget, type HealthResult, HostHealthChecker } from '../src/probe/health-check.ts';
 import { LifecycleHooks } from '../src/probe/lifecycle-hooks.ts';
 import { NodeProber } from '../src/probe/node-prober.ts';
 import { portNumber, probesOf } from '../src/probe/probe-settings.ts';
@@ -235,7 +235,7 @@ test('a named port is resolved within the same container', () => {
   ]).toEqual([8080, 80, 81, undefined]);
 });
 
-const checker = new MachineHealthChecker(new FakeEngine({ world: new FakeWorld() }), realWorld);
+const checker = new HostHealthChecker(new FakeEngine({ world: new FakeWorld() }), realWorld);
 
 /** A timeout for checks that get a response, long enough for a busy host. */
 const generousTimeoutMs = 60_000;

@@ -8,7 +8,7 @@ import { afterEach, expect, test, vi } from 'vitest';
 import { commonVersion } from '../src/engine/docker-connection.ts';
 import { DockerEngine, incompatibilitiesOf } from '../src/engine/docker-engine.ts';
 import { drainProgress } from '../src/engine/docker-images.ts';
-import { imageDirectoryOf } from '../src/node/machine-facts.ts';
+import { imageDirectoryOf } from '../src/node/host-facts.ts';
 
 /** A fake engine socket. Requests for which the handler returns undefined get no response. */
 async function engineSocket(answer: (path: string) => object | undefined) {

@@ -176,7 +176,7 @@ describe('firewalld', () => {
       const words = new Map(parts.map(([name = '', text = '']) => [name, text]));
       const isKept = words.has('--permanent');
       const { policies, zones } = isKept ? this.kept : this.live;
-      const refuse = (code: number): never => {
+      const fail = (code: number): never => {
         throw new CommandError(program, code, args.join(' '));
       };
       const store = (rules: Partial<Rules>): string => {
@@ -185,8 +185,8 @@ describe('firewalld', () => {
         return 'success';
       };
       const [zone = '', policy] = [words.get('--zone'), words.get('--policy')];
-      const inZone = zones[zone] ?? (words.has('--zone') ? refuse(112) : []);
-      if (policy !== undefined && !policies.includes(policy)) refuse(140);
+      const inZone = zones[zone] ?? (words.has('--zone') ? fail(112) : []);
+      if (policy !== undefined && !policies.includes(policy)) fail(140);
       const [how = '', value = ''] = parts.at(-1) ?? [];
       switch (how) {
         case '--state':
@@ -198,23 +198,21 @@ describe('firewalld', () => {
         case '--list-interfaces':
           return inZone.join(' ');
         case '--get-zone-of-interface':
-          return Object.keys(zones).find((name) => zones[name]?.includes(value)) ?? refuse(2);
+          return Object.keys(zones).find((name) => zones[name]?.includes(value)) ?? fail(2);
         case '--new-zone':
-          return value in zones ? refuse(26) : store({ zones: { ...zones, [value]: [] } });
+          return value in zones ? fail(26) : store({ zones: { ...zones, [value]: [] } });
         case '--new-policy':
-          return policies.includes(value) ? refuse(26) : store({ policies: [...policies, value] });
+          return policies.includes(value) ? fail(26) : store({ policies: [...policies, value] });
         case '--change-interface':
           return store({ zones: { ...zones, [zone]: [...new Set([...inZone, value])] } });
         case '--remove-interface':
           return store({ zones: { ...zones, [zone]: inZone.filter((name) => name !== value) } });
         case '--delete-zone': {
           const { [value]: gone, ...others } = zones;
-          return gone === undefined ? refuse(112) : store({ zones: others });
+          return gone === undefined ? fail(112) : store({ zones: others });
         }
         case '--delete-policy':
-          return policies.includes(value)
-            ? store({ policies: policies.filter((name) => name !== value) })
-            : refuse(140);
+          return policies.includes(value) ? store({ policies: policies.filter((name) => name !== value) }) : fail(140);
         case '--reload':
           this.live = this.kept;
           return 'success';

@@ -2,15 +2,15 @@ import type { Pod } from '@berth/api';
 import { expect, test } from 'vitest';
 import { openHollowNode } from './support/hollow-node.ts';
 import { identityFor, ScriptedServer } from './support/scripted-server.ts';
-import { TestAuthority } from './support/test-authority.ts';
+import { TestCa } from './support/test-authority.ts';
 
 test('a hollow node that loses its session reconnects and reports its pods again', async () => {
-  const authority = new TestAuthority();
-  await using server = await ScriptedServer.open(authority);
+  const ca = new TestCa();
+  await using server = await ScriptedServer.open(ca);
   const removals: string[] = [];
   await using _node = await openHollowNode({
-    identity: identityFor(authority, 'n1', 'c1', [server]),
-    room: { cpu: '1', pods: '10' },
+    identity: identityFor(ca, 'n1', 'c1', [server]),
+    capacity: { cpu: '1', pods: '10' },
     onRemoved: (reason) => removals.push(reason),
   });
   const metadata = { namespace: 'default', name: 'a', uid: 'a' };

@@ -18,27 +18,27 @@ import { lockDataDirectory } from '../src/identity/directory-lock.ts';
 import { joinCluster } from '../src/identity/join-cluster.ts';
 import { IdentityFiles } from '../src/identity/node-identity.ts';
 import { silentLog } from '../src/logging/log.ts';
-import { TestAuthority } from './support/test-authority.ts';
+import { TestCa } from './support/test-authority.ts';
 
 // Processes and sockets are slow on a busy host.
 
 let directory: string;
 let server: Server;
-let authority: TestAuthority;
+let ca: TestCa;
 const asked: string[] = [];
 let rejection: { readonly code: number; readonly message: string; readonly path?: string } | undefined;
 
 /** The join and renewal endpoints of a server. */
 beforeEach(async () => {
   directory = mkdtempSync(join(tmpdir(), 'berth-join-'));
-  authority = new TestAuthority();
+  ca = new TestCa();
   asked.length = 0;
   rejection = undefined;
-  const issued = authority.issue('system:servers', 'system:server:s1');
+  const issued = ca.issue('system:servers', 'system:server:s1');
   const options = {
     key: issued.privateKey,
     cert: issued.certificate,
-    ca: authority.certificate,
+    ca: ca.certificate,
     requestCert: true,
     rejectUnauthorized: false,
   };
@@ -48,7 +48,7 @@ beforeEach(async () => {
     request.on('end', () => {
       asked.push(`${request.method} ${request.url}`);
       const body = chunks.length === 0 ? {} : JSON.parse(Buffer.concat(chunks).toString());
-      if (request.url === '/berth/v1/ca') return response.end(JSON.stringify({ caCertificate: authority.certificate }));
+      if (request.url === '/berth/v1/ca') return response.end(JSON.stringify({ caCertificate: ca.certificate }));
       if (rejection !== undefined && (rejection.path ?? request.url) === request.url) {
         response.writeHead(rejection.code);
         return response.end(JSON.stringify({ kind: 'Status', message: rejection.message }));
@@ -56,12 +56,12 @@ beforeEach(async () => {
       const { port } = server.address() as AddressInfo;
       return response.end(
         JSON.stringify({
-          certificate: authority.certify(
+          certificate: ca.certify(
             'system:nodes',
             `system:node:${body.name ?? 'n1'}`,
             publicKeyOf(body.certificateRequest),
           ),
-          caCertificate: authority.certificate,
+          caCertificate: ca.certificate,
           clusterId: 'c1',
           servers: [{ name: 's1', apiAddress: `127.0.0.1:${port}`, gatewayAddress: '127.0.0.1:1' }],
           settings: { podCidr: '10.244.0.0/16', serviceCidr: '10.96.0.0/16', clusterDomain: 'cluster.local' },
@@ -90,7 +90,7 @@ function url(): string {
 }
 
 function token(change: { readonly role?: string; readonly caHash?: string; readonly id?: string } = {}): string {
-  const hash = createHash('sha256').update(new X509Certificate(authority.certificate).raw).digest('hex');
+  const hash = createHash('sha256').update(new X509Certificate(ca.certificate).raw).digest('hex');
   return `berth1.${change.role ?? 'agent'}.${change.id ?? 'abcdefghij'}.${'0'.repeat(32)}.${change.caHash ?? hash}`;
 }
 
@@ -172,10 +172,10 @@ test('a certificate is renewed with a new key and the same identity', async () =
 });
 
 test('renewal is due at two thirds of the lifetime, plus up to 5% jitter', () => {
-  const { certificate } = authority.issue('system:nodes', 'system:node:n1', 90);
+  const { certificate } = ca.issue('system:nodes', 'system:node:n1', 90);
   const { validFromDate, validToDate } = new X509Certificate(certificate);
   const share =
-    (renewalTimeMs({ certificate, caCertificate: authority.certificate }, realWorld) - validFromDate.getTime()) /
+    (renewalTimeMs({ certificate, caCertificate: ca.certificate }, realWorld) - validFromDate.getTime()) /
     (validToDate.getTime() - validFromDate.getTime());
   expect(share).toBeGreaterThanOrEqual(2 / 3);
   expect(share).toBeLessThanOrEqual(2 / 3 + 1 / 20);

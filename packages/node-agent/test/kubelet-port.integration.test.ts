@@ -11,16 +11,16 @@ import { beforeEach, expect, test } from 'vitest';
 import { silentLog } from '../src/logging/log.ts';
 import { textType } from '../src/metrics/kubelet-endpoints.ts';
 import { KubeletPort, type KubeletPortOptions } from '../src/metrics/kubelet-port.ts';
-import { TestAuthority } from './support/test-authority.ts';
+import { TestCa } from './support/test-authority.ts';
 
-let authority: TestAuthority;
+let ca: TestCa;
 let world: FakeWorld;
 let reviewed: agentV1.KubeletRequest[];
 let port: number;
 let isServerDown: boolean;
 
 beforeEach(() => {
-  authority = new TestAuthority();
+  ca = new TestCa();
   world = new FakeWorld();
   reviewed = [];
   port = 0;
@@ -45,8 +45,8 @@ function open(more: Partial<KubeletPortOptions> = {}): KubeletPort {
       ['/metrics', { subresources: ['metrics'], type: textType, render: () => 'the metrics' }],
       ['/pods', { subresources: ['pods', 'proxy'], type: textType, render: () => 'the pods' }],
     ]),
-    identity: () => ({ nodeName: 'n1', caCertificate: authority.certificate }),
-    askCertificate: async (request) => authority.certify('system:nodes', 'system:node:n1', keyOf(request)),
+    identity: () => ({ nodeName: 'n1', caCertificate: ca.certificate }),
+    askCertificate: async (request) => ca.certify('system:nodes', 'system:node:n1', keyOf(request)),
     async askReview(request) {
       if (isServerDown) throw new Error('no server can be reached');
       reviewed.push(request);
@@ -67,7 +67,7 @@ async function listening(): Promise<void> {
 }
 
 async function ask(path: string, more: RequestOptions = {}): Promise<string> {
-  const trust = { ca: authority.certificate, checkServerIdentity: () => undefined };
+  const trust = { ca: ca.certificate, checkServerIdentity: () => undefined };
   const request = get({ host: '127.0.0.1', port, path, agent: false, ...trust, ...more });
   const [answer] = (await once(request, 'response')) as [IncomingMessage];
   return `${answer.statusCode} ${(await text(answer)).trim()}`;
@@ -90,12 +90,12 @@ test('an endpoint is served only to a client that a server has authenticated and
 test("a client certificate counts only when the cluster's CA has signed it", async () => {
   await using _port = open();
   await listening();
-  const askWith = (issuer: TestAuthority) => {
+  const askWith = (issuer: TestCa) => {
     const { certificate: cert, privateKey: key } = issuer.issue('team', 'prometheus');
     return ask('/metrics', { cert, key });
   };
-  expect(await askWith(authority)).toBe('200 the metrics');
-  expect(await askWith(new TestAuthority()).catch(() => '401 Unauthorized')).toBe('401 Unauthorized');
+  expect(await askWith(ca)).toBe('200 the metrics');
+  expect(await askWith(new TestCa()).catch(() => '401 Unauthorized')).toBe('401 Unauthorized');
   expect(reviewed).toHaveLength(1);
 });
 
@@ -126,7 +126,7 @@ test('a port that is taken is logged, and opened once it is free', async () => {
 test("the certificate follows a change of the cluster's CA", async () => {
   await using _port = open();
   await listening();
-  authority = new TestAuthority();
+  ca = new TestCa();
   await expect(ask('/metrics', good)).rejects.toThrow('certificate');
   await world.advance(30_000);
   expect(await ask('/metrics', good)).toBe('200 the metrics');

@@ -3,8 +3,8 @@ import { FakeWorld } from '@berth/testing';
 import { expect, test } from 'vitest';
 import { HostCommands } from '../src/host/host-commands.ts';
 import { silentLog } from '../src/logging/log.ts';
+import { HostPodNetwork } from '../src/network/host-pod-network.ts';
 import { nodeTableName, vethName } from '../src/network/interface-names.ts';
-import { MachinePodNetwork } from '../src/network/machine-pod-network.ts';
 import type { NftTool } from '../src/network/nft-tool.ts';
 import type { ObservedContainer } from '../src/pod-model/observed-container.ts';
 import { aPod } from './support/fake-node.ts';
@@ -40,7 +40,7 @@ class Machine implements Disposable {
   isPortOpen = false;
   /** nft applies its change but reports a failure. */
   losesAnswer = false;
-  readonly network = new MachinePodNetwork({
+  readonly network = new HostPodNetwork({
     commands: this.commands,
     nft: { apply: (lines: readonly string[]) => this.#apply(lines) } as NftTool,
     world: this.world,

@@ -4,8 +4,8 @@ import { type NodeHealth, nodeStatus } from '../src/node/node-status.ts';
 
 function statusOf(health: Partial<NodeHealth>) {
   const facts = { name: 'n1', labels: {}, taints: [], addresses: [], capacity: {}, allocatable: {}, runtimes: [] };
-  const well = { engineResponds: true, problems: {}, images: [] };
-  return nodeStatus({ ...facts, system: {} as NodeSystemInfo }, { ...well, ...health });
+  const healthy = { engineResponds: true, problems: {}, images: [] };
+  return nodeStatus({ ...facts, system: {} as NodeSystemInfo }, { ...healthy, ...health });
 }
 
 const problem = { reason: 'Some', message: 'do this' };

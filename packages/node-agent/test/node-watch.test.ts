@@ -1,7 +1,7 @@
 import { FakeWorld } from '@berth/testing';
 import { expect, test } from 'vitest';
 import { DiskWatch } from '../src/node/disk-watch.ts';
-import type { DiskSpace } from '../src/node/machine-facts.ts';
+import type { DiskSpace } from '../src/node/host-facts.ts';
 import { NodeWatch } from '../src/node/node-watch.ts';
 
 const spacious = { totalBytes: 1000, freeBytes: 500, totalInodes: 1000, freeInodes: 500 };

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ConfigStore } from '../src/pod-spec/config-store.ts';
 import { PodDirectories } from '../src/volume/pod-directories.ts';
-import { MachinePodFiles, type MachinePodFilesOptions } from '../src/volume/pod-files.ts';
+import { HostPodFiles, type HostPodFilesOptions } from '../src/volume/pod-files.ts';
 import { aPod } from './support/fake-node.ts';
 
 const metadata = { name: 'a', namespace: 'default' };
@@ -21,7 +21,7 @@ function openFiles(root: string) {
   const done: string[] = [];
   const note = (what: string) => (about: string) => done.push(`${what} ${about}`);
   const forVolume = async () => new Map();
-  const files = new MachinePodFiles({
+  const files = new HostPodFiles({
     directories,
     sources: { config },
     mounts: { unmountBelow: note('unmount') },
@@ -29,7 +29,7 @@ function openFiles(root: string) {
     drivers: { release: note('release drivers') },
     tokens: { forVolume, forget: note('forget tokens') },
     certificates: { forVolume, forget: note('forget certificates') },
-  } as unknown as MachinePodFilesOptions);
+  } as unknown as HostPodFilesOptions);
   return { config, done, files };
 }
 

@@ -1,7 +1,7 @@
 import type { PodSpec } from '@berth/api';
 import { expect, test } from 'vitest';
 import { formatResolverSettings, parseResolverSettings, podResolverSettings } from '../src/dns/resolver-settings.ts';
-import { hostsFile, machineHostsFile, podHostname } from '../src/volume/identity-files.ts';
+import { hostNetworkHostsFile, hostsFile, podHostname } from '../src/volume/identity-files.ts';
 import { aPod } from './support/fake-node.ts';
 
 const machine = { nameservers: ['192.0.2.53'], searches: ['corp.example'], options: ['edns0'] };
@@ -11,9 +11,9 @@ const clusterSearches = ['default.svc.cluster.local', 'svc.cluster.local', 'clus
 test.each<{ what: string; spec: Partial<PodSpec>; nameservers: string[]; searches: string[]; options: string[] }>([
   { what: 'by default', spec: {}, nameservers: ['10.244.1.1'], searches: clusterSearches, options: ['ndots:5'] },
   { what: 'with Default', spec: { dnsPolicy: 'Default' }, ...machine },
-  { what: 'with the machine’s network', spec: { hostNetwork: true }, ...machine },
+  { what: 'with the host network', spec: { hostNetwork: true }, ...machine },
   {
-    what: 'with the machine’s network and the cluster’s names',
+    what: 'with the host network and the cluster’s names',
     spec: { hostNetwork: true, dnsPolicy: 'ClusterFirstWithHostNet' },
     nameservers: ['10.244.1.1'],
     searches: clusterSearches,
@@ -83,7 +83,7 @@ test('the hosts file has the short and full name of the pod, and its aliases', (
     '192.0.2.7\ta\tb',
     '',
   ]);
-  expect(machineHostsFile(pod, '127.0.0.1 localhost\n')).toContain(
+  expect(hostNetworkHostsFile(pod, '127.0.0.1 localhost\n')).toContain(
     '127.0.0.1 localhost\n\n# Entries added by HostAliases.\n192.0.2.7',
   );
 });

@@ -5,11 +5,11 @@ import type { Duplex } from 'node:stream';
 import { expect, test } from 'vitest';
 import { connectingMax, ServerStreams } from '../src/tunnel/server-stream.ts';
 import { identityFor } from './support/scripted-server.ts';
-import { TestAuthority } from './support/test-authority.ts';
+import { TestCa } from './support/test-authority.ts';
 
 /** A server that keeps agents waiting until the test releases them. */
-async function openServer(authority: TestAuthority) {
-  const { certificate: cert, privateKey: key } = authority.issue('system:servers', 'server-1');
+async function openServer(ca: TestCa) {
+  const { certificate: cert, privateKey: key } = ca.issue('system:servers', 'server-1');
   const server = createServer({ cert, key });
   const asked: string[] = [];
   const waiting: Duplex[] = [];
@@ -26,7 +26,7 @@ async function openServer(authority: TestAuthority) {
       waiting
         .shift()
         ?.write('HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: berth-stream\r\n\r\n'),
-    refuse: () => waiting.shift()?.end('HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n'),
+    reject: () => waiting.shift()?.end('HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n'),
     [Symbol.dispose]() {
       server.closeAllConnections();
       server.close();
@@ -35,10 +35,10 @@ async function openServer(authority: TestAuthority) {
 }
 
 test('concurrent connections to one server are limited and queued in order, without blocking other servers', async () => {
-  const authority = new TestAuthority();
-  using busy = await openServer(authority);
-  using idle = await openServer(authority);
-  const identity = identityFor(authority, 'n1', 'c1', []);
+  const ca = new TestCa();
+  using busy = await openServer(ca);
+  using idle = await openServer(ca);
+  const identity = identityFor(ca, 'n1', 'c1', []);
   const streams = new ServerStreams();
   const names = Array.from({ length: 3 * connectingMax }, (_, index) => String(index));
   const opened = names.map((name) => streams.open(() => identity, busy.address, name));
@@ -56,10 +56,10 @@ test('concurrent connections to one server are limited and queued in order, with
 });
 
 test('a client that has already disconnected causes no warning', async () => {
-  const authority = new TestAuthority();
-  using server = await openServer(authority);
-  const opened = new ServerStreams().open(() => identityFor(authority, 'n1', 'c1', []), server.address, 'late');
+  const ca = new TestCa();
+  using server = await openServer(ca);
+  const opened = new ServerStreams().open(() => identityFor(ca, 'n1', 'c1', []), server.address, 'late');
   await expect.poll(() => server.asked).toEqual(['late']);
-  server.refuse();
+  server.reject();
   expect(await opened).toBeUndefined();
 });

@@ -8,20 +8,16 @@ import { ReportQueue } from '../src/session/report-queue.ts';
 import type { ServerPayload } from '../src/session/server-session.ts';
 import { SessionClient } from '../src/session/session-client.ts';
 import { identityFor, json, ScriptedServer } from './support/scripted-server.ts';
-import { TestAuthority } from './support/test-authority.ts';
+import { TestCa } from './support/test-authority.ts';
 
 // Processes and sockets are slow on a busy host.
 
 /** A session client that records its messages and callbacks. */
-async function clientFor(
-  authority: TestAuthority,
-  joinedAt: readonly ScriptedServer[],
-  world = withoutTimeouts(realWorld),
-) {
+async function clientFor(ca: TestCa, joinedAt: readonly ScriptedServer[], world = withoutTimeouts(realWorld)) {
   const heard: ServerPayload[] = [];
   const welcomes: string[] = [];
   const reports = new ReportQueue(() => client.flush());
-  const identity = identityFor(authority, 'n1', 'c1', joinedAt);
+  const identity = identityFor(ca, 'n1', 'c1', joinedAt);
   const files = { loadServers: async () => undefined, saveServers: async () => undefined };
   const servers = await KnownServers.open(files, identity.servers, silentLog);
   let unreachable = 0;
@@ -62,10 +58,10 @@ function status(uid: string, phase: string, gone = false) {
 }
 
 test('a session sends hello, heartbeats and reports', async () => {
-  const authority = new TestAuthority();
-  await using server = await ScriptedServer.open(authority);
-  const { client, reports } = await clientFor(authority, [server]);
-  await using _keeper = client;
+  const ca = new TestCa();
+  await using server = await ScriptedServer.open(ca);
+  const { client, reports } = await clientFor(ca, [server]);
+  await using _client = client;
   await server.until('heartbeats come', () => server.heartbeats >= 3);
   expect(server.hellos).toHaveLength(1);
   expect(server.hellos[0]).toMatchObject({ nodeName: 'n1', processId: 'p', protocolVersion: 1 });
@@ -75,9 +71,9 @@ test('a session sends hello, heartbeats and reports', async () => {
 });
 
 test('when its server dies the agent fails over without delay and resends all state', async () => {
-  const authority = new TestAuthority();
-  await using first = await ScriptedServer.open(authority, 's1');
-  await using second = await ScriptedServer.open(authority, 's2');
+  const ca = new TestCa();
+  await using first = await ScriptedServer.open(ca, 's1');
+  await using second = await ScriptedServer.open(ca, 's2');
   for (const server of [first, second]) server.cluster = [first, second];
   const pauses: number[] = [];
   const sleep: World['timers']['sleep'] = (delayMs, signal) => {
@@ -85,8 +81,8 @@ test('when its server dies the agent fails over without delay and resends all st
     return realWorld.timers.sleep(delayMs, signal);
   };
   const world: World = { ...realWorld, timers: { ...realWorld.timers, sleep } };
-  const { client, reports } = await clientFor(authority, [first, second], withoutTimeouts(world));
-  await using _keeper = client;
+  const { client, reports } = await clientFor(ca, [first, second], withoutTimeouts(world));
+  await using _client = client;
   reports.podStatus(status('a', 'Running'));
   const both = [first, second];
   const sent = await Promise.race(
@@ -102,9 +98,9 @@ test.each([
   { agent: 'is on time', intervalsPerBeat: 1 },
   { agent: 'stalls repeatedly', intervalsPerBeat: 3 },
 ])('an unresponsive server is abandoned by an agent that $agent', async ({ intervalsPerBeat }) => {
-  const authority = new TestAuthority();
-  await using first = await ScriptedServer.open(authority, 's1');
-  await using second = await ScriptedServer.open(authority, 's2');
+  const ca = new TestCa();
+  await using first = await ScriptedServer.open(ca, 's1');
+  await using second = await ScriptedServer.open(ca, 's2');
   for (const server of [first, second]) server.cluster = [first, second];
   let nowMs = 0;
   const every: World['timers']['every'] = (intervalMs, beat) =>
@@ -114,8 +110,8 @@ test.each([
     });
   const clock = { ...realWorld.clock, monotonicMs: () => nowMs };
   const world = withoutTimeouts({ ...realWorld, clock, timers: { ...realWorld.timers, every } });
-  const { client, welcomes } = await clientFor(authority, [first, second], world);
-  await using _keeper = client;
+  const { client, welcomes } = await clientFor(ca, [first, second], world);
+  await using _client = client;
   const both = [first, second];
   const server = await Promise.race(
     both.map((each) => each.until('it has a session', () => each.sessions.length > 0 && each)),
@@ -127,8 +123,8 @@ test.each([
 });
 
 test('a host that accepts connections but never responds is skipped before the next server times out', async () => {
-  const authority = new TestAuthority();
-  await using server = await ScriptedServer.open(authority, 's1');
+  const ca = new TestCa();
+  await using server = await ScriptedServer.open(ca, 's1');
   const silent = createServer();
   await new Promise<void>((resolve) => silent.listen(0, '127.0.0.1', resolve));
   const open = new Set<Socket>();
@@ -136,8 +132,8 @@ test('a host that accepts connections but never responds is skipped before the n
   const { port } = silent.address() as AddressInfo;
   const silentServer = { name: 's0', address: `127.0.0.1:${port}` } as ScriptedServer;
   const inOrder: World = { ...realWorld, random: { ...realWorld.random, integer: () => 0 } };
-  const { client } = await clientFor(authority, [silentServer, server], withoutTimeouts(inOrder, [welcomeMs]));
-  await using _keeper = client;
+  const { client } = await clientFor(ca, [silentServer, server], withoutTimeouts(inOrder, [welcomeMs]));
+  await using _client = client;
   await server.until('it has a session', () => server.sessions.length > 0);
   expect(open.size).toBeGreaterThan(0);
   for (const socket of open) socket.destroy();
@@ -145,13 +141,13 @@ test('a host that accepts connections but never responds is skipped before the n
 });
 
 test('after a goodbye the old session is closed only once the new one is established', async () => {
-  const authority = new TestAuthority();
-  await using first = await ScriptedServer.open(authority, 's1');
-  await using second = await ScriptedServer.open(authority, 's2');
+  const ca = new TestCa();
+  await using first = await ScriptedServer.open(ca, 's1');
+  await using second = await ScriptedServer.open(ca, 's2');
   for (const server of [first, second]) server.cluster = [first, second];
   const inOrder: World = { ...realWorld, random: { ...realWorld.random, integer: () => 0 } };
-  const { client, heard } = await clientFor(authority, [first, second], withoutTimeouts(inOrder));
-  await using _keeper = client;
+  const { client, heard } = await clientFor(ca, [first, second], withoutTimeouts(inOrder));
+  await using _client = client;
   const [server, other] = [first, second];
   await server.until('it has a session', () => server.sessions.length > 0);
   const welcoming = Promise.withResolvers<void>();
@@ -169,18 +165,18 @@ test('after a goodbye the old session is closed only once the new one is establi
 });
 
 test('an agent keeps its session with an impaired server until another server welcomes it', async () => {
-  const authority = new TestAuthority();
-  await using impaired = await ScriptedServer.open(authority, 's1');
-  await using other = await ScriptedServer.open(authority, 's2');
+  const ca = new TestCa();
+  await using impaired = await ScriptedServer.open(ca, 's1');
+  await using other = await ScriptedServer.open(ca, 's2');
   for (const server of [impaired, other]) server.cluster = [impaired, other];
   const inOrder: World = { ...realWorld, random: { ...realWorld.random, integer: () => 0 } };
-  const { client, reports, welcomes } = await clientFor(authority, [impaired, other], withoutTimeouts(inOrder));
-  await using _keeper = client;
+  const { client, reports, welcomes } = await clientFor(ca, [impaired, other], withoutTimeouts(inOrder));
+  await using _client = client;
   await impaired.until('it has a session', () => impaired.heartbeats > 0);
   reports.podStatus(status('a', 'Running'));
   other.rejectAll({ code: rpcStatus.UNAVAILABLE, details: 'the server has no leader' });
   impaired.send({ $case: 'impairment', value: { reason: 'the server has no leader' } });
-  await other.until('the agent has asked repeatedly', () => other.refused >= 3);
+  await other.until('the agent has asked repeatedly', () => other.rejectedCount >= 3);
   expect(client.server).toBe(impaired.address);
   other.rejectAll(undefined);
   await other.until('the agent reports to the other server', () => other.seen.has('a'));
@@ -190,13 +186,13 @@ test('an agent keeps its session with an impaired server until another server we
 });
 
 test('an agent stays with a server that recovers before another one has answered', async () => {
-  const authority = new TestAuthority();
-  await using server = await ScriptedServer.open(authority, 's1');
-  await using other = await ScriptedServer.open(authority, 's2');
+  const ca = new TestCa();
+  await using server = await ScriptedServer.open(ca, 's1');
+  await using other = await ScriptedServer.open(ca, 's2');
   server.cluster = [server, other];
   const inOrder: World = { ...realWorld, random: { ...realWorld.random, integer: () => 0 } };
-  const { client, heard, welcomes } = await clientFor(authority, [server, other], withoutTimeouts(inOrder));
-  await using _keeper = client;
+  const { client, heard, welcomes } = await clientFor(ca, [server, other], withoutTimeouts(inOrder));
+  await using _client = client;
   await server.until('it has a session', () => server.heartbeats > 0);
   const welcoming = Promise.withResolvers<void>();
   other.welcoming = welcoming.promise;
@@ -212,47 +208,47 @@ test('an agent stays with a server that recovers before another one has answered
 });
 
 test('a server with a non-server certificate is rejected', async () => {
-  const authority = new TestAuthority();
-  await using impostor = await ScriptedServer.open(authority, 's1', authority.issue('system:nodes', 'system:node:n2'));
-  await using stranger = await ScriptedServer.open(new TestAuthority(), 's2');
-  await using server = await ScriptedServer.open(authority, 's3');
+  const ca = new TestCa();
+  await using impostor = await ScriptedServer.open(ca, 's1', ca.issue('system:nodes', 'system:node:n2'));
+  await using stranger = await ScriptedServer.open(new TestCa(), 's2');
+  await using server = await ScriptedServer.open(ca, 's3');
   server.cluster = [impostor, stranger, server];
   const inOrder: World = { ...realWorld, random: { ...realWorld.random, integer: () => 0 } };
-  const { client } = await clientFor(authority, [impostor, stranger, server], inOrder);
-  await using _keeper = client;
+  const { client } = await clientFor(ca, [impostor, stranger, server], inOrder);
+  await using _client = client;
   await server.until('only the true one has a session', () => server.sessions.length > 0);
   expect([...impostor.hellos, ...stranger.hellos]).toEqual([]);
 });
 
 test('a removed node is notified once, whether it has a session then or connects later', async () => {
-  const authority = new TestAuthority();
-  await using server = await ScriptedServer.open(authority);
-  const impatient: World = {
+  const ca = new TestCa();
+  await using server = await ScriptedServer.open(ca);
+  const fastWorld: World = {
     ...realWorld,
     timers: { ...realWorld.timers, sleep: (_ms, signal) => realWorld.timers.sleep(1, signal) },
   };
-  const { client, removals } = await clientFor(authority, [server], impatient);
-  await using _keeper = client;
+  const { client, removals } = await clientFor(ca, [server], fastWorld);
+  await using _client = client;
   await server.until('it has a session', () => server.heartbeats > 0);
-  const sentence = 'node n1 was removed: join again';
-  server.rejectAll({ code: rpcStatus.UNAUTHENTICATED, details: sentence });
-  const { refused } = server;
-  await server.until('the agent has come back twice', () => server.refused >= refused + 2);
-  expect(removals).toEqual([sentence]);
+  const message = 'node n1 was removed: join again';
+  server.rejectAll({ code: rpcStatus.UNAUTHENTICATED, details: message });
+  const { rejectedCount } = server;
+  await server.until('the agent has come back twice', () => server.rejectedCount >= rejectedCount + 2);
+  expect(removals).toEqual([message]);
 });
 
 test('an agent that was rejected as a duplicate yields once, and uses no later session', async () => {
-  const authority = new TestAuthority();
-  await using server = await ScriptedServer.open(authority);
-  const impatient: World = {
+  const ca = new TestCa();
+  await using server = await ScriptedServer.open(ca);
+  const fastWorld: World = {
     ...realWorld,
     timers: { ...realWorld.timers, sleep: (_ms, signal) => realWorld.timers.sleep(1, signal) },
   };
-  const { client, removals, welcomes } = await clientFor(authority, [server], withoutTimeouts(impatient));
-  await using _keeper = client;
+  const { client, removals, welcomes } = await clientFor(ca, [server], withoutTimeouts(fastWorld));
+  await using _client = client;
   await server.until('it has a session', () => server.heartbeats > 0);
   server.rejectAll({ code: rpcStatus.ALREADY_EXISTS, details: 'an older agent has the identity of node n1' });
-  await server.until('the agent has come back', () => server.refused >= 3);
+  await server.until('the agent has come back', () => server.rejectedCount >= 3);
   server.rejectAll(undefined);
   await server.until('it was welcomed twice more', () => server.hellos.length >= 3);
   expect(server.hellos.at(-1)).toMatchObject({ isDuplicate: true, wasWelcomed: true });
@@ -261,12 +257,12 @@ test('an agent that was rejected as a duplicate yields once, and uses no later s
 });
 
 test('a server that joins during a session is used when the first one dies', async () => {
-  const authority = new TestAuthority();
-  await using first = await ScriptedServer.open(authority, 's1');
-  const { client, servers, unreachable } = await clientFor(authority, [first]);
-  await using _keeper = client;
+  const ca = new TestCa();
+  await using first = await ScriptedServer.open(ca, 's1');
+  const { client, servers, unreachable } = await clientFor(ca, [first]);
+  await using _client = client;
   await first.until('it has a session', () => first.heartbeats > 0);
-  await using second = await ScriptedServer.open(authority, 's2');
+  await using second = await ScriptedServer.open(ca, 's2');
   second.cluster = [first, second];
   first.sendServers([first, second]);
   const { heartbeats } = first;
@@ -277,11 +273,11 @@ test('a server that joins during a session is used when the first one dies', asy
 });
 
 test('messages that arrive together with the welcome are delivered', async () => {
-  const authority = new TestAuthority();
-  await using server = await ScriptedServer.open(authority);
+  const ca = new TestCa();
+  await using server = await ScriptedServer.open(ca);
   server.opening = Array.from({ length: 50 }, (_, index) => ({ $case: 'podGone', value: { uid: String(index) } }));
-  const { client, heard } = await clientFor(authority, [server]);
-  await using _keeper = client;
+  const { client, heard } = await clientFor(ca, [server]);
+  await using _client = client;
   await server.until('it beats', () => server.heartbeats > 1);
   expect(heard).toHaveLength(50);
 });

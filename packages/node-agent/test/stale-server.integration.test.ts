@@ -114,7 +114,7 @@ test('with only a server without a quorum, a restarted agent runs the pods of it
 test('a duplicate agent stops the pods that it has started', async () => {
   assignment.begin();
   await receive(pod, synced);
-  await assignment.giveWay();
+  await assignment.yieldToDuplicate();
   await receive();
   expect(node.gone).toEqual(['u1']);
 });
@@ -122,7 +122,7 @@ test('a duplicate agent stops the pods that it has started', async () => {
 test('a duplicate agent that has started nothing leaves the containers of its engine alone', async () => {
   node.podManager.assign(aPod());
   await receive();
-  await assignment.giveWay();
+  await assignment.yieldToDuplicate();
   await receive();
   expect(node.gone).toEqual([]);
 });

@@ -59,17 +59,17 @@ test.each([
 });
 
 test.each([
-  { what: 'an absolute link', target: 'FOLDER/outside', path: 'link/made/here', why: 'leads out of the volume' },
+  { what: 'an absolute link', target: 'DIRECTORY/outside', path: 'link/made/here', why: 'leads out of the volume' },
   { what: 'a relative link', target: '../outside', path: 'link/made', why: 'leads out of the volume' },
   {
     what: 'a link beside the volume of almost the same name',
-    target: 'FOLDER/volume2',
+    target: 'DIRECTORY/volume2',
     path: 'link',
     why: 'leads out of the volume',
   },
   { what: 'a link to itself', target: 'link', path: 'link', why: 'has too many links' },
 ])('$what is rejected, and nothing is created outside', async ({ target, path, why }) => {
-  symlinkSync(target.replace('FOLDER', directory), join(root, 'link'));
+  symlinkSync(target.replace('DIRECTORY', directory), join(root, 'link'));
   await expect(opened(path)).rejects.toThrow(why);
   expect(existsSync(join(directory, 'outside', 'made'))).toBe(false);
 });

@@ -10,7 +10,7 @@ import { ServerSession } from '../src/session/server-session.ts';
 import { TunnelHandler, tunnelsMax } from '../src/tunnel/tunnel-handler.ts';
 import { aPod } from './support/fake-node.ts';
 import { identityFor, json, ScriptedServer } from './support/scripted-server.ts';
-import { TestAuthority } from './support/test-authority.ts';
+import { TestCa } from './support/test-authority.ts';
 
 /** An engine whose logs stream until the test stops them. */
 class EndlessLogs extends FakeEngine {
@@ -27,15 +27,15 @@ class EndlessLogs extends FakeEngine {
 }
 
 async function openHandler() {
-  const authority = new TestAuthority();
-  const server = await ScriptedServer.open(authority);
+  const ca = new TestCa();
+  const server = await ScriptedServer.open(ca);
   const engine = new EndlessLogs({ world: realWorld, images: {} });
   const running = { id: 'web0', state: { kind: 'running', pid: 1, startedAtMs: 0 }, removed: false };
   const handler = new TunnelHandler({
     engine,
     log: silentLog,
     world: realWorld,
-    identity: () => identityFor(authority, 'n1', 'c1', [server]),
+    identity: () => identityFor(ca, 'n1', 'c1', [server]),
     dialer: { dial: () => Promise.reject(new Error('this node has no networks')) },
     pages: createServer(),
     network: () => undefined,
@@ -44,7 +44,7 @@ async function openHandler() {
   });
   const session = new ServerSession({
     address: server.address,
-    identity: identityFor(authority, 'n1', 'c1', [server]),
+    identity: identityFor(ca, 'n1', 'c1', [server]),
     hello: { nodeName: 'n1', processId: 'p', protocolVersion: 1, agentVersion: 'v', node: json({}) },
     connectMs: 10_000,
     world: realWorld,

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { FakeWorld } from '@berth/testing';
 import type { agentV1 } from '@berth/wire';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { CgroupUsage, machineReading, type UsageReading, type UsageSource } from '../src/cgroup/usage-source.ts';
+import { CgroupUsage, hostReading, type UsageReading, type UsageSource } from '../src/cgroup/usage-source.ts';
 import { silentLog } from '../src/logging/log.ts';
 import type { ObservedContainer } from '../src/pod-model/observed-container.ts';
 import { ProbeTiming } from '../src/usage/probe-timing.ts';
@@ -66,7 +66,7 @@ describe('container usage from cgroups', () => {
 test('host usage excludes idle time and reclaimable memory', () => {
   const stat = 'cpu  100 10 50 9000 300 5 5 70 0 0\ncpu0 1 1 1 1\n';
   const memory = 'MemTotal:  1000 kB\nMemFree:  200 kB\nMemAvailable: 700 kB\nInactive(file):  300 kB\n';
-  expect(machineReading(stat, memory)).toEqual({ cpuNanos: 1_700_000_000, memoryBytes: 500 * 1024 });
+  expect(hostReading(stat, memory)).toEqual({ cpuNanos: 1_700_000_000, memoryBytes: 500 * 1024 });
 });
 
 describe('averages between measurements', () => {

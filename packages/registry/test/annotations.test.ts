@@ -118,13 +118,16 @@ describe('values', () => {
 
 describe('permissions for annotations', () => {
   test('a user cannot choose GPUs: not in a new pod, a template, an update or a status', async () => {
-    const refusals = [
+    const rejections = [
       await rejectionOf(createPod(gpu, user, { nodeName: 'n1' })),
       await rejectionOf(createDeployment(gpu)),
     ];
     await createPod({});
-    refusals.push(await rejectionOf(annotatePod(gpu)), await rejectionOf(annotatePod(gpu, user, 'status-and-labels')));
-    for (const rejection of refusals)
+    rejections.push(
+      await rejectionOf(annotatePod(gpu)),
+      await rejectionOf(annotatePod(gpu, user, 'status-and-labels')),
+    );
+    for (const rejection of rejections)
       expect(rejection).toMatchObject({ code: 403, message: expect.stringContaining('is set by the scheduler') });
   });
 
@@ -185,14 +188,14 @@ const privileged = { containers: [{ name: 'c', image: 'web:1', securityContext: 
 test('a pod that violates a level set after its creation cannot be made to run anything else', async () => {
   const [container] = at(await createPod({}, user, privileged), 'spec', 'containers') as readonly object[];
   await enforce('baseline');
-  const refusals = [
+  const rejections = [
     await rejectionOf(changeSpec({ containers: [{ ...container, image: 'other:1' }] })),
     await rejectionOf(
       changeSpec({ ephemeralContainers: [{ name: 'debug', image: 'other:1' }] }, 'ephemeralcontainers'),
     ),
     await rejectionOf(annotatePod({ 'engine.berth.dev/debug': '{"init":true}' })),
   ];
-  for (const { message } of refusals) expect(message).toContain('violates PodSecurity "baseline:latest": privileged');
+  for (const { message } of rejections) expect(message).toContain('violates PodSecurity "baseline:latest": privileged');
   await expect(changeSpec({ activeDeadlineSeconds: 5 })).resolves.toBeDefined();
   await expect(annotatePod({ note: 'to be replaced' })).resolves.toBeDefined();
 });

@@ -6,12 +6,12 @@ import { decide } from './decisions.ts';
 import { someNode, somePod } from './random-cluster.ts';
 
 test('any decision can be reproduced from the objects of its revision and the decisions before it', () => {
-  const scene = fc.tuple(
+  const scenario = fc.tuple(
     fc.array(someNode, { minLength: 1, maxLength: 5 }),
     fc.array(somePod, { minLength: 1, maxLength: 12 }),
   );
   fc.assert(
-    fc.property(scene, ([nodes, somePods]) => {
+    fc.property(scenario, ([nodes, somePods]) => {
       const pods = [...new Map(somePods.map((each) => [each.metadata.uid, withoutPreemption(each)])).values()];
       const load = () => {
         const session = createSession();

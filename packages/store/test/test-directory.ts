@@ -9,7 +9,7 @@ const wantedBytes = 256 * 1024 * 1024;
 /**
  * Waits for its parent to exit, gives processes that were killed with it a moment to exit, and deletes the directories.
  */
-const janitorScript = 'while read -r folder; do set -- "$@" "$folder"; done; sleep 1; rm -rf -- "$@"';
+const janitorScript = 'while read -r directory; do set -- "$@" "$directory"; done; sleep 1; rm -rf -- "$@"';
 let janitor: ChildProcess | undefined;
 
 /**

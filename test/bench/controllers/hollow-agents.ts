@@ -19,7 +19,7 @@ async function connect({ podsPerNode, token, url }: HollowAgentsData, at: number
   const joined = await joinCluster({ url, token, name: nodeName, timeoutMs: joinMs });
   await openHollowNode({
     identity: { ...joined, nodeName },
-    room: { cpu: '1000', memory: '4000Gi', pods: String(podsPerNode) },
+    capacity: { cpu: '1000', memory: '4000Gi', pods: String(podsPerNode) },
     onRemoved(reason) {
       throw new Error(`${nodeName} was removed: ${reason}`);
     },

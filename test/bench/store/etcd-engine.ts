@@ -97,7 +97,7 @@ export class EtcdEngine implements Engine {
   async join(): Promise<void> {
     const leader = this.#at(await this.leader());
     const etcdMember = await this.#plan();
-    const told = await etcdctl(
+    const output = await etcdctl(
       leader,
       'member',
       'add',
@@ -105,7 +105,7 @@ export class EtcdEngine implements Engine {
       '--learner',
       `--peer-urls=${etcdMember.peerUrl}`,
     );
-    const id = /Member\s+([0-9a-f]+)\s+added/.exec(told)?.[1] ?? '';
+    const id = /Member\s+([0-9a-f]+)\s+added/.exec(output)?.[1] ?? '';
     this.#launch(etcdMember, 'existing');
     // The promotion is rejected while the learner lags.
     while (!(await succeeds(etcdctl(leader, 'member', 'promote', id)))) await pause(50);

@@ -39,13 +39,13 @@ async function main(args: readonly string[]): Promise<number> {
     ['etcdctl', 'version'],
   ] as const) {
     if (spawnSync(program, [asked]).error === undefined) continue;
-    tell(`${program} is not installed (in Debian: etcd-server and etcd-client)`);
+    log(`${program} is not installed (in Debian: etcd-server and etcd-client)`);
     return 2;
   }
   const command = ['npm run bench:store', ...(args.length === 0 ? [] : ['--', ...args])].join(' ');
   const missed: string[] = [];
   for (const part of options.parts) missed.push(...(await measurePart(part, options, command)));
-  tell(missed.length === 0 ? 'every gate is met' : `missed: ${missed.join('; ')}`);
+  log(missed.length === 0 ? 'every gate is met' : `missed: ${missed.join('; ')}`);
   return missed.length === 0 ? 0 : 1;
 }
 
@@ -54,29 +54,29 @@ async function measurePart(part: Part, options: BenchOptions, command: string): 
   const { extent, output } = options;
   const date = new Date().toISOString().slice(0, 10);
   const loadBefore = loadavg()[0] ?? 0;
-  const folder = await mkdtemp(join(options.folder, 'berth-bench-'));
+  const directory = await mkdtemp(join(options.directory, 'berth-bench-'));
   const interrupted = (): void => {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
     process.exit(130);
   };
   for (const signal of endSignals) process.once(signal, interrupted);
-  tell(`${part.name}: ${part.about}`);
+  log(`${part.name}: ${part.about}`);
   try {
-    const syncBefore = await diskSyncMs(folder);
-    const rows: Row[] = await part.measure({ extent, directory: folder, log: (line) => tell(`  ${line}`) });
+    const syncBefore = await diskSyncMs(directory);
+    const rows: Row[] = await part.measure({ extent, directory, log: (line) => log(`  ${line}`) });
     const loads = [loadBefore, loadavg()[0] ?? 0] as const;
-    const syncsMs = [syncBefore, await diskSyncMs(folder)] as const;
+    const syncsMs = [syncBefore, await diskSyncMs(directory)] as const;
     const circumstances = { command, date, extent: part.extent(extent), etcdVersion: versionOfEtcd(), loads, syncsMs };
     printReport(part.name, partReport(rows, circumstances), output);
     return rows.filter((row) => !isMet(row)).map(({ what }) => what);
   } catch (error) {
     const reason = messageOf(error);
     printReport(part.name, `Could not be measured on ${date} by \`${command}\`: ${reason}`, output);
-    tell(`${part.name} could not be measured: ${error instanceof Error ? error.stack : reason}`);
+    log(`${part.name} could not be measured: ${error instanceof Error ? error.stack : reason}`);
     return [part.name];
   } finally {
     for (const signal of endSignals) process.off(signal, interrupted);
-    await rm(folder, { recursive: true, force: true });
+    await rm(directory, { recursive: true, force: true });
   }
 }
 
@@ -90,7 +90,7 @@ function versionOfEtcd(): string {
   return /etcd Version: (\S+)/.exec(execFileSync('etcd', ['--version'], { encoding: 'utf8' }))?.[1] ?? 'unknown';
 }
 
-function tell(line: string): void {
+function log(line: string): void {
   process.stderr.write(`${line}\n`);
 }
 

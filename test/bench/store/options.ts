@@ -5,7 +5,7 @@ export interface BenchOptions {
   readonly extent: Extent;
   readonly parts: readonly Part[];
   /** Where both keep their data. */
-  readonly folder: string;
+  readonly directory: string;
   readonly output: string | undefined;
 }
 
@@ -52,7 +52,7 @@ export function benchOptions(args: readonly string[], all: readonly Part[]): Ben
       stalls: number('stalls'),
     },
     parts: chosen(all, [...values.only, ...positionals]),
-    folder: values.folder,
+    directory: values.folder,
     output: values.output,
   };
 }
@@ -75,7 +75,7 @@ Options:
 ${lines([
   ...options,
   ['--only PART ...', 'measures these parts only'],
-  ['--folder FOLDER', 'on the disk to be measured (/var/tmp)'],
+  ['--folder DIR', 'on the disk to be measured (/var/tmp)'],
   ['--output FILE', 'also appends the results to this file'],
   ['--help', 'prints this'],
 ])}

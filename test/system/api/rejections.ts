@@ -328,9 +328,9 @@ export function rejections(cluster: Cluster): void {
     { what: 'an unknown token', headers: { authorization: 'Bearer let-me-in' } },
     { what: 'a password', headers: { authorization: `Basic ${btoa('admin:admin')}` } },
   ])('$what: 401 Unauthorized, for reading and for writing', async ({ headers }) => {
-    using nobody = new ApiClient(server, { ca: admin.ca });
+    using anonymous = new ApiClient(server, { ca: admin.ca });
     for (const asked of [{ path: configMaps }, { method: 'POST', path: configMaps, body: map('stolen') }]) {
-      const rejected = await nobody.send({ ...asked, headers });
+      const rejected = await anonymous.send({ ...asked, headers });
       expect(rejected.body).toMatchObject({ kind: 'Status', status: 'Failure', code: 401, reason: 'Unauthorized' });
       expect(rejected.code).toBe(401);
     }

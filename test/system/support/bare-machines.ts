@@ -65,7 +65,7 @@ export class BareMachines implements AsyncDisposable {
       PATH: `${disk}/bin:${process.env['PATH']}`,
       HOME: `${disk}/root`,
       BERTH_DEV_DIR: `${disk}/no-local-cluster`,
-      UNIT_FOLDER: '/etc/systemd/system',
+      UNIT_DIRECTORY: '/etc/systemd/system',
       UNIT_STATE: '/run/units',
     };
     return runOnHost(this.#plan, name, { commands: `cd "$HOME"\n${commands}`, env });

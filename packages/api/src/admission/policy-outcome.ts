@@ -11,7 +11,7 @@ export interface PolicyDenial {
 /** The combined result of all validating policies for a request. */
 export interface PolicyOutcome {
   /** The first denial is returned to the client. */
-  readonly refusals: readonly PolicyDenial[];
+  readonly denials: readonly PolicyDenial[];
   readonly warnings: readonly string[];
   /** Annotations for the audit log. */
   readonly annotations: ReadonlyMap<string, string>;
@@ -25,7 +25,7 @@ export async function policyOutcome(
   bindings: readonly ValidatingAdmissionPolicyBinding[],
   context: PolicyContext,
 ): Promise<PolicyOutcome> {
-  const refusals: PolicyDenial[] = [];
+  const denials: PolicyDenial[] = [];
   const warnings: string[] = [];
   const failures: object[] = [];
   const annotationValues = new Map<string, string[]>();
@@ -37,7 +37,7 @@ export async function policyOutcome(
       const place = `ValidatingAdmissionPolicy '${name}' with binding '${use.binding.metadata.name}'`;
       for (const { expressionIndex, message, reason } of findings) {
         if (validationActions.includes('Deny'))
-          refusals.push({ message: `${place} denied request: ${message}`, reason });
+          denials.push({ message: `${place} denied request: ${message}`, reason });
         if (validationActions.includes('Warn')) warnings.push(`Validation failed for ${place}: ${message}`);
         if (validationActions.includes('Audit'))
           failures.push({
@@ -57,7 +57,7 @@ export async function policyOutcome(
   const annotations = new Map([...annotationValues].map(([key, values]) => [key, values.join(', ')]));
   if (failures.length > 0)
     annotations.set('validation.policy.admission.k8s.io/validation_failure', JSON.stringify(failures));
-  return { refusals, warnings, annotations };
+  return { denials, warnings, annotations };
 }
 
 async function verdictOf(

@@ -17,13 +17,13 @@ export interface ExpressionInputs {
   readonly attributes: AdmissionAttributes;
   /** The object's Namespace; null for cluster-scoped objects. */
   readonly namespace: Fields | null;
-  readonly authority: AuthorizeFn;
+  readonly authorize: AuthorizeFn;
 }
 
 /** Builds the CEL variables for one request. */
 export function expressionValues({
   attributes,
-  authority,
+  authorize,
   namespace,
 }: ExpressionInputs): Readonly<Record<string, CelValue>> {
   const { name, object, oldObject, resource, subresource } = attributes;
@@ -39,8 +39,8 @@ export function expressionValues({
     oldObject: jsonValue(oldObject),
     request: jsonValue(admissionRequest(attributes)),
     namespaceObject: jsonValue(namespace),
-    authorizer: new Authorizer(authority),
-    'authorizer.requestResource': new ResourceCheck(authority, about),
+    authorizer: new Authorizer(authorize),
+    'authorizer.requestResource': new ResourceCheck(authorize, about),
   };
 }
 

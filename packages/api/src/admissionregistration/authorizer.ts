@@ -12,24 +12,24 @@ const typePrefix = 'kubernetes.authorization.';
 export class Authorizer extends OpaqueValue {
   readonly type: string = `${typePrefix}Authorizer`;
   readonly identity: string;
-  readonly authority: AuthorizeFn;
+  readonly authorize: AuthorizeFn;
 
-  constructor(authority: AuthorizeFn, account = '') {
+  constructor(authorize: AuthorizeFn, account = '') {
     super();
     this.identity = account;
-    this.authority = account === '' ? authority : (access) => authority(access, account);
+    this.authorize = account === '' ? authorize : (access) => authorize(access, account);
   }
 }
 
 /** An authorization check whose target is identified by a single string. */
 abstract class NamedCheck extends OpaqueValue {
   readonly identity: string;
-  readonly authority: AuthorizeFn;
+  readonly authorize: AuthorizeFn;
 
-  constructor(authority: AuthorizeFn, name: string) {
+  constructor(authorize: AuthorizeFn, name: string) {
     super();
     this.identity = name;
-    this.authority = authority;
+    this.authorize = authorize;
   }
 }
 
@@ -53,12 +53,12 @@ class GroupCheck extends NamedCheck {
 export class ResourceCheck extends OpaqueValue {
   readonly type: string = `${typePrefix}ResourceCheck`;
   readonly attributes: CheckedResource;
-  readonly authority: AuthorizeFn;
+  readonly authorize: AuthorizeFn;
 
-  constructor(authority: AuthorizeFn, attributes: CheckedResource) {
+  constructor(authorize: AuthorizeFn, attributes: CheckedResource) {
     super();
     this.attributes = attributes;
-    this.authority = authority;
+    this.authorize = authorize;
   }
 
   get identity(): string {
@@ -66,7 +66,7 @@ export class ResourceCheck extends OpaqueValue {
   }
 
   with(more: Partial<CheckedResource>): ResourceCheck {
-    return new ResourceCheck(this.authority, { ...this.attributes, ...more });
+    return new ResourceCheck(this.authorize, { ...this.attributes, ...more });
   }
 }
 
@@ -96,19 +96,19 @@ export const authorizerType: CelType = authorizer.type;
 export const resourceCheckType: CelType = resource.type;
 
 export const authorizerFunctions: readonly Overload[] = [
-  method('path', [authorizer, text], path.type, ({ authority }, value) => new PathCheck(authority, value)),
-  method('group', [authorizer, text], group.type, ({ authority }, value) => new GroupCheck(authority, value)),
+  method('path', [authorizer, text], path.type, ({ authorize }, value) => new PathCheck(authorize, value)),
+  method('group', [authorizer, text], group.type, ({ authorize }, value) => new GroupCheck(authorize, value)),
   method(
     'serviceAccount',
     [authorizer, text, text],
     authorizer.type,
-    ({ authority }, namespace, name) => new Authorizer(authority, `system:serviceaccount:${namespace}:${name}`),
+    ({ authorize }, namespace, name) => new Authorizer(authorize, `system:serviceaccount:${namespace}:${name}`),
   ),
   method(
     'resource',
     [group, text],
     resource.type,
-    ({ authority, identity }, value) => new ResourceCheck(authority, { group: identity, resource: value }),
+    ({ authorize, identity }, value) => new ResourceCheck(authorize, { group: identity, resource: value }),
   ),
   method('subresource', [resource, text], resource.type, (check, subresource) => check.with({ subresource })),
   method('namespace', [resource, text], resource.type, (check, namespace) => check.with({ namespace })),
@@ -120,11 +120,11 @@ export const authorizerFunctions: readonly Overload[] = [
     'check',
     [path, text],
     decision.type,
-    ({ authority, identity }, verb) => new Decision(authority({ verb, path: identity })),
+    ({ authorize, identity }, verb) => new Decision(authorize({ verb, path: identity })),
   ),
-  method('check', [resource, text], decision.type, ({ attributes, authority }, verb) => {
+  method('check', [resource, text], decision.type, ({ attributes, authorize }, verb) => {
     const { resource: plural = '', ...others } = attributes;
-    return new Decision(authority({ verb, path: '', resource: { version: '*', plural, ...others } }));
+    return new Decision(authorize({ verb, path: '', resource: { version: '*', plural, ...others } }));
   }),
   method('allowed', [decision], boolType, ({ allowed }) => allowed),
   method('reason', [decision], stringType, ({ reason }) => reason),

@@ -54,8 +54,8 @@ function podProblem(
   others: number,
 ): HealthProblem {
   const { name, namespace } = pod.metadata;
-  const sentence = `pod ${name} ${message}${others === 0 ? '' : ` (and ${others} more with this problem)`}`;
-  const problem = healthProblem(code, owner, sentence, since);
+  const summary = `pod ${name} ${message}${others === 0 ? '' : ` (and ${others} more with this problem)`}`;
+  const problem = healthProblem(code, owner, summary, since);
   return { ...problem, pod: name ?? '', action: problem.action.replaceAll('NAME', () => `${name} -n ${namespace}`) };
 }
 

@@ -34,7 +34,7 @@ const recorded = JSON.parse(
   readFileSync(new URL('../fixtures/admission-policies.json', import.meta.url), 'utf8'),
 ) as readonly Recorded[];
 
-function sceneOf({ namespaces, params = [], request }: Recorded['in']): PolicyContext {
+function contextOf({ namespaces, params = [], request }: Recorded['in']): PolicyContext {
   const { object, oldObject = null, operation, subresource = '', user } = request;
   const { name = '', namespace = '' } = (object ?? oldObject)?.metadata ?? {};
   const resource = { group: 'apps', version: 'v1', resource: 'deployments' };
@@ -54,7 +54,7 @@ function sceneOf({ namespaces, params = [], request }: Recorded['in']): PolicyCo
   const values = expressionValues({
     attributes,
     namespace: (around as object as AdmissionAttributes['object']) ?? null,
-    authority: () => ({ allowed: false }),
+    authorize: () => ({ allowed: false }),
   });
   return {
     attributes,
@@ -69,8 +69,8 @@ function sceneOf({ namespaces, params = [], request }: Recorded['in']): PolicyCo
 }
 
 test.each(recorded)('$name', async ({ in: given, out }) => {
-  const { annotations, refusals, warnings } = await policyOutcome(given.policies, given.bindings, sceneOf(given));
-  const [rejection] = refusals;
+  const { annotations, denials, warnings } = await policyOutcome(given.policies, given.bindings, contextOf(given));
+  const [rejection] = denials;
   const reason = rejection?.reason as keyof typeof statusReasons | undefined;
   expect({
     allowed: rejection === undefined,

@@ -17,6 +17,7 @@ interface ApiProxyFlags {
 
 /** Hidden commands that only other commands and scripts run. */
 export function addInternals(dev: Command): void {
+  // Runs the local API proxy.
   dev
     .command('front-door', { hidden: true })
     .option('--address <address>', '', '127.0.0.1')

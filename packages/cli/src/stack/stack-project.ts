@@ -131,7 +131,7 @@ function projectFiles(typed: Uint8Array | undefined): ProjectFiles {
       const facts = statSync(path, { throwIfNoEntry: false });
       if (facts === undefined) return undefined;
       if (facts.isFile()) return 'file';
-      if (facts.isDirectory()) return 'folder';
+      if (facts.isDirectory()) return 'directory';
       return facts.isSocket() ? 'socket' : 'other';
     },
     list(path) {

@@ -36,6 +36,7 @@ function nodePath({ item, path }: BindMount, conversion: Conversion): ResolvedMo
   const existing = conversion.files.kindOf(localPath(path, conversion)) === 'file' ? 'File' : 'Directory';
   // Without a type, a missing path is created as a directory, which is wrong for a socket.
   const type = path.endsWith('.sock') ? 'Socket' : mustExist ? existing : undefined;
+  // The hint for a host directory is part of the volume's name, so changing it would restart deployed pods.
   return { hint: 'folder', source: { hostPath: present({ path, type }) } };
 }
 
@@ -44,7 +45,7 @@ function writtenRoot(path: string, { allMounts, conversion }: StackStorage): str
   return allMounts
     .flatMap((mount) => (mount.type === 'bind' && mount.isRelative && !mount.readOnly ? [mount.path] : []))
     .filter((each) => pathBelow(each, path) !== undefined)
-    .filter((each) => (conversion.files.kindOf(localPath(each, conversion)) ?? 'folder') === 'folder')
+    .filter((each) => (conversion.files.kindOf(localPath(each, conversion)) ?? 'directory') === 'directory')
     .toSorted((one, other) => one.length - other.length)[0];
 }
 
@@ -80,8 +81,8 @@ function readOnlyCopy({ at, path, readOnly }: BindMount, storage: StackStorage):
   const { conversion } = storage;
   const { cluster, files, namespace, problems } = conversion;
   const local = localPath(path, conversion);
-  const kind = files.kindOf(local) ?? 'folder';
-  if (kind !== 'file' && kind !== 'folder') {
+  const kind = files.kindOf(local) ?? 'directory';
+  if (kind !== 'file' && kind !== 'directory') {
     problems.error(at, `${local} is neither a file nor a directory, so it cannot be copied to other machines`);
     return undefined;
   }

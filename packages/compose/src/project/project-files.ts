@@ -15,7 +15,7 @@ import { composeValues } from '../document/yaml-values.ts';
 import { mergedFiles } from './merging.ts';
 import { normalService } from './service-form.ts';
 
-export type FileKind = 'file' | 'folder' | 'socket' | 'other';
+export type FileKind = 'file' | 'directory' | 'socket' | 'other';
 
 /** Access to the files of a project. Paths are absolute or relative to the working directory. */
 export interface ProjectFiles {

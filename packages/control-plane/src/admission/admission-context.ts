@@ -19,7 +19,7 @@ export interface AdmissionContextDependencies {
   /** Waits until the cache is linearizable. */
   newest(): Promise<void>;
   /** Returns the requester's permissions according to the cached roles. */
-  authority(requester: Requester): AuthorizeFn;
+  authorizerFor(requester: Requester): AuthorizeFn;
 }
 
 /** All versions of a resource, the given one first. */
@@ -97,7 +97,7 @@ export class AdmissionContext {
     return expressionValues({
       attributes: await this.shown(version),
       namespace: this.#namespace,
-      authority: this.#parts.authority(this.subject.context.requester),
+      authorize: this.#parts.authorizerFor(this.subject.context.requester),
     });
   }
 }

@@ -36,11 +36,11 @@ export async function validateWithPolicies(
   admission: AdmissionContext,
 ): Promise<void> {
   const bindings = cache.of(resources.validatingAdmissionPolicyBindings).list();
-  const { annotations, refusals, warnings } = await policyOutcome(policies, bindings, admission);
+  const { annotations, denials, warnings } = await policyOutcome(policies, bindings, admission);
   const { context } = admission.subject;
   for (const warning of warnings) context.warn?.(warning);
   for (const [key, value] of annotations) context.annotate?.(key, value);
-  const [denial] = refusals;
+  const [denial] = denials;
   if (denial !== undefined) throw policyDenial(admission, denial.message, denial.reason as StatusReason);
 }
 

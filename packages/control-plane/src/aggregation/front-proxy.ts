@@ -19,26 +19,26 @@ const lifetimeMs = 24 * 3_600_000;
  * day, kept in memory and renewed before it expires.
  */
 export class FrontProxy {
-  readonly #authority: () => CertificateAuthority;
+  readonly #ca: () => CertificateAuthority;
   readonly #world: World;
   #made: { readonly by: string; readonly atMs: number; readonly certificate: Promise<ClientCertificate> } | undefined;
 
-  constructor(authority: () => CertificateAuthority, world: World) {
-    this.#authority = authority;
+  constructor(ca: () => CertificateAuthority, world: World) {
+    this.#ca = ca;
     this.#world = world;
   }
 
   certificate(): Promise<ClientCertificate> {
-    const authority = this.#authority();
+    const ca = this.#ca();
     const nowMs = this.#world.clock.wallMs();
-    if (this.#made?.by !== authority.hash || nowMs > this.#made.atMs + lifetimeMs / 2)
-      this.#made = { by: authority.hash, atMs: nowMs, certificate: this.#make(authority) };
+    if (this.#made?.by !== ca.hash || nowMs > this.#made.atMs + lifetimeMs / 2)
+      this.#made = { by: ca.hash, atMs: nowMs, certificate: this.#make(ca) };
     return this.#made.certificate;
   }
 
-  async #make(authority: CertificateAuthority): Promise<ClientCertificate> {
+  async #make(ca: CertificateAuthority): Promise<ClientCertificate> {
     const keys = await generateKeyPair();
-    const cert = await issueCertificate(this.#world, authority, keys.publicKey, {
+    const cert = await issueCertificate(this.#world, ca, keys.publicKey, {
       organizations: [],
       commonName: frontProxyName,
       usages: ['clientAuth'],

@@ -15,7 +15,7 @@ import { type IdentityRegistrar, untilWritten } from './identity-registrar.ts';
 export interface AdminKubeconfigOptions {
   readonly world: World;
   readonly dataDir: string;
-  readonly authority: CertificateAuthority;
+  readonly ca: CertificateAuthority;
   readonly identityCache: Pick<IdentityCache, 'validity' | 'onChange'>;
   readonly registrar: Pick<IdentityRegistrar, 'enter' | 'extend'>;
   readonly serverName: string;
@@ -92,7 +92,7 @@ class ManagedKubeconfig implements AdminKubeconfig {
   }
 
   async renewIfDue(): Promise<void> {
-    const { authority, server, serverName } = this.#options;
+    const { ca, server, serverName } = this.#options;
     const present = contentsOf(await readFileIfPresent(this.path));
     if (present?.identity?.name === adminIdentity.name) this.#then(() => this.#recordFormer(present));
     const own = present !== undefined && this.#isOwn(present) ? present : undefined;
@@ -103,17 +103,17 @@ class ManagedKubeconfig implements AdminKubeconfig {
     // Reuse the registered key while it is valid, so that the new file works immediately, even without a quorum.
     const keys = own === undefined ? await generateKeyPair() : keyPairOf(own.privateKey);
     const identity = serversOwnAdmin(serverName);
-    const certificate = await authority.issue(identity, keys.publicKey);
+    const certificate = await ca.issue(identity, keys.publicKey);
     const kubeconfig = printKubeconfig({
       server,
       clusterName: 'berth',
       userName: adminIdentity.name,
-      caCertificate: authority.trusted,
+      caCertificate: ca.trusted,
       clientCertificate: certificate,
       clientKey: keys.privateKey,
     });
     await writeSecretFile(this.path, kubeconfig);
-    this.#present = { server, identity, trusted: authority.trusted, certificate, privateKey: keys.privateKey };
+    this.#present = { server, identity, trusted: ca.trusted, certificate, privateKey: keys.privateKey };
   }
 
   follow(): Promise<void> {
@@ -168,10 +168,10 @@ class ManagedKubeconfig implements AdminKubeconfig {
   }
 
   #isFresh({ certificate, trusted }: Contents): boolean {
-    const { authority, world } = this.#options;
+    const { ca, world } = this.#options;
     return (
-      trusted === authority.trusted &&
-      new X509Certificate(certificate).verify(new X509Certificate(authority.certificate).publicKey) &&
+      trusted === ca.trusted &&
+      new X509Certificate(certificate).verify(new X509Certificate(ca.certificate).publicKey) &&
       !isRenewalDue(certificate, world.clock.wallMs())
     );
   }

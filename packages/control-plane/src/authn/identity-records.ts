@@ -30,6 +30,7 @@ export interface IdentityRecord {
 
 /** Blocks a name until a machine or user is registered under it again. */
 export interface Revocation {
+  /** The time of the revocation. */
   readonly struckMs: number;
   readonly cordoned?: true;
 }
@@ -46,6 +47,7 @@ export type Validity =
   | { readonly kind: 'rejected'; readonly isRevoked: boolean; readonly message: string };
 
 export const identityPrefix = '/berth/names/';
+/** The key prefix of revoked names. */
 const revocationPrefix = `${identityPrefix}struck/`;
 
 export function recordKey({ kind, name }: Identity): string {

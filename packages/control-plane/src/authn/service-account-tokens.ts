@@ -146,9 +146,9 @@ export class ServiceAccountTokens {
   }
 
   #present(): readonly TokenKey[] {
-    return this.#options.authorities().map((authority) => {
-      const known = this.#keys.get(authority.privateKey) ?? tokenKeyOf(authority);
-      this.#keys.set(authority.privateKey, known);
+    return this.#options.authorities().map((ca) => {
+      const known = this.#keys.get(ca.privateKey) ?? tokenKeyOf(ca);
+      this.#keys.set(ca.privateKey, known);
       return known;
     });
   }

@@ -155,7 +155,7 @@ function ownRoutes(
   const { cache, group, identities, registry, secrets, self, store } = state;
   const tokens = joinTokenStore(store, world, () => trust.servingCa.hash);
   const service = new JoinService({
-    get authority() {
+    get ca() {
       return trust.issuer;
     },
     tokens,

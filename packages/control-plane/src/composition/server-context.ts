@@ -3,7 +3,7 @@ import { realWorld, type World } from '@berth/world';
 import type { DestinationStream, Logger } from 'pino';
 import type { Registry as MetricsRegistry } from 'prom-client';
 import { hostAndPort } from '../cluster/server-list.ts';
-import { type MachineResources, machineResources } from '../health/machine-resources.ts';
+import { type HostResources, hostResources } from '../health/host-resources.ts';
 import { serverNames } from '../join/join-service.ts';
 import { openLog } from '../logging/log.ts';
 import { type LoopMetrics, loopMetrics } from '../loops/loop-metrics.ts';
@@ -19,7 +19,7 @@ import type { OpenServerStore } from './server-store.ts';
 /** What a test or the simulation replaces. */
 export interface ServerEnvironment {
   readonly world?: World;
-  readonly resources?: MachineResources;
+  readonly resources?: HostResources;
   readonly logDestination?: DestinationStream;
   readonly openStore?: OpenServerStore;
 }
@@ -31,7 +31,7 @@ export type OwnAddresses = Omit<MemberAddress, 'memberId'>;
 export interface ServerContext {
   readonly options: ServerOptions;
   readonly world: World;
-  readonly resources: MachineResources;
+  readonly resources: HostResources;
   readonly log: Logger;
   readonly metrics: MetricsRegistry;
   readonly loopMetrics: LoopMetrics;
@@ -50,7 +50,7 @@ export async function openServerContext(
   environment: ServerEnvironment,
   starting: AsyncDisposableStack,
 ): Promise<ServerContext> {
-  const { world = realWorld, resources = machineResources, logDestination: destination } = environment;
+  const { world = realWorld, resources = hostResources, logDestination: destination } = environment;
   const { dataDir, logLevel, name, settings } = options;
   const log = openLog({ level: logLevel, serverName: name, ...(destination === undefined ? {} : { destination }) });
   const addresses = ownAddresses(options);
@@ -79,7 +79,7 @@ export async function openServerContext(
     await openServerCertificate({
       world,
       directory: pkiDirectory(dataDir),
-      get authority() {
+      get ca() {
         return trust.servingCa;
       },
       identity: { kind: 'server', name },

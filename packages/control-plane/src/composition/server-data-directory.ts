@@ -37,6 +37,7 @@ export interface ServerDataDirectory {
   /** `founded`: this server bootstrapped the cluster. `joined`: it joined an existing one. */
   readonly origin: 'founded' | 'joined';
   readonly settings: ClusterSettings;
+  /** The CA. */
   readonly authority: CertificateAuthority;
   /** The id of the cluster that this server joined. */
   readonly clusterId?: string;
@@ -158,12 +159,12 @@ async function reopen(options: ServerDataDirectoryOptions, file: ServerFile): Pr
       `${dataDir} belongs to server ${file.name}, not to ${name}: a server keeps its name and its data directory`,
     );
   assertUnchanged(file.settings, settings);
-  const authority = await readExistingCa(dataDir, world);
-  if (authority === undefined)
+  const ca = await readExistingCa(dataDir, world);
+  if (ca === undefined)
     throw new Error(
       `the certificate authority is missing in ${pkiDirectory(dataDir)}: restore ca.crt and ca.key from a backup or another server`,
     );
-  return toDataDirectory(dataDir, file, authority);
+  return toDataDirectory(dataDir, file, ca);
 }
 
 function assertUnchanged(fixed: Partial<ClusterSettings>, given: Partial<ClusterSettings>): void {
@@ -188,10 +189,10 @@ async function bootstrapCluster(
       `a node in the store has the pod network ${outside}, which is not within ${settings.podCidr}: start the server with the --pod-cidr of the cluster`,
     );
   checkSettings(settings);
-  const authority = (await readExistingCa(dataDir, world)) ?? (await createCertificateAuthority(world));
+  const ca = (await readExistingCa(dataDir, world)) ?? (await createCertificateAuthority(world));
   const file: ServerFile = { version: 1, name, origin: 'founded', settings, hasStore: stored !== undefined };
-  await write(dataDir, file, authority);
-  return toDataDirectory(dataDir, file, authority);
+  await write(dataDir, file, ca);
+  return toDataDirectory(dataDir, file, ca);
 }
 
 /** Reads an existing CA. A restored server is given the original CA, so that clients and nodes keep trusting it. */
@@ -234,11 +235,11 @@ async function joinExisting(
     ...(membership === undefined ? {} : { membership }),
     hasStore: false,
   };
-  const authority = certificateAuthority(world, { certificate: joined.caCertificate, privateKey: caKey });
+  const ca = certificateAuthority(world, { certificate: joined.caCertificate, privateKey: caKey });
   await writeSecretFile(serverCertificatePath(pkiDirectory(dataDir)), joined.certificate);
   if (secretKeys !== undefined) await writeKeyRing(dataDir, secretKeys);
-  await write(dataDir, file, authority);
-  return toDataDirectory(dataDir, file, authority);
+  await write(dataDir, file, ca);
+  return toDataDirectory(dataDir, file, ca);
 }
 
 /** A retry after a crash must use the same key, because the server name is reserved for it. */
@@ -251,16 +252,16 @@ async function loadOrCreateKeys(directory: string): Promise<KeyPairPem> {
   return keys;
 }
 
-function toDataDirectory(dataDir: string, file: ServerFile, authority: CertificateAuthority): ServerDataDirectory {
+function toDataDirectory(dataDir: string, file: ServerFile, ca: CertificateAuthority): ServerDataDirectory {
   const markStoreOpened = async (): Promise<void> => {
     if (!file.hasStore) await writeServerFile(dataDir, { ...file, hasStore: true });
   };
-  return { ...file, dataDir, authority, markStoreOpened };
+  return { ...file, dataDir, authority: ca, markStoreOpened };
 }
 
-async function write(dataDir: string, file: ServerFile, authority: CertificateAuthority): Promise<void> {
-  await writeSecretFile(keyPath(dataDir), authority.privateKey);
-  await writeSecretFile(certificatePath(dataDir), authority.certificate);
+async function write(dataDir: string, file: ServerFile, ca: CertificateAuthority): Promise<void> {
+  await writeSecretFile(keyPath(dataDir), ca.privateKey);
+  await writeSecretFile(certificatePath(dataDir), ca.certificate);
   await writeServerFile(dataDir, file);
 }
 

@@ -33,10 +33,7 @@ export function openHealth(
     diskCheck(resources, options.dataDir),
     memoryCheck(resources),
     historyCheck(store, world.clock),
-    certificateCheck(
-      () => ({ server: certificate.current.certificate, authority: trust.issuer.certificate }),
-      world.clock,
-    ),
+    certificateCheck(() => ({ server: certificate.current.certificate, ca: trust.issuer.certificate }), world.clock),
     ...(faults === undefined ? [] : [storeCheck(faults)]),
   );
   const check = async () => clusterHealth((kind) => cache.of(kind).list(), await monitor.check(), world.clock.wallMs());

@@ -123,7 +123,7 @@ export async function openNodes(
       },
     }),
   );
-  // Closed before the listener, so that agents can still be told to reconnect elsewhere.
+  // Closed before the listener, so that agents can still be asked to reconnect elsewhere.
   starting.use(gateway);
   const exchange = new StreamExchange(world);
   const { apiAddress } = self;

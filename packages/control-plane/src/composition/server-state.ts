@@ -81,7 +81,7 @@ export async function openState(
     world,
     newest,
     kinds: () => registry.kinds,
-    authority: (requester) => cachedAuthorizer(cache, requester),
+    authorizerFor: (requester) => cachedAuthorizer(cache, requester),
     webhooks: { cache, world, openStream: nodeStreams.open },
     metrics: admissionMetrics(metrics),
   });

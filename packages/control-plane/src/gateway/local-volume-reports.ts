@@ -32,7 +32,7 @@ export function nodeVolumes(cache: Pick<ObjectCache, 'of'>, nodeName: string): a
     .map((volume) => {
       const { annotations, name, uid } = volume.metadata;
       const { name: claimName = '', namespace: claimNamespace = '' } = volume.spec?.claimRef ?? {};
-      const folder = localVolumeLocation(volume)?.folder ?? '';
+      const folder = localVolumeLocation(volume)?.directory ?? '';
       const made = annotations?.[directoryCreatedAnnotation] !== undefined;
       return { name, uid, folder, claimNamespace, claimName, made, removing: mustRemove(volume, nodeName) };
     });

@@ -108,8 +108,8 @@ export class NodeAssignment {
   removal(name: string): readonly Message[] {
     const volume = this.#source.of(resources.persistentVolumes).get(name);
     if (volume === undefined || !mustRemove(volume, this.#nodeName)) return [];
-    const { folder = '' } = localVolumeLocation(volume) ?? {};
-    return [{ $case: 'removeFolder', value: { name, uid: volume.metadata.uid, folder } }];
+    const { directory = '' } = localVolumeLocation(volume) ?? {};
+    return [{ $case: 'removeFolder', value: { name, uid: volume.metadata.uid, folder: directory } }];
   }
 
   /** The node's own object, unless the agent has it already. */

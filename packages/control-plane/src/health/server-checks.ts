@@ -6,7 +6,7 @@ import { historyShortening } from '../audit/history-writers.ts';
 import type { ServerClocks } from '../cluster/server-clocks.ts';
 import { offsetText } from '../gateway/clock-skew.ts';
 import type { Readiness } from '../http/readiness.ts';
-import type { MachineResources } from './machine-resources.ts';
+import type { HostResources } from './host-resources.ts';
 
 /** A problem of this server. The monitor adds the server's name and the time when it first saw the problem. */
 export interface ServerFinding {
@@ -36,7 +36,7 @@ export function readinessCheck(readiness: Pick<Readiness, 'ready'>): ServerCheck
       .map(({ name, reason }) => ({ code: 'ServerNotReady', message: `the check ${name} fails: ${reason}` }));
 }
 
-export function diskCheck(resources: MachineResources, dataDir: string): ServerCheck {
+export function diskCheck(resources: HostResources, dataDir: string): ServerCheck {
   return async () => {
     const { freeBytes, totalBytes } = await resources.disk(dataDir);
     if (freeBytes >= Math.min(diskLowBytes, totalBytes * diskLowShare)) return [];
@@ -45,7 +45,7 @@ export function diskCheck(resources: MachineResources, dataDir: string): ServerC
   };
 }
 
-export function memoryCheck(resources: MachineResources): ServerCheck {
+export function memoryCheck(resources: HostResources): ServerCheck {
   return () => {
     const { limitBytes, usedBytes } = resources.heap();
     if (usedBytes < limitBytes * heapHighShare) return [];
@@ -98,11 +98,11 @@ export function historyCheck(
 
 /** `certificates` returns PEM texts: this server's certificate and that of the CA that issues new ones. */
 export function certificateCheck(
-  certificates: () => { readonly server: string; readonly authority: string },
+  certificates: () => { readonly server: string; readonly ca: string },
   clock: Pick<Clock, 'wallMs'>,
 ): ServerCheck {
   return () => {
-    const { authority, server } = certificates();
+    const { ca, server } = certificates();
     const expiring = (what: string, pem: string, leftMsMin: (lifetimeMs: number) => number): ServerFinding[] => {
       const { validFromDate, validToDate } = new X509Certificate(pem);
       const leftMs = validToDate.getTime() - clock.wallMs();
@@ -112,7 +112,7 @@ export function certificateCheck(
     };
     return [
       ...expiring("the server's certificate", server, (lifetimeMs) => lifetimeMs * certificateLeftShare),
-      ...expiring('the CA certificate', authority, () => caLeftMs),
+      ...expiring('the CA certificate', ca, () => caLeftMs),
     ];
   };
 }

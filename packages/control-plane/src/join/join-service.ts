@@ -49,7 +49,7 @@ export interface ClusterDirectory {
 }
 
 export interface JoinServiceOptions {
-  readonly authority: CertificateAuthority;
+  readonly ca: CertificateAuthority;
   readonly tokens: JoinTokenStore;
   readonly identityCache: Pick<IdentityCache, 'formerOwnerOf'>;
   readonly registrar: IdentityRegistrar;
@@ -85,7 +85,7 @@ export class JoinService {
   }
 
   async renew(presented: PresentedCertificate, certificateRequest: string): Promise<RenewOutcome> {
-    const { authority, clock, registrar } = this.#options;
+    const { ca, clock, registrar } = this.#options;
     const { identity } = presented;
     if (clock.wallMs() > presented.notAfterMs + renewalGraceMs)
       return rejected('Unauthorized', rejoinMessage(presented));
@@ -107,7 +107,7 @@ export class JoinService {
     const issuedMs = presented.issuedMs <= clock.wallMs() ? presented.issuedMs : undefined;
     const validity = await registrar.extend(identity, presented.keyHash, publicKeyHash(key), issuedMs);
     if (validity.kind === 'rejected') return rejected('Forbidden', validity.message);
-    const certificate = await authority.issue(identity, key);
+    const certificate = await ca.issue(identity, key);
     return { kind: 'renewed', response: this.#renewResponse(certificate) };
   }
 
@@ -143,11 +143,11 @@ export class JoinService {
   }
 
   async #admit(request: JoinRequest, publicKeyPem: string): Promise<JoinOutcome> {
-    const { authority, cluster, identityCache, registrar } = this.#options;
+    const { ca, cluster, identityCache, registrar } = this.#options;
     const { name, server } = request;
     const kind: MachineKind = server === undefined ? 'node' : 'server';
     // A joining server receives only one CA key, so it could not take part in the rotation.
-    if (kind === 'server' && authority.trusted !== authority.certificate)
+    if (kind === 'server' && ca.trusted !== ca.certificate)
       return {
         ...rejected('TooManyRequests', 'a CA rotation is in progress: a server can join after it has finished'),
         retryAfterSeconds: 30,
@@ -158,7 +158,7 @@ export class JoinService {
     const claim = await registrar.claim(kind, name, keyHash, () => cluster.isPresent(kind, name));
     if (claim === 'taken') return rejected('AlreadyExists', nameTakenMessage(kind, name));
     const response: JoinResponse = {
-      ...this.#renewResponse(await authority.issue({ kind, name }, publicKeyPem, this.#namesOf(request))),
+      ...this.#renewResponse(await ca.issue({ kind, name }, publicKeyPem, this.#namesOf(request))),
       clusterId: cluster.clusterId,
       settings: cluster.settings,
       ...(server === undefined ? {} : { server: await this.#serverPart(name, server) }),
@@ -172,19 +172,19 @@ export class JoinService {
   }
 
   async #serverPart(name: string, addresses: ServerAddresses): Promise<NonNullable<JoinResponse['server']>> {
-    const { authority, cluster } = this.#options;
+    const { ca, cluster } = this.#options;
     const peers = cluster.servers().map(({ name, peerAddress }) => ({ name, peerAddress }));
     const membership = await cluster.addServer(name, addresses);
     const secretKeys = this.#options.secretKeys();
-    return { caKey: authority.privateKey, secretKeys, peers, ...(membership === undefined ? {} : { membership }) };
+    return { caKey: ca.privateKey, secretKeys, peers, ...(membership === undefined ? {} : { membership }) };
   }
 
   #renewResponse(certificate: string): RenewResponse {
-    const { authority, cluster } = this.#options;
+    const { ca, cluster } = this.#options;
     const servers = cluster
       .servers()
       .map(({ name, apiAddress, gatewayAddress }) => ({ name, apiAddress, gatewayAddress }));
-    return { certificate, caCertificate: authority.trusted, servers };
+    return { certificate, caCertificate: ca.trusted, servers };
   }
 }
 

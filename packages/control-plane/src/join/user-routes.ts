@@ -56,12 +56,12 @@ function routesOf(
       throw new ApiError('BadRequest', `certificateRequest: ${error.message}`);
     });
     const endsMs = clock.wallMs() + ttlSeconds * 1000;
-    const authority = issuer();
-    const certificate = await authority.issue(identity, key, [], ttlSeconds * 1000);
+    const ca = issuer();
+    const certificate = await ca.issue(identity, key, [], ttlSeconds * 1000);
     await registrar.enter(identity, publicKeyHash(key), endsMs);
     void reply.code(201);
     const { name } = identity;
-    return { name, certificate, caCertificate: authority.trusted, expiresAt: formatTime(endsMs) };
+    return { name, certificate, caCertificate: ca.trusted, expiresAt: formatTime(endsMs) };
   });
 
   app.delete<{ Params: { name: string } }>(`/berth/v1/${path}/:name`, async ({ params: { name } }) => {

@@ -6,6 +6,7 @@ export type ReconcileResult =
   | 'done'
   | 'conflict'
   | 'doubted'
+  /** A write was rejected as invalid or forbidden. */
   | 'refused'
   | 'unavailable'
   | 'unknown'

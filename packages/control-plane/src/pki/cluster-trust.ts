@@ -50,12 +50,12 @@ export class ClusterTrust {
 
   /** Signs the certificates of nodes and administrators. */
   get issuer(): CertificateAuthority {
-    return this.#authority(this.#phase === 'overlapping' || this.#phase === 'ending');
+    return this.#ca(this.#phase === 'overlapping' || this.#phase === 'ending');
   }
 
   /** Signs the certificates of servers. Join tokens pin it. */
   get servingCa(): CertificateAuthority {
-    return this.#authority(this.#phase === 'ending');
+    return this.#ca(this.#phase === 'ending');
   }
 
   /** All trusted CAs with their keys. The first one signs client certificates. */
@@ -119,7 +119,7 @@ export class ClusterTrust {
     this.#phase = undefined;
   }
 
-  #authority(isNext: boolean): CertificateAuthority {
+  #ca(isNext: boolean): CertificateAuthority {
     const issuer = isNext && this.#next !== undefined ? this.#next : this.#present;
     return { ...certificateAuthority(this.#world, issuer), trusted: this.trusted };
   }

@@ -23,7 +23,7 @@ export interface TlsSource {
 export interface ServerCertificateOptions {
   readonly world: World;
   readonly directory: string;
-  readonly authority: CertificateAuthority;
+  readonly ca: CertificateAuthority;
   readonly identity: Identity;
   readonly alternativeNames: readonly string[];
   /** Called for every successful or failed renewal, and for damaged files that were replaced. */
@@ -74,12 +74,10 @@ export class ServerCertificate implements TlsSource, Disposable {
 
   /** Call when the CA has changed. */
   async follow(): Promise<void> {
-    const { authority } = this.#options;
-    const isOurs = new X509Certificate(this.#current.certificate).verify(
-      new X509Certificate(authority.certificate).publicKey,
-    );
+    const { ca } = this.#options;
+    const isOurs = new X509Certificate(this.#current.certificate).verify(new X509Certificate(ca.certificate).publicKey);
     if (!isOurs) this.#current = await issue(this.#options);
-    else this.#current = { ...this.#current, caCertificate: authority.trusted };
+    else this.#current = { ...this.#current, caCertificate: ca.trusted };
     for (const listener of [...this.#listeners]) listener(this.#current);
   }
 
@@ -125,7 +123,7 @@ export function isNotYetValid(certificatePem: string, wallMs: number): boolean {
 function fits(material: TlsMaterial, options: ServerCertificateOptions): boolean {
   const certificate = new X509Certificate(material.certificate);
   return (
-    certificate.verify(new X509Certificate(options.authority.certificate).publicKey) &&
+    certificate.verify(new X509Certificate(options.ca.certificate).publicKey) &&
     !isRenewalDue(material.certificate, options.world.clock.wallMs()) &&
     options.alternativeNames.every((name) => isNamed(certificate, name))
   );
@@ -143,7 +141,7 @@ async function load(options: ServerCertificateOptions): Promise<TlsMaterial | un
   ]);
   if (certificate === undefined || privateKey === undefined) return undefined;
   const matches = new X509Certificate(certificate).checkPrivateKey(createPrivateKey(privateKey));
-  return matches ? { caCertificate: options.authority.trusted, certificate, privateKey } : undefined;
+  return matches ? { caCertificate: options.ca.trusted, certificate, privateKey } : undefined;
 }
 
 /** A damaged file is set aside and counts as missing. */
@@ -162,9 +160,9 @@ async function readUnlessDamaged(
 async function issue(options: ServerCertificateOptions): Promise<TlsMaterial> {
   const kept = await readFileIfPresent(serverKeyPath(options.directory));
   const keys = kept === undefined ? await generateKeyPair() : keyPairOf(kept);
-  const certificate = await options.authority.issue(options.identity, keys.publicKey, options.alternativeNames);
+  const certificate = await options.ca.issue(options.identity, keys.publicKey, options.alternativeNames);
   // A crash between the two writes leaves a mismatched pair, which `load` detects and which is then reissued.
   if (kept === undefined) await writeSecretFile(serverKeyPath(options.directory), keys.privateKey);
   await writeSecretFile(serverCertificatePath(options.directory), certificate);
-  return { caCertificate: options.authority.trusted, certificate, privateKey: keys.privateKey };
+  return { caCertificate: options.ca.trusted, certificate, privateKey: keys.privateKey };
 }

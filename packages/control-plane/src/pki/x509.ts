@@ -115,11 +115,11 @@ export async function issueCertificate(
   profile: CertificateProfile,
 ): Promise<string> {
   const publicKey = profile.anyKey === true ? derOfPem(publicKeyPem) : await importPublicKey(publicKeyPem);
-  const authority = new X509Certificate(issuer.certificate);
+  const ca = new X509Certificate(issuer.certificate);
   const now = world.clock.wallMs();
   const certificate = await X509CertificateGenerator.create({
     serialNumber: serialNumber(world),
-    issuer: authority.subject,
+    issuer: ca.subject,
     subject: subject(profile.organizations, profile.commonName),
     notBefore: new Date(now - backdateMs),
     notAfter: new Date(now + profile.lifetimeMs),
@@ -130,7 +130,7 @@ export async function issueCertificate(
       new BasicConstraintsExtension(false, undefined, true),
       new KeyUsagesExtension(KeyUsageFlags.digitalSignature, true),
       new ExtendedKeyUsageExtension(profile.usages.map((usage) => ExtendedKeyUsage[usage])),
-      await AuthorityKeyIdentifierExtension.create(authority),
+      await AuthorityKeyIdentifierExtension.create(ca),
       await SubjectKeyIdentifierExtension.create(publicKey),
       ...(profile.alternativeNames.length > 0
         ? [new SubjectAlternativeNameExtension(profile.alternativeNames.map(generalName))]

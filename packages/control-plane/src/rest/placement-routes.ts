@@ -78,7 +78,7 @@ async function visibleSuggestions(
 function summarize({ nodes, node, state, suggestions }: Explanation, nodesMax: number) {
   const reasons = new Map<string, number>();
   for (const { refusals } of nodes)
-    for (const reason of new Set(refusals.flatMap((refusal) => refusal.reasons)))
+    for (const reason of new Set(refusals.flatMap((rejection) => rejection.reasons)))
       reasons.set(reason, (reasons.get(reason) ?? 0) + 1);
   return {
     state,

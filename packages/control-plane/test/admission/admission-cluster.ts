@@ -40,7 +40,7 @@ export async function openAdmissionCluster(): Promise<AdmissionCluster> {
       metrics: admissionMetrics(metrics),
       kinds: () => registry.kinds,
       newest: newestState({ store, cache, world }),
-      authority: (requester) => cachedAuthorizer(cache, requester),
+      authorizerFor: (requester) => cachedAuthorizer(cache, requester),
     }),
   });
   const objects = new PlainObjects(registry);

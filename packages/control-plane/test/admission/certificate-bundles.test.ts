@@ -27,7 +27,7 @@ interface Issued {
 
 interface Profile {
   readonly by?: Issued;
-  readonly isAuthority?: boolean;
+  readonly isCa?: boolean;
   readonly isExpired?: boolean;
   readonly address?: string;
   readonly extension?: x509.Extension;
@@ -35,7 +35,7 @@ interface Profile {
 
 async function issue(
   subject: string,
-  { by, isAuthority = false, isExpired, address = '127.0.0.1', extension }: Profile,
+  { by, isCa = false, isExpired, address = '127.0.0.1', extension }: Profile,
 ): Promise<Issued> {
   const { privateKey, publicKey } = await crypto.subtle.generateKey({ name: 'ECDSA', namedCurve: 'P-256' }, true, [
     'sign',
@@ -50,7 +50,7 @@ async function issue(
     signingKey: by?.privateKey ?? privateKey,
     signingAlgorithm: { name: 'ECDSA', hash: 'SHA-256' },
     extensions: [
-      new x509.BasicConstraintsExtension(isAuthority),
+      new x509.BasicConstraintsExtension(isCa),
       new x509.SubjectAlternativeNameExtension([
         { type: 'ip', value: address },
         { type: 'dns', value: 'hook.test' },
@@ -91,8 +91,8 @@ async function outcome(presented: Issued, bundle: string): Promise<unknown> {
   return result;
 }
 
-const root = await issue('CN=root', { isAuthority: true });
-const intermediate = await issue('CN=intermediate', { by: root, isAuthority: true });
+const root = await issue('CN=root', { isCa: true });
+const intermediate = await issue('CN=intermediate', { by: root, isCa: true });
 const leaf = await issue('CN=leaf', { by: intermediate });
 
 test('every certificate of a bundle is trusted: a root, an intermediate, or that of the server', async () => {
@@ -141,15 +141,15 @@ const onlyDomainA = new x509.Extension('2.5.29.30', true, Buffer.from('3007a0053
 test.each<[string, Profile, Profile, RegExp]>([
   ['is trusted', {}, {}, /^trusted$/],
   ['must sign it', {}, { by: { ...root, subject: 'CN=same' } }, /cannot be verified/],
-  ['must be an authority', { isAuthority: false }, {}, /cannot be verified/],
+  ['must be a CA', { isCa: false }, {}, /cannot be verified/],
   ['must not have expired', { isExpired: true }, {}, /cannot be verified/],
   ['must not be restricted to other names', { extension: onlyDomainA }, {}, /cannot be verified/],
   ['does not make an expired certificate valid', {}, { isExpired: true }, /it is valid from/],
   ['does not make a client a server', {}, { extension: clientsOnly }, /cannot be verified/],
   ['does not make another name valid', {}, { address: '127.0.0.2' }, /not for 127.0.0.1/],
-])('a CA with the same subject as its server %s', async (_title, ofAuthority, ofServer, expected) => {
-  const authority = await issue('CN=same', { isAuthority: true, ...ofAuthority });
-  expect(await outcome(await issue('CN=same', { by: authority, ...ofServer }), authority.pem)).toMatch(expected);
+])('a CA with the same subject as its server %s', async (_title, caOptions, ofServer, expected) => {
+  const ca = await issue('CN=same', { isCa: true, ...caOptions });
+  expect(await outcome(await issue('CN=same', { by: ca, ...ofServer }), ca.pem)).toMatch(expected);
 });
 
 test('without a bundle, the system CAs are trusted', async () => {

@@ -26,10 +26,10 @@ export class WebhookServer implements AsyncDisposable {
 
   /** `names` are the subject alternative names of its certificate. */
   static async open(answer: Answer, names: readonly string[] = ['127.0.0.1']): Promise<WebhookServer> {
-    const [authority, keys] = await Promise.all([createCertificateAuthority(realWorld), generateKeyPair()]);
-    const cert = await authority.issue({ kind: 'server', name: 'webhook' }, keys.publicKey, names);
+    const [ca, keys] = await Promise.all([createCertificateAuthority(realWorld), generateKeyPair()]);
+    const cert = await ca.issue({ kind: 'server', name: 'webhook' }, keys.publicKey, names);
     const server = createServer({ cert, key: keys.privateKey });
-    const opened = new WebhookServer(server, Buffer.from(authority.certificate).toString('base64'));
+    const opened = new WebhookServer(server, Buffer.from(ca.certificate).toString('base64'));
     server.on('request', async (call, reply) => {
       const { apiVersion, request } = (await json(call)) as {
         readonly apiVersion: string;

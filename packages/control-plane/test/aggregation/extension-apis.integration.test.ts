@@ -18,11 +18,11 @@ let extensions: ExtensionApis;
 let server: ServerFixture;
 let address: Address | undefined;
 beforeAll(async () => {
-  const authority = await createCertificateAuthority(realWorld);
-  extension = await ExtensionServer.open(authority, 'flunder.default.svc');
+  const ca = await createCertificateAuthority(realWorld);
+  extension = await ExtensionServer.open(ca, 'flunder.default.svc');
   const { openStream } = new LocalNode();
   server = await openServer({ world: realWorld, openStream }, ({ cache, log, registry, store, world }) => {
-    const frontProxy = new FrontProxy(() => authority, world);
+    const frontProxy = new FrontProxy(() => ca, world);
     const { kinds } = registry;
     const onProbe: ConstructorParameters<typeof ExtensionApis>[0]['onProbe'] = (api) =>
       reportAvailability({ registry, store, world, log }, api);

@@ -10,7 +10,7 @@ let follower: GatewayFixture;
 let reporters: Disposable[];
 beforeEach(async () => {
   leader = await openGatewayFixture({ name: 's1' });
-  follower = await openGatewayFixture({ name: 's2', authority: leader.authority });
+  follower = await openGatewayFixture({ name: 's2', ca: leader.ca });
   follower.store.elect({ follow: memberOf(leader) });
   reporters = [report(leader, 's1'), report(follower, 's2')];
 });

@@ -141,10 +141,10 @@ test('controllers copy large integers from a template to its pods', async () => 
     metadata: { name: 'j' },
     spec: { activeDeadlineSeconds: max, template: { ...template, spec: { ...podSpec, restartPolicy: 'Never' } } },
   });
-  const copies = async () =>
+  const replicas = async () =>
     (await server.call('GET', `${pods}?labelSelector=app=w`)).text.split(`"terminationGracePeriodSeconds":${max}`)
       .length - 1;
-  await expect.poll(copies, { timeout: 20_000 }).toBe(2);
+  await expect.poll(replicas, { timeout: 20_000 }).toBe(2);
 });
 
 test('an admission policy reads and writes large integers exactly', async () => {

@@ -195,15 +195,15 @@ describe('session admission', () => {
   test('a certificate of another cluster does not even connect', async () => {
     await using other = await openGatewayFixture();
     const stranger = await other.identity('n1');
-    const agent = await fixture.agent('n1', { ...stranger, caCertificate: fixture.authority.certificate });
+    const agent = await fixture.agent('n1', { ...stranger, caCertificate: fixture.ca.certificate });
     agent.hello();
     expect((await agent.end())?.code).toBe(status.UNAVAILABLE);
   });
 
   test('a server certificate is not accepted as a node certificate', async () => {
     const keys = await generateKeyPair();
-    const certificate = await fixture.authority.issue({ kind: 'server', name: 'n1' }, keys.publicKey);
-    const caCertificate = fixture.authority.certificate;
+    const certificate = await fixture.ca.issue({ kind: 'server', name: 'n1' }, keys.publicKey);
+    const caCertificate = fixture.ca.certificate;
     const agent = await fixture.agent('n1', { caCertificate, certificate, privateKey: keys.privateKey });
     agent.hello();
     expect((await agent.end())?.code).toBe(status.PERMISSION_DENIED);

@@ -34,7 +34,7 @@ export interface GatewayFixture extends AsyncDisposable {
   readonly service: ServerService;
   readonly clients: ServerClients;
   readonly registrar: IdentityRegistrar;
-  readonly authority: CertificateAuthority;
+  readonly ca: CertificateAuthority;
   readonly events: EventReport[];
   readonly address: string;
   agent(nodeName: string, identity?: AgentIdentity): Promise<ScriptedAgent>;
@@ -48,7 +48,7 @@ export interface GatewayFixtureOptions {
   readonly limits?: Partial<GatewayLimits>;
   /** Shared with another fixture to simulate two servers of one cluster. */
   readonly store?: MemoryStore;
-  readonly authority?: CertificateAuthority;
+  readonly ca?: CertificateAuthority;
   readonly tls?: TlsSource;
   /** The registry that the gateway writes through; default: one without validation or admission. */
   readonly registryOver?: (store: MemoryStore) => Registry;
@@ -71,11 +71,11 @@ export async function openGatewayFixture(options: GatewayFixtureOptions = {}): P
   const world = realWorld;
   const name = options.name ?? 's1';
   const store = options.store ?? memoryStore(world);
-  const authority = options.authority ?? (await createCertificateAuthority(world));
+  const ca = options.ca ?? (await createCertificateAuthority(world));
   const cache = openObjectCache({ store, world });
   await cache.waitFor(store.status().revision);
   const registry = plainRegistry(store);
-  const registrar = identityRegistrar(store, world, () => authority.hash);
+  const registrar = identityRegistrar(store, world, () => ca.hash);
   const identityCache = new StoredIdentities({ store, world });
   const log = options.log ?? pino({ level: 'silent' });
   const authenticator = new RpcAuthenticator({ identityCache, trust: trustAll, log });
@@ -88,7 +88,7 @@ export async function openGatewayFixture(options: GatewayFixtureOptions = {}): P
     log,
     metrics: new MetricsRegistry(),
     recordEvent: (event) => void events.push(event),
-    authorities: () => authority.trusted,
+    authorities: () => ca.trusted,
     serverName: name,
     clusterDomain: 'cluster.local',
     servers: options.servers ?? (() => [serverAddress('s1', '10.0.0.1')]),
@@ -101,7 +101,7 @@ export async function openGatewayFixture(options: GatewayFixtureOptions = {}): P
     impairment: () => options.impairment?.(),
     ...(options.removal === undefined ? {} : { removal: options.removal }),
   });
-  const tls = options.tls ?? (await serverTls(authority, name));
+  const tls = options.tls ?? (await serverTls(ca, name));
   const directory = new SessionDirectory(world.clock);
   const service = new ServerService({ store, gateway, directory, usage: { put: () => undefined }, world });
   const credentials = grpcServerCredentials(tls);
@@ -121,7 +121,7 @@ export async function openGatewayFixture(options: GatewayFixtureOptions = {}): P
   const clients: ServerClients = new ServerClients(grpcChannelCredentials(tls, identityCache));
   const address = `127.0.0.1:${listener.port}`;
   const agents: ScriptedAgent[] = [];
-  const identity = (nodeName: string): Promise<AgentIdentity> => nodeIdentity(authority, nodeName);
+  const identity = (nodeName: string): Promise<AgentIdentity> => nodeIdentity(ca, nodeName);
   return {
     store,
     cache,
@@ -131,7 +131,7 @@ export async function openGatewayFixture(options: GatewayFixtureOptions = {}): P
     service,
     clients,
     registrar,
-    authority,
+    ca,
     events,
     address,
     identity,
@@ -155,17 +155,17 @@ export async function openGatewayFixture(options: GatewayFixtureOptions = {}): P
   };
 }
 
-async function nodeIdentity(authority: CertificateAuthority, nodeName: string): Promise<AgentIdentity> {
+async function nodeIdentity(ca: CertificateAuthority, nodeName: string): Promise<AgentIdentity> {
   const keys = await generateKeyPair();
-  const certificate = await authority.issue({ kind: 'node', name: nodeName }, keys.publicKey);
-  return { caCertificate: authority.certificate, certificate, privateKey: keys.privateKey };
+  const certificate = await ca.issue({ kind: 'node', name: nodeName }, keys.publicKey);
+  return { caCertificate: ca.certificate, certificate, privateKey: keys.privateKey };
 }
 
-async function serverTls(authority: CertificateAuthority, name: string): Promise<TlsSource> {
+async function serverTls(ca: CertificateAuthority, name: string): Promise<TlsSource> {
   const keys = await generateKeyPair();
-  const certificate = await authority.issue({ kind: 'server', name }, keys.publicKey, [name, '127.0.0.1']);
+  const certificate = await ca.issue({ kind: 'server', name }, keys.publicKey, [name, '127.0.0.1']);
   return {
-    current: { caCertificate: authority.certificate, certificate, privateKey: keys.privateKey },
+    current: { caCertificate: ca.certificate, certificate, privateKey: keys.privateKey },
     onChange: () => ({ [Symbol.dispose]: () => undefined }),
   };
 }

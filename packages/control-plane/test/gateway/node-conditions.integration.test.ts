@@ -8,8 +8,8 @@ let first: GatewayFixture;
 let second: GatewayFixture;
 beforeEach(async () => {
   first = await openGatewayFixture({ others: () => [second.address] });
-  const { authority, store } = first;
-  second = await openGatewayFixture({ name: 's2', authority, store, others: () => [first.address] });
+  const { ca, store } = first;
+  second = await openGatewayFixture({ name: 's2', ca, store, others: () => [first.address] });
 });
 afterEach(async () => {
   await second[Symbol.asyncDispose]();

@@ -154,14 +154,14 @@ test("a driver whose topology contradicts the node's zone is ignored, and the no
     await fixture.settled<CSINode>('csinodes.storage.k8s.io', 'n1', ({ spec }) => spec.drivers.length === count);
     return fixture.cache.of('nodes').get('n1') as unknown as Node;
   };
-  const refused = ({ status }: Node) => status?.conditions?.find(({ type }) => type === 'StorageDriverRefused');
+  const conflictOf = ({ status }: Node) => status?.conditions?.find(({ type }) => type === 'StorageDriverRefused');
   const node = await report('eu-1a', 1);
   expect(node.metadata.labels?.[zone]).toBe('dc-1');
-  expect(refused(node)).toMatchObject({
+  expect(conflictOf(node)).toMatchObject({
     status: 'True',
     message: expect.stringContaining(`driver a reports ${zone}=eu-1a`),
   });
-  expect(refused(await report('dc-1', 2))).toBeUndefined();
+  expect(conflictOf(await report('dc-1', 2))).toBeUndefined();
 });
 
 test('an agent is sent the local volumes of its node, and again when they change', async () => {

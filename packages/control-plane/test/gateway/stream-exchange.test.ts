@@ -47,7 +47,7 @@ test('clients keep waiting while their agent connects for others, and time out o
       return near;
     });
   const [first, second, third] = [open(), open(), open()];
-  const refused = expect(third).rejects.toThrow('its agent did not connect to this server within 10 s');
+  const rejected = expect(third).rejects.toThrow('its agent did not connect to this server within 10 s');
   clock.turn(9_000);
   expect(connect(asked[0])).toBe(true);
   clock.turn(9_000);
@@ -56,7 +56,7 @@ test('clients keep waiting while their agent connects for others, and time out o
   clock.turn(9_999);
   expect(clock.waiting).toBe(1);
   clock.turn(1);
-  await refused;
+  await rejected;
   expect(connect(asked[2])).toBe(false);
 });
 

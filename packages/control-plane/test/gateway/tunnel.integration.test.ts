@@ -22,7 +22,7 @@ let near: GatewayFixture;
 let far: GatewayFixture;
 beforeEach(async () => {
   near = await openGatewayFixture();
-  far = await openGatewayFixture({ name: 's2', store: near.store, authority: near.authority });
+  far = await openGatewayFixture({ name: 's2', store: near.store, ca: near.ca });
 });
 afterEach(async () => {
   await far[Symbol.asyncDispose]();

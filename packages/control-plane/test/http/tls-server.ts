@@ -33,10 +33,10 @@ export async function openTlsServer(
   options: Partial<ApiServerOptions> = {},
   tlsOptions: Partial<TlsOptions> = {},
 ): Promise<TlsServer> {
-  const authority = await createCertificateAuthority(realWorld);
+  const ca = await createCertificateAuthority(realWorld);
   const issue = async (identity: Identity, names: readonly string[] = []): Promise<ClientCertificate> => {
     const keys = await generateKeyPair();
-    return { cert: await authority.issue(identity, keys.publicKey, names), key: keys.privateKey };
+    return { cert: await ca.issue(identity, keys.publicKey, names), key: keys.privateKey };
   };
   const own = await issue({ kind: 'server', name: 'server-1' }, ['localhost', '127.0.0.1']);
   const admin = await issue({ kind: 'admin', name: 'berth-admin' });
@@ -52,7 +52,7 @@ export async function openTlsServer(
       (await authenticator.authenticate(credentials)) ??
       (credentials.authorization === 'Bearer admin' ? { user: 'test', groups: ['system:masters'] } : undefined),
     authorize: async ({ groups }) => ({ allowed: groups.includes('system:masters') }),
-    tls: { ...own, ca: authority.certificate, ...tlsOptions },
+    tls: { ...own, ca: ca.certificate, ...tlsOptions },
     ...options,
   });
   const address = await server.listen('127.0.0.1', 0);
@@ -64,7 +64,7 @@ export async function openTlsServer(
       server: `https://127.0.0.1:${address.port}`,
       clusterName: 'test',
       userName: 'berth-admin',
-      caCertificate: authority.certificate,
+      caCertificate: ca.certificate,
       clientCertificate: admin.cert,
       clientKey: admin.key,
     }),
@@ -75,7 +75,7 @@ export async function openTlsServer(
     address,
     directory,
     kubeconfig,
-    ca: authority.certificate,
+    ca: ca.certificate,
     admin,
     issue,
     async [Symbol.asyncDispose]() {

@@ -49,8 +49,8 @@ async function scaled(replicas: number) {
 test.each([0, 1, 2, 3, 4, 5, 6, 7, 8, 9])(
   'scales up for a fourfold load within two evaluation periods (load starts %i s later), and down after five idle minutes',
   async (seconds) => {
-    await using scene = await scaled(2);
-    const { cluster, live, work } = scene;
+    await using scenario = await scaled(2);
+    const { cluster, live, work } = scenario;
     work.millis = 100;
     await live(60 + seconds);
     expect(cluster.pods).toHaveLength(2);
@@ -68,8 +68,8 @@ test.each([0, 1, 2, 3, 4, 5, 6, 7, 8, 9])(
 );
 
 test('an idle workload with an autoscaler writes nothing for ten minutes', async () => {
-  await using scene = await scaled(1);
-  const { cluster, live, work } = scene;
+  await using scenario = await scaled(1);
+  const { cluster, live, work } = scenario;
   work.millis = 2;
   await live(400);
   const { revision } = cluster.memory.status();

@@ -11,10 +11,10 @@ import { noRecords, noTokens, trustAll } from './no-records.ts';
 
 /** A connection whose client presented an administrator certificate. */
 async function connection({ authorized = true, clock = realWorld.clock } = {}): Promise<TLSSocket> {
-  const authority = await createCertificateAuthority({ ...realWorld, clock });
+  const ca = await createCertificateAuthority({ ...realWorld, clock });
   const { publicKey } = await generateKeyPair();
   const { raw, ...servingCa } = new X509Certificate(
-    await authority.issue({ kind: 'admin', name: 'berth-admin' }, publicKey),
+    await ca.issue({ kind: 'admin', name: 'berth-admin' }, publicKey),
   ).toLegacyObject();
   return Object.assign(new EventEmitter(), {
     authorized,

@@ -36,7 +36,7 @@ async function clusterOptions() {
       return { [Symbol.dispose]: () => void looks.splice(looks.indexOf(run), 1) };
     },
   };
-  const authority = certificateAuthority(world, await createCertificateAuthority(world), 3 * 3_600_000);
+  const ca = certificateAuthority(world, await createCertificateAuthority(world), 3 * 3_600_000);
   const store = memoryStore(world);
   const identityCache = new StoredIdentities({ store, world });
   open.use(store);
@@ -44,11 +44,11 @@ async function clusterOptions() {
   const options: AdminKubeconfigOptions = {
     world: { ...world, timers },
     dataDir,
-    authority,
+    ca,
     server: 'https://10.0.0.1:6443',
     serverName: 's1',
     identityCache,
-    registrar: identityRegistrar(store, world, () => authority.hash),
+    registrar: identityRegistrar(store, world, () => ca.hash),
   };
   return { world, looks, options };
 }
@@ -98,12 +98,12 @@ test('a failure is reported and leaves the old file', async () => {
   const { world, looks, options } = await clusterOptions();
   const { promise: reported, resolve } = Promise.withResolvers<unknown>();
   let fails = false;
-  const authority = {
-    ...options.authority,
-    issue: (...given: Parameters<typeof options.authority.issue>) =>
-      fails ? Promise.reject(new Error('disk full')) : options.authority.issue(...given),
+  const ca = {
+    ...options.ca,
+    issue: (...given: Parameters<typeof options.ca.issue>) =>
+      fails ? Promise.reject(new Error('disk full')) : options.ca.issue(...given),
   };
-  await using _kept = await manageAdminKubeconfig({ ...options, authority }, resolve);
+  await using _kept = await manageAdminKubeconfig({ ...options, ca }, resolve);
   const first = await text();
   fails = true;
   world.advance(3 * 3_600_000);

@@ -47,23 +47,23 @@ function serialAt(address: string, ca: string): Promise<string> {
 }
 
 test('new connections get a renewed certificate while open sessions continue', async () => {
-  const authority = await createCertificateAuthority(realWorld);
+  const ca = await createCertificateAuthority(realWorld);
   const material = async (): Promise<TlsMaterial> => {
     const keys = await generateKeyPair();
-    const certificate = await authority.issue({ kind: 'server', name: 's1' }, keys.publicKey, ['s1', '127.0.0.1']);
-    return { caCertificate: authority.certificate, certificate, privateKey: keys.privateKey };
+    const certificate = await ca.issue({ kind: 'server', name: 's1' }, keys.publicKey, ['s1', '127.0.0.1']);
+    return { caCertificate: ca.certificate, certificate, privateKey: keys.privateKey };
   };
   const serialOf = ({ certificate }: TlsMaterial): string => new X509Certificate(certificate).serialNumber;
   const [first, second] = [await material(), await material()];
   const tls = new ReplaceableTls(first);
-  await using bench = await openGatewayFixture({ authority, tls });
+  await using bench = await openGatewayFixture({ ca, tls });
   const before = await bench.agent('n1');
   before.hello();
   await before.next('synced');
-  expect(await serialAt(bench.address, authority.certificate)).toBe(serialOf(first));
+  expect(await serialAt(bench.address, ca.certificate)).toBe(serialOf(first));
 
   tls.replace(second);
-  expect(await serialAt(bench.address, authority.certificate)).toBe(serialOf(second));
+  expect(await serialAt(bench.address, ca.certificate)).toBe(serialOf(second));
   await before.roundTrip();
   const after = await bench.agent('n2');
   after.hello();

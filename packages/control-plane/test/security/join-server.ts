@@ -20,7 +20,7 @@ export interface JoinServer extends AsyncDisposable {
   readonly url: string;
   readonly world: ShiftedWorld;
   readonly store: Store;
-  readonly authority: CertificateAuthority;
+  readonly ca: CertificateAuthority;
   readonly tokenStore: JoinTokenStore;
   /** Paths that were asked for, in order. */
   readonly requests: string[];
@@ -34,9 +34,9 @@ export async function startJoinServer(options: { readonly leafLifetimeMs?: numbe
   const world = shiftedWorld();
   const store = memoryStore(world);
   const made = await createCertificateAuthority(world);
-  const authority = certificateAuthority(world, made, options.leafLifetimeMs ?? 3_600_000);
+  const ca = certificateAuthority(world, made, options.leafLifetimeMs ?? 3_600_000);
   const present = new Set<string>();
-  const tokenStore = joinTokenStore(store, world, () => authority.hash);
+  const tokenStore = joinTokenStore(store, world, () => ca.hash);
   const cluster: ClusterDirectory = {
     clusterId: store.clusterId,
     settings: { podCidr: '10.244.0.0/16', serviceCidr: '10.96.0.0/16', clusterDomain: 'cluster.local' },
@@ -50,10 +50,10 @@ export async function startJoinServer(options: { readonly leafLifetimeMs?: numbe
   const identities = new StoredIdentities({ store, world });
   const service = new JoinService({
     secretKeys: () => ({ version: 1, keys: [] }),
-    authority,
+    ca,
     tokens: tokenStore,
     identityCache: identities,
-    registrar: identityRegistrar(store, world, () => authority.hash),
+    registrar: identityRegistrar(store, world, () => ca.hash),
     limiter: new FailureLimiter(world.clock),
     cluster,
     clock: world.clock,
@@ -62,20 +62,20 @@ export async function startJoinServer(options: { readonly leafLifetimeMs?: numbe
   // Always valid, whatever the lifetime of the certificates that are handed out.
   const cert = await certificateAuthority(world, made).issue({ kind: 'server', name: 's1' }, keys.publicKey, ['s1']);
   const app = fastify({
-    https: { key: keys.privateKey, cert, ca: authority.certificate, requestCert: true, rejectUnauthorized: false },
+    https: { key: keys.privateKey, cert, ca: ca.certificate, requestCert: true, rejectUnauthorized: false },
   });
   const requests: string[] = [];
   app.addHook('onRequest', async (request) => void requests.push(request.url));
   app.setErrorHandler((error, _request, reply) =>
     error instanceof ApiError ? reply.code(error.code).send(error.status) : reply.code(500).send(String(error)),
   );
-  joinRoutes(app, { service, servingCa: () => authority });
+  joinRoutes(app, { service, servingCa: () => ca });
   await app.listen({ host: '127.0.0.1', port: 0 });
   return {
     url: `https://127.0.0.1:${(app.server.address() as AddressInfo).port}`,
     world,
     store,
-    authority,
+    ca,
     tokenStore,
     requests,
     present,

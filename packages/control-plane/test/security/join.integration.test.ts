@@ -35,7 +35,7 @@ describe('an agent', () => {
     const certificate = new X509Certificate(joined.certificate);
     expect(certificate.subject).toBe('O=system:nodes\nCN=system:node:n1');
     expect(certificate.checkPrivateKey(createPrivateKey(joined.privateKey))).toBe(true);
-    expect(joined.caCertificate).toBe(server.authority.certificate);
+    expect(joined.caCertificate).toBe(server.ca.certificate);
     expect(joined.servers).toEqual([{ name: 's1', apiAddress: '10.0.0.1:6443', gatewayAddress: '10.0.0.1:6444' }]);
     expect(joined.settings).toEqual({
       podCidr: '10.244.0.0/16',
@@ -51,7 +51,7 @@ describe('an agent', () => {
     const before = server.requests.length;
     const rejection = await rejectionOf(joinCluster({ url: server.url, token: token.text, name: 'n2' }));
     expect(rejection.message).toBe(
-      `the server at ${new URL(server.url).host} belongs to another cluster: its CA certificate has hash ${server.authority.hash}, but the token expects ${other.authority.hash}`,
+      `the server at ${new URL(server.url).host} belongs to another cluster: its CA certificate has hash ${server.ca.hash}, but the token expects ${other.ca.hash}`,
     );
     expect(rejection.retry).toBe(false);
     expect(server.requests.slice(before)).toEqual(['/berth/v1/ca']);
@@ -111,7 +111,7 @@ describe('a server', () => {
     for (const name of ['s2', 'berth.example.org', 'localhost']) expect(certificate.checkHost(name)).toBe(name);
     for (const address of ['10.0.0.2', '127.0.0.1', '10.96.0.1']) expect(certificate.checkIP(address)).toBe(address);
     expect(joined.server).toEqual({
-      caKey: server.authority.privateKey,
+      caKey: server.ca.privateKey,
       membership: { memberId: 7, groupId: 'g' },
       peers: [{ name: 's1', peerAddress: '10.0.0.1:6445' }],
       secretKeys: { version: 1, keys: [] },

@@ -28,6 +28,6 @@ export const noTokens: ReviewToken = async () => undefined;
 
 /** Service account tokens with a newly generated CA key. */
 export async function newTokens(): Promise<ServiceAccountTokens> {
-  const authority = await generateKeyPair();
-  return new ServiceAccountTokens({ authorities: () => [authority], clusterDomain: 'cluster.local', world: realWorld });
+  const ca = await generateKeyPair();
+  return new ServiceAccountTokens({ authorities: () => [ca], clusterDomain: 'cluster.local', world: realWorld });
 }

@@ -26,9 +26,9 @@ async function useNewKey(kid: string): Promise<void> {
 }
 
 beforeAll(async () => {
-  const authority = await createCertificateAuthority(realWorld);
+  const ca = await createCertificateAuthority(realWorld);
   const { privateKey: key, publicKey } = await generateKeyPair();
-  const cert = await authority.issue({ kind: 'server', name: 'id' }, publicKey, ['localhost']);
+  const cert = await ca.issue({ kind: 'server', name: 'id' }, publicKey, ['localhost']);
   provider = createServer({ key, cert }, ({ url }, answer) => {
     const { issuer } = settings;
     if (isDown) answer.writeHead(503).end();
@@ -47,7 +47,7 @@ beforeAll(async () => {
     groupsClaim: 'groups',
     groupsPrefix: 'id:',
     requiredClaims: { hd: 'example.org' },
-    ca: authority.certificate,
+    ca: ca.certificate,
   };
 });
 afterAll(() => void provider.close());

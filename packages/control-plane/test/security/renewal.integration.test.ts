@@ -31,7 +31,7 @@ async function renew(
     {
       method: 'POST',
       agent: false,
-      ca: server.authority.certificate,
+      ca: server.ca.certificate,
       checkServerIdentity: () => undefined,
       cert: identity.certificate,
       key: identity.privateKey,
@@ -117,7 +117,7 @@ test('a node that renewed after the restored snapshot is accepted, after each re
   await expect(renewed(second)).rejects.toThrow('belongs to another machine');
 });
 
-test.each(['no certificate', 'a certificate of another cluster', 'a forged authority'])('%s: 401', async (kind) => {
+test.each(['no certificate', 'a certificate of another cluster', 'a forged CA'])('%s: 401', async (kind) => {
   await using server = await startJoinServer();
   const keys = await generateKeyPair();
   const other = await createCertificateAuthority(server.world);
@@ -125,7 +125,7 @@ test.each(['no certificate', 'a certificate of another cluster', 'a forged autho
   const identity: Record<string, Identity> = {
     'no certificate': {},
     'a certificate of another cluster': { certificate, privateKey: keys.privateKey },
-    'a forged authority': { certificate: other.certificate, privateKey: other.privateKey },
+    'a forged CA': { certificate: other.certificate, privateKey: other.privateKey },
   };
   const answer = await renew(server, identity[kind] ?? {}, await createCertificateRequest(keys, 'n1'));
   expect(answer.status).toBe(401);
@@ -134,7 +134,7 @@ test.each(['no certificate', 'a certificate of another cluster', 'a forged autho
 test('a renewal by a server is rejected, because servers renew their own certificates', async () => {
   await using server = await startJoinServer();
   const keys = await generateKeyPair();
-  const certificate = await server.authority.issue({ kind: 'server', name: 's2' }, keys.publicKey, ['s2']);
+  const certificate = await server.ca.issue({ kind: 'server', name: 's2' }, keys.publicKey, ['s2']);
   const identity = { certificate, privateKey: keys.privateKey };
   const answer = await renew(server, identity, await createCertificateRequest(keys, 's2'));
   expect(answer).toMatchObject({ status: 403, body: { reason: 'Forbidden' } });
@@ -144,7 +144,7 @@ test.each(['in its life', 'after its end'])('a user certificate is never renewed
   await using server = await startJoinServer(when === 'after its end' ? { leafLifetimeMs: -60_000 } : {});
   const keys = await generateKeyPair();
   for (const kind of ['admin', 'user'] as const) {
-    const certificate = await server.authority.issue({ kind, name: 'jane' }, keys.publicKey);
+    const certificate = await server.ca.issue({ kind, name: 'jane' }, keys.publicKey);
     const identity = { certificate, privateKey: keys.privateKey };
     const answer = await renew(server, identity, await createCertificateRequest(keys, 'jane'));
     expect(answer).toMatchObject({ status: 403, body: { message: expect.stringContaining(`"berth ${kind} add"`) } });
@@ -161,12 +161,12 @@ afterEach(async () => {
 
 async function serverOptions(overrides: Partial<ServerCertificateOptions> = {}) {
   const world = shiftedWorld();
-  const authority = certificateAuthority(world, await createCertificateAuthority(world), 10 * 60_000);
+  const ca = certificateAuthority(world, await createCertificateAuthority(world), 10 * 60_000);
   const reports: string[] = [];
   const options: ServerCertificateOptions = {
     world,
     directory,
-    authority,
+    ca,
     identity: { kind: 'server', name: 's1' },
     alternativeNames: ['s1', '10.0.0.1'],
     report: ({ kind }) => void reports.push(kind),
@@ -248,12 +248,12 @@ test('only the owner can read keys, and no temporary files are left', async () =
 test('a failed renewal is reported, the old certificate stays, and the next check retries', async () => {
   const { world, options, reports } = await serverOptions();
   let fails = false;
-  const authority = {
-    ...options.authority,
-    issue: (...given: Parameters<typeof options.authority.issue>) =>
-      fails ? Promise.reject(new Error('disk full')) : options.authority.issue(...given),
+  const ca = {
+    ...options.ca,
+    issue: (...given: Parameters<typeof options.ca.issue>) =>
+      fails ? Promise.reject(new Error('disk full')) : options.ca.issue(...given),
   };
-  using certificate = await openServerCertificate({ ...options, authority });
+  using certificate = await openServerCertificate({ ...options, ca });
   const first = certificate.current;
   world.advance(6 * 60_000);
   fails = true;

@@ -26,8 +26,8 @@ test('a cached token is valid only until it expires and while its key is trusted
 
 test('the lifetime of a token is capped at a year, and the expiry is reported', async () => {
   const world = new ManualWorld();
-  const authority = await generateKeyPair();
-  const tokens = new ServiceAccountTokens({ authorities: () => [authority], clusterDomain: 'cluster.local', world });
+  const ca = await generateKeyPair();
+  const tokens = new ServiceAccountTokens({ authorities: () => [ca], clusterDomain: 'cluster.local', world });
   const yearSeconds = 365 * 24 * 3_600;
   const { expiresMs, token } = await tokens.issue({ claims, audiences: [], lifeSeconds: yearSeconds + 60 });
   await world.pass(yearSeconds * 1_000);

@@ -78,14 +78,14 @@ test('the key of a correctly self-signed request is returned', async () => {
 });
 
 test.each([
-  { what: 'text that is no request', request: 'hello', sentence: 'must be PKCS #10 in PEM' },
+  { what: 'text that is no request', request: 'hello', message: 'must be PKCS #10 in PEM' },
   {
     what: 'a certificate in place of a request',
     request: '-----BEGIN CERTIFICATE-----\nMAMCAQE=\n-----END CERTIFICATE-----\n',
-    sentence: 'must be PKCS #10 in PEM',
+    message: 'must be PKCS #10 in PEM',
   },
-])('$what is rejected', async ({ request, sentence }) => {
-  await expect(publicKeyOfRequest(request)).rejects.toThrow(sentence);
+])('$what is rejected', async ({ request, message }) => {
+  await expect(publicKeyOfRequest(request)).rejects.toThrow(message);
 });
 
 test('a request signed by another key is rejected', async () => {

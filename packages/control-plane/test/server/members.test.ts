@@ -158,12 +158,12 @@ test('a server that was removed while it was down reports that to clients', asyn
   await using removed = await startTestServer({ ...cluster.member('s3'), flags: cluster.flags });
   const admin = await ApiClient.admin(removed);
   const { body, status } = await admin.until('/readyz', ({ body: text }) => String(text).includes('[-]member-of'));
-  const sentence =
+  const message =
     /s3 \(127\.0\.0\.1:\d+\) was removed from the cluster: stop it; to add it again, empty its data directory/;
   expect(status).toBe(500);
-  expect(body).toMatch(new RegExp(`^\\[-\\]member-of-cluster failed: ${sentence.source}`, 'm'));
+  expect(body).toMatch(new RegExp(`^\\[-\\]member-of-cluster failed: ${message.source}`, 'm'));
   const servers = await admin.get('/berth/v1/servers');
-  expect(servers.body).toMatchObject({ leader: '', reason: expect.stringMatching(sentence) });
+  expect(servers.body).toMatchObject({ leader: '', reason: expect.stringMatching(message) });
 });
 
 test('a cluster with an external store reports that it has no members', async () => {

@@ -56,15 +56,15 @@ beforeAll(async () => {
   cluster = await TestCluster.start(directory.path);
   const admin = await cluster.admin('s1');
   agentToken = (await admin.send('/berth/v1/tokens', { method: 'POST', body: { role: 'agent' } })).body.token;
-  const authority = await caOf('s1');
+  const ca = await caOf('s1');
   callers = {
-    'an administrator': await newAdmin(admin, authority, 'jane'),
-    'an administrator without a record': await certified(authority, { kind: 'admin', name: 'berth-admin' }),
+    'an administrator': await newAdmin(admin, ca, 'jane'),
+    'an administrator without a record': await certified(ca, { kind: 'admin', name: 'berth-admin' }),
     'a node': { name: 'n1', ...(await join('s1', { token: agentToken, name: 'n1' })) },
     'a server': await newServer(admin, 's4'),
     // Since it joined it has renewed its certificate, with another key.
     'a server without a record':
-      (await newServer(admin, 's0')) && (await certified(authority, { kind: 'server', name: 's0' })),
+      (await newServer(admin, 's0')) && (await certified(ca, { kind: 'server', name: 's0' })),
   };
 });
 afterAll(async () => {
@@ -89,18 +89,18 @@ async function caOf(name: string): Promise<CertificateAuthority> {
 }
 
 /** Issues a certificate without a record, as earlier versions did. */
-async function certified(authority: CertificateAuthority, identity: Identity): Promise<TestClient> {
+async function certified(ca: CertificateAuthority, identity: Identity): Promise<TestClient> {
   const { privateKey, publicKey } = await generateKeyPair();
-  const certificate = await authority.issue(identity, publicKey, [identity.name]);
-  return { name: identity.name, caCertificate: authority.certificate, certificate, privateKey };
+  const certificate = await ca.issue(identity, publicKey, [identity.name]);
+  return { name: identity.name, caCertificate: ca.certificate, certificate, privateKey };
 }
 
-async function newAdmin(admin: ApiClient, authority: CertificateAuthority, name: string): Promise<TestClient> {
+async function newAdmin(admin: ApiClient, ca: CertificateAuthority, name: string): Promise<TestClient> {
   const keys = await generateKeyPair();
   const certificateRequest = await createCertificateRequest(keys, name);
   const { body } = await admin.send('/berth/v1/admins', { method: 'POST', body: { name, certificateRequest } });
   const certificate = String(body['certificate']);
-  return { name, caCertificate: authority.certificate, certificate, privateKey: keys.privateKey };
+  return { name, caCertificate: ca.certificate, certificate, privateKey: keys.privateKey };
 }
 
 /** A member that never starts. */

@@ -62,7 +62,7 @@ test('without its certificate authority a server does not start', async () => {
 });
 
 test('a joining server gets its identity from the cluster once, and a retry after a crash uses the same key', async () => {
-  const authority = await createCertificateAuthority(realWorld);
+  const ca = await createCertificateAuthority(realWorld);
   const keys: string[] = [];
   const crash = open({
     join: async ({ publicKey }) => {
@@ -75,12 +75,12 @@ test('a joining server gets its identity from the cluster once, and a retry afte
     keys.push(publicKey);
     return {
       privateKey,
-      certificate: await authority.issue({ kind: 'server', name: 's1' }, publicKey),
-      caCertificate: authority.certificate,
+      certificate: await ca.issue({ kind: 'server', name: 's1' }, publicKey),
+      caCertificate: ca.certificate,
       clusterId: 'c1',
       servers: [],
       settings: { podCidr: '10.5.0.0/16', serviceCidr: '10.6.0.0/16', clusterDomain: 'berth.test' },
-      server: { caKey: authority.privateKey, membership: { memberId: 7, groupId: 'g1' }, peers: [] },
+      server: { caKey: ca.privateKey, membership: { memberId: 7, groupId: 'g1' }, peers: [] },
     };
   };
   const home = await open({ join: joining });
@@ -91,7 +91,7 @@ test('a joining server gets its identity from the cluster once, and a retry afte
     membership: { memberId: 7, groupId: 'g1' },
     settings: { podCidr: '10.5.0.0/16', clusterDomain: 'berth.test' },
   });
-  expect(home.authority.privateKey).toBe(authority.privateKey);
+  expect(home.authority.privateKey).toBe(ca.privateKey);
   const again = await open({ join: () => Promise.reject(new Error('it must not join twice')) });
   expect(again.membership).toEqual({ memberId: 7, groupId: 'g1' });
   expect(await readFile(join(dataDir, 'server.json'), 'utf8')).not.toContain('PRIVATE KEY');

@@ -12,14 +12,14 @@ const usage = (takenAtMs: number, bytes = 1): agentV1.NodeUsage => ({
 
 function sharingWith(others: readonly string[]) {
   const world = new ManualWorld();
-  const sent: { to: string; nodes: readonly string[]; patienceMs: number }[] = [];
+  const sent: { to: string; nodes: readonly string[]; timeoutMs: number }[] = [];
   const clients = {
     to: (to: string) => ({
       shareUsage(share: serverV1.UsageShare, _metadata: unknown, { deadline }: { deadline: number }) {
         const nodes = share.nodes.map(
           (each) => `${each.nodeName} at ${agentV1.NodeUsage.decode(each.usage).takenAtMs}`,
         );
-        sent.push({ to, nodes, patienceMs: deadline - world.clock.wallMs() });
+        sent.push({ to, nodes, timeoutMs: deadline - world.clock.wallMs() });
       },
     }),
   } as unknown as UsageSharingOptions['clients'];
@@ -32,7 +32,7 @@ test('every other server receives the latest report of each node, once, within a
   sharing.offer('n2', usage(2));
   sharing.offer('n1', usage(3));
   await world.pass(1_000);
-  expect(sent).toEqual(['b', 'c'].map((to) => ({ to, nodes: ['n1 at 3', 'n2 at 2'], patienceMs: 2_000 })));
+  expect(sent).toEqual(['b', 'c'].map((to) => ({ to, nodes: ['n1 at 3', 'n2 at 2'], timeoutMs: 2_000 })));
   await world.pass(2_000);
   sharing.offer('n1', usage(4));
   sharing[Symbol.dispose]();

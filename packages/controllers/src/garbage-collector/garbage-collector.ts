@@ -122,7 +122,7 @@ function collectionWrites(item: Dependent, view: View, { solid, absent, waiting 
 
 /** The dependents are deleted under their own keys. The finalizer is removed when the last blocking one is gone. */
 function awaitDependents(item: Dependent, view: View): Plan {
-  const assumption: NoBlockingDependents = { kind: 'nobodyHolds', owner: item, propagation: 'Foreground' };
+  const assumption: NoBlockingDependents = { kind: 'noBlockingDependents', owner: item, propagation: 'Foreground' };
   if (view.dependents(item.object.metadata.uid).some(({ object }) => blocksOwnerDeletion(assumption, object)))
     return { writes: [] };
   return { writes: [update(item, withoutFinalizer(item.object, foregroundFinalizer))], assumptions: [assumption] };
@@ -141,7 +141,7 @@ function orphan(item: Dependent, view: View): Plan {
   if (freed.length > 0) return { writes: freed, orphaning: item.object };
   return {
     writes: [update(item, withoutFinalizer(item.object, orphanFinalizer))],
-    assumptions: [{ kind: 'nobodyHolds', owner: item, propagation: 'Orphan' }],
+    assumptions: [{ kind: 'noBlockingDependents', owner: item, propagation: 'Orphan' }],
   };
 }
 

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { CgroupDirectory } from './cgroups.ts';
-import { type ContainerCgroups, lineValue, machineReading, nanosPerTick } from './usage-source.ts';
+import { type ContainerCgroups, hostReading, lineValue, nanosPerTick } from './usage-source.ts';
 
 /** The kernel's counters for a container or the host. Unavailable values are NaN. */
 export interface CgroupStats {
@@ -137,8 +137,8 @@ export function deviceNamesOf(partitions: string): ReadonlyMap<string, string> {
 }
 
 /** The whole machine, from the texts of `/proc/stat`, `/proc/meminfo` and `/proc/vmstat`. */
-export function machineStats(stat: string, memory: string, paging: string): CgroupStats {
-  const { cpuNanos = unknown, memoryBytes: workingSetBytes = unknown } = machineReading(stat, memory) ?? {};
+export function hostStats(stat: string, memory: string, paging: string): CgroupStats {
+  const { cpuNanos = unknown, memoryBytes: workingSetBytes = unknown } = hostReading(stat, memory) ?? {};
   const bytes = (name: string): number => Number(new RegExp(`^${name}:\\s+(\\d+) kB$`, 'm').exec(memory)?.[1]) * 1024;
   const [, user, nice] = /^cpu +(\d+) (\d+)/.exec(stat) ?? [];
   const userNanos = (Number(user) + Number(nice)) * nanosPerTick;

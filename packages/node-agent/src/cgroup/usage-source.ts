@@ -72,7 +72,7 @@ export class CgroupUsage implements UsageSource {
   async machine(): Promise<UsageReading | undefined> {
     try {
       const [stat, memory] = await Promise.all([readFile('/proc/stat', 'utf8'), readFile('/proc/meminfo', 'utf8')]);
-      return machineReading(stat, memory);
+      return hostReading(stat, memory);
     } catch {
       return undefined;
     }
@@ -121,7 +121,7 @@ export async function cgroupMemoryBytes(filePrefix: string, { version, path }: C
 }
 
 /** From the texts of `/proc/stat` and `/proc/meminfo`, which are the same under both versions of control groups. */
-export function machineReading(stat: string, memory: string): UsageReading | undefined {
+export function hostReading(stat: string, memory: string): UsageReading | undefined {
   const [, ...ticks] = (stat.split('\n', 1)[0] ?? '').split(/\s+/).map(Number);
   const [user = Number.NaN, nice = 0, system = 0, _idle, _waiting, interrupts = 0, softInterrupts = 0] = ticks;
   const kib = (name: string): number => Number(new RegExp(`^${name}:\\s+(\\d+) kB$`, 'm').exec(memory)?.[1]);

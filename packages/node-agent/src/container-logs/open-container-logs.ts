@@ -5,21 +5,21 @@ import { LogDirectory } from './log-directory.ts';
 import { LogRecords } from './log-records.ts';
 
 export interface NodeLogsOptions extends Pick<ContainerLogsOptions, 'log' | 'onGap' | 'world'> {
-  readonly machine: { readonly engine: ContainerLogsOptions['engine']; readonly directories: PodDirectories };
+  readonly host: { readonly engine: ContainerLogsOptions['engine']; readonly directories: PodDirectories };
   readonly dataDir: string;
   readonly containerLogDir?: string | undefined;
 }
 
 /** Undefined when log files are switched off; those of an earlier agent are then removed. Never rejects. */
 export async function openContainerLogs(options: NodeLogsOptions): Promise<ContainerLogs | undefined> {
-  const { containerLogDir, dataDir, log, machine, onGap, world } = options;
-  const records = new LogRecords(machine.directories, dataDir);
+  const { containerLogDir, dataDir, log, host, onGap, world } = options;
+  const records = new LogRecords(host.directories, dataDir);
   if (containerLogDir === undefined) {
     await records
       .removeAll()
       .catch((error: unknown) => log.warn({ error: messageOf(error) }, 'cannot remove earlier container log files'));
     return undefined;
   }
-  const directory = new LogDirectory(containerLogDir, machine.directories.root);
-  return await ContainerLogs.open({ engine: machine.engine, directory, records, onGap, world, log });
+  const directory = new LogDirectory(containerLogDir, host.directories.root);
+  return await ContainerLogs.open({ engine: host.engine, directory, records, onGap, world, log });
 }

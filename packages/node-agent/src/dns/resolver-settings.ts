@@ -47,8 +47,8 @@ export function formatResolverSettings({ nameservers, searches, options }: Resol
 }
 
 /** The contents of a pod's /etc/resolv.conf, according to its `dnsPolicy` and `dnsConfig`. */
-export function podResolverSettings(pod: Pod, cluster: ClusterResolver, machine: ResolverSettings): ResolverSettings {
-  const base = basicSettings(pod, cluster, machine);
+export function podResolverSettings(pod: Pod, cluster: ClusterResolver, host: ResolverSettings): ResolverSettings {
+  const base = basicSettings(pod, cluster, host);
   const { nameservers = [], searches = [], options = [] } = pod.spec.dnsConfig ?? {};
   return {
     nameservers: [...new Set([...base.nameservers, ...nameservers])].slice(0, nameserversMax),
@@ -60,20 +60,19 @@ export function podResolverSettings(pod: Pod, cluster: ClusterResolver, machine:
 function basicSettings(
   pod: Pod,
   { address, clusterDomain }: ClusterResolver,
-  machine: ResolverSettings,
+  host: ResolverSettings,
 ): ResolverSettings {
   const { dnsPolicy = 'ClusterFirst', hostNetwork } = pod.spec;
   if (dnsPolicy === 'None') return { nameservers: [], searches: [], options: [] };
   const asksCluster = dnsPolicy === 'ClusterFirstWithHostNet' || (dnsPolicy === 'ClusterFirst' && hostNetwork !== true);
-  const reachable =
-    hostNetwork === true ? machine.nameservers : machine.nameservers.filter((each) => !isLoopback(each));
+  const reachable = hostNetwork === true ? host.nameservers : host.nameservers.filter((each) => !isLoopback(each));
   if (!asksCluster || address === '') {
     // A pod cannot reach a resolver on the host's loopback address, so the node's DNS server forwards for it.
     const nameservers = reachable.length === 0 && address !== '' ? [address] : reachable;
-    return { ...machine, nameservers };
+    return { ...host, nameservers };
   }
   const own = [`${pod.metadata.namespace}.svc.${clusterDomain}`, `svc.${clusterDomain}`, clusterDomain];
-  return { nameservers: [address], searches: [...own, ...machine.searches], options: ['ndots:5'] };
+  return { nameservers: [address], searches: [...own, ...host.searches], options: ['ndots:5'] };
 }
 
 export function isLoopback(address: string): boolean {

@@ -3,7 +3,7 @@ import type { World } from '@berth/world';
 import type { Engine } from '../engine/engine.ts';
 import { EngineError, messageOf } from '../engine/engine-error.ts';
 import type { Log } from '../logging/log.ts';
-import type { DiskSpace } from '../node/machine-facts.ts';
+import type { DiskSpace } from '../node/host-facts.ts';
 import type { ImageUse } from './image-use.ts';
 
 /** As often as the kubelet. */

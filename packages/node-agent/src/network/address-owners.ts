@@ -16,7 +16,7 @@ export interface OwnersInput {
   /** Addresses of this machine besides those of its nodes. */
   readonly ownAddresses?: readonly string[];
   /** Addresses of the cluster's nodes and servers. Those of other machines are never translated here. */
-  readonly machineAddresses?: readonly string[];
+  readonly hostAddresses?: readonly string[];
   /** True where a program of the machine listens, or a port is reserved for a server or the agent. */
   readonly isTaken: PortPredicate;
 }
@@ -51,7 +51,7 @@ const everywhere = '0.0.0.0';
 export function addressOwners(targets: readonly ServiceTarget[], input: OwnersInput): AddressOwners {
   const table = new OwnerTable(targets, input);
   const owned = targets.map((target) => table.nodePortOf(target));
-  const machines = new Set(input.machineAddresses);
+  const machines = new Set(input.hostAddresses);
   for (const entry of owned.toSorted((a, b) => a.target.createdAtMs - b.target.createdAtMs)) {
     const { target } = entry;
     const claim = (ip: string): boolean => table.claim(target, ip);

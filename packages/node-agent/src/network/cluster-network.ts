@@ -6,9 +6,9 @@ import type { Log } from '../logging/log.ts';
 import type { NodeScope } from '../pod-model/container-identity.ts';
 import type { PortPredicate } from './address-owners.ts';
 import { dropFlows, staleFlows } from './connection-tracking.ts';
+import { type HostAddresses, hostAddresses } from './host-addresses.ts';
 import { serviceTableName } from './interface-names.ts';
 import { listeningPorts } from './listening-ports.ts';
-import { type MachineAddresses, machineAddresses } from './machine-addresses.ts';
 import { NetworkOwnership } from './network-ownership.ts';
 import { checkedNetworkTable } from './network-table-check.ts';
 import type { KernelTables, NftTool } from './nft-tool.ts';
@@ -223,7 +223,7 @@ export class ClusterNetwork implements Disposable {
 
   async #sync(table: agentV1.NetworkTable): Promise<void> {
     const { commands, nft, podCidr, serviceCidr } = this.#options;
-    const addresses = await machineAddresses(commands);
+    const addresses = await hostAddresses(commands);
     const localNodes = table.routes.filter(
       ({ nodeName, nodeIp }) => addresses.isOwn(nodeIp) || this.#nodes.includes(nodeName),
     );
@@ -237,7 +237,7 @@ export class ClusterNetwork implements Disposable {
       createdAddresses: localNodes.map(({ nodeIp }) => nodeIp).filter(addresses.isCreatedByBerth),
       serviceCidr: serviceCidr === undefined ? undefined : formatCidr(serviceCidr),
       ownAddresses: addresses.own,
-      machineAddresses: [...table.routes.map(({ nodeIp }) => nodeIp), ...servers.map(({ ip }) => ip)],
+      hostAddresses: [...table.routes.map(({ nodeIp }) => nodeIp), ...servers.map(({ ip }) => ip)],
       isTaken,
     });
     this.#logConflicts(ruleset.conflicts);
@@ -261,7 +261,7 @@ export class ClusterNetwork implements Disposable {
   }
 
   /** Protects the ports of host processes, and those of servers and agents even while they are not listening. */
-  async #takenPorts({ services }: agentV1.NetworkTable, own: MachineAddresses): Promise<PortPredicate> {
+  async #takenPorts({ services }: agentV1.NetworkTable, own: HostAddresses): Promise<PortPredicate> {
     const usesMachine = ({ externalIps, ports }: agentV1.ServiceEntry): boolean =>
       externalIps.length > 0 || ports.some(({ balancerIps, nodePort }) => nodePort !== 0 || balancerIps.length > 0);
     if (!services.some(usesMachine)) return () => false;

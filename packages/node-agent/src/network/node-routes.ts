@@ -2,8 +2,8 @@ import { writeFile } from 'node:fs/promises';
 import { type Cidr, cidrContains, parseCidr } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import type { HostCommands } from '../host/host-commands.ts';
+import type { HostAddresses } from './host-addresses.ts';
 import { routeProtocol } from './interface-names.ts';
-import type { MachineAddresses } from './machine-addresses.ts';
 
 /** A route to `podCidr` via `nodeIp`. */
 export type Route = Pick<agentV1.NodeRoute, 'podCidr' | 'nodeIp'>;
@@ -13,7 +13,7 @@ export type Route = Pick<agentV1.NodeRoute, 'podCidr' | 'nodeIp'>;
  */
 export function neededRoutes(
   nodes: readonly agentV1.NodeRoute[],
-  addresses: Pick<MachineAddresses, 'isOwn' | 'isOnLink'>,
+  addresses: Pick<HostAddresses, 'isOwn' | 'isOnLink'>,
 ): readonly Route[] {
   return nodes.filter(({ nodeIp }) => !addresses.isOwn(nodeIp) && addresses.isOnLink(nodeIp));
 }

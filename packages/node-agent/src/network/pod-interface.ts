@@ -25,7 +25,7 @@ export async function createPodInterface(commands: HostCommands, world: World, v
   if (!(await belongsToContainer(veth.pid, veth.sandboxId))) {
     throw new Error(`process ${veth.pid} is not the sandbox: the agent must run in the host's PID namespace`);
   }
-  await leftMachineNetwork(world, veth.pid);
+  await leftHostNetwork(world, veth.pid);
   const outer = vethName(veth.sandboxId);
   const { pid, podIp, gateway, bridge, mtu } = veth;
   // Delete a half-configured veth that a crashed agent may have left.
@@ -68,7 +68,7 @@ function quoted(text: string): string {
   return `'${text.replaceAll("'", `'\\''`)}'`;
 }
 
-async function leftMachineNetwork(world: World, pid: number): Promise<void> {
+async function leftHostNetwork(world: World, pid: number): Promise<void> {
   const machine = await readlink('/proc/self/ns/net');
   const endMs = world.clock.monotonicMs() + unshareLimitMs;
   while ((await readlink(`/proc/${pid}/ns/net`)) === machine) {

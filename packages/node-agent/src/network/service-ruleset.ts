@@ -35,7 +35,7 @@ export function serviceRuleset(input: ServiceRulesetInput): ServiceRuleset {
   const addresses = new Map<string, string>();
   const balancers = new Map<string, string>();
   const nodePorts = new Map<string, string>();
-  const refused = new Map<string, string>();
+  const rejected = new Map<string, string>();
   const hairpins = new Map<string, string>();
   const others = new Map<string, string>();
   const podBlocks = input.podCidrs.map(parseCidr);
@@ -45,7 +45,7 @@ export function serviceRuleset(input: ServiceRulesetInput): ServiceRuleset {
     const cluster = addTargetChains({ sets, chains }, target);
     const keyOf = (ip: string, port = target.port) => `${ip} . ${target.protocol} . ${port}`;
     for (const ip of [target.clusterIp, ...externalIps]) {
-      if (cluster === undefined) refused.set(keyOf(ip), '');
+      if (cluster === undefined) rejected.set(keyOf(ip), '');
       else addresses.set(keyOf(ip), `goto ${ip === target.clusterIp ? cluster.inside : cluster.outside}`);
     }
     if (cluster === undefined) continue;
@@ -68,7 +68,7 @@ export function serviceRuleset(input: ServiceRulesetInput): ServiceRuleset {
     declaration: 'type inet_proto . inet_service : verdict;',
     elements: nodePorts,
   });
-  sets.set('refused', { kind: 'set', declaration: `type ${key};`, elements: refused });
+  sets.set('refused', { kind: 'set', declaration: `type ${key};`, elements: rejected });
   sets.set('programs', { kind: 'set', declaration: `type ${key};`, elements: programs });
   sets.set('hairpins', { kind: 'set', declaration: 'type ipv4_addr . ipv4_addr;', elements: hairpins });
   sets.set('other-endpoints', { kind: 'set', declaration: 'type ipv4_addr;', elements: others });

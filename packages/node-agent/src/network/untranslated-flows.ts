@@ -1,6 +1,6 @@
 import type { agentV1 } from '@berth/wire';
 import type { HostCommands } from '../host/host-commands.ts';
-import { machineAddresses } from './machine-addresses.ts';
+import { hostAddresses } from './host-addresses.ts';
 import { type LocalNode, serviceTargets } from './service-targets.ts';
 
 /** A UDP address and port on this host that is forwarded to a pod. */
@@ -47,7 +47,7 @@ export async function dropUntranslatedFlows(
   const listing = await commands.run('conntrack', ['-L', '-p', 'udp']).catch(() => '');
   const candidates = untranslatedFlows(listing);
   if (candidates.length === 0) return;
-  const { isOwn } = await machineAddresses(commands);
+  const { isOwn } = await hostAddresses(commands);
   for (const { from, fromPort, to, toPort } of candidates) {
     const port = Number(toPort);
     if (!opened.has(portKey({ ip: to, port })) && !(isOwn(to) && opened.has(portKey({ ip: '', port })))) continue;

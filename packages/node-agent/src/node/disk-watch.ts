@@ -1,6 +1,6 @@
 import type { Timers } from '@berth/world';
 import { boundedCall } from '../concurrency/bounded-call.ts';
-import type { DiskSpace } from './machine-facts.ts';
+import type { DiskSpace } from './host-facts.ts';
 import { type DiskFindings, diskFreeShareMin } from './node-watch.ts';
 
 /** The condition ends only above this share, so that it does not flap. */

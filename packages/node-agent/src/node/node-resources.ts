@@ -2,18 +2,18 @@ import { cpuMillis, formatQuantity, wholeAmount } from '@berth/api';
 
 export type ResourceList = Readonly<Record<string, string>>;
 
-export interface MachineSize {
+export interface HostSize {
   readonly cpus: number;
   readonly memoryBytes: number;
   readonly diskBytes: number;
 }
 
 /** The node's capacity, in the units that Kubernetes uses. */
-export function nodeCapacity(machine: MachineSize, podsMax: number): ResourceList {
+export function nodeCapacity(host: HostSize, podsMax: number): ResourceList {
   return {
-    cpu: String(machine.cpus),
-    memory: `${Math.floor(machine.memoryBytes / 1024)}Ki`,
-    'ephemeral-storage': `${Math.floor(machine.diskBytes / 1024)}Ki`,
+    cpu: String(host.cpus),
+    memory: `${Math.floor(host.memoryBytes / 1024)}Ki`,
+    'ephemeral-storage': `${Math.floor(host.diskBytes / 1024)}Ki`,
     pods: String(podsMax),
   };
 }
@@ -21,8 +21,8 @@ export function nodeCapacity(machine: MachineSize, podsMax: number): ResourceLis
 const podPidsMin = 4096;
 
 /** A quarter of the machine's process ids: enough for programs with many threads, while one pod cannot use them all up. */
-export function defaultPodPidsMax(machinePidsMax: number): number {
-  return Math.max(podPidsMin, Math.floor(machinePidsMax / 4));
+export function defaultPodPidsMax(hostPidsMax: number): number {
+  return Math.max(podPidsMin, Math.floor(hostPidsMax / 4));
 }
 
 /** Capacity minus reserved resources. Throws a RangeError if a reservation exceeds the capacity. */

@@ -29,7 +29,7 @@ export interface HealthChecker {
   check(handler: ProbeHandler | LifecycleHandler, target: CheckTarget, timeoutMs: number): Promise<HealthResult>;
 }
 
-export class MachineHealthChecker implements HealthChecker {
+export class HostHealthChecker implements HealthChecker {
   readonly #engine: Engine;
   readonly #world: World;
 

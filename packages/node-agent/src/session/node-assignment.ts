@@ -65,7 +65,7 @@ export class NodeAssignment {
    * Call when another agent holds this node's identity. Terminates the pods that this agent started. If it started
    * none, it touches nothing, because it may share the container engine with the other agent.
    */
-  async giveWay(): Promise<void> {
+  async yieldToDuplicate(): Promise<void> {
     const hasStartedPods = this.#wasSynced;
     this.#wasSynced = true;
     if (hasStartedPods || (await this.#options.checkpoint.load('pods')).length > 0) this.end();

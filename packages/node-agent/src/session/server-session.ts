@@ -15,7 +15,7 @@ export type ServerPayload = NonNullable<agentV1.ServerMessage['message']>;
 export type AgentPayload = NonNullable<agentV1.AgentMessage['message']>;
 export type SessionEnd =
   | { readonly kind: 'lost'; readonly reason: string }
-  | { readonly kind: 'refused'; readonly reason: string }
+  | { readonly kind: 'rejected'; readonly reason: string }
   /** An older agent has the identity of this node. */
   | { readonly kind: 'duplicate'; readonly reason: string }
   /** This node was removed from the cluster, and its identity is permanently revoked. */
@@ -199,5 +199,5 @@ const rejectionCodes: ReadonlySet<status> = new Set([
 function endOf({ code, details }: ServiceError): SessionEnd {
   if (code === status.UNAUTHENTICATED) return { kind: 'removed', reason: details };
   if (code === status.ALREADY_EXISTS) return { kind: 'duplicate', reason: details };
-  return { kind: rejectionCodes.has(code) ? 'refused' : 'lost', reason: `${status[code]}: ${details}` };
+  return { kind: rejectionCodes.has(code) ? 'rejected' : 'lost', reason: `${status[code]}: ${details}` };
 }

@@ -219,7 +219,7 @@ export class SessionClient implements AsyncDisposable {
     const end = address === undefined ? noServer : await this.#open(address, impaired !== undefined, handlers);
     if (end === undefined || this.#stop.signal.aborted || this.#current?.state === 'healthy') return false;
     log.debug({ server: address, reason: end.reason }, 'no session with this server');
-    if (end.kind === 'refused') log.error({ server: address, reason: end.reason }, 'the server rejected this node');
+    if (end.kind === 'rejected') log.error({ server: address, reason: end.reason }, 'the server rejected this node');
     if (end.kind === 'removed') this.#removed(end.reason, handlers);
     if (end.kind === 'duplicate') this.#rejected(end.reason, handlers);
     if (address !== undefined) this.#reportDates(address, end.reason);

@@ -4,9 +4,9 @@ import {
   type CgroupStats,
   containerStats,
   deviceNamesOf,
+  hostStats,
   type InterfaceStats,
   interfaceStats,
-  machineStats,
 } from '../cgroup/cgroup-stats.ts';
 import type { CgroupUsage } from '../cgroup/usage-source.ts';
 import {
@@ -93,7 +93,7 @@ export class NodeStatsReader {
     return {
       atMs,
       bootedAtMs,
-      machine: machineStats(stat, memory, paging),
+      machine: hostStats(stat, memory, paging),
       interfaces: interfaceStats(network),
       pods: pods.flat(),
     };

@@ -29,7 +29,7 @@ interface Point {
 }
 
 /** The key of the whole host among the container IDs. */
-const wholeMachine = '';
+const wholeHost = '';
 
 /** Measures the usage of the node and its pods, averaged between consecutive measurements. */
 export class UsageMeter implements Disposable {
@@ -78,7 +78,7 @@ export class UsageMeter implements Disposable {
     const running = containers().filter(isMember).filter(isRunningMember);
     source.retainOnly(new Set(running.map(({ id }) => id)));
     const points = new Map<string, Point>();
-    const node = this.#usage(wholeMachine, await source.machine(), undefined, points);
+    const node = this.#usage(wholeHost, await source.machine(), undefined, points);
     probes?.recordHostUsage(node);
     const measured = await Promise.all(
       running.map(async (container) => {

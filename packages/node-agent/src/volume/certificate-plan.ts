@@ -21,7 +21,7 @@ export type Credential =
   | { readonly kind: 'asked'; readonly asked: PendingCertificate }
   | { readonly kind: 'issued'; readonly issued: IssuedCertificate }
   | { readonly kind: 'renewing'; readonly issued: IssuedCertificate; readonly asked: PendingCertificate }
-  | { readonly kind: 'refused'; readonly why: string };
+  | { readonly kind: 'rejected'; readonly why: string };
 
 /** A request that has not appeared after this long counts as deleted. */
 export const lostMs = 60_000;
@@ -46,7 +46,7 @@ export function nextCredential(
   const { beginRefreshAt = '', certificateChain = '', conditions = [] } = request.status;
   if (answer !== 'Issued') {
     const { message = '', reason = '' } = conditions.find(({ type }) => type === answer) ?? {};
-    return { kind: 'refused', why: `signer ${request.spec.signerName}: ${answer}: ${reason}: ${message}` };
+    return { kind: 'rejected', why: `signer ${request.spec.signerName}: ${answer}: ${reason}: ${message}` };
   }
   const chain = pemBlocks(certificateChain).map(({ body }) => pemText('CERTIFICATE', body));
   const renewAtMs = parseTime(beginRefreshAt) ?? nowMs;

@@ -38,7 +38,7 @@ export function hostsFile(pod: Pod, podIp: string, clusterDomain: string): strin
 }
 
 /** A `hostNetwork` pod gets the host's /etc/hosts. */
-export function machineHostsFile(pod: Pod, machineHosts: string): string {
+export function hostNetworkHostsFile(pod: Pod, machineHosts: string): string {
   return ['# Kubernetes-managed hosts file (host network).', machineHosts.trimEnd(), ...aliasLines(pod), ''].join('\n');
 }
 

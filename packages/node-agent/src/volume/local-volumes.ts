@@ -61,8 +61,8 @@ export class LocalVolumes implements Disposable {
   async open(volume: PersistentVolume): Promise<OpenedVolume> {
     const { disk, directories, log, report } = this.#options;
     const { name = '', uid = '', annotations } = volume.metadata;
-    const { folder = '' } = localVolumeLocation(volume) ?? {};
-    const path = this.#pathOf(folder);
+    const { directory = '' } = localVolumeLocation(volume) ?? {};
+    const path = this.#pathOf(directory);
     const own = directories.own(path);
     const wasMade = annotations?.[directoryCreatedAnnotation] !== undefined;
     await disk.require();
@@ -75,7 +75,7 @@ export class LocalVolumes implements Disposable {
       );
     const { name: claimName = '', namespace: claimNamespace = '' } = volume.spec?.claimRef ?? {};
     await disk
-      .recordClaim(folder, { claimName, claimNamespace })
+      .recordClaim(directory, { claimName, claimNamespace })
       .catch((error: unknown) =>
         log.warn({ volume: name, error: messageOf(error) }, 'cannot record the claim of a volume'),
       );
@@ -87,20 +87,20 @@ export class LocalVolumes implements Disposable {
 
   /** Updates the quota of a directory in use to the size of its volume. */
   async grow(volume: PersistentVolume): Promise<void> {
-    if (this.#sizes.get(localVolumeLocation(volume)?.folder ?? '') !== volume.spec?.capacity?.['storage'])
+    if (this.#sizes.get(localVolumeLocation(volume)?.directory ?? '') !== volume.spec?.capacity?.['storage'])
       await this.#limit(volume);
   }
 
   async #limit(volume: PersistentVolume): Promise<string | undefined> {
-    const { folder = '' } = localVolumeLocation(volume) ?? {};
+    const { directory = '' } = localVolumeLocation(volume) ?? {};
     const { storage } = volume.spec?.capacity ?? {};
     if (storage === undefined) return undefined;
-    this.#sizes.set(folder, storage);
-    return await this.#options.quota.limit(this.#pathOf(folder), resourceAmount('storage', storage));
+    this.#sizes.set(directory, storage);
+    return await this.#options.quota.limit(this.#pathOf(directory), resourceAmount('storage', storage));
   }
 
   /** Permanently deletes the data and reports when it is gone. Waits while the disk is missing. */
-  async remove({ folder, name, uid }: agentV1.RemoveFolder): Promise<void> {
+  async remove({ folder: directory, name, uid }: agentV1.RemoveFolder): Promise<void> {
     const { disk, log, report, world } = this.#options;
     const { signal } = this.#closing;
     if (this.#removing.has(uid)) return;
@@ -109,7 +109,7 @@ export class LocalVolumes implements Disposable {
     const isStillRequested = () => disk.volumes?.some((volume) => volume.uid === uid && volume.removing) ?? true;
     do {
       try {
-        await this.#removeDirectory(folder, uid);
+        await this.#removeDirectory(directory, uid);
         report({ name, uid, gone: true });
         break;
       } catch (error) {
@@ -123,29 +123,29 @@ export class LocalVolumes implements Disposable {
     this.#removing.delete(uid);
   }
 
-  async #removeDirectory(folder: string, uid: string): Promise<void> {
+  async #removeDirectory(directory: string, uid: string): Promise<void> {
     const { access, disk, directories, log } = this.#options;
-    const path = this.#pathOf(folder);
-    const other = disk.volumes?.find((volume) => volume.folder === folder && volume.uid !== uid && !volume.removing);
+    const path = this.#pathOf(directory);
+    const other = disk.volumes?.find((volume) => volume.folder === directory && volume.uid !== uid && !volume.removing);
     if (other !== undefined) return log.info({ path, volume: other.name }, 'a directory is kept for another volume');
     await disk.require();
     await using volumes = await OpenPath.trusted(directories.own(directories.persistent)).catch(ignoring('ENOENT'));
-    const ending = `.ending-${folder}`;
+    const ending = `.ending-${directory}`;
     const removeRenamed = () => access.run('remove', directories.own(directories.persistentVolume(ending)));
     await removeRenamed();
     // Renamed first, so that a partly removed volume is never taken for a whole one.
-    await volumes?.move(folder, volumes, ending).catch(ignoring('ENOENT'));
+    await volumes?.move(directory, volumes, ending).catch(ignoring('ENOENT'));
     await removeRenamed();
-    await disk.forgetClaim(folder);
-    this.#sizes.delete(folder);
+    await disk.forgetClaim(directory);
+    this.#sizes.delete(directory);
     log.info({ path }, 'the directory of a persistent volume was removed');
   }
 
-  #pathOf(folder: string): string {
-    const fault = checkDnsSubdomain(folder);
+  #pathOf(directory: string): string {
+    const fault = checkDnsSubdomain(directory);
     if (fault !== undefined)
-      throw new Error(`volumeHandle ${JSON.stringify(folder)} is not a valid directory name: ${fault}`);
-    return this.#options.directories.persistentVolume(folder);
+      throw new Error(`volumeHandle ${JSON.stringify(directory)} is not a valid directory name: ${fault}`);
+    return this.#options.directories.persistentVolume(directory);
   }
 }
 

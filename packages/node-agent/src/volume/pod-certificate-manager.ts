@@ -90,7 +90,7 @@ export class PodCertificateManager implements Disposable {
     this.#scheduleRenewal(kept);
     const { credential } = kept;
     if (credential.kind === 'issued' || credential.kind === 'renewing') return credential.issued;
-    const why = credential.kind === 'refused' ? credential.why : `${wanted.signerName} has not issued it yet`;
+    const why = credential.kind === 'rejected' ? credential.why : `${wanted.signerName} has not issued it yet`;
     throw mountError(volume, `no certificate: ${why}`);
   }
 

@@ -9,7 +9,7 @@ import { listNames, readStart, readText, writeInPlace } from './files/agent-file
 import { removeTree } from './files/remove-tree.ts';
 import type { VolumeAccess } from './files/volume-operations.ts';
 import { prepareHostPath } from './host-path.ts';
-import { hostsFile, machineHostsFile, podHostname } from './identity-files.ts';
+import { hostNetworkHostsFile, hostsFile, podHostname } from './identity-files.ts';
 import type { ImageVolumes } from './image-volumes.ts';
 import type { MountTool } from './mount-tool.ts';
 import type { PodCertificateManager } from './pod-certificate-manager.ts';
@@ -22,7 +22,7 @@ import { mountError } from './volume-payload.ts';
 /** Kubernetes' size limit for a termination message. */
 const terminationBytesMax = 4096;
 
-export interface MachinePodFilesOptions {
+export interface HostPodFilesOptions {
   readonly directories: PodDirectories;
   readonly mounts: MountTool;
   readonly access: VolumeAccess;
@@ -38,10 +38,10 @@ export interface MachinePodFilesOptions {
 }
 
 /** Files of pods on a real machine. */
-export class MachinePodFiles implements PodFiles {
-  readonly #options: MachinePodFilesOptions;
+export class HostPodFiles implements PodFiles {
+  readonly #options: HostPodFilesOptions;
 
-  constructor(options: MachinePodFilesOptions) {
+  constructor(options: HostPodFilesOptions) {
     this.#options = options;
   }
 
@@ -102,7 +102,7 @@ export class MachinePodFiles implements PodFiles {
     const resolver = podResolverSettings(pod, cluster(), await hostResolver());
     const hosts =
       pod.spec.hostNetwork === true
-        ? machineHostsFile(pod, (await readText(directories.own('/etc/hosts')).catch(() => '')) ?? '')
+        ? hostNetworkHostsFile(pod, (await readText(directories.own('/etc/hosts')).catch(() => '')) ?? '')
         : hostsFile(pod, podIp, clusterDomain);
     const wanted = {
       hosts,

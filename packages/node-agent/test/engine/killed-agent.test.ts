@@ -28,7 +28,7 @@ test('a killed and restarted agent finds its containers untouched, and knows a s
   await node.stop();
   await node.server.until('its session is over', () => node.server.sessions.length === 0);
   const first = node.server;
-  await using second = await ScriptedServer.open(node.authority, 's2');
+  await using second = await ScriptedServer.open(node.ca, 's2');
   let agent = startProcess(node);
   try {
     await first.until('it has a session', () => first.sessions.length > 0);

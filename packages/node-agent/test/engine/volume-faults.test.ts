@@ -177,11 +177,7 @@ test.each(['docker', 'containerd', 'agent/volumes'])('a full disk at %s is repor
     pidsMax: 2 ** 22,
   };
   const storage = { disk: { problems: async () => ({}) }, access: { unresponsivePaths: () => [] } };
-  using watch = openNodeWatch(
-    { options, world: realWorld, machine: parts as never },
-    storage as never,
-    () => undefined,
-  );
+  using watch = openNodeWatch({ options, world: realWorld, host: parts as never }, storage as never, () => undefined);
   await watch.refresh();
   expect(watch.health.problems.DiskPressure?.message).toContain(`/${full} (`);
 });

@@ -12,7 +12,7 @@ import { DockerEngine } from '../../src/engine/docker-engine.ts';
 import { IdentityFiles } from '../../src/identity/node-identity.ts';
 import { claimNetworkBlock, type NetworkBlock } from './network-block.ts';
 import { identityFor, json, ScriptedServer } from './scripted-server.ts';
-import { TestAuthority } from './test-authority.ts';
+import { TestCa } from './test-authority.ts';
 
 const engineSocket = '/var/run/docker.sock';
 export const testImage = 'berth.test/busybox:3';
@@ -76,7 +76,7 @@ let nodesMade = 0;
 export class EngineNode implements AsyncDisposable {
   readonly name: string;
   readonly clusterId: string;
-  readonly authority: TestAuthority;
+  readonly ca: TestCa;
   readonly server: ScriptedServer;
   readonly directory: string;
   readonly block: NetworkBlock;
@@ -86,7 +86,7 @@ export class EngineNode implements AsyncDisposable {
 
   private constructor(
     server: ScriptedServer,
-    authority: TestAuthority,
+    ca: TestCa,
     overrides: Partial<AgentOptions>,
     clusterId: string | undefined,
     block: NetworkBlock,
@@ -95,7 +95,7 @@ export class EngineNode implements AsyncDisposable {
     const unique = `${process.pid.toString(36)}${nodesMade}`;
     this.name = `t-${unique}`;
     this.clusterId = clusterId ?? `test-${unique}`;
-    this.authority = authority;
+    this.ca = ca;
     this.server = server;
     this.directory = mkdtempSync(join(tmpdir(), 'berth-agent-test-'));
     this.block = block;
@@ -108,11 +108,11 @@ export class EngineNode implements AsyncDisposable {
     shared?: { readonly node: EngineNode },
   ): Promise<EngineNode> {
     await ensureTestImage();
-    const authority = shared?.node.authority ?? new TestAuthority();
-    const server = await ScriptedServer.open(authority);
+    const ca = shared?.node.ca ?? new TestCa();
+    const server = await ScriptedServer.open(ca);
     const block = await networkBlock;
-    const node = new EngineNode(server, authority, overrides, shared?.node.clusterId, block);
-    await new IdentityFiles(node.dataDir).save(identityFor(authority, node.name, node.clusterId, [server], block));
+    const node = new EngineNode(server, ca, overrides, shared?.node.clusterId, block);
+    await new IdentityFiles(node.dataDir).save(identityFor(ca, node.name, node.clusterId, [server], block));
     server.opening = [{ $case: 'node', value: { node: json(node.nodeObject()) } }];
     await node.boot();
     return node;

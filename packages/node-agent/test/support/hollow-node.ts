@@ -10,7 +10,7 @@ import { SessionClient } from '../../src/session/session-client.ts';
 export interface HollowNodeOptions {
   readonly identity: NodeIdentity;
   /** The node's capacity, as quantities by resource. */
-  readonly room: Readonly<Record<string, string>>;
+  readonly capacity: Readonly<Record<string, string>>;
   /** Called when the node was removed from the cluster. */
   readonly onRemoved: (reason: string) => void;
 }
@@ -20,13 +20,13 @@ export interface HollowNodeOptions {
  * real session client, so it reconnects and reports its pods again. Resolves on the first welcome.
  */
 export async function openHollowNode(options: HollowNodeOptions): Promise<AsyncDisposable> {
-  const { identity, onRemoved, room } = options;
+  const { identity, onRemoved, capacity } = options;
   const files = { loadServers: async () => undefined, saveServers: async () => undefined };
   const servers = await KnownServers.open(files, identity.servers, silentLog);
   const reports = new ReportQueue(() => client.flush());
   const pods = new HollowPods(reports);
   const welcomed = Promise.withResolvers<void>();
-  const node = { metadata: {}, spec: {}, status: { capacity: room, allocatable: room } };
+  const node = { metadata: {}, spec: {}, status: { capacity: capacity, allocatable: capacity } };
   const client: SessionClient = new SessionClient({
     identity: () => identity,
     servers,

@@ -3,7 +3,7 @@ import type { ApiObject, ConfigKind, ConfigMap, Node, Pod, PodStatus, Secret } f
 import { agentV1 } from '@berth/wire';
 import { Server, ServerCredentials, type ServerDuplexStream, type StatusObject, status } from '@grpc/grpc-js';
 import type { ClusterSettings, KnownServer, NodeIdentity } from '../../src/identity/node-identity.ts';
-import type { Issued, TestAuthority } from './test-authority.ts';
+import type { Issued, TestCa } from './test-authority.ts';
 
 type Session = ServerDuplexStream<agentV1.AgentMessage, agentV1.ServerMessage>;
 type Tunnel = ServerDuplexStream<agentV1.TunnelFrame, agentV1.TunnelFrame>;
@@ -36,7 +36,7 @@ export class ScriptedServer implements AsyncDisposable {
   welcoming: Promise<void> | undefined;
   networkApplied = 0;
   /** The number of rejected messages. */
-  refused = 0;
+  rejectedCount = 0;
   #rejection: Partial<StatusObject> | undefined;
   /** Sent to every session right after welcome. */
   opening: Payload[] = [];
@@ -52,9 +52,9 @@ export class ScriptedServer implements AsyncDisposable {
   }
 
   static async open(
-    authority: TestAuthority,
+    ca: TestCa,
     name = 's1',
-    issued: Issued = authority.issue('system:servers', `system:server:${name}`),
+    issued: Issued = ca.issue('system:servers', `system:server:${name}`),
   ): Promise<ScriptedServer> {
     const server = new ScriptedServer(name);
     const service: agentV1.AgentGatewayServer = {
@@ -75,7 +75,7 @@ export class ScriptedServer implements AsyncDisposable {
     };
     server.#server.addService(agentV1.AgentGatewayService, service);
     const pair = { private_key: Buffer.from(issued.privateKey), cert_chain: Buffer.from(issued.certificate) };
-    const credentials = ServerCredentials.createSsl(Buffer.from(authority.certificate), [pair], true);
+    const credentials = ServerCredentials.createSsl(Buffer.from(ca.certificate), [pair], true);
     server.#port = await new Promise<number>((resolve, reject) => {
       server.#server.bindAsync('127.0.0.1:0', credentials, (error, port) =>
         error === null ? resolve(port) : reject(error),
@@ -182,7 +182,7 @@ export class ScriptedServer implements AsyncDisposable {
     call.on('error', () => undefined);
     call.on('data', ({ message }: agentV1.AgentMessage) => {
       if (this.#rejection !== undefined) {
-        this.refused += 1;
+        this.rejectedCount += 1;
         call.emit('error', this.#rejection);
         for (const check of this.#watchers) check();
         return;
@@ -271,18 +271,18 @@ function serverAddresses(servers: readonly ScriptedServer[]): KnownServer[] {
 
 /** Identity of a node that has joined the cluster of these servers. */
 export function identityFor(
-  authority: TestAuthority,
+  ca: TestCa,
   nodeName: string,
   clusterId: string,
   servers: readonly ScriptedServer[],
   cidrs: Pick<ClusterSettings, 'podCidr' | 'serviceCidr'> = { podCidr: '10.244.0.0/16', serviceCidr: '10.96.0.0/16' },
 ): NodeIdentity {
-  const issued = authority.issue('system:nodes', `system:node:${nodeName}`);
+  const issued = ca.issue('system:nodes', `system:node:${nodeName}`);
   return {
     nodeName,
     clusterId,
     ...issued,
-    caCertificate: authority.certificate,
+    caCertificate: ca.certificate,
     servers: serverAddresses(servers),
     settings: { podCidr: cidrs.podCidr, serviceCidr: cidrs.serviceCidr, clusterDomain: 'cluster.local' },
   };

@@ -15,7 +15,7 @@ export interface Issued {
 }
 
 /** A certificate authority of a test, with just what TLS needs. */
-export class TestAuthority {
+export class TestCa {
   readonly certificate: string;
   readonly #key: KeyObject;
 

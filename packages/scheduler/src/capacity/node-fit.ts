@@ -7,6 +7,7 @@ import { toleratesCordon } from '../rule/filter/node-unschedulable.ts';
 import { checkDevices } from './device-check.ts';
 import { type PodFootprint, podFootprint } from './pod-footprint.ts';
 
+/** Whether a node has the capacity for a pod. */
 export type Room =
   /** `devices` is the annotation value for a pod that requests devices and has no assignment yet. */
   | { readonly kind: 'fits'; readonly devices?: string }

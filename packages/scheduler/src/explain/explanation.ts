@@ -10,6 +10,7 @@ export interface NodeVerdict {
   readonly parts: readonly ScorePart[];
 }
 
+/** The reasons why one rule rejects a node. */
 export interface RuleRefusal {
   readonly rule: string;
   readonly reasons: readonly string[];

@@ -2,6 +2,7 @@ import type { Cluster } from '../cluster/cluster.ts';
 import type { ReasonSink } from '../rule/rule.ts';
 import { type Check, isPassed, type PodClass } from './pod-class.ts';
 
+/** The rejection of an unschedulable pod. */
 export interface Refusal {
   /** The message for the event and the condition. */
   readonly message: string;

@@ -13,7 +13,7 @@ import type { NodeDriver } from '../volume/driver-table.ts';
 /** Receives the decision for each pod, in queue order. */
 export interface DecisionSink {
   /**
-   * The pod is placed on the node, and counts as running there until the session is told otherwise. `devices` is the
+   * The pod is placed on the node, and counts as running there until the session is notified otherwise. `devices` is the
    * value of the annotation `berth.dev/devices`, for pods that request devices.
    */
   placed(uid: string, node: string, score: number, devices: string | undefined): void;

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { createSession, devicesAnnotation, NodeRoom, type Room } from '../../src/index.ts';
 import { node, type PodSketch, pod } from '../objects.ts';
 
-const roomy = node('n1', {
+const largeNode = node('n1', {
   cpu: '4',
   memory: '8Gi',
   pods: '3',
@@ -15,9 +15,9 @@ function look(on: Node, others: readonly Pod[], wanted: Pod): Room {
   return new NodeRoom().look(on, others, wanted);
 }
 
-function whyNot(others: readonly Pod[], wanted: Pod, on: Node = roomy): string {
-  const room = look(on, others, wanted);
-  return room.kind === 'short' ? room.why : 'fits';
+function whyNot(others: readonly Pod[], wanted: Pod, on: Node = largeNode): string {
+  const fit = look(on, others, wanted);
+  return fit.kind === 'short' ? fit.why : 'fits';
 }
 
 function withDevices(made: Pod, devices: object): Pod {
@@ -84,18 +84,18 @@ test('devices that are assigned to a pod are not assigned to another', () => {
 
 test('a pod without a device assignment gets free devices', () => {
   const there = [withDevices(share('a', 600), { 'berth.dev/gpu': [1] })];
-  expect(look(roomy, there, share('p', 300))).toEqual({ kind: 'fits', devices: '{"berth.dev/gpu":[1]}' });
-  expect(look(roomy, there, share('p', 500))).toEqual({ kind: 'fits', devices: '{"berth.dev/gpu":[0]}' });
-  expect(look(roomy, there, gpu('p', 1))).toEqual({ kind: 'fits', devices: '{"berth.dev/gpu":[0]}' });
+  expect(look(largeNode, there, share('p', 300))).toEqual({ kind: 'fits', devices: '{"berth.dev/gpu":[1]}' });
+  expect(look(largeNode, there, share('p', 500))).toEqual({ kind: 'fits', devices: '{"berth.dev/gpu":[0]}' });
+  expect(look(largeNode, there, gpu('p', 1))).toEqual({ kind: 'fits', devices: '{"berth.dev/gpu":[0]}' });
 });
 
 test('enough devices are left for other pods without an assignment', () => {
-  const untold = [gpu('a', 1)];
-  expect(whyNot(untold, withDevices(gpu('p', 1), { 'berth.dev/gpu': [0] }))).toBe('fits');
-  expect(whyNot(untold, withDevices(gpu('p', 2), { 'berth.dev/gpu': [0, 1] }))).toBe(
+  const unassigned = [gpu('a', 1)];
+  expect(whyNot(unassigned, withDevices(gpu('p', 1), { 'berth.dev/gpu': [0] }))).toBe('fits');
+  expect(whyNot(unassigned, withDevices(gpu('p', 2), { 'berth.dev/gpu': [0, 1] }))).toBe(
     'Insufficient berth.dev/gpu: other pods need the remaining devices',
   );
-  expect(whyNot([...untold, gpu('b', 1)], withDevices(gpu('p', 1), { 'berth.dev/gpu': [0] }))).toBe(
+  expect(whyNot([...unassigned, gpu('b', 1)], withDevices(gpu('p', 1), { 'berth.dev/gpu': [0] }))).toBe(
     'Insufficient berth.dev/gpu: other pods need the remaining devices',
   );
 });
@@ -117,13 +117,13 @@ test('what a session places fits, and what fits is placed, pod after pod', () =>
   fc.assert(
     fc.property(fc.array(anyPod, { maxLength: 12 }), (sketches) => {
       const session = createSession();
-      const room = new NodeRoom();
+      const fit = new NodeRoom();
       const bound: Pod[] = [];
       session.upsertNode(target);
       for (const [at, { cpu, memory, port, gpus }] of sketches.entries()) {
         const hostPorts = port === undefined ? {} : { hostPorts: [{ hostPort: port }] };
         const wanted = pod(`p${at}`, { cpu, memory, requests: gpus, ...hostPorts });
-        const expected = room.look(target, bound, wanted);
+        const expected = fit.look(target, bound, wanted);
         let given: string | undefined;
         let isPlaced = false;
         session.upsertPod(wanted);
@@ -141,7 +141,7 @@ test('what a session places fits, and what fits is placed, pod after pod', () =>
           continue;
         }
         const assigned = given === undefined ? wanted : withDevices(wanted, JSON.parse(given));
-        expect(room.look(target, bound, assigned)).toEqual({ kind: 'fits' });
+        expect(fit.look(target, bound, assigned)).toEqual({ kind: 'fits' });
         bound.push(assigned);
       }
     }),

@@ -28,7 +28,7 @@ test('a fraction goes to the fullest device that fits it, and whole devices are 
     session.schedule(1, {
       placed: (_uid, _node, _score, devices) => given.push(devices),
       preempting: () => undefined,
-      unschedulable: () => given.push('refused'),
+      unschedulable: () => given.push('rejected'),
     });
   };
   place(part('a', 300));
@@ -38,8 +38,8 @@ test('a fraction goes to the fullest device that fits it, and whole devices are 
   place(part('e', 200));
   place(whole('f', 1));
   expect(given).toEqual(
-    [[0], [0], [1, 2], [3], [0], 'refused'].map((devices) =>
-      devices === 'refused' ? 'refused' : JSON.stringify({ 'berth.dev/gpu': devices }),
+    [[0], [0], [1, 2], [3], [0], 'rejected'].map((devices) =>
+      devices === 'rejected' ? 'rejected' : JSON.stringify({ 'berth.dev/gpu': devices }),
     ),
   );
 });

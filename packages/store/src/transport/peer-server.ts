@@ -109,10 +109,10 @@ export class PeerServer {
   #greet(stream: Stream, frame: consensusV1.PeerFrame['frame'], name: string): consensusV1.PeerHello | undefined {
     const problem = this.#errorOf(stream);
     // Removal takes precedence over a certificate error, so that a removed member stops reconnecting.
-    const refusal =
+    const rejection =
       this.#rejectionOf(frame, name) ?? (problem === undefined ? undefined : { message: problem, removed: false });
-    if (frame?.$case !== 'hello' || refusal !== undefined) {
-      stream.write({ frame: { $case: 'refusal', value: refusal ?? { message: '', removed: false } } });
+    if (frame?.$case !== 'hello' || rejection !== undefined) {
+      stream.write({ frame: { $case: 'refusal', value: rejection ?? { message: '', removed: false } } });
       stream.end();
       return undefined;
     }

@@ -79,7 +79,7 @@ async function verdictOf(directory: string, damaged: boolean): Promise<string> {
   try {
     member = await openStopped(realWorld, directory);
   } catch (error) {
-    expect(damaged, `refused without damage: ${String(error)}`).toBe(true);
+    expect(damaged, `rejected without damage: ${String(error)}`).toBe(true);
     return 'refused';
   }
   try {

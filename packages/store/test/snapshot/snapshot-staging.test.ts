@@ -80,7 +80,7 @@ class Member {
     this.staging = new SnapshotStaging(path, (damage) => {
       throw new Error(damage);
     });
-    const stage: Replica['stage'] = (_folder, imported) => {
+    const stage: Replica['stage'] = (_directory, imported) => {
       this.staged = imported;
     };
     this.replica = { stage } as Replica;

@@ -11,12 +11,12 @@ export const directoryCreatedAnnotation = 'folder.berth.dev/made';
 export interface LocalVolumeLocation {
   readonly nodeName: string;
   /** The name of the directory in `<data-dir>/volumes`. */
-  readonly folder: string;
+  readonly directory: string;
 }
 
 /** Undefined for volumes of other drivers. */
 export function localVolumeLocation({ spec }: PersistentVolume): LocalVolumeLocation | undefined {
   const { driver, volumeAttributes, volumeHandle } = spec?.csi ?? {};
   if (driver !== localVolumeDriver || volumeHandle === undefined) return undefined;
-  return { nodeName: volumeAttributes?.['node'] ?? '', folder: volumeHandle };
+  return { nodeName: volumeAttributes?.['node'] ?? '', directory: volumeHandle };
 }

@@ -24,8 +24,8 @@ export function elevationOf(env: Readonly<Record<string, string | undefined>>): 
  * Moves this process from the container's cgroups to the caller's. The engine kills everything in the container's
  * cgroups when it exits, but the cluster's processes must keep running.
  */
-export function leaveContainer({ callerPid, folder }: Elevation): void {
-  process.chdir(folder);
+export function leaveContainer({ callerPid, folder: directory }: Elevation): void {
+  process.chdir(directory);
   for (const path of groupFiles(readFileSync(`/proc/${callerPid}/cgroup`, 'utf8'), '/sys/fs/cgroup')) {
     if (existsSync(path)) writeFileSync(path, String(process.pid));
   }
@@ -47,11 +47,11 @@ export function groupFiles(listing: string, root: string): readonly string[] {
 }
 
 /** Gives the user ownership of the cluster's directory, except for the data of servers and nodes. */
-export function chownToCaller({ uid, gid }: Elevation, folder: string): void {
-  if (!existsSync(folder)) return;
-  lchownSync(folder, uid, gid);
-  for (const name of readdirSync(folder)) {
-    const path = join(folder, name);
+export function chownToCaller({ uid, gid }: Elevation, directory: string): void {
+  if (!existsSync(directory)) return;
+  lchownSync(directory, uid, gid);
+  for (const name of readdirSync(directory)) {
+    const path = join(directory, name);
     if (name === 'data') continue;
     lchownSync(path, uid, gid);
     if (lstatSync(path).isDirectory()) for (const inner of readdirSync(path)) lchownSync(join(path, inner), uid, gid);

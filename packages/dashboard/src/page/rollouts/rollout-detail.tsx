@@ -6,7 +6,7 @@ import { type Revision, type Rollout, stateTexts } from '../model/rollouts.ts';
 import { ActionButton } from '../shell/action-button.tsx';
 import { FieldChanges } from '../shell/field-changes.tsx';
 import type { Routing } from '../shell/routing.ts';
-import { withClockTimes } from '../timeline/change-sentence.tsx';
+import { withClockTimes } from '../timeline/change-summary.tsx';
 import { ReplicaComparison } from './replica-comparison.tsx';
 
 /** One rollout with its old and new replicas, what it is waiting for, and rollback actions. */
@@ -46,8 +46,8 @@ export function RolloutDetail({
         <section aria-labelledby="waits-title">
           <h2 id="waits-title">Waiting for</h2>
           <ul className="sentences">
-            {waitsFor.map((sentence) => (
-              <li key={sentence}>{withClockTimes(sentence)}</li>
+            {waitsFor.map((message) => (
+              <li key={message}>{withClockTimes(message)}</li>
             ))}
           </ul>
         </section>

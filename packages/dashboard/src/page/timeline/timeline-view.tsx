@@ -3,7 +3,7 @@ import { type ReactElement, useMemo, useState } from 'react';
 import { type ChangeGroup, groupByCause } from '../model/change.ts';
 import { Empty, Loading } from '../shell/notice.tsx';
 import type { Routing } from '../shell/routing.ts';
-import { ChangeSentence, timeText } from './change-sentence.tsx';
+import { ChangeSummary, timeText } from './change-summary.tsx';
 import { useChanges } from './use-changes.ts';
 
 /** Lists all changes with their causes, up to the selected time. */
@@ -65,7 +65,7 @@ function GroupEntry({ routing, group }: { readonly group: ChangeGroup; readonly 
         {timeText(change.time)}
       </a>
       <div data-by={change.by.kind}>
-        <ChangeSentence change={change} />
+        <ChangeSummary change={change} />
         {followed.length === 0 ? null : <Followed changes={followed} />}
       </div>
     </>
@@ -82,7 +82,7 @@ function Followed({ changes }: { readonly changes: readonly ChangeRecord[] }): R
         <ol className="followed">
           {changes.map((change) => (
             <li key={keyOf(change)}>
-              <ChangeSentence change={change} />
+              <ChangeSummary change={change} />
             </li>
           ))}
         </ol>

@@ -8,7 +8,7 @@ import { podCondition } from '../model/health.ts';
 import { podProblemText } from '../model/pod-problem.ts';
 import { ConditionText } from '../shell/mark.tsx';
 import type { Routing } from '../shell/routing.ts';
-import { ChangeSentence } from '../timeline/change-sentence.tsx';
+import { ChangeSummary } from '../timeline/change-summary.tsx';
 import { PlacementReasons } from './placement-reasons.tsx';
 
 /** Explains the state of a pod: its problem, scheduling results, causes and events. */
@@ -52,7 +52,7 @@ function Causes({ pod }: { readonly pod: Stored<Pod> }): ReactElement | null {
       <ol className="causes">
         {withoutRepeats(items).map((change) => (
           <li key={`${change.revision} ${change.object.name}`}>
-            <ChangeSentence change={change} />
+            <ChangeSummary change={change} />
           </li>
         ))}
       </ol>

@@ -5,7 +5,7 @@ import { FieldChanges } from '../shell/field-changes.tsx';
 const reportedMax = 3;
 
 /** Who did what to which object. */
-export function ChangeSentence({ change }: { readonly change: ChangeRecord }): ReactElement {
+export function ChangeSummary({ change }: { readonly change: ChangeRecord }): ReactElement {
   const { by, moreFields, object, time, type } = change;
   const isRemoval = requestsDeletion(change);
   const fields = isRemoval ? [] : change.fields;

@@ -51,7 +51,7 @@ export async function memoryAvailableBytes(): Promise<number | undefined> {
 }
 
 /** The most processes and threads that the kernel allows. */
-export async function machinePidsMax(): Promise<number> {
+export async function hostPidsMax(): Promise<number> {
   const limits = await Promise.all(['pid_max', 'threads-max'].map((name) => firstLine(`/proc/sys/kernel/${name}`)));
   // The kernel's own maximum stands in for a limit that cannot be read.
   return Math.min(...limits.map((text) => Number(text) || 2 ** 22));

@@ -2,12 +2,12 @@ import { statfs } from 'node:fs/promises';
 import { getHeapStatistics } from 'node:v8';
 
 /** The port through which a server measures its own disk and memory. */
-export interface MachineResources {
+export interface HostResources {
   disk(path: string): Promise<{ readonly freeBytes: number; readonly totalBytes: number }>;
   heap(): { readonly usedBytes: number; readonly limitBytes: number };
 }
 
-export const machineResources: MachineResources = {
+export const hostResources: HostResources = {
   async disk(path) {
     const { bavail, blocks, bsize } = await statfs(path);
     return { freeBytes: bavail * bsize, totalBytes: blocks * bsize };

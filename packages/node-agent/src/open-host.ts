@@ -8,12 +8,12 @@ import { messageOf } from './engine/engine-error.ts';
 import { HostCommands } from './host/host-commands.ts';
 import type { Log } from './logging/log.ts';
 import { NftTool } from './network/nft-tool.ts';
-import { imageDirectoryOf, machinePidsMax } from './node/machine-facts.ts';
+import { hostPidsMax, imageDirectoryOf } from './node/host-facts.ts';
 import { MountTool } from './volume/mount-tool.ts';
 import { PodDirectories } from './volume/pod-directories.ts';
 
 /** The host resources that the agent uses. */
-export interface Machine {
+export interface Host {
   readonly engine: Engine;
   readonly engineInfo: EngineInfo;
   readonly commands: HostCommands;
@@ -32,12 +32,7 @@ const tmpfsMagic = 0x01021994;
 const ramfsMagic = 0x858458f6;
 
 /** Creates the agent's directories and waits until the container engine responds. */
-export async function openMachine(
-  options: AgentOptions,
-  world: World,
-  log: Log,
-  signal: AbortSignal,
-): Promise<Machine> {
+export async function openHost(options: AgentOptions, world: World, log: Log, signal: AbortSignal): Promise<Host> {
   const { containerLogDir, dataDir, runtimeDir, engineSocket } = options;
   const commands = new HostCommands(options.machinePid);
   await commands.require(['ip', 'nft', 'nsenter', 'flock', 'mount', 'umount', 'sh'], 'iproute2, nftables, util-linux');
@@ -74,7 +69,7 @@ export async function openMachine(
     nft,
     devices,
     imageDirectory,
-    pidsMax: await machinePidsMax(),
+    pidsMax: await hostPidsMax(),
   };
 }
 

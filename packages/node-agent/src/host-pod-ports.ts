@@ -11,12 +11,12 @@ import { DeviceAllocator, type DeviceHolder } from './device/device-allocator.ts
 import type { NodeIdentity } from './identity/node-identity.ts';
 import { ownerOfPod } from './image/image-ownership.ts';
 import type { Log } from './logging/log.ts';
-import type { Machine } from './machine.ts';
 import type { AgentInstruments } from './metrics/agent-metrics.ts';
 import { defaultPodPidsMax } from './node/node-resources.ts';
 import type { NodeFacts } from './node/node-status.ts';
 import type { NodeNetwork } from './node-network.ts';
 import type { NodeStorage } from './node-storage.ts';
+import type { Host } from './open-host.ts';
 import type { NodeScope } from './pod-model/container-identity.ts';
 import type { ContainerTable } from './pod-model/container-table.ts';
 import type { EventSink, ImageProvider, PodPorts } from './pod-model/pod-ports.ts';
@@ -24,7 +24,7 @@ import type { ConfigStore } from './pod-spec/config-store.ts';
 import type { HealthChecker } from './probe/health-check.ts';
 import { LifecycleHooks } from './probe/lifecycle-hooks.ts';
 import { ensureSandboxImage } from './sandbox/sandbox-image.ts';
-import type { MachinePodFiles } from './volume/pod-files.ts';
+import type { HostPodFiles } from './volume/pod-files.ts';
 
 /** More concurrent starts per core only slow each other down. */
 const startsPerCore = 2;
@@ -32,7 +32,7 @@ const startsPerCore = 2;
 /** What is known about the node before its components are created. */
 export interface NodeContext {
   readonly options: AgentOptions;
-  readonly machine: Machine;
+  readonly host: Host;
   readonly identity: NodeIdentity;
   readonly scope: NodeScope;
   readonly facts: NodeFacts;
@@ -46,7 +46,7 @@ export interface PodComponents {
   readonly containers: ContainerTable;
   readonly config: ConfigStore;
   readonly network: NodeNetwork;
-  readonly files: MachinePodFiles;
+  readonly files: HostPodFiles;
   readonly storage: NodeStorage;
   readonly images: ImageProvider;
   readonly holdLog: PodPorts['holdLog'];
@@ -66,9 +66,9 @@ function devicesOfOthers({ containers, podOf }: PodComponents, uid: string): rea
 }
 
 /** The implementations of the pod workers' ports on a real host. */
-export function machinePodPorts(context: NodeContext, components: PodComponents): PodPorts {
-  const { machine, identity, scope, facts, sandboxImage, metrics, world, log } = context;
-  const { engine, directories, mounts, engineInfo, devices } = machine;
+export function hostPodPorts(context: NodeContext, components: PodComponents): PodPorts {
+  const { host, identity, scope, facts, sandboxImage, metrics, world, log } = context;
+  const { engine, directories, mounts, engineInfo, devices } = host;
   const { containers, config, network, files, events, checker } = components;
   const { name: nodeName, addresses: hostIps, allocatable } = facts;
   return {
@@ -80,8 +80,8 @@ export function machinePodPorts(context: NodeContext, components: PodComponents)
     },
     files,
     network: network.pods,
-    processes: new ContainerProcesses(machine.commands),
-    groups: new HostPodCgroups(machine.commands, engineInfo.cgroupDriver),
+    processes: new ContainerProcesses(host.commands),
+    groups: new HostPodCgroups(host.commands, engineInfo.cgroupDriver),
     devices: new DeviceAllocator({ inventory: devices, given: (uid) => devicesOfOthers(components, uid) }),
     served: network.cluster,
     images: components.images,
@@ -102,7 +102,7 @@ export function machinePodPorts(context: NodeContext, components: PodComponents)
         seccompDirectory: directories.own(join(context.options.kubeletDir, 'seccomp')),
         features: engineInfo.securityFeatures,
       },
-      podPidsMax: context.options.podPidsMax ?? defaultPodPidsMax(machine.pidsMax),
+      podPidsMax: context.options.podPidsMax ?? defaultPodPidsMax(host.pidsMax),
       nodeMemoryBytes: engineInfo.memoryBytes,
       clusterDomain: () => identity.settings.clusterDomain,
       services: () => network.cluster.current?.services ?? [],

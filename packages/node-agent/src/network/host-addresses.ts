@@ -3,7 +3,7 @@ import type { HostCommands } from '../host/host-commands.ts';
 import { isBerthBridge } from './interface-names.ts';
 
 /** The IPv4 addresses of this network namespace, and its directly connected subnets. */
-export interface MachineAddresses {
+export interface HostAddresses {
   readonly own: readonly string[];
   isOwn(address: string): boolean;
   /** Whether Berth created the address for a node that shares the host. */
@@ -19,7 +19,7 @@ interface Interface {
 }
 
 /** Uses `ip`, because Node.js omits interfaces without carrier, such as a bridge without pods. */
-export async function machineAddresses(commands: HostCommands): Promise<MachineAddresses> {
+export async function hostAddresses(commands: HostCommands): Promise<HostAddresses> {
   const interfaces = JSON.parse(await commands.run('ip', ['-json', '-4', 'address', 'show'])) as readonly Interface[];
   const found = interfaces.flatMap(({ ifname, addr_info = [] }) =>
     addr_info.flatMap(({ local, prefixlen = 32 }) => (local === undefined ? [] : [{ ifname, local, prefixlen }])),

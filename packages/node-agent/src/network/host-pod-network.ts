@@ -12,9 +12,9 @@ import { attachedVeths, reattachVeths } from './bridge-veths.ts';
 import { dropPolicyChains } from './drop-policy-chains.ts';
 import { joinFirewalld } from './firewalld.ts';
 import { allowForwarding, isForwardingLost } from './forward-rules.ts';
+import { hostMtu } from './host-mtu.ts';
 import { hostPortsOf, parseHostPorts, takenHostPort } from './host-ports.ts';
 import { bridgeName, vethName } from './interface-names.ts';
-import { machineMtu } from './machine-mtu.ts';
 import { markUnmanagedInNetworkd } from './networkd.ts';
 import type { KernelTables, NftTool } from './nft-tool.ts';
 import { ensureBridge } from './node-bridge.ts';
@@ -24,7 +24,7 @@ import { createPodInterface } from './pod-interface.ts';
 /** How long a pod waits for the node to get its pod CIDR. */
 const rangeLimitMs = 10_000;
 
-export interface MachinePodNetworkOptions {
+export interface HostPodNetworkOptions {
   readonly commands: HostCommands;
   readonly nft: NftTool;
   readonly world: World;
@@ -38,8 +38,8 @@ export interface MachinePodNetworkOptions {
 }
 
 /** The pod network on a real host: the node's bridge, an address and a veth pair per sandbox, and host ports. */
-export class MachinePodNetwork implements PodNetwork {
-  readonly #options: MachinePodNetworkOptions;
+export class HostPodNetwork implements PodNetwork {
+  readonly #options: HostPodNetworkOptions;
   readonly #bridge: string;
   readonly #nodeTable: NodeTable;
   readonly #ready = Promise.withResolvers<void>();
@@ -50,7 +50,7 @@ export class MachinePodNetwork implements PodNetwork {
   /** The names of the attached veths. Read from the kernel once, then tracked in memory. */
   #attached = new Set<string>();
 
-  constructor(options: MachinePodNetworkOptions) {
+  constructor(options: HostPodNetworkOptions) {
     this.#options = options;
     this.#bridge = bridgeName(options.scope);
     const { commands, nft, scope, hostPortIps: nodeIps, containers: sandboxes } = options;
@@ -70,7 +70,7 @@ export class MachinePodNetwork implements PodNetwork {
     await this.#openFirewalls();
     await this.#warnOfDropPolicies();
     await this.#nodeTable.renew();
-    this.#mtu = await machineMtu();
+    this.#mtu = await hostMtu();
     this.#attached = await attachedVeths(commands, this.#bridge);
     this.#range = range;
     this.#pool = new AddressPool(range, () =>
