@@ -10,11 +10,11 @@ import { json } from '../support/scripted-server.ts';
 
 /**
  * Seeded random interference with the agent's containers. For a longer run:
- * `BERTH_MEDDLING_STEPS=500 BERTH_MEDDLING_SEED=7 npm test -- --project integration packages/node-agent/test/engine/chaos.test.ts`.
+ * `BERTH_CHAOS_STEPS=500 BERTH_CHAOS_SEED=7 npm test -- --project integration packages/node-agent/test/engine/chaos.test.ts`.
  * `npm run chaos` does the same to a whole cluster, including its engines and hosts.
  */
-const steps = Number(process.env['BERTH_MEDDLING_STEPS'] ?? 12);
-const seed = Number(process.env['BERTH_MEDDLING_SEED'] ?? 1);
+const steps = Number(process.env['BERTH_CHAOS_STEPS'] ?? 12);
+const seed = Number(process.env['BERTH_CHAOS_SEED'] ?? 1);
 const timeout = 120_000 + steps * 10_000;
 const docker = new Docker({ socketPath: '/var/run/docker.sock' });
 
