@@ -2,10 +2,10 @@ import { fileURLToPath } from 'node:url';
 import { defaultExclude, defineConfig, type ViteUserConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
-/** Every test runs behind a proxy that is not there: nothing inside a cluster may go through one. Nothing but gRPC reads this variable. */
+/** An unreachable proxy, which shows that connections inside a cluster bypass proxies. Only gRPC reads this variable. */
 const env = { grpc_proxy: 'http://127.0.0.1:9' };
 
-/** Where the launcher keeps compiled code: without it, every thread and process that a test starts strips all types anew. */
+/** The launcher's compile cache. Without it, every thread and process that a test starts strips all types again. */
 const compileCache = fileURLToPath(new URL('node_modules/.cache/berth', import.meta.url));
 
 /** The local cluster keeps all cores busy by itself: it comes last, when the tests beside the system tests are over. */
@@ -35,14 +35,14 @@ const sharedSettings = {
   env: { ...env, NODE_COMPILE_CACHE: compileCache },
   // Vitest would leave one core idle, which is half of a small machine.
   maxWorkers: '100%',
-  // To load the modules anew for each file would take half of the time; hardly one of them keeps anything between tests.
+  // Reloading the modules for each file would take half of the run time, and few modules have state.
   isolate: false,
   // Node loads the modules itself, as in production: behind Vite every use of an imported name is a call of a getter, and every file is
-  // transformed anew in every run. So there is no `vi.mock`: what a test replaces comes in through a port.
+  // transformed again in every run. So there is no `vi.mock`: what a test replaces comes in through a port.
   experimental: { viteModuleRunner: false, nodeLoader: false },
   // By itself V8 marks the whole heap for every 64 MiB of buffers, and this heap holds the modules of all tests.
   execArgv: ['--external-memory-accounted-in-global-limit'],
-  // They end what hangs, and say nothing about how fast a machine has to be: tests have no limits of their own.
+  // These timeouts only stop tests that hang. Tests set no timeouts of their own, so that slow machines pass.
   testTimeout: 180_000,
   hookTimeout: 180_000,
   expect: { poll: { timeout: 60_000 } },
@@ -87,6 +87,7 @@ const config: ViteUserConfig = defineConfig({
           name: 'long',
           env,
           include: ['test/long/**/*.test.ts'],
+          globalSetup: ['test/system/support/run-setup.ts'],
           testTimeout: 1_200_000,
           hookTimeout: 600_000,
           expect: { poll: { timeout: 120_000 } },

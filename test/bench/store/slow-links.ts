@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { MemberNetwork } from '../../system/store/member-network.ts';
+import { MemberNetwork } from '../../long/store/member-network.ts';
 import { inPairs, pairsOf, withBoth } from './both-engines.ts';
 import { size } from './engine.ts';
 import { load } from './load.ts';

@@ -1,8 +1,8 @@
 import type { Browser } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect, inject, test } from 'vitest';
-import { closePages, openBrowser, openPage, visit } from './support/dashboard-page.ts';
-import { type HollowFleet, openHollowFleet } from './support/hollow-fleet.ts';
-import { record, reportTimes } from './support/measured-times.ts';
+import { closePages, openBrowser, openPage, visit } from '../system/support/dashboard-page.ts';
+import { type HollowFleet, openHollowFleet } from '../system/support/hollow-fleet.ts';
+import { record, reportTimes } from '../system/support/measured-times.ts';
 
 let fleet: HollowFleet;
 let browser: Browser;

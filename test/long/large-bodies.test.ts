@@ -2,17 +2,17 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
-import { generateBody } from '../http/generated-bodies.ts';
-import { ApiClient, freePorts, temporaryDirectory } from './running-server.ts';
-import type { TurnReport } from './turn-meter.ts';
+import { generateBody } from '../../packages/control-plane/test/http/generated-bodies.ts';
+import { ApiClient, freePorts, temporaryDirectory } from '../../packages/control-plane/test/server/running-server.ts';
+import type { TurnReport } from '../../packages/control-plane/test/server/turn-meter.ts';
 
 /** `BODIES=200` sends more. */
 const bodies = Number(process.env['BODIES'] ?? 24);
 const atOnce = 4;
 const limitMs = 100;
 
-const launcher = fileURLToPath(new URL('../../../../berth', import.meta.url));
-const meter = new URL('turn-meter.ts', import.meta.url).href;
+const launcher = fileURLToPath(new URL('../../berth', import.meta.url));
+const meter = new URL('../../packages/control-plane/test/server/turn-meter.ts', import.meta.url).href;
 
 /** The CPU time of the same work on the reference machine, where `/livez` must respond within 100 ms. */
 const referenceMs = 130;

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { searchSeeds } from '../src/consensus/seed-search.ts';
-import { unknownProbes } from '../src/expected-probes.ts';
-import { searchText } from './search-text.ts';
+import { searchSeeds } from '../../packages/simulation/src/consensus/seed-search.ts';
+import { unknownProbes } from '../../packages/simulation/src/expected-probes.ts';
+import { searchText } from '../../packages/simulation/test/search-text.ts';
 
-// The search is in two files so that it runs on two cores; together they simulate more than two hours.
+// These seeds differ from those of the search that `npm test` runs.
 test('an hour of clusters under random faults: all invariants hold, and repeated seeds produce the same trace', () => {
   const startedAt = performance.now();
   const report = searchSeeds({ fromSeed: 100_001, seeds: 60, safetyMs: 60_000, stopAtFirst: false, repeatEvery: 12 });

@@ -1,14 +1,14 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { runChaos } from '../chaos/chaos.ts';
-import { untilEnginesAgree } from './support/agreement.ts';
-import { suiteWithCluster } from './support/cluster-suite.ts';
-import { attempt, run } from './support/command.ts';
-import { containerRuns } from './support/docker.ts';
-import { webDeployment } from './support/manifests.ts';
-import { untilReady } from './support/pod-status.ts';
-import { copyTestImages } from './support/test-image.ts';
-import { until } from './support/waiting.ts';
+import { untilEnginesAgree } from '../system/support/agreement.ts';
+import { suiteWithCluster } from '../system/support/cluster-suite.ts';
+import { attempt, run } from '../system/support/command.ts';
+import { containerRuns } from '../system/support/docker.ts';
+import { webDeployment } from '../system/support/manifests.ts';
+import { untilReady } from '../system/support/pod-status.ts';
+import { copyTestImages } from '../system/support/test-image.ts';
+import { until } from '../system/support/waiting.ts';
 
 const withinMs = 30_000;
 const cluster = suiteWithCluster(async (each) => {

@@ -3,7 +3,7 @@ import { searchSeeds } from '../src/consensus/seed-search.ts';
 import { unknownProbes } from '../src/expected-probes.ts';
 import { searchText } from './search-text.ts';
 
-// The search is in two files so that it runs on two cores; together they simulate more than two hours.
+// `test/long/raft-seed-search.test.ts` runs further seeds.
 test('an hour of clusters under random faults: all invariants hold, and repeated seeds produce the same trace', () => {
   const startedAt = performance.now();
   const report = searchSeeds({ fromSeed: 1, seeds: 60, safetyMs: 60_000, stopAtFirst: false, repeatEvery: 12 });

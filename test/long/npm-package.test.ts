@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { makeMachineBase } from '../images/machine-base.ts';
 import { copyCheckout } from '../packaging/checkout-copy.ts';
-import { attempt, run } from './support/command.ts';
-import { expectNoLeftovers } from './support/expect-no-leftovers.ts';
-import { berthResources } from './support/leftovers.ts';
+import { attempt, run } from '../system/support/command.ts';
+import { expectNoLeftovers } from '../system/support/expect-no-leftovers.ts';
+import { berthResources } from '../system/support/leftovers.ts';
 
 const image = 'berth.test/machine-base:1';
 const installedImage = 'berth.test/installed:1';

@@ -2,11 +2,11 @@ import { existsSync, mkdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { attempt, type CommandResult, root, run } from './support/command.ts';
-import { Docker } from './support/docker.ts';
-import { expectNoLeftovers } from './support/expect-no-leftovers.ts';
-import { httpGet } from './support/http-get.ts';
-import { berthResources } from './support/leftovers.ts';
+import { attempt, type CommandResult, root, run } from '../system/support/command.ts';
+import { Docker } from '../system/support/docker.ts';
+import { expectNoLeftovers } from '../system/support/expect-no-leftovers.ts';
+import { httpGet } from '../system/support/http-get.ts';
+import { berthResources } from '../system/support/leftovers.ts';
 
 const user = 'berth-test-user';
 /** All parent directories are world-readable, which may not be true of the checkout under test. */

@@ -7,7 +7,7 @@ import {
   type Placement,
   ProcessCluster,
 } from '../../../packages/store/test/embedded/process-cluster.ts';
-import { guarantees, testTimeoutMs } from '../support/guarantees.ts';
+import { guarantees, testTimeoutMs } from '../../system/support/guarantees.ts';
 import { Clients } from './client-history.ts';
 import { MemberNetwork } from './member-network.ts';
 
