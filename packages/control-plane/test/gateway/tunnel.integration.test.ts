@@ -151,7 +151,7 @@ test('a node without a session anywhere cannot be reached, and the error says so
   const error = await failure(router(near)('n9', request, new AbortController().signal));
   expect(error).toMatchObject({
     code: 503,
-    message: 'node n9 cannot be reached: its agent is connected to no server that answers',
+    message: 'node n9 cannot be reached: its agent is not connected to any reachable server',
   });
 });
 

@@ -103,7 +103,10 @@ test.each(['S1', 'a b', ''])('a server cannot be called %j', async (name) => {
 
 test.each([
   { settings: { podCidr: '10.244.0.0' }, message: '--pod-cidr: expected a CIDR such as' },
-  { settings: { serviceCidr: '10.96.0.1/16' }, message: '--service-cidr: 10.96.0.1/16 has bits set' },
+  {
+    settings: { serviceCidr: '10.96.0.1/16' },
+    message: '--service-cidr: the CIDR 10.96.0.1/16 must begin at 10.96.0.0',
+  },
   { settings: { serviceCidr: '10.244.128.0/20' }, message: 'must not overlap' },
   { settings: { clusterDomain: 'Cluster' }, message: '--cluster-domain: ' },
 ])('a cluster is not created with $settings, and nothing is written', async ({ settings, message }) => {
