@@ -18,7 +18,7 @@ test('the defaults create a new cluster with the embedded store', () => {
     logLevel: 'info',
     store: { kind: 'embedded' },
     timings: {},
-    snapshots: { directory: '/var/lib/berth/server/snapshots', everyMs: 43_200_000, keep: 5 },
+    snapshots: { folder: '/var/lib/berth/server/snapshots', everyMs: 43_200_000, keep: 5 },
     http2: false,
     schedulers: [{ schedulerName: 'default-scheduler', strategy: 'pack' }],
   });
@@ -68,7 +68,7 @@ test('an etcd is named by its members, with files for TLS', () => {
 
 test('snapshots use the configured directory and interval, or are disabled', () => {
   const flags = ['--snapshot-every', '1h', '--snapshot-dir', '/backup', '--snapshot-keep', '48'];
-  expect(parse(...flags).snapshots).toEqual({ directory: '/backup', everyMs: 3_600_000, keep: 48 });
+  expect(parse(...flags).snapshots).toEqual({ folder: '/backup', everyMs: 3_600_000, keep: 48 });
   expect(parse('--snapshot-every', 'off').snapshots).toBeUndefined();
   expect(() => parse('--snapshot-every', '10ms')).toThrow('--snapshot-every must be at least 1s, or off');
   expect(() => parse('--snapshot-keep', '0')).toThrow(

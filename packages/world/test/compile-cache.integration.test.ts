@@ -12,7 +12,7 @@ const source = fileURLToPath(new URL('../src/compile-cache.ts', import.meta.url)
  * itself.
  */
 const program = (use: string): string => `
-  const { keepCompiledCode } = await import(process.argv[1]);
+  const { scheduleCompileCacheFlush } = await import(process.argv[1]);
   ${use};
   const { execFileSync } = await import('node:child_process');
   setTimeout(() => execFileSync('kill', ['-KILL', String(process.pid)]), 50);
@@ -34,7 +34,7 @@ function kept(use: string, cache = join(directory, 'cache')): number {
 }
 
 test('the compile cache of a killed process is available to the next one', () => {
-  expect(kept('keepCompiledCode(0)')).toBeGreaterThan(0);
+  expect(kept('scheduleCompileCacheFlush(0)')).toBeGreaterThan(0);
 });
 
 test('without the call, a killed process leaves no cache', () => {
@@ -42,7 +42,7 @@ test('without the call, a killed process leaves no cache', () => {
 });
 
 test('the timer does not keep the process alive', () => {
-  const lasting = `(await import(process.argv[1])).keepCompiledCode(3_600_000)`;
+  const lasting = `(await import(process.argv[1])).scheduleCompileCacheFlush(3_600_000)`;
   const run = spawnSync(process.execPath, ['--input-type=module', '-e', lasting, source], { timeout: 30_000 });
   expect(run.status).toBe(0);
 });
