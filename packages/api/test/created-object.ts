@@ -13,7 +13,7 @@ import {
 /** A new object as the server would create it from a body. */
 export function createdObject<T extends ApiObject>(kind: Kind<T>, body: object): T {
   const { object, problems } = decodeObject(kind, body);
-  if (problems.length > 0) throw new Error(`the test's own body is wrong: ${problems.join(', ')}`);
+  if (problems.length > 0) throw new Error(`the test object is invalid: ${problems.join(', ')}`);
   applyObjectDefaults(kind, object);
   prepareForCreate(kind, object);
   return object as T;

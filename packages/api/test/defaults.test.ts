@@ -165,8 +165,8 @@ test('nested parts of a pod get their defaults', () => {
 });
 
 test.each([
-  ['nothing asked for', {}, 'BestEffort'],
-  ['limits alone, which are requested too', { limits: { cpu: '1', memory: '1Gi' } }, 'Guaranteed'],
+  ['no requests or limits', {}, 'BestEffort'],
+  ['only limits (requests default to them)', { limits: { cpu: '1', memory: '1Gi' } }, 'Guaranteed'],
   ['requests below limits', { limits: { cpu: '1', memory: '1Gi' }, requests: { cpu: '500m' } }, 'Burstable'],
   ['memory without cpu', { limits: { memory: '1Gi' } }, 'Burstable'],
   ['requests alone', { requests: { cpu: '1' } }, 'Burstable'],

@@ -101,12 +101,12 @@ describe('a pod is accepted with a warning', () => {
 
   test.each<{ why: string; spec: object; warning: string }>([
     {
-      why: 'for a label of nodes that has a new name',
+      why: 'for a deprecated node label',
       spec: { nodeSelector: { 'beta.kubernetes.io/os': 'linux' } },
       warning: 'spec.nodeSelector[beta.kubernetes.io/os]: deprecated since v1.14; use "kubernetes.io/os" instead',
     },
     {
-      why: 'for a variable that hides another',
+      why: 'for an environment variable that overrides another',
       spec: inContainer({
         env: [
           { name: 'MODE', value: 'a' },
@@ -126,7 +126,7 @@ describe('a pod is accepted with a warning', () => {
       warning: 'spec.containers[0].ports[1]: duplicate port definition with spec.containers[0].ports[0]',
     },
     {
-      why: 'for half a byte of memory',
+      why: 'for a fractional number of bytes of memory',
       spec: inContainer({ resources: { requests: { memory: '0' }, limits: { memory: '500m' } } }),
       warning:
         'spec.containers[0].resources.limits[memory]: fractional byte value "500m" is invalid, must be an integer',

@@ -35,7 +35,7 @@ test.each<[string, Kind, object, object, string]>([
     'spec.selector: Invalid value: {"matchLabels":{"tier":"x"}}: field is immutable',
   ],
   [
-    'address of a service',
+    'clusterIP of a Service',
     service,
     { metadata, spec: { ports, clusterIP: '10.96.0.1' } },
     { metadata, spec: { ports, clusterIP: '10.96.0.2' } },
@@ -56,21 +56,21 @@ test.each<[string, Kind, object, object, string]>([
     'data: Forbidden: field is immutable when `immutable` is set',
   ],
   [
-    'immutability itself',
+    'immutable field',
     configMap,
     { metadata, immutable: true },
     { metadata },
     'immutable: Forbidden: field is immutable when `immutable` is set',
   ],
   [
-    'address type of a slice',
+    'addressType of an EndpointSlice',
     endpointSlice,
     { metadata, addressType: 'IPv4' },
     { metadata, addressType: 'IPv6' },
     'addressType: Invalid value: "IPv6": field is immutable',
   ],
   [
-    'pod range of a node',
+    'podCIDR of a node',
     node,
     { metadata: { name: 'n' }, spec: { podCIDR: '10.0.0.0/24', podCIDRs: ['10.0.0.0/24'] } },
     { metadata: { name: 'n' }, spec: { podCIDR: '10.0.1.0/24', podCIDRs: ['10.0.1.0/24'] } },
@@ -103,15 +103,15 @@ test('an update of a service may leave out what was allocated', () => {
 });
 
 test.each([
-  { clusterIP: '10.96.0.2', said: ['spec.clusterIPs[0]: Invalid value: ["10.96.0.2"]: may not change once set'] },
-  { clusterIP: undefined, said: [] },
-])('an update of only clusterIP to $clusterIP also applies to clusterIPs', ({ clusterIP, said }) => {
+  { clusterIP: '10.96.0.2', expected: ['spec.clusterIPs[0]: Invalid value: ["10.96.0.2"]: may not change once set'] },
+  { clusterIP: undefined, expected: [] },
+])('an update of only clusterIP to $clusterIP also applies to clusterIPs', ({ clusterIP, expected }) => {
   const spec = { ports, clusterIP: '10.96.0.1', clusterIPs: ['10.96.0.1'] };
   const { object, errors } = updated(service, stored(service, { metadata, spec }), {
     metadata,
     spec: { ...spec, clusterIP },
   });
-  expect(errors).toEqual(said);
+  expect(errors).toEqual(expected);
   if (clusterIP === undefined) expect(object.spec).toMatchObject({ clusterIP: '10.96.0.1', clusterIPs: ['10.96.0.1'] });
 });
 

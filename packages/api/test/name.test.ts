@@ -110,8 +110,8 @@ test('suffixes use only letters and digits that cannot spell words', () => {
 
 test('equal templates have equal hashes, whatever the order of their keys', () => {
   const template = { metadata: { labels: { a: '1', b: '2' } }, spec: { containers: [{ name: 'c', image: 'i' }] } };
-  const turned = { spec: { containers: [{ image: 'i', name: 'c' }] }, metadata: { labels: { b: '2', a: '1' } } };
-  expect(podTemplateHash(turned)).toBe(podTemplateHash(template));
+  const reordered = { spec: { containers: [{ image: 'i', name: 'c' }] }, metadata: { labels: { b: '2', a: '1' } } };
+  expect(podTemplateHash(reordered)).toBe(podTemplateHash(template));
   expect(podTemplateHash(template)).toMatch(/^[bcdfghjklmnpqrstvwxz2456789]+$/);
   // Hashes are in names of stored objects: they may not change from release to release.
   expect(podTemplateHash(template)).toBe('7d949f4bf4');

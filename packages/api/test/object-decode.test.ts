@@ -157,7 +157,7 @@ test('all type errors are reported at once', () => {
 
 test.each<[string, unknown, string]>([
   ['a list', [], 'json: cannot unmarshal array into Go value of type v1.Pod'],
-  ['a text', 'pod', 'json: cannot unmarshal string into Go value of type v1.Pod'],
+  ['a string', 'pod', 'json: cannot unmarshal string into Go value of type v1.Pod'],
   ['nothing', null, 'json: cannot unmarshal null into Go value of type v1.Pod'],
   ['another kind', { kind: 'Node', apiVersion: 'v1' }, 'Node in version "v1" cannot be handled as a Pod'],
   [

@@ -46,9 +46,15 @@ test.each([
     more: { observedGeneration: 1 },
     counts: '2',
   },
-  { what: 'wants less, and has it', wants: '1', has: '1', more: { observedGeneration: 2 }, counts: '1' },
-  { what: 'waits for capacity', wants: '2', has: '1', more: pending('Deferred'), counts: '2' },
-  { what: 'wants what the node will never have', wants: '99', has: '1', more: pending('Infeasible'), counts: '1' },
+  {
+    what: 'requests less, after the node has applied the resize',
+    wants: '1',
+    has: '1',
+    more: { observedGeneration: 2 },
+    counts: '1',
+  },
+  { what: 'has a Deferred resize', wants: '2', has: '1', more: pending('Deferred'), counts: '2' },
+  { what: 'has an Infeasible resize', wants: '99', has: '1', more: pending('Infeasible'), counts: '1' },
 ])('a pod that $what counts as $counts', ({ counts, has, more, wants }) => {
   const spec = countedSpec(aPod(wants, reported(has, more)));
   expect(spec.containers[0]?.resources?.requests?.['cpu']).toBe(counts);
@@ -77,7 +83,7 @@ test.each<{ what: string; limits: Amounts; containers: readonly object[]; reques
     qos: 'Guaranteed',
   },
   {
-    what: 'its containers together, where they ask for something',
+    what: 'the sum of its container requests, where they are set',
     limits: { cpu: '1', memory: '1Gi' },
     containers: [{ requests: { cpu: '100m' } }, { requests: { cpu: '200m' } }],
     requests: { cpu: '300m', memory: '1Gi' },

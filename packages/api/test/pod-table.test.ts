@@ -35,26 +35,26 @@ interface PodCase {
   readonly sidecars?: readonly string[];
   readonly containers?: readonly string[];
   readonly deleted?: true;
-  readonly shown: string;
+  readonly expected: string;
 }
 
 test.each<PodCase>([
-  { title: 'not yet seen by a node', status: { phase: 'Pending' }, shown: '0/1 Pending 0' },
+  { title: 'not yet seen by a node', status: { phase: 'Pending' }, expected: '0/1 Pending 0' },
   {
     title: 'gated',
     status: { phase: 'Pending', conditions: [{ type: 'PodScheduled', status: 'False', reason: 'SchedulingGated' }] },
-    shown: '0/1 SchedulingGated 0',
+    expected: '0/1 SchedulingGated 0',
   },
   {
     title: 'being created',
     status: { phase: 'Pending', containerStatuses: [waiting('a', 'ContainerCreating')] },
-    shown: '0/1 ContainerCreating 0',
+    expected: '0/1 ContainerCreating 0',
   },
-  { title: 'running', status: { phase: 'Running', containerStatuses: [running('a')] }, shown: '1/1 Running 0' },
+  { title: 'running', status: { phase: 'Running', containerStatuses: [running('a')] }, expected: '1/1 Running 0' },
   {
     title: 'running, not ready',
     status: { phase: 'Running', containerStatuses: [running('a', { ready: false })] },
-    shown: '0/1 Running 0',
+    expected: '0/1 Running 0',
   },
   {
     title: 'crashing',
@@ -68,7 +68,7 @@ test.each<PodCase>([
         },
       ],
     },
-    shown: '0/1 CrashLoopBackOff 3 (5m ago)',
+    expected: '0/1 CrashLoopBackOff 3 (5m ago)',
   },
   {
     title: 'the last of several restarts counts',
@@ -80,28 +80,32 @@ test.each<PodCase>([
         running('b', { restartCount: 2, lastState: { terminated: { exitCode: 1, finishedAt: ago(7200) } } }),
       ],
     },
-    shown: '2/2 Running 3 (30s ago)',
+    expected: '2/2 Running 3 (30s ago)',
   },
   {
     title: 'completed',
     status: { phase: 'Succeeded', containerStatuses: [ended('a', 0, 'Completed')] },
-    shown: '0/1 Completed 0',
+    expected: '0/1 Completed 0',
   },
-  { title: 'failed', status: { phase: 'Failed', containerStatuses: [ended('a', 1, 'Error')] }, shown: '0/1 Error 0' },
   {
-    title: 'killed for memory',
+    title: 'failed',
+    status: { phase: 'Failed', containerStatuses: [ended('a', 1, 'Error')] },
+    expected: '0/1 Error 0',
+  },
+  {
+    title: 'OOM-killed',
     status: { phase: 'Failed', containerStatuses: [ended('a', 137, 'OOMKilled')] },
-    shown: '0/1 OOMKilled 0',
+    expected: '0/1 OOMKilled 0',
   },
   {
-    title: 'ended without a reason',
+    title: 'terminated without a reason',
     status: { phase: 'Failed', containerStatuses: [ended('a', 3)] },
-    shown: '0/1 ExitCode:3 0',
+    expected: '0/1 ExitCode:3 0',
   },
   {
-    title: 'ended by a signal',
+    title: 'terminated by a signal',
     status: { phase: 'Failed', containerStatuses: [ended('a', 137, undefined, 9)] },
-    shown: '0/1 Signal:9 0',
+    expected: '0/1 Signal:9 0',
   },
   {
     title: 'one completed, one running and ready',
@@ -111,19 +115,19 @@ test.each<PodCase>([
       conditions: [{ type: 'Ready', status: 'True' }],
       containerStatuses: [ended('a', 0, 'Completed'), running('b')],
     },
-    shown: '1/2 Running 0',
+    expected: '1/2 Running 0',
   },
   {
     title: 'one completed, one running, the pod not ready',
     containers: ['a', 'b'],
     status: { phase: 'Running', containerStatuses: [ended('a', 0, 'Completed'), running('b')] },
-    shown: '1/2 NotReady 0',
+    expected: '1/2 NotReady 0',
   },
   {
     title: 'the first of several failing containers is shown',
     containers: ['a', 'b'],
     status: { phase: 'Pending', containerStatuses: [waiting('a', 'ErrImagePull'), waiting('b', 'CrashLoopBackOff')] },
-    shown: '0/2 ErrImagePull 0',
+    expected: '0/2 ErrImagePull 0',
   },
   {
     title: 'initializing, the first one runs',
@@ -133,13 +137,13 @@ test.each<PodCase>([
       initContainerStatuses: [running('i', { ready: false }), waiting('j', 'PodInitializing')],
       containerStatuses: [waiting('a', 'PodInitializing')],
     },
-    shown: '0/1 Init:0/2 0',
+    expected: '0/1 Init:0/2 0',
   },
   {
     title: 'initializing, the second one waits',
     init: ['i', 'j'],
     status: { phase: 'Pending', initContainerStatuses: [ended('i', 0, 'Completed'), waiting('j', 'PodInitializing')] },
-    shown: '0/1 Init:1/2 0',
+    expected: '0/1 Init:1/2 0',
   },
   {
     title: 'initialized',
@@ -149,25 +153,25 @@ test.each<PodCase>([
       initContainerStatuses: [ended('i', 0, 'Completed')],
       containerStatuses: [waiting('a', 'PodInitializing')],
     },
-    shown: '0/1 PodInitializing 0',
+    expected: '0/1 PodInitializing 0',
   },
   {
     title: 'failing to initialize',
     init: ['i'],
     status: { phase: 'Pending', initContainerStatuses: [ended('i', 1, 'Error')] },
-    shown: '0/1 Init:Error 0',
+    expected: '0/1 Init:Error 0',
   },
   {
     title: 'failing to initialize without a reason',
     init: ['i'],
     status: { phase: 'Pending', initContainerStatuses: [ended('i', 2)] },
-    shown: '0/1 Init:ExitCode:2 0',
+    expected: '0/1 Init:ExitCode:2 0',
   },
   {
-    title: 'failing to initialize again and again',
+    title: 'crash-looping in an init container',
     init: ['i'],
     status: { phase: 'Pending', initContainerStatuses: [{ ...waiting('i', 'CrashLoopBackOff'), restartCount: 4 }] },
-    shown: '0/1 Init:CrashLoopBackOff 4',
+    expected: '0/1 Init:CrashLoopBackOff 4',
   },
   {
     title: 'with a sidecar',
@@ -177,7 +181,7 @@ test.each<PodCase>([
       initContainerStatuses: [running('proxy', { started: true, restartCount: 1 })],
       containerStatuses: [running('a')],
     },
-    shown: '2/2 Running 1',
+    expected: '2/2 Running 1',
   },
   {
     title: 'with a sidecar that has not started',
@@ -187,35 +191,35 @@ test.each<PodCase>([
       initContainerStatuses: [running('proxy', { ready: false, started: false })],
       containerStatuses: [waiting('a', 'PodInitializing')],
     },
-    shown: '0/2 Init:0/1 0',
+    expected: '0/2 Init:0/1 0',
   },
   {
     title: 'being deleted',
     deleted: true,
     status: { phase: 'Running', containerStatuses: [running('a')] },
-    shown: '1/1 Terminating 0',
+    expected: '1/1 Terminating 0',
   },
   {
-    title: 'deleted after its end',
+    title: 'deleted after it has finished',
     deleted: true,
     status: { phase: 'Succeeded', containerStatuses: [ended('a', 0, 'Completed')] },
-    shown: '0/1 Completed 0',
+    expected: '0/1 Completed 0',
   },
   {
     title: 'on a lost node',
     status: { phase: 'Running', reason: 'NodeLost', containerStatuses: [running('a')] },
-    shown: '1/1 Unknown 0',
+    expected: '1/1 Unknown 0',
   },
   {
     title: 'deleted on a lost node',
     deleted: true,
     status: { phase: 'Running', reason: 'NodeLost', containerStatuses: [running('a')] },
-    shown: '1/1 Unknown 0',
+    expected: '1/1 Unknown 0',
   },
-  { title: 'evicted', status: { phase: 'Failed', reason: 'Evicted' }, shown: '0/1 Evicted 0' },
+  { title: 'evicted', status: { phase: 'Failed', reason: 'Evicted' }, expected: '0/1 Evicted 0' },
 ])(
-  'a pod that is $title is printed as $shown',
-  ({ status, init = [], sidecars = [], containers = ['a'], deleted, shown }) => {
+  'a pod that is $title is printed as $expected',
+  ({ status, init = [], sidecars = [], containers = ['a'], deleted, expected }) => {
     const object: Pod = {
       kind: 'Pod',
       apiVersion: 'v1',
@@ -230,7 +234,7 @@ test.each<PodCase>([
       status,
     };
     const [, ready, word, restarts] = tableRow(pod, object, nowMs, 'None').cells;
-    expect(`${ready} ${word} ${restarts}`).toBe(shown);
+    expect(`${ready} ${word} ${restarts}`).toBe(expected);
     expect(podSummary(object).status).toBe(word);
   },
 );

@@ -47,7 +47,7 @@ test('labels may change without a new generation', () => {
 
 test.each<[string, object]>([
   [
-    'a toleration more',
+    'adding a toleration',
     {
       tolerations: [
         { key: 'a', operator: 'Exists' },
@@ -67,9 +67,9 @@ test.each<[string, object, string]>([
     'spec: Forbidden: pod updates may not change fields other than `spec.containers[*].image`',
   ],
   ['another command', { containers: [{ ...container, command: ['x'] }] }, 'changed: spec.containers'],
-  ['a container more', { containers: [container, { name: 'b', image: 'b' }] }, 'may not add or remove containers'],
+  ['adding a container', { containers: [container, { name: 'b', image: 'b' }] }, 'may not add or remove containers'],
   [
-    'a toleration less',
+    'removing a toleration',
     { tolerations: [] },
     'spec.tolerations: Forbidden: existing toleration can not be modified except its tolerationSeconds',
   ],
@@ -84,7 +84,7 @@ test.each<[string, object, string]>([
     'spec.activeDeadlineSeconds: Invalid value: null: must not update from a positive integer to nil value',
   ],
   [
-    'a gate',
+    'adding a scheduling gate',
     { nodeName: undefined, schedulingGates: [{ name: 'g' }] },
     "spec.schedulingGates[0].name: Forbidden: only deletion is allowed, but found new scheduling gate 'g'",
   ],
@@ -101,15 +101,15 @@ test.each<[string, object, string]>([
 });
 
 test('a terminating object can lose finalizers but not gain them', () => {
-  const going = {
+  const terminating = {
     ...stored,
     metadata: { ...stored.metadata, finalizers: ['a/x'], deletionTimestamp: '2025-01-01T00:00:00Z' },
   };
-  const more = updated(pod, going, { ...body, metadata: { ...body.metadata, finalizers: ['a/x', 'b/y'] } });
+  const more = updated(pod, terminating, { ...body, metadata: { ...body.metadata, finalizers: ['a/x', 'b/y'] } });
   expect(more.errors).toEqual([
     'metadata.finalizers: Forbidden: no new finalizers can be added if the object is being deleted, found new finalizers ["b/y"]',
   ]);
-  expect(updated(pod, going, body).errors).toEqual([]);
+  expect(updated(pod, terminating, body).errors).toEqual([]);
 });
 
 test('a write to the status takes the status and nothing else', () => {
@@ -143,10 +143,10 @@ test.each<[string, unknown]>([
   ['imagePullSecrets', [{ name: 'a' }]],
 ])('%s can neither be added to a pod nor removed from it', (field, value) => {
   const without = { ...body, spec: { containers: [container] } };
-  const withIt = { ...body, spec: { ...without.spec, [field]: value } };
+  const withField = { ...body, spec: { ...without.spec, [field]: value } };
   for (const [before, after] of [
-    [without, withIt],
-    [withIt, without],
+    [without, withField],
+    [withField, without],
   ] as const) {
     const { errors } = updated(pod, { ...stored, spec: createdObject(pod, before).spec }, after);
     expect(errors).toEqual([expect.stringMatching(`(?:^|changed: )spec.${field}`)]);

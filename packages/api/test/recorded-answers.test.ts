@@ -62,7 +62,8 @@ describe('patches give the same result as in Kubernetes', () => {
     const answers = {
       json: () => applyJsonPatch(object, patch),
       merge: () => applyMergePatch(object, patch),
-      strategic: () => applyStrategicMergePatch(message ?? expect.fail('a kind is wanted'), object, patch),
+      strategic: () =>
+        applyStrategicMergePatch(message ?? expect.fail('a strategic merge patch requires a kind'), object, patch),
       'three-way': () => threeWayPatch(message, { applied: original, current: object, wanted: patch }),
     };
     expect(orFallback(answers[type], { error: true })).toEqual(out);

@@ -6,7 +6,7 @@ import { template, workload } from './sample-specs.ts';
 
 function kindNamed(name: string) {
   const kind = kindOfName(name);
-  if (kind === undefined) throw new Error(`${name} is no kind`);
+  if (kind === undefined) throw new Error(`unknown kind ${name}`);
   return kind;
 }
 

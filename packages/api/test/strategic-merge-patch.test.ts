@@ -160,7 +160,7 @@ test('fields that the schema does not know are kept for decoding to complain abo
 });
 
 test.each<[string, unknown, string]>([
-  ['no object', [1], 'must be an object'],
+  ['a patch that is not an object', [1], 'must be an object'],
   [
     'an element without its merge key',
     { spec: { containers: [{ image: 'x' }] } },
@@ -169,17 +169,21 @@ test.each<[string, unknown, string]>([
   ['an element that is not an object', { spec: { containers: ['x'] } }, 'elements of containers must be objects'],
   ['an unknown directive', { spec: { $patch: 'explode' } }, 'unknown patch type'],
   [
-    'merging a list as a whole',
+    '$patch: merge in a list',
     { spec: { containers: [{ $patch: 'merge', name: 'a' }] } },
     'merging lists cannot yet be specified',
   ],
   [
-    'an order that lacks an element',
+    'a $setElementOrder that lacks an element',
     { spec: { '$setElementOrder/containers': [{ name: 'b' }], containers: [{ name: 'a' }] } },
     "doesn't match $setElementOrder",
   ],
-  ['an order that is not a list', { spec: { '$setElementOrder/containers': 1 } }, 'must be a list'],
-  ['keys to retain that lack one', { spec: { $retainKeys: [], hostname: 'x' } }, '$retainKeys must list every field'],
+  ['a $setElementOrder that is not a list', { spec: { '$setElementOrder/containers': 1 } }, 'must be a list'],
+  [
+    'a $retainKeys that lacks a patched field',
+    { spec: { $retainKeys: [], hostname: 'x' } },
+    '$retainKeys must list every field',
+  ],
   ['__proto__', JSON.parse('{"metadata":{"labels":{"__proto__":{"a":"b"}}}}'), '"__proto__" is not accepted'],
 ])('%s is rejected', (_title, patch, message) => {
   const attempt = () => patchPod(podWith({ name: 'a' }), patch);
@@ -202,9 +206,9 @@ test('whatever the lists: every element of the patch is in the result as patched
       expect(new Set(names)).toEqual(new Set([...original, ...patch].map(({ name }) => name)));
       expect(names).toHaveLength(new Set(names).size);
       for (const element of result.spec.containers ?? []) {
-        const wanted =
+        const expected =
           patch.find(({ name }) => name === element['name']) ?? original.find(({ name }) => name === element['name']);
-        expect(element).toEqual(wanted);
+        expect(element).toEqual(expected);
       }
     }),
   );

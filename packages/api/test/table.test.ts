@@ -148,11 +148,11 @@ test.each([
     { clusterIP: '10.96.0.1', externalIPs: ['1.2.3.4', '1.2.3.5'], ports: [{ port: 80 }] },
     'ClusterIP 10.96.0.1 1.2.3.4,1.2.3.5 80/TCP <none>',
   ],
-])('a service with %j', (spec, shown) => {
+])('a service with %j', (spec, expected) => {
   const cells = printed(service, { metadata, spec });
   expect(
     [cells['Type'], cells['Cluster-IP'], cells['External-IP'], cells['Port(s)'], cells['Selector']].join(' '),
-  ).toBe(shown);
+  ).toBe(expected);
 });
 
 test('the address of a load balancer', () => {
@@ -167,9 +167,9 @@ test.each([
   [{ conditions: [{ type: 'Ready', status: 'Unknown' }] }, {}, 'NotReady'],
   [{ conditions: [{ type: 'Ready', status: 'False' }] }, { unschedulable: true }, 'NotReady,SchedulingDisabled'],
   [{}, {}, 'Unknown'],
-])('a node with the status %j and the spec %j is %s', (status, spec, shown) => {
+])('a node with the status %j and the spec %j is %s', (status, spec, expected) => {
   expect(printed(node, { metadata: { name: 'n1' }, spec }, status)).toMatchObject({
-    Status: shown,
+    Status: expected,
     Roles: '<none>',
     'OS-Image': '<unknown>',
   });
@@ -238,8 +238,15 @@ test('an event, once and repeated', () => {
     metadata,
     involvedObject: { kind: 'Pod', name: 'web', namespace: 'default', fieldPath: 'spec.containers{web}' },
   };
-  const said = { type: 'Warning', reason: 'BackOff', message: ' again \n', source: { component: 'agent', host: 'n1' } };
-  expect(printed(event, { ...about, ...said, firstTimestamp: ago(600), lastTimestamp: ago(10), count: 7 })).toEqual({
+  const eventFields = {
+    type: 'Warning',
+    reason: 'BackOff',
+    message: ' again \n',
+    source: { component: 'agent', host: 'n1' },
+  };
+  expect(
+    printed(event, { ...about, ...eventFields, firstTimestamp: ago(600), lastTimestamp: ago(10), count: 7 }),
+  ).toEqual({
     'Last Seen': '10s',
     Type: 'Warning',
     Reason: 'BackOff',

@@ -17,15 +17,23 @@ describe('a volume takes', () => {
   const live = bundle('example.com:mesh:1', '', { signerName }, { live: 'true' });
   const path = 'ca.crt';
   test.each([
-    ['the bundle that it names', { name: 'example.com:mesh:1' }, true],
-    ['no other one', { name: 'mesh' }, false],
-    ['those of a signer with these labels', { signerName, labelSelector: { matchLabels: { live: 'true' } } }, true],
-    ['none with other labels', { signerName, labelSelector: { matchLabels: { live: 'false' } } }, false],
-    ['all of a signer with an empty selector', { signerName, labelSelector: {} }, true],
-    ['none without a selector', { signerName }, false],
-    ['none of other signers', { signerName: 'example.com/web', labelSelector: {} }, false],
-  ])('%s', (_what, wanted, isTaken) => {
-    expect(selectsBundle({ ...wanted, path }, live)).toBe(isTaken);
+    ['selects a bundle by name', { name: 'example.com:mesh:1' }, true],
+    ['does not select a bundle with another name', { name: 'mesh' }, false],
+    [
+      'selects the bundles of a signer with matching labels',
+      { signerName, labelSelector: { matchLabels: { live: 'true' } } },
+      true,
+    ],
+    [
+      'does not select bundles with other labels',
+      { signerName, labelSelector: { matchLabels: { live: 'false' } } },
+      false,
+    ],
+    ['selects all bundles of a signer with an empty selector', { signerName, labelSelector: {} }, true],
+    ['selects no bundle without a selector', { signerName }, false],
+    ['does not select bundles of other signers', { signerName: 'example.com/web', labelSelector: {} }, false],
+  ])('%s', (_what, projection, isSelected) => {
+    expect(selectsBundle({ ...projection, path }, live)).toBe(isSelected);
   });
 });
 

@@ -11,12 +11,12 @@ function errors(kind: Kind, name: string, fields: object): readonly string[] {
 
 /** The errors for a webhook's `clientConfig` in each kind that has one, without the path prefix. */
 const kinds = {
-  'a webhook of admission': (clientConfig: object) => {
+  'an admission webhook': (clientConfig: object) => {
     const { webhooks } = sampleBody(validatingWebhookConfigurations) as { readonly webhooks: readonly object[] };
     const found = errors(validatingWebhookConfigurations, 'gate', { webhooks: [{ ...webhooks[0], clientConfig }] });
     return found.map((fault) => fault.replace('webhooks[0].clientConfig', '$'));
   },
-  'a webhook of conversion': (clientConfig: object) => {
+  'a conversion webhook': (clientConfig: object) => {
     const { spec } = sampleBody(customResourceDefinitions) as { readonly spec: object };
     const conversion = { strategy: 'Webhook', webhook: { clientConfig, conversionReviewVersions: ['v1'] } };
     const found = errors(customResourceDefinitions, 'widgets.example.com', { spec: { ...spec, conversion } });
@@ -28,11 +28,11 @@ const kinds = {
 
 const service = { namespace: 'n', name: 's' };
 
-describe.each(Object.entries(kinds))('%s', (_name, saidOf) => {
+describe.each(Object.entries(kinds))('%s', (_name, errorsFor) => {
   test.each([
-    ['an address', { url: 'https://gate.example.com/a' }, []],
+    ['a URL', { url: 'https://gate.example.com/a' }, []],
     ['a service with a path', { service: { ...service, path: '/a/b/' } }, []],
-    ['a place held for certificates', { service, caBundle: btoa('\n') }, []],
+    ['a placeholder caBundle', { service, caBundle: btoa('\n') }, []],
     ['neither', {}, ['$: Required value: exactly one of url or service is required']],
     [
       'no TLS',
@@ -42,7 +42,7 @@ describe.each(Object.entries(kinds))('%s', (_name, saidOf) => {
       ],
     ],
     [
-      'a question',
+      'a URL with a query',
       { url: 'https://a/b?c' },
       ['$.url: Invalid value: "https://a/b?c": query parameters are not permitted in the URL'],
     ],
@@ -52,16 +52,16 @@ describe.each(Object.entries(kinds))('%s', (_name, saidOf) => {
       [`$.service.path: Invalid value: "a": must start with a '/'`],
     ],
     [
-      'an empty step',
+      'an empty path segment',
       { service: { ...service, path: '/a//b' } },
       ['$.service.path: Invalid value: "/a//b": segment[1] may not be empty'],
     ],
     [
-      'no certificate',
+      'a caBundle without a certificate',
       { service, caBundle: 'eA==' },
       ['$.caBundle: Invalid value: "eA==": unable to load root certificates: it holds none in PEM'],
     ],
-  ])('%s', (_title, clientConfig, wanted) => {
-    expect(saidOf(clientConfig)).toEqual(wanted);
+  ])('%s', (_title, clientConfig, expected) => {
+    expect(errorsFor(clientConfig)).toEqual(expected);
   });
 });

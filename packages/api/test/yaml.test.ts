@@ -67,8 +67,8 @@ test.each<[string, unknown]>([
   ['a\n  b\n\n  c # not d', 'a b\nc'],
   ['"a \\\n   b\\u00e9\\x41\\/"', 'a béA/'],
   ['{a: 1, b: [c, d: e], "f":g, h}', { a: 1, b: ['c', { d: 'e' }], f: 'g', h: null }],
-])('%j is read as kubectl reads it', (text, wanted) => {
-  expect(read(`v: ${text}\n`)).toEqual([{ v: wanted }]);
+])('%j is read as kubectl reads it', (text, expected) => {
+  expect(read(`v: ${text}\n`)).toEqual([{ v: expected }]);
 });
 
 test.each<[string, string, readonly unknown[]]>([
@@ -79,20 +79,24 @@ test.each<[string, string, readonly unknown[]]>([
     [{ a: [1, { b: 2 }], c: { d: 3 } }],
   ],
   ['JSON objects in a row', '{"a": 1}\n{"b": 2}{"c": 3}\n', [{ a: 1 }, { b: 2 }, { c: 3 }]],
-  ['a merge after a key of its own', 'x: &x {a: 1}\nz:\n  a: 2\n  <<: *x\n', [{ x: { a: 1 }, z: { a: 1 } }]],
-  ['a merge before a key of its own', 'x: &x {a: 1}\nz:\n  <<: *x\n  a: 2\n', [{ x: { a: 1 }, z: { a: 2 } }]],
+  ['a merge key after an explicit key', 'x: &x {a: 1}\nz:\n  a: 2\n  <<: *x\n', [{ x: { a: 1 }, z: { a: 1 } }]],
+  ['a merge key before an explicit key', 'x: &x {a: 1}\nz:\n  <<: *x\n  a: 2\n', [{ x: { a: 1 }, z: { a: 2 } }]],
   ['an anchor used many times', `x: &x v\nz: [${'*x,'.repeat(200)}]\n`, [{ x: 'v', z: Array(200).fill('v') }]],
-  ['lists as far left as their key', 'a:\n- 1\n- b: 2\n  c:\n  - 3\nd: 4\n', [{ a: [1, { b: 2, c: [3] }], d: 4 }]],
-  ['lists within lists', '- - 1\n  - 2\n-\n  - 3\n', [[[1, 2], [3]]]],
-  ['old line ends', 'a: 1\r\nb: |\r\n  c\r\n  d\r\n', [{ a: 1, b: 'c\nd\n' }]],
-  ['directives and document ends', '%YAML 1.1\n---\na: 1\n...\n--- # next\nb: 2\n---\n', [{ a: 1 }, { b: 2 }]],
   [
-    'keys that are taken twice by the language',
+    'lists at the same indentation as their key',
+    'a:\n- 1\n- b: 2\n  c:\n  - 3\nd: 4\n',
+    [{ a: [1, { b: 2, c: [3] }], d: 4 }],
+  ],
+  ['lists within lists', '- - 1\n  - 2\n-\n  - 3\n', [[[1, 2], [3]]]],
+  ['CRLF line endings', 'a: 1\r\nb: |\r\n  c\r\n  d\r\n', [{ a: 1, b: 'c\nd\n' }]],
+  ['directives and document end markers', '%YAML 1.1\n---\na: 1\n...\n--- # next\nb: 2\n---\n', [{ a: 1 }, { b: 2 }]],
+  [
+    'keys named like built-in JavaScript properties',
     '__proto__: 1\nconstructor: 2\n',
     [JSON.parse('{"__proto__": 1, "constructor": 2}')],
   ],
-])('%s', (_title, text, wanted) => {
-  expect(read(text)).toEqual(wanted);
+])('%s', (_title, text, expected) => {
+  expect(read(text)).toEqual(expected);
 });
 
 test('a duplicate key is reported with its path and position, and the last value wins', () => {
@@ -105,23 +109,23 @@ test('a duplicate key is reported with its path and position, and the last value
 });
 
 test.each([
-  ['a text with a colon', 'a: b: c\n', '1:4 a map cannot begin here'],
+  ['an unquoted string with a colon', 'a: b: c\n', '1:4 a map cannot begin here'],
   ['a tab', 'a:\n\tb: 1\n', '2:1 tabs cannot be used for indentation; use spaces'],
-  ['an open quote', 'a: "b\nc: d\n', '1:4 the closing " is missing'],
-  ['an open bracket', 'a: [b,\n  c\n', '1:4 the closing ] is missing'],
+  ['an unclosed quote', 'a: "b\nc: d\n', '1:4 the closing " is missing'],
+  ['an unclosed bracket', 'a: [b,\n  c\n', '1:4 the closing ] is missing'],
   ['a bad indent', 'a: 1\n  b: 2\n', '2:4 unexpected content'],
   ['a key without a colon', 'a: 1\nb\n', '2:1 a key must be followed by a colon'],
   ['an unknown anchor', 'a: *b\n', '1:4 unknown anchor &b'],
-  ['no number for JSON', 'a: .inf\n', '1:4 .inf is not a finite number'],
+  ['a number that JSON cannot represent', 'a: .inf\n', '1:4 .inf is not a finite number'],
   ['a list as a key', '[a]: b\n', '1:1 a key must be a string'],
-  ['a placeholder', 'a: {{ .Values.a }}\n', '1:5 a key must be a string'],
+  ['a template placeholder', 'a: {{ .Values.a }}\n', '1:5 a key must be a string'],
 ])('%s is rejected with its position', (_title, text, message) => {
   expect(() => read(text)).toThrow(YamlError);
   try {
     read(text);
   } catch (error) {
-    const { message: said, place } = error as YamlError;
-    expect(`${place.line}:${place.column} ${said}`).toContain(message);
+    const { message: actualMessage, place } = error as YamlError;
+    expect(`${place.line}:${place.column} ${actualMessage}`).toContain(message);
   }
 });
 
@@ -150,9 +154,9 @@ test.each([
 
 test.each<[string, readonly number[]]>([
   ['UTF-8', [0xc3, 0xa9]],
-  ['UTF-8 with a mark', [0xef, 0xbb, 0xbf, 0xc3, 0xa9]],
-  ['UTF-16 as Windows writes it', [0xff, 0xfe, 0xe9, 0x00]],
-  ['UTF-16, the other way round', [0xfe, 0xff, 0x00, 0xe9]],
+  ['UTF-8 with a BOM', [0xef, 0xbb, 0xbf, 0xc3, 0xa9]],
+  ['UTF-16LE with a BOM', [0xff, 0xfe, 0xe9, 0x00]],
+  ['UTF-16BE with a BOM', [0xfe, 0xff, 0x00, 0xe9]],
 ])('%s is read as such', (_title, bytes) => {
   expect(decodeYamlText(Uint8Array.from(bytes))).toBe('é');
 });

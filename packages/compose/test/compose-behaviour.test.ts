@@ -42,9 +42,9 @@ describe('the controllers', () => {
     ['failure_action: rollback, monitor: 1s', '5s'],
     ['failure_action: rollback, monitor: 45s', '45s'],
     ['failure_action: pause', undefined],
-  ])('roll back according to {%s}', (update, wanted) => {
+  ])('roll back according to {%s}', (update, expected) => {
     expect(webOf(`deploy: {update_config: {${update}}}`).metadata.annotations?.['berth.dev/auto-rollback']).toBe(
-      wanted,
+      expected,
     );
   });
 });

@@ -56,7 +56,11 @@ test.each([
     'services: {web: {image: a, env_file: web.env}}',
     'services.web.env_file: the file web.env does not exist',
   ],
-  ['a service that is not there', 'services: {web: {image: a, depends_on: [db]}}', 'the service db is not in the file'],
+  [
+    'a reference to an undefined service',
+    'services: {web: {image: a, depends_on: [db]}}',
+    'the service db is not in the file',
+  ],
   [
     'a dependency in another profile',
     'services: {web: {image: a, depends_on: [db]}, db: {image: b, profiles: [x]}}',

@@ -29,8 +29,8 @@ test.each<[string, object]>([
   ['mem_reservation: 1.5g', { resources: { requests: { memory: '1536Mi' } } }],
   ['healthcheck: {test: [CMD, ask, me]}', { livenessProbe: { exec: { command: ['ask', 'me'] } } }],
   ['healthcheck: {test: [CMD-SHELL, ask me]}', { livenessProbe: { exec: { command: ['/bin/sh', '-c', 'ask me'] } } }],
-])('%s reaches the container', (lines, wanted) => {
-  expect(podOf(lines)?.containers[0]).toMatchObject(wanted);
+])('%s reaches the container', (lines, expected) => {
+  expect(podOf(lines)?.containers[0]).toMatchObject(expected);
 });
 
 test.each<[string, object | undefined]>([
@@ -45,8 +45,8 @@ test.each<[string, object | undefined]>([
   ['security_opt: ["apparmor=unconfined"]', { appArmorProfile: { type: 'Unconfined' } }],
   ['security_opt: ["label:disable"]', { seLinuxOptions: { type: 'spc_t' } }],
   ['security_opt: ["label:type:web_t", "label:level:s0:c1"]', { seLinuxOptions: { type: 'web_t', level: 's0:c1' } }],
-])('%s changes exactly this privilege', (lines, wanted) => {
-  expect(podOf(lines)?.containers[0]?.securityContext).toEqual(wanted);
+])('%s changes exactly this privilege', (lines, expected) => {
+  expect(podOf(lines)?.containers[0]?.securityContext).toEqual(expected);
 });
 
 test.each<[string, object]>([
@@ -72,8 +72,8 @@ test.each<[string, object]>([
     { securityContext: { sysctls: [{ name: 'net.ipv4.tcp_syncookies', value: '0' }] } },
   ],
   ['', { terminationGracePeriodSeconds: 10, automountServiceAccountToken: false, enableServiceLinks: false }],
-])('{%s} reaches the pod', (lines, wanted) => {
-  expect(podOf(lines)).toMatchObject(wanted);
+])('{%s} reaches the pod', (lines, expected) => {
+  expect(podOf(lines)).toMatchObject(expected);
 });
 
 test.each([
@@ -192,14 +192,14 @@ test.each<[string, readonly string[]]>([
   ['secrets: [one, {source: two, target: other}]', ['--secret=id=one,src=one.txt', '--secret=id=other,env=SET']],
   ['no_cache: true, pull: false', ['--no-cache']],
   ['no_cache: false, pull: true', ['--pull']],
-])('%s is passed to the builder', (lines, wanted) => {
+])('%s is passed to the builder', (lines, expected) => {
   const secrets = 'secrets: {one: {file: one.txt}, two: {environment: SET}}';
   const { errors, stack } = convert(
     { 'compose.yaml': `services: {web: {build: {context: ./app, ${lines}}}}\n${secrets}`, 'one.txt': '1' },
     { variables: { SET: 'outside' } },
   );
   expect(errors).toEqual([]);
-  expect(stack.builds[0]?.args.toSorted()).toEqual(['--tag=shop-web', ...wanted].toSorted());
+  expect(stack.builds[0]?.args.toSorted()).toEqual(['--tag=shop-web', ...expected].toSorted());
 });
 
 test.each([

@@ -70,9 +70,9 @@ test('max_replicas_per_node 0 means no limit', () => {
 
 test("0 in a health check means Docker's default", () => {
   const zeros = 'interval: 0s, timeout: 0s, retries: 0, start_interval: 0s';
-  const unsaid = containerOf('healthcheck: {test: "true"}');
-  expect(containerOf(`healthcheck: {test: "true", ${zeros}}`)).toEqual(unsaid);
-  expect(unsaid?.livenessProbe).toMatchObject({ timeoutSeconds: 30, periodSeconds: 30, failureThreshold: 3 });
+  const withDefaults = containerOf('healthcheck: {test: "true"}');
+  expect(containerOf(`healthcheck: {test: "true", ${zeros}}`)).toEqual(withDefaults);
+  expect(withDefaults?.livenessProbe).toMatchObject({ timeoutSeconds: 30, periodSeconds: 30, failureThreshold: 3 });
 });
 
 test('a limit reserves no capacity, but a reservation does', () => {

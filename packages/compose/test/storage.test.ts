@@ -133,9 +133,9 @@ describe('a service with a bind mount', () => {
     ['volumes: ["/srv/db:/data"], x-berth-pin: false', false],
     ['volumes: ["/srv/db:/data"], deploy: {placement: {constraints: [node.hostname == n2]}}', false],
     ['volumes: ["/srv/db:/data"], deploy: {replicas: 2, placement: {max_replicas_per_node: 1}}', false],
-  ])('{%s} stays on its node: %s', (lines, wanted) => {
+  ])('{%s} stays on its node: %s', (lines, expected) => {
     const volumes = 'volumes: {bound: {driver_opts: {type: none, o: bind, device: /srv/db}}}';
-    expect(isPinned(convert(`services: {db: {image: a, ${lines}}}\n${volumes}`))).toBe(wanted);
+    expect(isPinned(convert(`services: {db: {image: a, ${lines}}}\n${volumes}`))).toBe(expected);
   });
 
   const file = (more: string) => `services: {db: {image: a, volumes: ["/srv/db:/data"], ${more}}}`;
@@ -257,8 +257,14 @@ describe('a named volume', () => {
   test.each([
     ['its own claim', '', 'shop', 'data', true],
     ['no data with another stack of the namespace', '', 'blog', 'shop-data', true],
-    ['the claim of another stack if it has a name, without taking it over', 'name: data', 'blog', 'data', false],
-    ['a claim that a user made, without taking it over', '', undefined, 'data', false],
+    [
+      'the claim of another stack if the volume has an explicit name, without adopting it',
+      'name: data',
+      'blog',
+      'data',
+      false,
+    ],
+    ['a claim that a user created, without adopting it', '', undefined, 'data', false],
   ])('shares %s', (_, volume, owner, claim, isOwn) => {
     const converted = convert(file(volume), { cluster: { claims: new Map([claimOf('data', owner)]) } });
     expect([mountAt(converted, 'db', '/data').claim, claimsOf(converted).length > 0]).toEqual([claim, isOwn]);
@@ -272,10 +278,10 @@ describe('a named volume', () => {
   test.each([
     ['nfs', 'addr=192.0.2.9,rw,nfsvers=3,nolock,soft,port=2050', 'nfsvers=3,nolock,soft,port=2050'],
     ['nfs4', 'addr=192.0.2.9', 'nfsvers=4'],
-  ])('of type %s with %s is mounted with %s', (type, options, wanted) => {
+  ])('of type %s with %s is mounted with %s', (type, options, expected) => {
     const converted = convert(file(`driver_opts: {type: ${type}, o: "${options}", device: ":/photos"}`));
     const { name } = mountAt(converted, 'db', '/data');
-    expect(templateOf(converted, 'db').metadata?.annotations?.[`nfs.berth.dev/${name}`]).toBe(wanted);
+    expect(templateOf(converted, 'db').metadata?.annotations?.[`nfs.berth.dev/${name}`]).toBe(expected);
   });
 
   test('with an unknown NFS option is rejected', () => {

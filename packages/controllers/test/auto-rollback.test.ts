@@ -90,8 +90,8 @@ test('`kubectl rollout undo` restores the template of the serving revision witho
 });
 
 test.each([
-  ['one that was good', 'web:1', 'bad:2', { 'web:1': 2 }],
-  ['one that was rolled back', 'bad:1', 'web:2', { 'web:2': 2 }],
+  ['a successful revision', 'web:1', 'bad:2', { 'web:1': 2 }],
+  ['a rolled-back revision', 'bad:1', 'web:2', { 'web:2': 2 }],
 ])(
   'the annotations of %s, which `kubectl rollout undo` copies, are not passed to the next revision',
   (_which, image, next, left) => {

@@ -370,8 +370,8 @@ describe('custom and external metrics', () => {
   });
 
   test.each([
-    ['as a whole', { type: 'Value', value: '10' }, 6],
-    ['for each pod', { type: 'AverageValue', averageValue: '10' }, 3],
+    ['of type Value', { type: 'Value', value: '10' }, 6],
+    ['of type AverageValue', { type: 'AverageValue', averageValue: '10' }, 3],
   ])('of another object have a target %s', (_case, target, pods) => {
     const describedObject = { apiVersion: 'v1', kind: 'Service', name: 'shop' };
     scaled(2, { metrics: [{ type: 'Object', object: { describedObject, metric, target } }] });

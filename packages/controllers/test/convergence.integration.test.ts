@@ -115,11 +115,14 @@ function desiredObjects(desired: DesiredState): readonly (readonly [resource: st
       spec: name === desired.taintedNode ? { taints: [{ key: 'broken', effect: 'NoExecute' }] } : {},
     }),
   );
-  const noted = { ...workload, metadata: { ...(workload['metadata'] as object), annotations: { note: desired.note } } };
+  const annotated = {
+    ...workload,
+    metadata: { ...(workload['metadata'] as object), annotations: { note: desired.note } },
+  };
   return [
     ...nodes.map((each, index) => ['nodes', nodeNames[index] ?? '', each as unknown as Loose] as const),
     ['services', 'default/web', service as unknown as Loose],
-    ['deployments.apps', 'default/web', noted as unknown as Loose],
+    ['deployments.apps', 'default/web', annotated as unknown as Loose],
   ];
 }
 
@@ -160,7 +163,7 @@ class SimulatedCluster {
       this.#loops.settle();
       if (this.#movePods() === 0 && !this.#wait()) return;
     }
-    throw new Error('the cluster does not come to rest');
+    throw new Error('the cluster does not converge');
   }
 
   resyncWrites(): readonly string[] {

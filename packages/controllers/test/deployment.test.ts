@@ -213,9 +213,9 @@ test('ReplicaSets beyond revisionHistoryLimit are deleted, the oldest first', ()
 
 test.each<[string, object, object, number]>([
   ['is empty', {}, {}, 1],
-  ['is to have a pod', { replicas: 1 }, {}, 0],
+  ['has one desired replica', { replicas: 1 }, {}, 0],
   ['still has a pod', {}, { replicas: 1 }, 0],
-  ['has not observed its last change', {}, { observedGeneration: 0 }, 0],
+  ['has a stale observedGeneration', {}, { observedGeneration: 0 }, 0],
 ])('a ReplicaSet beyond the limit is deleted only if it has no pods: one that %s', (_what, spec, status, deletions) => {
   const rollout = new Rollout(1, { revisionHistoryLimit: 1 });
   for (const image of ['web:1', 'web:2']) {

@@ -223,11 +223,11 @@ const dns = (protocol: string) => ({ ports: [{ name: 'dns', containerPort: 5353,
 test.each<[string, object, readonly number[]]>([
   ['a second container', { containers: [{ name: 'a' }, { name: 'b', ...dns('UDP') }] }, [5353]],
   ['a sidecar', { initContainers: [{ name: 'a', restartPolicy: 'Always', ...dns('UDP') }] }, [5353]],
-  ['an init container, which ends', { initContainers: [{ name: 'a', ...dns('UDP') }] }, []],
+  ['an init container, which terminates', { initContainers: [{ name: 'a', ...dns('UDP') }] }, []],
   ['a container for another protocol', { containers: [{ name: 'a', ...dns('TCP') }] }, []],
-])('a named port is served only by long-running containers with the same protocol: %s', (_who, spec, wanted) => {
+])('a named port is served only by long-running containers with the same protocol: %s', (_who, spec, expected) => {
   service({ ports: [{ name: 'dns', port: 53, targetPort: 'dns', protocol: 'UDP' }] });
   webPod('web-1', spec);
   loops.settle();
-  expect(slices().flatMap(({ ports = [] }) => ports.map(({ port }) => port))).toEqual(wanted);
+  expect(slices().flatMap(({ ports = [] }) => ports.map(({ port }) => port))).toEqual(expected);
 });

@@ -131,7 +131,11 @@ test('hand-made Endpoints of a service without selector are mirrored, changed an
 });
 
 test.each([
-  { why: 'they ask not to be', labels: { 'endpointslice.kubernetes.io/skip-mirror': 'true' }, selector: undefined },
+  {
+    why: 'they have the skip-mirror label',
+    labels: { 'endpointslice.kubernetes.io/skip-mirror': 'true' },
+    selector: undefined,
+  },
   { why: 'the service has a selector', labels: {}, selector: { app: 'web' } },
 ])('Endpoints are not mirrored when $why', ({ labels, selector }) => {
   service(selector === undefined ? {} : { selector });

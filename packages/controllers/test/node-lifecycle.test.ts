@@ -192,18 +192,18 @@ test('a NoExecute taint of a user evicts what does not tolerate it, and the rest
   cluster.edit('nodes', 'n1', ({ spec }) => ({
     spec: { ...spec, taints: [{ key: 'maintenance', effect: 'NoExecute' }] },
   }));
-  const going = (): readonly string[] =>
+  const terminatingPods = (): readonly string[] =>
     namesOf(cluster.all('pods').filter(({ metadata }) => metadata.deletionTimestamp !== undefined));
 
   const plan = runTwice(cluster, controller, 'n1');
   expect(plan.requeueAfterMs).toBe(30_000);
-  expect(going()).toEqual(['web-1']);
+  expect(terminatingPods()).toEqual(['web-1']);
   expect(cluster.events).toMatchObject([
     { reason: 'TaintManagerEviction', message: 'Marking for deletion Pod default/web-1' },
   ]);
   cluster.advance(30_000);
   runTwice(cluster, controller, 'n1');
-  expect(going()).toEqual(['a-while', 'web-1']);
+  expect(terminatingPods()).toEqual(['a-while', 'web-1']);
 });
 
 test('a pod that starts on a node that was tainted long ago gets its full toleration time', () => {
@@ -214,13 +214,13 @@ test('a pod that starts on a node that was tainted long ago gets its full tolera
   const tolerations = [{ key: 'maintenance', operator: 'Exists', tolerationSeconds: 30 }];
   const status = { phase: 'Running', startTime: formatTime(cluster.now.wallMs) };
   cluster.create('pods', pod('late', { spec: { nodeName: 'n1', tolerations }, status }));
-  const isGoing = (): boolean => cluster.at('pods', 'default/late').metadata.deletionTimestamp !== undefined;
+  const isTerminating = (): boolean => cluster.at('pods', 'default/late').metadata.deletionTimestamp !== undefined;
 
   expect(runTwice(cluster, controller, 'n1').requeueAfterMs).toBe(30_000);
-  expect(isGoing()).toBe(false);
+  expect(isTerminating()).toBe(false);
   cluster.advance(30_000);
   runTwice(cluster, controller, 'n1');
-  expect(isGoing()).toBe(true);
+  expect(isTerminating()).toBe(true);
 });
 
 test('removing the taint in time stops the clock', () => {

@@ -10,7 +10,7 @@ const nodes = nodeLifecycleController(settings);
 const replicaSets = replicaSetController(settings);
 let cluster: FakeCluster;
 let loops: Loops;
-let bornAt: string;
+let createdAt: string;
 let originals: readonly string[];
 
 /** Six pods, three on each of two nodes. Then n1 disconnects until its pods are marked. */
@@ -24,7 +24,7 @@ beforeEach(() => {
   }
   cluster.create('replicasets.apps', replicaSet('web', 6));
   loops.settle();
-  bornAt = formatTime(cluster.now.wallMs);
+  createdAt = formatTime(cluster.now.wallMs);
   for (const [at, name] of namesOf(cluster.all('pods')).entries()) makeReady(cluster, name, at % 2 === 0 ? 'n1' : 'n2');
   loops.settle();
   originals = namesOf(cluster.all('pods').filter(({ spec }) => spec.nodeName === 'n1'));
@@ -57,7 +57,7 @@ function startReplacements(): void {
 function returnOfNode(): void {
   cluster.connect('n1');
   cluster.editStatus('nodes', 'n1', { conditions: [{ type: 'Ready', status: 'True' }] });
-  for (const name of originals) cluster.editStatus('pods', `default/${name}`, readyStatus(bornAt));
+  for (const name of originals) cluster.editStatus('pods', `default/${name}`, readyStatus(createdAt));
   pass(10);
 }
 
@@ -153,7 +153,7 @@ test('nothing is replaced while no node is connected, and the first to return gi
   cluster.connectedSinceMs = cluster.now.monotonicMs;
   cluster.editStatus('nodes', 'n2', { conditions: [{ type: 'Ready', status: 'True' }] });
   for (const { metadata, spec } of cluster.all('pods'))
-    if (spec.nodeName === 'n2') cluster.editStatus('pods', `default/${metadata.name}`, readyStatus(bornAt));
+    if (spec.nodeName === 'n2') cluster.editStatus('pods', `default/${metadata.name}`, readyStatus(createdAt));
   pass(settings.newLeaderGraceMs - 1);
   expect(replacements()).toEqual([]);
   pass(1);

@@ -49,13 +49,13 @@ test.each([
   ['a second access mode', { accessModes: ['ReadWriteOnce', 'ReadOnlyMany'] }, {}],
   ['a block device', { volumeMode: 'Block' }, {}],
   ['labels that it lacks', { selector: { matchLabels: { disk: 'ssd' } } }, {}],
-  ['a volume that is kept for another', {}, { claimRef: { namespace: 'default', name: 'other' } }],
-])('a claim that asks for %s waits until there is such a volume', (_what, asked, given) => {
-  cluster.have(volume('v', given), storageClass('fast'), claim('data', asked));
+  ['a volume that is reserved for another claim', {}, { claimRef: { namespace: 'default', name: 'other' } }],
+])('a claim that asks for %s waits until there is such a volume', (_what, requested, given) => {
+  cluster.have(volume('v', given), storageClass('fast'), claim('data', requested));
   expect(cluster.claim('data')).toBe('Pending');
   expect(cluster.why('data')).toMatch(/^FailedBinding: no persistent volumes available for this claim/);
   expect(cluster.events).toHaveLength(1);
-  cluster.have(volume('w', { ...asked, selector: undefined }, { labels: { disk: 'ssd' } }));
+  cluster.have(volume('w', { ...requested, selector: undefined }, { labels: { disk: 'ssd' } }));
   expect(cluster.claim('data')).toBe('Bound w');
 });
 
@@ -68,10 +68,13 @@ test('a reserved volume waits for its claim, and is preferred to a smaller one',
 });
 
 test('a reserved volume is bound to its claim regardless of the class, if it is large enough', () => {
-  const keptFor = (name: string) => ({ claimRef: { namespace: 'default', name } });
+  const reservedFor = (name: string) => ({ claimRef: { namespace: 'default', name } });
   const ofDefault = { storageClassName: 'standard' };
   cluster.have(storageClass('standard', { provisioner: localVolumeDriver, volumeBindingMode: 'WaitForFirstConsumer' }));
-  cluster.have(volume('saved', keptFor('data')), volume('tiny', { ...keptFor('logs'), capacity: { storage: '1Mi' } }));
+  cluster.have(
+    volume('saved', reservedFor('data')),
+    volume('tiny', { ...reservedFor('logs'), capacity: { storage: '1Mi' } }),
+  );
   cluster.have(claim('data', ofDefault), claim('logs', ofDefault));
   expect([cluster.claim('data'), cluster.claim('logs')]).toEqual(['Bound saved', 'Pending']);
 });
@@ -334,7 +337,11 @@ test.each<[string, object, object]>([
   ['is a block device', { volumeMode: 'Block' }, {}],
   ['lacks one of the access modes', { accessModes: ['ReadWriteOnce'] }, {}],
   ['has other labels', {}, { labels: { tier: 'silver' } }],
-  ['is kept for a namesake in another namespace', { claimRef: { namespace: 'shop', name: 'data' } }, {}],
+  [
+    'is reserved for a claim of the same name in another namespace',
+    { claimRef: { namespace: 'shop', name: 'data' } },
+    {},
+  ],
   ['is being deleted', {}, { finalizers: [volumeFinalizer, 'example.com/hold'] }],
 ])('a claim skips a volume that %s, and takes a larger one', (what, spec, metadata) => {
   const accessModes = ['ReadWriteOnce', 'ReadOnlyMany'];

@@ -109,8 +109,8 @@ describe('container restarts', () => {
   ];
 
   test.each([
-    ['before the release do not excuse it', false, 'Crash'],
-    ['beside the release excuse it', true, undefined],
+    ['before the rollout do not prevent a rollback', false, 'Crash'],
+    ['during the rollout prevent a rollback', true, undefined],
   ])('restarts of old replicas %s', (_when, endAgain, signal) => {
     const running = monitored('Deployment');
     const restart = () =>
@@ -173,14 +173,14 @@ test.each([
 describe('probe latencies', () => {
   const busy = { ...slow, nodeWasBusy: true };
   test.each([
-    ['one answer of the new replicas was fast', { ...slow, fastestMs: 5 }, fast, 'n1', 'v2'],
-    ['one answer of the old replicas was as slow', slow, { ...fast, slowestMs: 300 }, 'n1', 'v2'],
-    ['it takes ten times as long, but only milliseconds', { ...slow, fastestMs: 80 }, fast, 'n1', 'v2'],
+    ['one response of the new replicas was fast', { ...slow, fastestMs: 5 }, fast, 'n1', 'v2'],
+    ['one response of the old replicas was as slow', slow, { ...fast, slowestMs: 300 }, 'n1', 'v2'],
+    ['latency is ten times as high, but by only milliseconds', { ...slow, fastestMs: 80 }, fast, 'n1', 'v2'],
     ['the agents of the new replicas report nothing', undefined, fast, 'n2', 'v2'],
     ['the agents of the old replicas report nothing', slow, undefined, 'n2', 'v2'],
     ['the node of the new replicas is busy', busy, fast, 'n2', 'v2'],
     ['old replicas on the same busy node are fast', busy, fast, 'n1', 'v1'],
-    ['new replicas are slow on a calm node of their own', slow, fast, 'n2', 'v1'],
+    ['new replicas are slow on a separate node that is not busy', slow, fast, 'n2', 'v1'],
   ])('where %s', (_case, fresh, old, nodeName, stays) => {
     const running = monitored('Deployment');
     running.nodeOf = () => nodeName;

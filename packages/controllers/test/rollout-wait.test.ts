@@ -10,10 +10,10 @@ function waitOf(rollout: Rollout): string | undefined {
 test('a rollout says what it waits for, since when, until when, and what happens then', () => {
   const rollout = new Rollout(4);
   rollout.settle();
-  const begun = formatTime(rollout.cluster.now.wallMs);
+  const startedAt = formatTime(rollout.cluster.now.wallMs);
   const deadline = formatTime(rollout.cluster.now.wallMs + 600_000);
   expect(waitOf(rollout)).toBe(
-    `for 4 new replicas to become ready, since ${begun}; if there is no progress by ${deadline}, the rollout counts as failed`,
+    `for 4 new replicas to become ready, since ${startedAt}; if there is no progress by ${deadline}, the rollout counts as failed`,
   );
   rollout.makeReady(3);
   rollout.settle();

@@ -12,25 +12,30 @@ type Sizes = Readonly<Record<string, number>>;
 /** Slices are named as the endpoints that they hold; `n` are new ones. */
 test.each<[string, Sizes, Sizes, readonly string[]]>([
   ['nothing changes', { a: 100, b: 3 }, { a: 100, b: 3 }, []],
-  ['a slice holds a hundred', {}, { n: 201 }, ['new 100', 'new 100', 'new 1']],
-  ['full slices are followed by no empty one', {}, { n: 100 }, ['new 100']],
+  ['a slice holds at most 100 endpoints', {}, { n: 201 }, ['new 100', 'new 100', 'new 1']],
+  ['no empty slice is created after a full one', {}, { n: 100 }, ['new 100']],
   [
-    'the fullest slice with capacity for all takes them',
+    'new endpoints go to the fullest slice with capacity for all of them',
     { a: 10, b: 95, c: 96 },
     { a: 10, b: 95, c: 96, n: 5 },
     ['b 100'],
   ],
   ['one new slice is better than two changed ones', { a: 97, b: 97 }, { a: 97, b: 97, n: 5 }, ['new 5']],
-  ['a slice that changes anyway comes first', { a: 90, b: 10 }, { a: 90, b: 9, n: 5 }, ['b 14']],
-  ['and of those the fullest', { a: 10, b: 99 }, { a: 9, b: 98, n: 5 }, ['a 12', 'b 100']],
-  ['an overfull slice hands on the rest', { a: 101 }, { a: 101 }, ['new 1', 'a 100']],
-  ['an emptied slice goes', { a: 1, b: 1 }, { b: 1 }, ['no a']],
+  ['a slice that must be updated anyway is filled first', { a: 90, b: 10 }, { a: 90, b: 9, n: 5 }, ['b 14']],
+  [
+    'of the slices that must be updated, the fullest is filled first',
+    { a: 10, b: 99 },
+    { a: 9, b: 98, n: 5 },
+    ['a 12', 'b 100'],
+  ],
+  ['excess endpoints of an overfull slice move to a new slice', { a: 101 }, { a: 101 }, ['new 1', 'a 100']],
+  ['a slice that becomes empty is deleted', { a: 1, b: 1 }, { b: 1 }, ['no a']],
   ['without endpoints the first slice stays', { b: 1, a: 1 }, {}, ['a 0', 'no b']],
-  ['or an empty one is made', {}, {}, ['new 0']],
-  ['a stale slice is written as it is', { a: 1, stale: 2 }, { a: 1, stale: 2 }, ['stale 2']],
-])('%s', (_rule, before, wanted, writes) => {
+  ['without endpoints or slices, an empty slice is created', {}, {}, ['new 0']],
+  ['a stale slice is rewritten with the same endpoints', { a: 1, stale: 2 }, { a: 1, stale: 2 }, ['stale 2']],
+])('%s', (_rule, before, desired, writes) => {
   const { create, remove, update } = packSlices(
-    Object.entries(wanted).flatMap(([name, count]) => some(name, count)),
+    Object.entries(desired).flatMap(([name, count]) => some(name, count)),
     Object.entries(before).map(([name, count]) => slice(name, some(name, count))),
     ({ metadata }) => metadata.name === 'stale',
   );

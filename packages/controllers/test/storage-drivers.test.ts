@@ -6,7 +6,7 @@ import { Loops } from './loops.ts';
 
 const driver = 'disk.example.com';
 const disk = { csi: { driver, volumeHandle: 'vol-1' }, hostPath: undefined, storageClassName: 'disk' };
-const asked = { storageClassName: 'disk' };
+const claimSpec = { storageClassName: 'disk' };
 
 let cluster: VolumeCluster;
 let loops: Loops;
@@ -35,7 +35,7 @@ function end(name: string): void {
 }
 
 test('a volume is attached to the node of the first pod, and detached when the last pod there is gone', () => {
-  cluster.have(volume('v', disk), claim('data', asked), using('waiting'));
+  cluster.have(volume('v', disk), claim('data', claimSpec), using('waiting'));
   expect(attachments()).toEqual([]);
   cluster.have(using('a', 'n1'), using('b', 'n1'));
   expect(attachments()).toEqual(['v.n1']);
@@ -57,13 +57,13 @@ test('drivers that need no attachment, and local volumes, are left alone', () =>
     metadata: { name: driver },
     spec: { attachRequired: false },
   });
-  cluster.have(volume('v', disk), claim('data', asked), using('a', 'n1'));
+  cluster.have(volume('v', disk), claim('data', claimSpec), using('a', 'n1'));
   expect(attachments()).toEqual([]);
 });
 
 test('an external provisioner is given the node of the first pod', () => {
   const late = { provisioner: driver, volumeBindingMode: 'WaitForFirstConsumer' };
-  cluster.have(storageClass('disk', late), claim('data', asked), using('a'));
+  cluster.have(storageClass('disk', late), claim('data', claimSpec), using('a'));
   expect(cluster.at('persistentvolumeclaims', 'default/data').metadata.annotations).toBeUndefined();
   cluster.edit('pods', 'default/a', ({ spec }) => ({ spec: { ...spec, nodeName: 'n2' } }));
   cluster.settle();
@@ -77,7 +77,7 @@ test('an external provisioner is given the node of the first pod', () => {
 });
 
 test('the volume of a finished pod moves to the next node once its own node has unmounted it', () => {
-  cluster.have(volume('v', disk), claim('data', asked), using('a', 'n1'));
+  cluster.have(volume('v', disk), claim('data', claimSpec), using('a', 'n1'));
   cluster.edit('pods', 'default/a', () => ({ status: { phase: 'Succeeded' } }));
   expect(attachments()).toEqual(['v.n1']);
   cluster.have(using('b', 'n2'));
@@ -89,7 +89,7 @@ test('the volume of a finished pod moves to the next node once its own node has 
 
 test.each(['ReadWriteMany', 'ReadOnlyMany'])('a volume that is %s is attached to all nodes that use it', (mode) => {
   const accessModes = [mode];
-  cluster.have(volume('v', { ...disk, accessModes }), claim('data', { ...asked, accessModes }), using('a', 'n1'));
+  cluster.have(volume('v', { ...disk, accessModes }), claim('data', { ...claimSpec, accessModes }), using('a', 'n1'));
   expect(attachments()).toEqual(['v.n1']);
   cluster.have(using('b', 'n2'));
   expect(attachments()).toEqual(['v.n1', 'v.n2']);
@@ -98,9 +98,9 @@ test.each(['ReadWriteMany', 'ReadOnlyMany'])('a volume that is %s is attached to
 test('claims of one name in two namespaces have nothing to do with each other', () => {
   const metadata = { namespace: 'other' };
   const volumes = [{ name: 'v', persistentVolumeClaim: { claimName: 'data' } }];
-  cluster.have(volume('v', disk), claim('data', asked), using('a', 'n1'));
+  cluster.have(volume('v', disk), claim('data', claimSpec), using('a', 'n1'));
   expect(attachments()).toEqual(['v.n1']);
-  cluster.have(volume('w', disk), claim('data', asked, metadata));
+  cluster.have(volume('w', disk), claim('data', claimSpec, metadata));
   cluster.have(pod('b', { metadata, spec: { nodeName: 'n1', volumes } }));
   expect(attachments()).toEqual(['v.n1', 'w.n1']);
   end('a');

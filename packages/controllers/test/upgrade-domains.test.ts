@@ -42,9 +42,9 @@ test.each([
     replicaSetController(settings),
   ];
   const loops = new Loops(cluster, controllers);
-  const living = () => cluster.all('pods').filter(({ metadata }) => metadata.deletionTimestamp === undefined);
+  const activePods = () => cluster.all('pods').filter(({ metadata }) => metadata.deletionTimestamp === undefined);
   const zonesOf = (image: string) =>
-    living()
+    activePods()
       .filter((pod) => pod.spec.containers?.[0]?.image === image)
       .map((pod) => zoneOf[placeOf(pod) ?? ''])
       .sort();
@@ -54,8 +54,8 @@ test.each([
       for (const { metadata } of cluster.all('pods'))
         if (metadata.deletionTimestamp !== undefined) cluster.finishDeletion(`default/${metadata.name}`);
       loops.settle();
-      for (const pod of living()) {
-        const taken = new Set(living().map(placeOf));
+      for (const pod of activePods()) {
+        const taken = new Set(activePods().map(placeOf));
         const place = placeOf(pod) ?? Object.keys(zoneOf).find((name) => !taken.has(name)) ?? '';
         const key = `default/${pod.metadata.name}`;
         if (pod.spec.nodeName === undefined)

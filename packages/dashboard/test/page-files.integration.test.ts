@@ -11,11 +11,11 @@ test('a checkout builds the page on the first request, within the size budget', 
   const index = await files.find('index.html');
   expect(index?.bytes.toString()).toMatch(/^<!doctype html>/);
   const names = await readdir(`${await builtPage()}/assets`);
-  const travelling = await Promise.all(
+  const servedFiles = await Promise.all(
     names.filter((name) => /^index-.*\.(?:js|css)$/.test(name)).map((name) => files.find(`assets/${name}`)),
   );
-  expect(travelling).toHaveLength(2);
-  expect(travelling.reduce((sum, file) => sum + (file?.zipped.length ?? 0), 0)).toBeLessThan(budget);
+  expect(servedFiles).toHaveLength(2);
+  expect(servedFiles.reduce((sum, file) => sum + (file?.zipped.length ?? 0), 0)).toBeLessThan(budget);
 });
 
 test('the page includes third-party licences', async () => {

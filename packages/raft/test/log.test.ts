@@ -81,9 +81,9 @@ test('the hint for a rejected append is the highest index with a term that is no
           terms.push(Math.max(1, (terms.at(-1) as number) + rise));
           log.append(entry(terms.length - 1, terms.at(-1) as number));
         }
-        let wanted = Math.min(at, terms.length - 1);
-        while (wanted > 0 && (terms[wanted] as number) > limit) wanted--;
-        expect(log.lastAtOrBelow(logIndex(at), term(limit))).toBe(at === 0 ? 0 : wanted);
+        let expected = Math.min(at, terms.length - 1);
+        while (expected > 0 && (terms[expected] as number) > limit) expected--;
+        expect(log.lastAtOrBelow(logIndex(at), term(limit))).toBe(at === 0 ? 0 : expected);
       },
     ),
   );
@@ -129,8 +129,8 @@ test('rule 24: an index is durable when the write that last touched it is finish
           queue.complete(done);
         }
         const firstOpen = writers.findIndex((seq) => seq > done);
-        const wanted = firstOpen < 0 ? writers.length : firstOpen;
-        expect(queue.durableIndex).toBe(wanted);
+        const expected = firstOpen < 0 ? writers.length : firstOpen;
+        expect(queue.durableIndex).toBe(expected);
       }
     }),
     { numRuns: 500 },
@@ -139,7 +139,7 @@ test('rule 24: an index is durable when the write that last touched it is finish
 
 test.each([
   ['a gap', [entry(1, 1), entry(3, 1)], 'entry 3 follows entry 1'],
-  ['a falling term', [entry(1, 3), entry(2, 2)], 'entry 2 has term 2, the one before has 3'],
+  ['a decreasing term', [entry(1, 3), entry(2, 2)], 'entry 2 has term 2, the one before has 3'],
 ])('rule 56: a stored log with %s is detected', (_what, entries, fault) => {
   const summarizer = new LogSummarizer(foundingBase(emptyConfiguration));
   const faults = entries.map((item) => summarizer.add(item));

@@ -81,8 +81,8 @@ test('rule 44: an id is never reused, even after its member was removed', () => 
 test.each<[string, MembershipChange[], string]>([
   ['nothing', [], 'no change was specified'],
   ['an unknown member', [{ kind: 'remove', id: id(9) }], 'member 9 is not in the cluster'],
-  ['a voter again', [{ kind: 'promote', id: id(1) }], 'member 1 is already a voter'],
-  ['a learner again', [{ kind: 'demote', id: id(4) }], 'member 4 is already a learner'],
+  ['a voter to a voter', [{ kind: 'promote', id: id(1) }], 'member 1 is already a voter'],
+  ['a learner to a learner', [{ kind: 'demote', id: id(4) }], 'member 4 is already a learner'],
   [
     'one member twice',
     [

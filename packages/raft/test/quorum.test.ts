@@ -43,8 +43,8 @@ test.each([
   [4, 3],
   [5, 3],
   [7, 4],
-])('of %i voters %i are a majority', (count, wanted) => {
-  expect(majority(count)).toBe(wanted);
+])('of %i voters %i are a majority', (count, expected) => {
+  expect(majority(count)).toBe(expected);
 });
 
 test('the value of a quorum is the highest that a majority of each half has reached', () => {
@@ -61,8 +61,8 @@ test('an election is won with a majority of each half, and lost when one half ca
   fc.assert(
     fc.property(ids, ids, votes, (voters, outgoing, cast) => {
       const outcomes = [naiveTally(voters, cast), ...(outgoing.length > 0 ? [naiveTally(outgoing, cast)] : [])];
-      const wanted = outcomes.includes('lost') ? 'lost' : outcomes.includes('open') ? 'open' : 'won';
-      expect(tally(configuration(voters, outgoing), (id) => cast[id])).toBe(wanted);
+      const expected = outcomes.includes('lost') ? 'lost' : outcomes.includes('open') ? 'open' : 'won';
+      expect(tally(configuration(voters, outgoing), (id) => cast[id])).toBe(expected);
     }),
   );
 });

@@ -6,7 +6,7 @@ import { admin, configMap, newest, openTestRegistry } from './registry-fixture.t
 const resource = { group: '', resource: 'configmaps' };
 
 test.each([
-  ['is gone meanwhile', notFound(resource, 'b'), 'done'],
+  ['was deleted concurrently', notFound(resource, 'b'), 'done'],
   ['may not be deleted', forbidden(resource, 'b', 'it is guarded'), 'configmaps "b" is forbidden: it is guarded'],
   ['cannot be deleted', new Error('the disk is full'), expect.stringContaining('Internal error')],
 ])('deletecollection reports whether it succeeded when one object %s', async (_what, failure, outcome) => {
@@ -24,11 +24,11 @@ test.each([
   const { registry } = engine;
   for (const name of ['a', 'b', 'c']) await registry.create('configmaps', 'default', configMap(name), admin);
   const selection = selectionOf(resources.configMaps, { namespace: 'default' });
-  const said = await registry.typed.deleteAll(resources.configMaps, selection, {}, {}, admin).then(
+  const actual = await registry.typed.deleteAll(resources.configMaps, selection, {}, {}, admin).then(
     () => 'done',
     ({ message }: Error) => message,
   );
-  expect(said).toEqual(outcome);
+  expect(actual).toEqual(outcome);
   const left = async () =>
     (await registry.list('configmaps', 'default', newest)).items.map(({ metadata }) => metadata.name);
   await expect.poll(left).toEqual(['b']);

@@ -8,14 +8,20 @@ const moved = ({ template }: { readonly template: { readonly spec: object } }) =
 });
 
 test.each<[string, object, object, typeof moved | (() => object), string | undefined]>([
-  ['the pods of one that is suspended and never began', { suspend: true }, {}, moved, undefined],
-  ['the pods of one that is suspended while they run', { suspend: true }, started, moved, 'spec.template'],
-  ['the pods of one that is not suspended', {}, {}, moved, 'spec.template'],
+  ['the template of a suspended Job that never started', { suspend: true }, {}, moved, undefined],
+  ['the template of a suspended Job with running pods', { suspend: true }, started, moved, 'spec.template'],
+  ['the template of a Job that is not suspended', {}, {}, moved, 'spec.template'],
   ['the parallelism', {}, started, () => ({ parallelism: 5 }), undefined],
   ['the completions', {}, {}, () => ({ completions: 5, parallelism: 5 }), 'spec.completions'],
-  ['the indexes alone', { completionMode: 'Indexed' }, {}, () => ({ completions: 5 }), 'spec.completions'],
   [
-    'the indexes with the parallelism',
+    'only the completions of an Indexed Job',
+    { completionMode: 'Indexed' },
+    {},
+    () => ({ completions: 5 }),
+    'spec.completions',
+  ],
+  [
+    'the completions and parallelism of an Indexed Job',
     { completionMode: 'Indexed' },
     {},
     () => ({ completions: 5, parallelism: 5 }),

@@ -19,7 +19,7 @@ function objectOf(key: string, given: Readonly<Record<string, string>>): StoredO
 test('after any changes, the index returns the same objects as a full scan', () => {
   const query = fc.dictionary(word, word, { minKeys: 1, maxKeys: 2 });
   fc.assert(
-    fc.property(fc.array(change), fc.constantFrom('ns1', 'ns2', 'ns3'), query, (changes, namespace, wanted) => {
+    fc.property(fc.array(change), fc.constantFrom('ns1', 'ns2', 'ns3'), query, (changes, namespace, selector) => {
       const index = new LabelIndex();
       const all = new Map<string, StoredObject>();
       for (const { key, labels: given } of changes) {
@@ -29,12 +29,12 @@ test('after any changes, the index returns the same objects as a full scan', () 
         else all.set(key, after);
         index.update(key, before, after);
       }
-      const walked = [...all.values()]
+      const expected = [...all.values()]
         .filter(({ metadata }) => metadata.namespace === namespace)
-        .filter(({ metadata }) => Object.entries(wanted).every(([name, value]) => metadata.labels?.[name] === value))
+        .filter(({ metadata }) => Object.entries(selector).every(([name, value]) => metadata.labels?.[name] === value))
         .map(({ metadata }) => metadata.uid)
         .sort();
-      expect(index.find(namespace, wanted).map(({ metadata }) => metadata.uid)).toEqual(walked);
+      expect(index.find(namespace, selector).map(({ metadata }) => metadata.uid)).toEqual(expected);
     }),
   );
 });

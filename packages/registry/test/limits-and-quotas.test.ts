@@ -13,7 +13,7 @@ beforeEach(async () => {
 afterEach(() => engine[Symbol.asyncDispose]());
 
 const create = (resource: string, object: object) => engine.registry.create(resource, 'default', object, admin);
-const asking = (resources: object) => ({ containers: [{ name: 'c', image: 'web:1', resources }] });
+const specWithResources = (resources: object) => ({ containers: [{ name: 'c', image: 'web:1', resources }] });
 
 const sized = (storage: string) => ({ resources: { requests: { storage } } });
 
@@ -57,7 +57,7 @@ describe('LimitRanges', () => {
         'LimitRanger plugin set: cpu, memory request for container c; cpu, memory limit for container c',
     });
     expect(at(made, 'status', 'qosClass')).toBe('Burstable');
-    const own = await create('pods', pod('own', asking({ limits: { cpu: '200m', memory: '64Mi' } })));
+    const own = await create('pods', pod('own', specWithResources({ limits: { cpu: '200m', memory: '64Mi' } })));
     expect(at(own, 'spec', 'containers')).toMatchObject([{ resources: { requests: { cpu: '200m', memory: '64Mi' } } }]);
     expect(at(own, 'metadata', 'annotations')).toBeUndefined();
   });
@@ -76,7 +76,7 @@ describe('LimitRanges', () => {
       'minimum memory usage per Container is 64Mi, but request is 1Mi',
     ],
     [
-      'nothing where something must be said',
+      'no limit where the LimitRange requires one',
       { type: 'Pod', max: { cpu: '1' } },
       {},
       'maximum cpu usage per Pod is 1.  No limit is specified',
@@ -89,7 +89,7 @@ describe('LimitRanges', () => {
     ],
   ])('deny a pod that requests %s', async (_title, item, resources, why) => {
     await limits(item);
-    expect(await rejectionOf(create('pods', pod('web', asking(resources))))).toEqual({
+    expect(await rejectionOf(create('pods', pod('web', specWithResources(resources))))).toEqual({
       code: 403,
       reason: 'Forbidden',
       message: `pods "web" is forbidden: ${why}`,
@@ -159,7 +159,7 @@ describe('a quota', () => {
     await quota({ 'requests.cpu': '1' });
     const { store } = engine;
     const other = new PlainObjects(createRegistry({ store, world: realWorld, admission: [] }));
-    const withCpu = (name: string, cpu: string) => pod(name, asking({ requests: { cpu } }));
+    const withCpu = (name: string, cpu: string) => pod(name, specWithResources({ requests: { cpu } }));
     const txn = store.txn.bind(store);
     const otherIsDone = Promise.withResolvers<void>();
     const late: typeof txn = (request) => otherIsDone.promise.then(() => txn(request));
@@ -183,8 +183,8 @@ describe('a quota', () => {
 
   test('reports the requested, used and allowed amounts', async () => {
     await quota({ pods: '5', 'requests.cpu': '1' });
-    await create('pods', pod('a', asking({ requests: { cpu: '700m' } })));
-    expect(await rejectionOf(create('pods', pod('b', asking({ requests: { cpu: '400m' } }))))).toEqual({
+    await create('pods', pod('a', specWithResources({ requests: { cpu: '700m' } })));
+    expect(await rejectionOf(create('pods', pod('b', specWithResources({ requests: { cpu: '400m' } }))))).toEqual({
       code: 403,
       reason: 'Forbidden',
       message:
@@ -198,7 +198,7 @@ describe('a quota', () => {
 
   test('with scopes applies only to matching pods', async () => {
     await quota({ pods: '0' }, { scopes: ['BestEffort'] });
-    await create('pods', pod('asks', asking({ requests: { cpu: '1m' } })));
+    await create('pods', pod('asks', specWithResources({ requests: { cpu: '1m' } })));
     expect(await rejectionOf(create('pods', pod('asks-nothing')))).toMatchObject({ code: 403 });
   });
 
@@ -249,7 +249,7 @@ describe('a quota', () => {
     await quota({ pods: '0' }, { scopes: ['BestEffort', 'Terminating'] });
     const made = await Promise.allSettled([
       create('pods', pod('lasting')),
-      create('pods', pod('asking', { ...asking({ requests: { cpu: '1m' } }), activeDeadlineSeconds: 60 })),
+      create('pods', pod('asking', { ...specWithResources({ requests: { cpu: '1m' } }), activeDeadlineSeconds: 60 })),
       create('pods', pod('both', { activeDeadlineSeconds: 60 })),
     ]);
     expect(made.map(({ status }) => status)).toEqual(['fulfilled', 'fulfilled', 'rejected']);

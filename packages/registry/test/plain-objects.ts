@@ -59,14 +59,14 @@ export class PlainObjects {
     change: Change,
     context: WriteContext,
   ): Promise<StoredObject | undefined> {
-    let wanted = false;
+    let hasChange = false;
     const make = (current: ApiObject): unknown => {
       const next = change(current as StoredObject);
-      wanted = next !== undefined;
+      hasChange = next !== undefined;
       return next;
     };
     const { written } = await this.typed.modify(this.#kind(ref), ref, part, make, context);
-    return wanted ? decodeStored(written) : undefined;
+    return hasChange ? decodeStored(written) : undefined;
   }
 
   /** Returns the object marked for deletion, or undefined if it was deleted. */

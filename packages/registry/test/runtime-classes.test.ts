@@ -31,15 +31,19 @@ test('a pod gets the overhead and scheduling constraints of its RuntimeClass', a
 });
 
 test.each([
-  { what: 'a class that is not there', spec: { runtimeClassName: 'gone' }, why: 'RuntimeClass "gone" not found' },
+  {
+    what: 'a RuntimeClass that does not exist',
+    spec: { runtimeClassName: 'gone' },
+    why: 'RuntimeClass "gone" not found',
+  },
   { what: 'an overhead without a class', spec: { overhead: { cpu: '1' } }, why: 'without corresponding RuntimeClass' },
   {
-    what: 'another overhead than that of the class',
+    what: 'an overhead that differs from that of the RuntimeClass',
     spec: { runtimeClassName: 'sealed', overhead: { cpu: '1' } },
     why: "doesn't match RuntimeClass's defined Overhead",
   },
   {
-    what: 'other nodes than those of the class',
+    what: 'a nodeSelector that conflicts with the RuntimeClass',
     spec: { runtimeClassName: 'sealed', nodeSelector: { sealed: 'no' } },
     why: 'conflict: runtimeClass.scheduling.nodeSelector[sealed] = yes; pod.spec.nodeSelector[sealed] = no',
   },

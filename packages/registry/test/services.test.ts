@@ -155,14 +155,14 @@ describe('the node port of a service', () => {
       ],
       [30_010],
     ],
-  ])('stays with a port that changes %s', async (_what, ports, wanted) => {
+  ])('stays with a port that changes %s', async (_what, ports, expected) => {
     const before = [
       { name: 'a', port: 80, nodePort: 30_010 },
       { name: 'b', port: 81, nodePort: 30_011 },
     ];
     await create('web', { type: 'NodePort', ports: before });
     const changed = await update('web', { type: 'NodePort', ports });
-    expect(wanted.map((_, index) => nodePort(changed, index))).toEqual(wanted);
+    expect(expected.map((_, index) => nodePort(changed, index))).toEqual(expected);
   });
 
   test('can move to another port, whose predecessor gets a new one', async () => {

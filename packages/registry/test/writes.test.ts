@@ -119,7 +119,7 @@ describe('create', () => {
       'the namespace of the provided object does not match the namespace sent on the request: other is not default',
     ],
     [
-      'a version',
+      'a resourceVersion',
       'configmaps',
       'default',
       { metadata: { name: 'a', resourceVersion: '1' } },
@@ -193,8 +193,8 @@ describe('update', () => {
 
   test('does not change the status, and /status changes nothing else', async () => {
     const made = await engine.registry.create('deployments.apps', 'default', deployment('web'), admin);
-    const bold = { ...deployment('web', 9), status: { replicas: 9 } };
-    const updated = await engine.registry.update(web, bold, admin);
+    const withNewStatus = { ...deployment('web', 9), status: { replicas: 9 } };
+    const updated = await engine.registry.update(web, withNewStatus, admin);
     expect(at(updated, 'status', 'replicas')).toBeUndefined();
     const reported = await engine.registry.updateStatus(
       web,
@@ -209,7 +209,7 @@ describe('update', () => {
 
   test.each([
     [
-      'an old version',
+      'a stale resourceVersion',
       { resourceVersion: '1' },
       409,
       'Conflict',
@@ -271,7 +271,7 @@ describe('update', () => {
 
   test('a write from an earlier leadership term is rejected', async () => {
     const { leadership } = engine.store.status();
-    if (leadership.kind !== 'leader') throw new Error('the memory store leads');
+    if (leadership.kind !== 'leader') throw new Error('expected the memory store to be the leader');
     engine.store.elect('lead');
     const late = engine.registry.create('configmaps', 'default', configMap('a'), { ...admin, fence: leadership.fence });
     const rejection: unknown = await late.catch((error: unknown) => error);

@@ -60,13 +60,13 @@ test.each([
     text: 'would fit on n1 if it requested at most 1500m cpu',
   },
   {
-    what: 'a node without its taint',
+    what: 'removing a taint',
     nodes: [node('n1', { taints: [{ key: 'team', value: 'red', effect: 'NoSchedule' }] })],
     pods: [],
     text: 'would fit on n1 if the node did not have the taint team=red:NoSchedule',
   },
   {
-    what: 'a node uncordoned and a neighbour less',
+    what: 'uncordoning a node and evicting a pod',
     nodes: [node('n1', { unschedulable: true, pods: '1' })],
     pods: [pod('there', { node: 'n1' })],
     text: 'would fit on n1 if the node were uncordoned and default/there were evicted from the node',
@@ -125,9 +125,9 @@ test('every suggestion, when it is followed, places the pod', () => {
         const nodes = new Map(someNodes.map((each) => [each.metadata.name ?? '', each]));
         const pods = new Map(somePods.map((each) => [each.metadata.uid ?? '', each]));
         const session = load([...nodes.values()], [...pods.values()]);
-        for (const { uid, node: home } of session.decisions()) {
+        for (const { uid, node: assignedNode } of session.decisions()) {
           const placed = pods.get(uid) as Pod;
-          pods.set(uid, { ...placed, spec: { ...placed.spec, nodeName: home } });
+          pods.set(uid, { ...placed, spec: { ...placed.spec, nodeName: assignedNode } });
         }
         for (const [uid, each] of pods) {
           if (each.spec.nodeName !== undefined) continue;

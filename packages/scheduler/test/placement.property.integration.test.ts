@@ -16,7 +16,7 @@ test.each([
   fc.assert(
     fc.property(histories, (events) => {
       const reference = new ReferenceScheduler(createSession({ nodeOrder: orderOf }));
-      for (const happening of events) reference.applyEvent(happening);
+      for (const event of events) reference.applyEvent(event);
     }),
     { numRuns },
   );

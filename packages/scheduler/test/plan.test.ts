@@ -43,8 +43,8 @@ test('headroom counts replicas by all rules, and leaves no trace', () => {
 
 test('N-1: reports which pods would be stranded if a node or a zone were lost', () => {
   const session = cluster(['a1', 'a2', 'b1'], '2');
-  for (const [uid, home] of Object.entries({ p1: 'a1', p2: 'a1', p3: 'a2', p4: 'b1' }))
-    session.upsertPod(pod(uid, { cpu: '1', node: home }));
+  for (const [uid, nodeName] of Object.entries({ p1: 'a1', p2: 'a1', p3: 'a2', p4: 'b1' }))
+    session.upsertPod(pod(uid, { cpu: '1', node: nodeName }));
   const before = snapshot(session);
   expect(session.nodeLoss(['b1'])).toEqual({ moved: 1, stranded: [] });
   expect(session.nodeLoss(['a1'])).toEqual({ moved: 2, stranded: [] });
@@ -59,14 +59,15 @@ test('pods that stay on their node, or are terminating, are not stranded', () =>
   session.upsertPod(pod('going', { node: 'a1', terminating: true }));
   expect(session.nodeLoss(['a1'])).toEqual({ moved: 0, stranded: [] });
   // The default toleration: the pod stays for five minutes, then it has to be rescheduled.
-  const forAWhile = [
+  const timedTolerations = [
     { key: 'node.kubernetes.io/unreachable', effect: 'NoExecute', tolerationSeconds: 300, operator: 'Exists' },
   ];
-  session.upsertPod(pod('ordinary', { node: 'a1', spec: { tolerations: forAWhile } }));
+  session.upsertPod(pod('ordinary', { node: 'a1', spec: { tolerations: timedTolerations } }));
   expect(session.nodeLoss(['a1'])).toEqual({ moved: 0, stranded: ['ordinary'] });
 });
 
-const owned = (uid: string, home: string, sketch: PodSketch = {}) => pod(uid, { owner: 'web', node: home, ...sketch });
+const owned = (uid: string, nodeName: string, sketch: PodSketch = {}) =>
+  pod(uid, { owner: 'web', node: nodeName, ...sketch });
 const limits = { movesMax: 10, gainMin: 100 };
 
 test('a node that came back gets its share: moves with their new places, the largest gain first', () => {
@@ -109,7 +110,8 @@ test('a plan respects the move limit and disruption budgets, and moves no pod wi
 
 test('a small gain is not worth a move', () => {
   const session = cluster(['a1', 'b1']);
-  for (const [uid, home] of Object.entries({ p1: 'a1', p2: 'a1', p3: 'b1' })) session.upsertPod(owned(uid, home));
+  for (const [uid, nodeName] of Object.entries({ p1: 'a1', p2: 'a1', p3: 'b1' }))
+    session.upsertPod(owned(uid, nodeName));
   expect(session.planMoves(limits).moves).toEqual([]);
 });
 

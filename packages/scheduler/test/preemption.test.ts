@@ -65,7 +65,7 @@ test.each([
     victims: ['b'],
   },
   {
-    rule: 'then the one whose victims are fewer and less important in all',
+    rule: 'then the one with the lowest sum of victim priorities',
     pods: [
       ranked('a1', 4, { node: 'n1', cpu: '500m' }),
       ranked('a2', 3, { node: 'n1', cpu: '500m' }),
@@ -83,7 +83,7 @@ test.each([
     victims: ['b'],
   },
   {
-    rule: 'of several equally important victims the oldest is weighed',
+    rule: 'among victims of equal priority, the oldest is compared',
     pods: [
       ranked('a1', 4, { node: 'n1', cpu: '500m', created: '2026-01-01T00:00:00Z' }),
       ranked('a2', 4, { node: 'n1', cpu: '500m', created: '2026-01-01T00:00:09Z' }),
@@ -135,7 +135,7 @@ test('a nomination reserves capacity against pods of the same priority, but not 
   decide(contested);
   contested.upsertPod(ranked('highest', 20));
   const second = decide(contested);
-  expect(second.nominated.get('highest'), 'the victim is going already').toEqual({ node: 'n1', victims: [] });
+  expect(second.nominated.get('highest'), 'the victim is already terminating').toEqual({ node: 'n1', victims: [] });
   contested.removePod('low');
   expect(decide(contested).placed.get('highest')).toBe('n1');
 });
@@ -212,7 +212,7 @@ test('anti-affinity and spread are resolved by preempting the pods that they mat
   const session = createSession({ nodeOrder: (name) => Number(name.slice(1)) });
   session.upsertNode(node('n1', { zone: 'a' }));
   session.upsertNode(node('n2', { zone: 'a', cpu: '1' }));
-  const away = {
+  const antiAffinity = {
     podAntiAffinity: {
       requiredDuringSchedulingIgnoredDuringExecution: [
         { labelSelector: { matchLabels: { app: 'noisy' } }, topologyKey: zoneKey },
@@ -220,7 +220,7 @@ test('anti-affinity and spread are resolved by preempting the pods that they mat
     },
   };
   session.upsertPod(ranked('noisy', 0, { node: 'n1', labels: { app: 'noisy' }, cpu: '100m' }));
-  session.upsertPod(ranked('quiet', 10, { spec: { affinity: away } }));
+  session.upsertPod(ranked('quiet', 10, { spec: { affinity: antiAffinity } }));
   expect(decide(session).nominated.get('quiet')).toEqual({ node: 'n1', victims: ['noisy'] });
 });
 

@@ -19,7 +19,7 @@ interface Answer {
 }
 
 const cases = recorded<Question, Answer | { readonly error: true }>('placing');
-const answered = cases.flatMap(({ in: asked, name, out }) => ('error' in out ? [] : [{ name, ...asked, ...out }]));
+const answered = cases.flatMap(({ in: input, name, out }) => ('error' in out ? [] : [{ name, ...input, ...out }]));
 
 /** The smallest distinguishable amounts: a millicore and a byte. */
 const least: Readonly<Record<string, bigint>> = { cpu: 1_000_000n, memory: 1_000_000_000n };
@@ -32,23 +32,23 @@ function aLittleLess(resource: string, amount: string): string {
 describe('a pod has the same effective requests as in Kubernetes', () => {
   test.each(answered.filter(({ requests }) => Object.keys(requests).length > 0))(
     '$name',
-    ({ pod: asked, requests }) => {
-      expect(verdict([node('n1', requests)], [], asked)).toBe('n1');
+    ({ pod: input, requests }) => {
+      expect(verdict([node('n1', requests)], [], input)).toBe('n1');
       for (const [resource, amount] of Object.entries(requests)) {
         const small = node('n1', { ...requests, [resource]: aLittleLess(resource, amount) });
-        expect(verdict([small], [], asked)).toBe(`0/1 nodes are available: 1 Insufficient ${resource}.`);
+        expect(verdict([small], [], input)).toBe(`0/1 nodes are available: 1 Insufficient ${resource}.`);
       }
     },
   );
 });
 
 describe('a pod has the same priority as in Kubernetes', () => {
-  test.each(answered.filter((each) => each.node === undefined))('$name', ({ pod: asked, priority }) => {
+  test.each(answered.filter((each) => each.node === undefined))('$name', ({ pod: input, priority }) => {
     const preempts = (other: number): boolean => {
       const session = createSession({ nodeOrder: () => 0 });
       session.upsertNode(node('n1', { pods: '1' }));
       session.upsertPod(pod('there', { node: 'n1', spec: { priority: other } }));
-      session.upsertPod({ ...asked, metadata: { ...asked.metadata, uid: 'asked' } });
+      session.upsertPod({ ...input, metadata: { ...input.metadata, uid: 'asked' } });
       return decide(session).nominated.has('asked');
     };
     expect([preempts(priority - 1), preempts(priority)]).toEqual([true, false]);
@@ -56,17 +56,17 @@ describe('a pod has the same priority as in Kubernetes', () => {
 });
 
 describe('a node accepts the same pods as in Kubernetes', () => {
-  test.each(answered.filter((each) => each.node !== undefined))('$name', ({ pod: asked, selected, taint, ...each }) => {
+  test.each(answered.filter((each) => each.node !== undefined))('$name', ({ pod: input, selected, taint, ...each }) => {
     const reason = selected
       ? taint && `node(s) had untolerated taint {${taint.key}: ${taint.value}}`
       : "node(s) didn't match Pod's node affinity/selector";
-    const says = reason === undefined ? 'n1' : `0/1 nodes are available: 1 ${reason}.`;
-    expect(verdict([{ ...node('n1'), ...each.node }], [], asked)).toBe(says);
+    const expected = reason === undefined ? 'n1' : `0/1 nodes are available: 1 ${reason}.`;
+    expect(verdict([{ ...node('n1'), ...each.node }], [], input)).toBe(expected);
   });
 });
 
 // Berth's scheduler never sees the pods that Kubernetes' scheduler fails on: validation rejects them.
-test.each(cases.filter(({ out }) => 'error' in out))('rejected at creation: $name', ({ in: asked }) => {
-  const errors = validateCreate(resources.pods, asked.pod).map(({ path }) => path);
+test.each(cases.filter(({ out }) => 'error' in out))('rejected at creation: $name', ({ in: input }) => {
+  const errors = validateCreate(resources.pods, input.pod).map(({ path }) => path);
   expect(errors).toContainEqual(expect.stringMatching(/^spec\.affinity\.nodeAffinity\..*\.values$/));
 });

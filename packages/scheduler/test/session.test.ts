@@ -84,14 +84,17 @@ test('the stored node of a pod overrides the node that the session chose', () =>
 });
 
 test.each([
-  { what: 'a node comes', applyEvent: (session: ReturnType<typeof createSession>) => session.upsertNode(node('n2')) },
-  { what: 'a pod goes', applyEvent: (session: ReturnType<typeof createSession>) => session.removePod('big') },
   {
-    what: 'the node grows',
+    what: 'a node is added',
+    applyEvent: (session: ReturnType<typeof createSession>) => session.upsertNode(node('n2')),
+  },
+  { what: 'a pod is deleted', applyEvent: (session: ReturnType<typeof createSession>) => session.removePod('big') },
+  {
+    what: 'the capacity of the node increases',
     applyEvent: (session: ReturnType<typeof createSession>) => session.upsertNode(node('n1', { cpu: '8' })),
   },
   {
-    what: 'a pod is done',
+    what: 'a pod finishes',
     applyEvent: (session: ReturnType<typeof createSession>) =>
       session.upsertPod({ ...pod('big', { cpu: '4', node: 'n1' }), status: { phase: 'Failed' } }),
   },

@@ -13,7 +13,7 @@ export function verdict(nodes: readonly Node[], placed: readonly Pod[], pending:
   for (const each of nodes) session.upsertNode(each);
   for (const each of placed) session.upsertPod(each);
   session.upsertPod(pending);
-  const { placed: homes, rejected } = decide(session);
+  const { placed: placements, rejected } = decide(session);
   const uid = pending.metadata.uid ?? '';
-  return homes.get(uid) ?? mainClause(rejected.get(uid)?.message ?? 'undecided');
+  return placements.get(uid) ?? mainClause(rejected.get(uid)?.message ?? 'undecided');
 }

@@ -30,14 +30,14 @@ const decidedElsewhere: ReadonlySet<string> = new Set([
 ]);
 
 /** Drops the times, and the order of managers that depends on them. */
-function timeless(object: ApiObject): object {
+function withoutTimestamps(object: ApiObject): object {
   const { managedFields = [], ...metadata } = object.metadata;
   const entries = managedFields.map(({ time: _, ...entry }) => [JSON.stringify(Object.entries(entry).sort()), entry]);
   return { ...object, metadata: { ...metadata, managedFields: Object.fromEntries(entries) } };
 }
 
-function wanted(outcome: Outcome): unknown {
-  return filled('object' in outcome ? { object: timeless(outcome.object as ApiObject) } : outcome);
+function comparable(outcome: Outcome): unknown {
+  return filled('object' in outcome ? { object: withoutTimestamps(outcome.object as ApiObject) } : outcome);
 }
 
 const cases = recorded<readonly RecordedStep[], readonly Outcome[]>('apply-builtin');
@@ -57,5 +57,5 @@ test.each(cases.filter(({ name }) => !decidedElsewhere.has(name)))('$name', ({ i
       return { error: true };
     }
   });
-  expect(found.map(wanted)).toEqual(out.map(wanted));
+  expect(found.map(comparable)).toEqual(out.map(comparable));
 });

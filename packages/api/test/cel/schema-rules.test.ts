@@ -26,11 +26,11 @@ function check(schema: RuleSchema, value: unknown, before?: unknown) {
   return { errors: errors.errors, cost: outcome?.cost ?? 0, warnings: outcome?.warnings ?? [] };
 }
 
-const ruled = recorded.flatMap(({ in: { oldSelf, schema, self }, name, out }) =>
+const casesWithRules = recorded.flatMap(({ in: { oldSelf, schema, self }, name, out }) =>
   schema === undefined ? [] : [{ name, schema, self, oldSelf, out }],
 );
 
-test.each(ruled)('$name: causes and cost are those of Kubernetes', ({ oldSelf, out, schema, self }) => {
+test.each(casesWithRules)('$name: causes and cost are those of Kubernetes', ({ oldSelf, out, schema, self }) => {
   const { cost, errors } = check(schema, self, oldSelf);
   const causes = errors.map(({ kind, path }) => ({ type: reasons[kind], field: path === '<root>' ? '<nil>' : path }));
   expect({ causes, cost }).toEqual({ causes: out.causes, cost: out.cost });

@@ -71,7 +71,7 @@ export function acceptance(verb: Verb, object: Json, namespace: string, warnings
   flatten({ create: object, update: rest, status: { status } }[verb], '', values);
   const ports = new Map<unknown, string>();
   for (const [path, value] of Object.entries(values).sort(([left], [right]) => (left < right ? -1 : 1))) {
-    if (typeof value === 'string') values[path] = withoutChance(value, namespace);
+    if (typeof value === 'string') values[path] = withoutRandomParts(value, namespace);
     // Numbered, so that the answer still shows which of the allocated ports are equal.
     else if (/nodePort$/i.test(path) && Number(value) > 30_020)
       values[path] = ports.get(value) ?? ports.set(value, `PORT${ports.size}`).get(value);
@@ -107,7 +107,7 @@ function isDefaultToleration(item: Json | null): boolean {
   return item?.['tolerationSeconds'] === 300 && /^node\.kubernetes\.io\//.test(String(item['key']));
 }
 
-function withoutChance(text: string, namespace: string): string {
+function withoutRandomParts(text: string, namespace: string): string {
   return text
     .replaceAll(namespace, 'NAMESPACE')
     .replace(/[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}/g, 'UID')

@@ -76,9 +76,9 @@ export async function replay(seed: Seed, { verb, cases }: Series): Promise<reado
 }
 
 function* compare(theirs: Answer, ours: Answer): Generator<Omit<Difference, 'request'>> {
-  const said = ({ code, fields = [], warnings = 0, text = '' }: Answer): string =>
+  const summarize = ({ code, fields = [], warnings = 0, text = '' }: Answer): string =>
     `${code} <${code === 200 ? `${warnings} warnings` : fields.join(' ')}> ${text}`;
-  const both = { kubernetes: said(theirs), berth: said(ours) };
+  const both = { kubernetes: summarize(theirs), berth: summarize(ours) };
   if (theirs.code !== ours.code) {
     const verdict = theirs.code === 200 ? 'rejects' : 'accepts';
     yield { what: theirs.code === 200 || ours.code === 200 ? verdict : 'code', ...both };

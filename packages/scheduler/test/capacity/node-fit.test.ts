@@ -11,12 +11,12 @@ const largeNode = node('n1', {
   extra: { 'berth.dev/gpu': '2', 'example.com/card': '1' },
 });
 
-function look(on: Node, others: readonly Pod[], wanted: Pod): Room {
-  return new NodeRoom().look(on, others, wanted);
+function look(on: Node, others: readonly Pod[], candidate: Pod): Room {
+  return new NodeRoom().look(on, others, candidate);
 }
 
-function whyNot(others: readonly Pod[], wanted: Pod, on: Node = largeNode): string {
-  const fit = look(on, others, wanted);
+function whyNot(others: readonly Pod[], candidate: Pod, on: Node = largeNode): string {
+  const fit = look(on, others, candidate);
   return fit.kind === 'short' ? fit.why : 'fits';
 }
 
@@ -66,15 +66,15 @@ test('a node that has not reported its capacity accepts no pods', () => {
 
 test('devices that are assigned to a pod are not assigned to another', () => {
   const there = [withDevices(gpu('a', 1), { 'berth.dev/gpu': [0] })];
-  const wanted = gpu('p', 1);
-  expect(whyNot(there, withDevices(wanted, { 'berth.dev/gpu': [1] }))).toBe('fits');
-  expect(whyNot(there, withDevices(wanted, { 'berth.dev/gpu': [0] }))).toBe(
+  const candidate = gpu('p', 1);
+  expect(whyNot(there, withDevices(candidate, { 'berth.dev/gpu': [1] }))).toBe('fits');
+  expect(whyNot(there, withDevices(candidate, { 'berth.dev/gpu': [0] }))).toBe(
     'Insufficient berth.dev/gpu: requested 1000/1000 of device 0, 0/1000 is free',
   );
-  expect(whyNot(there, withDevices(wanted, { 'berth.dev/gpu': [2] }))).toBe(
+  expect(whyNot(there, withDevices(candidate, { 'berth.dev/gpu': [2] }))).toBe(
     'Insufficient berth.dev/gpu: there is no device 2, the node has 2',
   );
-  expect(whyNot(there, withDevices(wanted, { 'berth.dev/gpu': [0, 1] }))).toBe(
+  expect(whyNot(there, withDevices(candidate, { 'berth.dev/gpu': [0, 1] }))).toBe(
     'berth.dev/devices names 2 of berth.dev/gpu, the pod requests 1',
   );
   expect(whyNot(there, gpu('p', 2))).toBe(
@@ -122,11 +122,11 @@ test('what a session places fits, and what fits is placed, pod after pod', () =>
       session.upsertNode(target);
       for (const [at, { cpu, memory, port, gpus }] of sketches.entries()) {
         const hostPorts = port === undefined ? {} : { hostPorts: [{ hostPort: port }] };
-        const wanted = pod(`p${at}`, { cpu, memory, requests: gpus, ...hostPorts });
-        const expected = fit.look(target, bound, wanted);
+        const candidate = pod(`p${at}`, { cpu, memory, requests: gpus, ...hostPorts });
+        const expected = fit.look(target, bound, candidate);
         let given: string | undefined;
         let isPlaced = false;
-        session.upsertPod(wanted);
+        session.upsertPod(candidate);
         session.schedule(1, {
           placed: (_uid, _node, _score, devices) => {
             isPlaced = true;
@@ -140,7 +140,7 @@ test('what a session places fits, and what fits is placed, pod after pod', () =>
           session.removePod(`p${at}`);
           continue;
         }
-        const assigned = given === undefined ? wanted : withDevices(wanted, JSON.parse(given));
+        const assigned = given === undefined ? candidate : withDevices(candidate, JSON.parse(given));
         expect(fit.look(target, bound, assigned)).toEqual({ kind: 'fits' });
         bound.push(assigned);
       }

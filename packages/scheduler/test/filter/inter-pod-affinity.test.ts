@@ -10,7 +10,7 @@ const term = (app: string, topologyKey: string, more: object = {}): object => ({
 const near = (...terms: object[]): object => ({
   affinity: { podAffinity: { requiredDuringSchedulingIgnoredDuringExecution: terms } },
 });
-const away = (...terms: object[]): object => ({
+const antiAffinity = (...terms: object[]): object => ({
   affinity: { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: terms } },
 });
 const zones = [node('a1', { zone: 'a' }), node('b1', { zone: 'b' }), node('b2', { zone: 'b' })];
@@ -41,22 +41,22 @@ test('one pod must satisfy all terms', () => {
 });
 
 test('anti-affinity keeps a pod out of the zone of the matching pods', () => {
-  expect(verdict(zones, [db('b1')], pod('p', { spec: away(term('db', zoneKey)) }))).toBe('a1');
-  expect(verdict(zones.slice(1), [db('b1')], pod('p', { spec: away(term('db', zoneKey)) }))).toBe(
+  expect(verdict(zones, [db('b1')], pod('p', { spec: antiAffinity(term('db', zoneKey)) }))).toBe('a1');
+  expect(verdict(zones.slice(1), [db('b1')], pod('p', { spec: antiAffinity(term('db', zoneKey)) }))).toBe(
     "0/2 nodes are available: 2 node(s) didn't match pod anti-affinity rules.",
   );
 });
 
 test('the anti-affinity of existing pods keeps it out too, until they are gone', () => {
-  const lonely = db('b1', { spec: away(term('web', zoneKey)) });
-  expect(verdict(zones.slice(1), [lonely], pod('p', { labels: { app: 'web' } }))).toBe(
+  const withAntiAffinity = db('b1', { spec: antiAffinity(term('web', zoneKey)) });
+  expect(verdict(zones.slice(1), [withAntiAffinity], pod('p', { labels: { app: 'web' } }))).toBe(
     "0/2 nodes are available: 2 node(s) didn't satisfy existing pods anti-affinity rules.",
   );
-  expect(verdict(zones.slice(1), [lonely], pod('p', { labels: { app: 'api' } }))).toBe('b1');
+  expect(verdict(zones.slice(1), [withAntiAffinity], pod('p', { labels: { app: 'api' } }))).toBe('b1');
 });
 
 test('terms match pods in the same namespace unless they name others', () => {
-  const spec = (more: object) => away(term('db', hostKey, more));
+  const spec = (more: object) => antiAffinity(term('db', hostKey, more));
   const elsewhere = [pod('x', { labels: { app: 'db' }, namespace: 'other', node: 'a1' })];
   expect(verdict(zones, elsewhere, pod('p', { spec: spec({}) }))).toBe('a1');
   expect(verdict(zones, elsewhere, pod('p', { spec: spec({ namespaces: ['other'] }) }))).toBe('b1');
@@ -67,7 +67,7 @@ test('terms match pods in the same namespace unless they name others', () => {
 });
 
 test('mismatchLabelKeys matches pods with a different label value', () => {
-  const spec = away(term('db', zoneKey, { labelSelector: {}, mismatchLabelKeys: ['tenant'] }));
+  const spec = antiAffinity(term('db', zoneKey, { labelSelector: {}, mismatchLabelKeys: ['tenant'] }));
   const tenant = (name: string, uid: string) => pod(uid, { labels: { tenant: name }, node: 'a1' });
   const mine = pod('p', { labels: { tenant: 'me' }, spec });
   expect(verdict(zones, [tenant('me', 'x')], mine)).toBe('a1');

@@ -12,33 +12,33 @@ const expression = (key: string, operator: string, ...values: string[]): object 
 });
 
 test.each([
-  { title: 'nodeSelector', spec: { nodeSelector: { disk: 'ssd' } }, says: 'n2' },
-  { title: 'nodeSelector no node meets', spec: { nodeSelector: { disk: 'tape' } }, says: rejected },
-  { title: 'In', spec: required(expression('disk', 'In', 'tape', 'ssd')), says: 'n2' },
-  { title: 'NotIn', spec: required(expression('disk', 'NotIn', 'hdd')), says: 'n2' },
-  { title: 'NotIn of a label that is absent', spec: required(expression('none', 'NotIn', 'x')), says: 'n1' },
-  { title: 'Exists', spec: required(expression('none', 'Exists')), says: rejected },
-  { title: 'DoesNotExist', spec: required(expression('disk', 'DoesNotExist')), says: rejected },
-  { title: 'Gt compares numbers', spec: required(expression('size', 'Gt', '4')), says: 'n2' },
-  { title: 'Lt compares numbers', spec: required(expression('size', 'Lt', '12')), says: 'n1' },
+  { title: 'nodeSelector', spec: { nodeSelector: { disk: 'ssd' } }, expected: 'n2' },
+  { title: 'a nodeSelector that matches no node', spec: { nodeSelector: { disk: 'tape' } }, expected: rejected },
+  { title: 'In', spec: required(expression('disk', 'In', 'tape', 'ssd')), expected: 'n2' },
+  { title: 'NotIn', spec: required(expression('disk', 'NotIn', 'hdd')), expected: 'n2' },
+  { title: 'NotIn of a label that is absent', spec: required(expression('none', 'NotIn', 'x')), expected: 'n1' },
+  { title: 'Exists', spec: required(expression('none', 'Exists')), expected: rejected },
+  { title: 'DoesNotExist', spec: required(expression('disk', 'DoesNotExist')), expected: rejected },
+  { title: 'Gt compares numbers', spec: required(expression('size', 'Gt', '4')), expected: 'n2' },
+  { title: 'Lt compares numbers', spec: required(expression('size', 'Lt', '12')), expected: 'n1' },
   {
-    title: 'terms are alternatives',
+    title: 'terms are ORed',
     spec: required(expression('none', 'Exists'), expression('disk', 'In', 'ssd')),
-    says: 'n2',
+    expected: 'n2',
   },
-  { title: 'an empty term selects nothing', spec: required({}), says: rejected },
+  { title: 'an empty term selects nothing', spec: required({}), expected: rejected },
   {
     title: 'a label named like an inherited property',
     spec: required(expression('constructor', 'Exists')),
-    says: rejected,
+    expected: rejected,
   },
   {
     title: 'nodeSelector and affinity must both hold',
     spec: { nodeSelector: { disk: 'hdd' }, ...required(expression('size', 'Gt', '4')) },
-    says: rejected,
+    expected: rejected,
   },
-])('$title', ({ spec, says }) => {
-  expect(verdict(nodes, [], pod('p', { spec }))).toBe(says);
+])('$title', ({ spec, expected }) => {
+  expect(verdict(nodes, [], pod('p', { spec }))).toBe(expected);
 });
 
 test('a pod that names its node goes there or nowhere', () => {

@@ -8,16 +8,16 @@ import { verdict } from '../verdict.ts';
 const rejected = "0/1 nodes are available: 1 node(s) didn't have free ports for the requested pod ports.";
 
 test.each([
-  { taken: { hostPort: 80 }, wanted: { hostPort: 80 }, says: rejected },
-  { taken: { hostPort: 80 }, wanted: { hostPort: 81 }, says: 'n1' },
-  { taken: { hostPort: 53, protocol: 'UDP' }, wanted: { hostPort: 53 }, says: 'n1' },
-  { taken: { hostPort: 80, hostIP: '10.0.0.1' }, wanted: { hostPort: 80, hostIP: '10.0.0.2' }, says: 'n1' },
-  { taken: { hostPort: 80, hostIP: '10.0.0.1' }, wanted: { hostPort: 80, hostIP: '10.0.0.1' }, says: rejected },
-  { taken: { hostPort: 80, hostIP: '0.0.0.0' }, wanted: { hostPort: 80, hostIP: '10.0.0.2' }, says: rejected },
-  { taken: { hostPort: 80, hostIP: '10.0.0.1' }, wanted: { hostPort: 80 }, says: rejected },
-])('$taken taken, $wanted wanted: $says', ({ taken, wanted, says }) => {
+  { taken: { hostPort: 80 }, requested: { hostPort: 80 }, expected: rejected },
+  { taken: { hostPort: 80 }, requested: { hostPort: 81 }, expected: 'n1' },
+  { taken: { hostPort: 53, protocol: 'UDP' }, requested: { hostPort: 53 }, expected: 'n1' },
+  { taken: { hostPort: 80, hostIP: '10.0.0.1' }, requested: { hostPort: 80, hostIP: '10.0.0.2' }, expected: 'n1' },
+  { taken: { hostPort: 80, hostIP: '10.0.0.1' }, requested: { hostPort: 80, hostIP: '10.0.0.1' }, expected: rejected },
+  { taken: { hostPort: 80, hostIP: '0.0.0.0' }, requested: { hostPort: 80, hostIP: '10.0.0.2' }, expected: rejected },
+  { taken: { hostPort: 80, hostIP: '10.0.0.1' }, requested: { hostPort: 80 }, expected: rejected },
+])('$taken taken, $requested requested: $expected', ({ taken, requested, expected }) => {
   const there = pod('there', { hostPorts: [taken], node: 'n1' });
-  expect(verdict([node('n1')], [there], pod('p', { hostPorts: [wanted] }))).toBe(says);
+  expect(verdict([node('n1')], [there], pod('p', { hostPorts: [requested] }))).toBe(expected);
 });
 
 test('a removed pod frees its own port, not that of another protocol', () => {

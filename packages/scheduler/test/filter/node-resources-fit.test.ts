@@ -3,23 +3,32 @@ import { node, pod } from '../objects.ts';
 import { verdict } from '../verdict.ts';
 
 test.each([
-  { asks: { cpu: '4' }, says: 'n1' },
-  { asks: { cpu: '4001m' }, says: '0/1 nodes are available: 1 Insufficient cpu.' },
-  { asks: { memory: '17Gi' }, says: '0/1 nodes are available: 1 Insufficient memory.' },
-  { asks: { cpu: '5', memory: '17Gi' }, says: '0/1 nodes are available: 1 Insufficient cpu, 1 Insufficient memory.' },
+  { requested: { cpu: '4' }, expected: 'n1' },
+  { requested: { cpu: '4001m' }, expected: '0/1 nodes are available: 1 Insufficient cpu.' },
+  { requested: { memory: '17Gi' }, expected: '0/1 nodes are available: 1 Insufficient memory.' },
   {
-    asks: { requests: { 'ephemeral-storage': '1Gi' } },
-    says: '0/1 nodes are available: 1 Insufficient ephemeral-storage.',
+    requested: { cpu: '5', memory: '17Gi' },
+    expected: '0/1 nodes are available: 1 Insufficient cpu, 1 Insufficient memory.',
   },
-  { asks: { requests: { 'example.com/gpu': '2' } }, says: 'n1' },
-  { asks: { requests: { 'example.com/gpu': '3' } }, says: '0/1 nodes are available: 1 Insufficient example.com/gpu.' },
   {
-    asks: { requests: { 'example.com/other': '1' } },
-    says: '0/1 nodes are available: 1 Insufficient example.com/other.',
+    requested: { requests: { 'ephemeral-storage': '1Gi' } },
+    expected: '0/1 nodes are available: 1 Insufficient ephemeral-storage.',
   },
-])('a pod that asks for $asks on an empty node of 4 cores, 16 GiB and 2 GPUs: $says', ({ asks, says }) => {
-  expect(verdict([node('n1', { extra: { 'example.com/gpu': '2' } })], [], pod('p', asks))).toBe(says);
-});
+  { requested: { requests: { 'example.com/gpu': '2' } }, expected: 'n1' },
+  {
+    requested: { requests: { 'example.com/gpu': '3' } },
+    expected: '0/1 nodes are available: 1 Insufficient example.com/gpu.',
+  },
+  {
+    requested: { requests: { 'example.com/other': '1' } },
+    expected: '0/1 nodes are available: 1 Insufficient example.com/other.',
+  },
+])(
+  'a pod that requests $requested on an empty node of 4 cores, 16 GiB and 2 GPUs: $expected',
+  ({ requested, expected }) => {
+    expect(verdict([node('n1', { extra: { 'example.com/gpu': '2' } })], [], pod('p', requested))).toBe(expected);
+  },
+);
 
 test('the requests of pods on the node are counted, even beyond its capacity', () => {
   const there = [pod('a', { cpu: '3', node: 'n1' }), pod('b', { cpu: '3', node: 'n1' })];
@@ -36,9 +45,9 @@ test("a node's pod limit applies regardless of requests", () => {
 
 test('finished pods use no resources, and terminating pods use all that they requested', () => {
   const done = { ...pod('a', { cpu: '4', node: 'n1' }), status: { phase: 'Succeeded' } };
-  const going = pod('a', { cpu: '4', node: 'n1', terminating: true });
+  const terminatingPod = pod('a', { cpu: '4', node: 'n1', terminating: true });
   expect(verdict([node('n1')], [done], pod('p'))).toBe('n1');
-  expect(verdict([node('n1')], [going], pod('p'))).toBe('0/1 nodes are available: 1 Insufficient cpu.');
+  expect(verdict([node('n1')], [terminatingPod], pod('p'))).toBe('0/1 nodes are available: 1 Insufficient cpu.');
 });
 
 test('init containers count with the sidecars before them, overhead and pod-level requests count too', () => {

@@ -6,14 +6,14 @@ const tainted = node('n1', { taints: [{ key: 'team', value: 'red', effect: 'NoSc
 const rejected = '0/1 nodes are available: 1 node(s) had untolerated taint {team: red}.';
 
 test.each([
-  { tolerations: [], says: rejected },
-  { tolerations: [{ key: 'team', value: 'red' }], says: 'n1' },
-  { tolerations: [{ key: 'team', value: 'blue' }], says: rejected },
-  { tolerations: [{ key: 'team', operator: 'Exists' }], says: 'n1' },
-  { tolerations: [{ operator: 'Exists' }], says: 'n1' },
-  { tolerations: [{ key: 'team', operator: 'Exists', effect: 'NoExecute' }], says: rejected },
-])('tolerations $tolerations against team=red:NoSchedule: $says', ({ tolerations, says }) => {
-  expect(verdict([tainted], [], pod('p', { spec: { tolerations } }))).toBe(says);
+  { tolerations: [], expected: rejected },
+  { tolerations: [{ key: 'team', value: 'red' }], expected: 'n1' },
+  { tolerations: [{ key: 'team', value: 'blue' }], expected: rejected },
+  { tolerations: [{ key: 'team', operator: 'Exists' }], expected: 'n1' },
+  { tolerations: [{ operator: 'Exists' }], expected: 'n1' },
+  { tolerations: [{ key: 'team', operator: 'Exists', effect: 'NoExecute' }], expected: rejected },
+])('tolerations $tolerations against team=red:NoSchedule: $expected', ({ tolerations, expected }) => {
+  expect(verdict([tainted], [], pod('p', { spec: { tolerations } }))).toBe(expected);
 });
 
 test('the first taint that is not tolerated is named, one without a value with nothing after the colon', () => {

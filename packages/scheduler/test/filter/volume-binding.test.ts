@@ -19,20 +19,20 @@ function zones(): Session {
 }
 
 test.each([
-  { claim: inZone('b'), says: 'b1' },
-  { claim: inZone('b', 'waiting'), says: 'b1' },
-  { claim: inZone('c'), says: '0/2 nodes are available: 2 node(s) had volume node affinity conflict.' },
+  { claim: inZone('b'), expected: 'b1' },
+  { claim: inZone('b', 'waiting'), expected: 'b1' },
+  { claim: inZone('c'), expected: '0/2 nodes are available: 2 node(s) had volume node affinity conflict.' },
   {
     claim: inZone('a', 'pending'),
-    says: '0/2 nodes are available: 2 pod has unbound immediate PersistentVolumeClaims.',
+    expected: '0/2 nodes are available: 2 pod has unbound immediate PersistentVolumeClaims.',
   },
-  { claim: undefined, says: '0/2 nodes are available: 2 persistentvolumeclaim "data" not found.' },
-])('a pod with the claim $claim: $says', ({ claim, says }) => {
+  { claim: undefined, expected: '0/2 nodes are available: 2 persistentvolumeclaim "data" not found.' },
+])('a pod with the claim $claim: $expected', ({ claim, expected }) => {
   const session = zones();
   if (claim !== undefined) session.upsertClaim(claim);
   session.upsertPod(claiming);
   const { placed, rejected } = decide(session);
-  expect(placed.get('p') ?? mainClause(rejected.get('p')?.message ?? '')).toBe(says);
+  expect(placed.get('p') ?? mainClause(rejected.get('p')?.message ?? '')).toBe(expected);
 });
 
 test('an ephemeral volume uses the claim named after the pod and the volume', () => {
@@ -103,12 +103,12 @@ test.each([
   ['1', 'a1'],
   ['6', 'b1'],
   ['9', '0/2 nodes are available: 2 Insufficient cpu for all pods of the volume group.'],
-])('the first pod of a volume group that needs %s CPUs: %s', (cpu, says) => {
+])('the first pod of a volume group that needs %s CPUs: %s', (cpu, expected) => {
   const session = createSession({ nodeOrder: (name) => name.charCodeAt(0) });
   session.upsertNode(node('a1', { cpu: '4' }));
   session.upsertNode(node('b1', { cpu: '8' }));
   session.upsertClaim({ namespace: 'default', name: 'data', state: 'waiting', groupRequests: { cpu } });
   session.upsertPod(claiming);
   const { placed, rejected } = decide(session);
-  expect(placed.get('p') ?? mainClause(rejected.get('p')?.message ?? '')).toBe(says);
+  expect(placed.get('p') ?? mainClause(rejected.get('p')?.message ?? '')).toBe(expected);
 });

@@ -46,7 +46,7 @@ function firstDifference(
 ): Place | undefined {
   const property = fc.property(histories[kind], (events) => {
     const reference = new ReferenceScheduler(createSession({ nodeOrder: orderOf }));
-    for (const happening of events) reference.applyEvent(happening);
+    for (const event of events) reference.applyEvent(event);
   });
   const { failed, numRuns } = fc.check(property, { seed, path: String(run), numRuns: count, endOnFailure: true });
   return failed ? [kind, seed, run + numRuns - 1] : undefined;

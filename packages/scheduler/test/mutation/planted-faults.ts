@@ -80,7 +80,7 @@ export const plantedFaults: readonly PlantedFault[] = [
     wrong: 'counters.every',
   },
   {
-    name: 'a new set of labels does not learn whose terms select it',
+    name: 'a new label set is not matched against existing affinity terms',
     foundAt: ['crowded', 1, 196],
     file: 'cluster/topology.ts',
     right: 'for (const counter of this.#ofAnyOwner) if (counter.spec.criterion.matches(set)) assign(set, counter);',
@@ -164,7 +164,7 @@ export const plantedFaults: readonly PlantedFault[] = [
     wrong: '',
   },
   {
-    name: 'a what-if question leaves a pod where it was tried',
+    name: 'a what-if simulation leaves a pod on the node where it was tried',
     foundAt: ['crowded', 1, 1],
     file: 'plan/simulation.ts',
     right: 'this.#undo.reverse()',

@@ -18,9 +18,9 @@ test('nodes that are always inserted between the same neighbours keep their orde
     order.add(slot, `n${slot === 0 ? 0 : 1001 - slot}`, capacity);
     slots.push(slot);
     order.settle();
-    const wanted = [0, ...slots.slice(1).reverse()];
-    expect(byRank(order, slots)).toEqual(wanted);
-    expect([...order.slots()]).toEqual(wanted);
+    const expected = [0, ...slots.slice(1).reverse()];
+    expect(byRank(order, slots)).toEqual(expected);
+    expect([...order.slots()]).toEqual(expected);
   }
 });
 
@@ -40,9 +40,9 @@ test('after any additions and removals, single or in bulk, nodes are ordered by 
       }
       order.settle();
       const nameOf = (slot: number): string => `${present.get(slot)}.${String(slot).padStart(2, '0')}`;
-      const wanted = [...present.keys()].sort((left, right) => Number(nameOf(left)) - Number(nameOf(right)));
-      expect([...order.slots()]).toEqual(wanted);
-      expect(byRank(order, wanted)).toEqual(wanted);
+      const expected = [...present.keys()].sort((left, right) => Number(nameOf(left)) - Number(nameOf(right)));
+      expect([...order.slots()]).toEqual(expected);
+      expect(byRank(order, expected)).toEqual(expected);
     }),
   );
 });

@@ -54,12 +54,12 @@ const hostPorts: Rule = (cluster, pod, node) => {
   const portsOf = (of: Pod) =>
     of.spec.containers.flatMap(({ ports = [] }) => ports.filter(({ hostPort = 0 }) => hostPort > 0));
   const taken = podsOn(cluster, node).flatMap(portsOf);
-  const clash = portsOf(pod).some((wanted) =>
+  const clash = portsOf(pod).some((requested) =>
     taken.some((other) => {
-      const addresses = [wanted.hostIP ?? '0.0.0.0', other.hostIP ?? '0.0.0.0'];
+      const addresses = [requested.hostIP ?? '0.0.0.0', other.hostIP ?? '0.0.0.0'];
       return (
-        wanted.hostPort === other.hostPort &&
-        (wanted.protocol ?? 'TCP') === (other.protocol ?? 'TCP') &&
+        requested.hostPort === other.hostPort &&
+        (requested.protocol ?? 'TCP') === (other.protocol ?? 'TCP') &&
         (addresses[0] === addresses[1] || addresses.includes('0.0.0.0'))
       );
     }),
@@ -70,8 +70,8 @@ const hostPorts: Rule = (cluster, pod, node) => {
 const fit: Rule = (cluster, pod, node) =>
   resources.flatMap((resource) => {
     const used = podsOn(cluster, node).reduce((sum, other) => sum + requestOf(other, resource), 0);
-    const wanted = requestOf(pod, resource);
-    if (wanted === 0 || used + wanted <= allocatableOf(node, resource)) return [];
+    const requested = requestOf(pod, resource);
+    if (requested === 0 || used + requested <= allocatableOf(node, resource)) return [];
     return [resource === 'pods' ? 'Too many pods' : `Insufficient ${resource}`];
   });
 
@@ -126,23 +126,27 @@ export function isPeer(pod: Pod, peer: Pod, constraint: TopologySpreadConstraint
 }
 
 const affinity: Rule = (cluster, pod, node) => {
-  const near = pod.spec.affinity?.podAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? [];
-  const away = pod.spec.affinity?.podAntiAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? [];
-  const isFriend = (other: Pod) => near.every((term) => termMatches(cluster, term, pod, other));
-  const hasKeys = near.every(({ topologyKey }) => labelsOf(node)[topologyKey] !== undefined);
-  const isMet = near.every(({ topologyKey }) => podsInDomain(cluster, node, topologyKey).some(isFriend));
-  const isAlone = !near.some(({ topologyKey }) =>
-    cluster.nodes.some((other) => labelsOf(other)[topologyKey] !== undefined && podsOn(cluster, other).some(isFriend)),
+  const affinityTerms = pod.spec.affinity?.podAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? [];
+  const antiAffinityTerms = pod.spec.affinity?.podAntiAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? [];
+  const matchesAffinity = (other: Pod) => affinityTerms.every((term) => termMatches(cluster, term, pod, other));
+  const hasKeys = affinityTerms.every(({ topologyKey }) => labelsOf(node)[topologyKey] !== undefined);
+  const isMet = affinityTerms.every(({ topologyKey }) =>
+    podsInDomain(cluster, node, topologyKey).some(matchesAffinity),
   );
-  if (near.length > 0 && !(hasKeys && (isMet || (isAlone && isFriend(pod)))))
+  const isAlone = !affinityTerms.some(({ topologyKey }) =>
+    cluster.nodes.some(
+      (other) => labelsOf(other)[topologyKey] !== undefined && podsOn(cluster, other).some(matchesAffinity),
+    ),
+  );
+  if (affinityTerms.length > 0 && !(hasKeys && (isMet || (isAlone && matchesAffinity(pod)))))
     return ["node(s) didn't match pod affinity rules"];
-  for (const term of away)
+  for (const term of antiAffinityTerms)
     if (podsInDomain(cluster, node, term.topologyKey).some((other) => termMatches(cluster, term, pod, other)))
       return ["node(s) didn't match pod anti-affinity rules"];
   const repels = (other: Pod) =>
     (other.spec.affinity?.podAntiAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? []).some((term) => {
-      const home = cluster.nodes.find((each) => nameOf(each) === other.spec.nodeName);
-      const value = home === undefined ? undefined : labelsOf(home)[term.topologyKey];
+      const otherNode = cluster.nodes.find((each) => nameOf(each) === other.spec.nodeName);
+      const value = otherNode === undefined ? undefined : labelsOf(otherNode)[term.topologyKey];
       return (
         value !== undefined && value === labelsOf(node)[term.topologyKey] && termMatches(cluster, term, other, pod)
       );

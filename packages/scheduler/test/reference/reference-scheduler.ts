@@ -176,7 +176,7 @@ export class ReferenceScheduler {
     const best = storedNomination ?? ranked[0];
     if (best !== undefined) {
       if (best.name === node && (best.score === score || isPinned(pod))) return;
-      throw new Error(`${uid} went to ${node} with ${score}, wanted ${best.name} of ${JSON.stringify(ranked)}`);
+      throw new Error(`${uid} went to ${node} with ${score}, expected ${best.name} of ${JSON.stringify(ranked)}`);
     }
     const preemption = this.#preemption(cluster, pod);
     if (
@@ -184,7 +184,7 @@ export class ReferenceScheduler {
       preemption.victims.length > 0 ||
       preemption.leaving.some((each) => !this.#nominated.has(each))
     )
-      throw new Error(`${uid} went to ${node}, wanted preemption ${JSON.stringify(preemption)}`);
+      throw new Error(`${uid} went to ${node}, expected preemption ${JSON.stringify(preemption)}`);
     for (const displaced of preemption.leaving) this.#nominated.delete(displaced);
   }
 
@@ -231,7 +231,7 @@ export class ReferenceScheduler {
     }
     const sorted = (counts: ReadonlyMap<string, number>) => JSON.stringify([...counts].sort());
     if (!isPinned(pod) && sorted(expected) !== sorted(reasons))
-      throw new Error(`${uid}: reasons ${sorted(reasons)}, wanted ${sorted(expected)}`);
+      throw new Error(`${uid}: reasons ${sorted(reasons)}, expected ${sorted(expected)}`);
     const preemption = this.#preemption(cluster, pod);
     if (preemption !== undefined)
       throw new Error(`${uid} was rejected, but could preempt: ${JSON.stringify(preemption)}`);
@@ -264,7 +264,7 @@ export class ReferenceScheduler {
   #checkCounts(): void {
     const stats = this.#session.stats();
     if (stats.nodes !== this.#nodes.size || stats.pods !== this.#pods.size)
-      throw new Error(`${JSON.stringify(stats)}, wanted ${this.#nodes.size} nodes and ${this.#pods.size} pods`);
+      throw new Error(`${JSON.stringify(stats)}, expected ${this.#nodes.size} nodes and ${this.#pods.size} pods`);
   }
 
   #rank(cluster: ReferenceCluster, pod: Pod): readonly { readonly name: string; readonly score: number }[] {

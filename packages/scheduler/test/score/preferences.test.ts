@@ -51,7 +51,7 @@ test('preferred affinity draws, preferred anti-affinity repels, neither forbids'
 });
 
 test('the preferences of existing pods count as well', () => {
-  const shy = pod('shy', { node: 'b1', spec: preference('podAntiAffinity', 100) });
-  expect(verdict(zones, [shy], pod('p', { labels: { app: 'db' } }))).toBe('a1');
-  expect(verdict(zones, [shy], pod('p', { labels: { app: 'web' } }))).toBe('b1');
+  const withAntiAffinity = pod('shy', { node: 'b1', spec: preference('podAntiAffinity', 100) });
+  expect(verdict(zones, [withAntiAffinity], pod('p', { labels: { app: 'db' } }))).toBe('a1');
+  expect(verdict(zones, [withAntiAffinity], pod('p', { labels: { app: 'web' } }))).toBe('b1');
 });

@@ -10,9 +10,9 @@ const cluster = [
   node('b2', { zone: 'b' }),
 ];
 
-function countBy(homes: Iterable<string>): Readonly<Record<string, number>> {
+function countBy(nodeNames: Iterable<string>): Readonly<Record<string, number>> {
   const counts: Record<string, number> = {};
-  for (const home of homes) counts[home] = (counts[home] ?? 0) + 1;
+  for (const name of nodeNames) counts[name] = (counts[name] ?? 0) + 1;
   return counts;
 }
 
@@ -20,9 +20,9 @@ test('six pods of one owner go evenly over two zones and over the hosts in them'
   const session = createSession();
   for (const each of cluster) session.upsertNode(each);
   for (let at = 0; at < 6; at += 1) session.upsertPod(pod(`p${at}`, { owner: 'web' }));
-  const homes = [...decide(session).placed.values()];
-  expect(countBy(homes.map((name) => name.charAt(0)))).toEqual({ a: 3, b: 3 });
-  expect(Math.max(...Object.values(countBy(homes)))).toBe(2);
+  const nodeNames = [...decide(session).placed.values()];
+  expect(countBy(nodeNames.map((name) => name.charAt(0)))).toEqual({ a: 3, b: 3 });
+  expect(Math.max(...Object.values(countBy(nodeNames)))).toBe(2);
 });
 
 test('pods without an owner are packed', () => {
