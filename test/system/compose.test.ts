@@ -28,7 +28,7 @@ const kubeconfig = join(directory, 'kubeconfig');
 const kubectl = new Kubectl({ program, kubeconfig, cacheDir: join(directory, 'kubectl-cache') });
 let before: readonly string[] = [];
 
-/** As docs/berth-in-compose.md says. */
+/** Removes the cluster with the commands from docs/berth-in-compose.md. */
 async function takeDown(): Promise<void> {
   await compose('stop');
   await compose('run', '--rm', 'cleanup');

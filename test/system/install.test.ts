@@ -5,7 +5,7 @@ import { BareMachines } from './support/bare-machines.ts';
 import { root } from './support/command.ts';
 import { until } from './support/waiting.ts';
 
-/** Blocks of the page whose words say on which machines they are typed, in their order. */
+/** The code blocks of docs/install.md whose info string names the machines to run them on, in page order. */
 const blocks = blocksOf(readFileSync(`${root}docs/install.md`, 'utf8')).filter(({ words }) =>
   words.some((word) => word.startsWith('machine-')),
 );

@@ -190,10 +190,10 @@ test('a kubeconfig is read with inline data, relative file paths or a token', as
 });
 
 test.each([
-  ['no YAML', '{', /cannot be read: /],
+  ['invalid YAML', '{', /cannot be read: /],
   ['not a map', 'hello', /is not a kubeconfig/],
   ['no such context', '{current-context: x, contexts: []}', /context "x" not found in contexts/],
-  ['a plug-in', kubeconfig('{exec: {command: x}}'), /requires an authentication plugin/],
+  ['an exec plugin', kubeconfig('{exec: {command: x}}'), /requires an authentication plugin/],
 ])('a kubeconfig with %s is rejected with its path', async (_title, content, message) => {
   const file = await cluster.file('broken', content);
   expect(() => loadKubeconfig(file)).toThrow(message);

@@ -61,7 +61,7 @@ test('concurrent state changes are all kept', async () => {
   const change = async (host: string): Promise<void> => {
     await using _ = await clusterLock(context);
     const state = readState(context.directory);
-    if (state === undefined) throw new Error('the state is there');
+    if (state === undefined) throw new Error('expected the cluster state to exist');
     await realWorld.timers.sleep(1);
     writeState(context.directory, { ...state, processes: { ...state.processes, [host]: self } });
   };

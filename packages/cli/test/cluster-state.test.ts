@@ -110,7 +110,7 @@ test('the admin kubeconfig path matches the one that the server writes', () => {
 
 test('tokens are passed in files, never on the command line', () => {
   const [server, node] = plan.hosts;
-  if (server === undefined || node === undefined) throw new Error('the plan has two hosts');
+  if (server === undefined || node === undefined) throw new Error('expected a plan with two hosts');
   const files = { dataDir: '/data', engineSocket: '/var/run/docker.sock' };
   const joining = { tokenFile: '/dev/server.token', urls: ['https://10.89.1.11:6443'] };
   expect(processArguments(plan, server, files, joining).join(' ')).toBe(

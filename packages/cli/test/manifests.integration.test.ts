@@ -48,7 +48,7 @@ test.each([
     'f.yaml:4:1: tabs cannot be used for indentation; use spaces',
   ],
   ['an unclosed bracket', 'apiVersion: v1\nkind: Pod\nmetadata: {name: a\n', 'f.yaml:3:11: the closing } is missing'],
-  ['a text', 'hello\n', 'f.yaml:1:1: expected an object with apiVersion and kind, got "hello"'],
+  ['a string', 'hello\n', 'f.yaml:1:1: expected an object with apiVersion and kind, got "hello"'],
   ['a list', '- a\n', 'f.yaml:1:1: expected an object with apiVersion and kind, got ["a"]'],
   ['no kind', '\napiVersion: v1\n', 'f.yaml:2:1: kind must be a non-empty string, got nothing'],
   ['no apiVersion', 'kind: Pod\n', 'f.yaml:1:1: apiVersion must be a non-empty string, got nothing'],
@@ -237,10 +237,10 @@ test('files without objects are an error, and so is combining -f and -k', async 
 });
 
 test.each([
-  ['a no-break space behind a key', '# a pod\napiVersion:\u00a0v1\nkind: Pod\n', /line 2 has a no-break space/],
-  ['the same behind a later key', 'apiVersion: v1\nkind:\u00a0Pod\n', /line 2 has a no-break space/],
+  ['a no-break space after a key', '# a pod\napiVersion:\u00a0v1\nkind: Pod\n', /line 2 has a no-break space/],
+  ['a no-break space after a later key', 'apiVersion: v1\nkind:\u00a0Pod\n', /line 2 has a no-break space/],
   ['a comment in JSON', '// a pod\n{\n  "kind": "Pod"\n}', /line 1 is not a comment/],
-  ['neither of them within a value', 'a: http://b\u00a0c\n  d: 1\n', /and the quotes$/],
+  ['neither a no-break space nor // inside a value', 'a: http://b\u00a0c\n  d: 1\n', /and the quotes$/],
 ])('an error points to %s', (_title, text, message) => {
   expect(() => parseManifests('f.yaml', text)).toThrow(message);
 });

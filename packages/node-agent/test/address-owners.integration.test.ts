@@ -53,13 +53,13 @@ describe.each(['first', 'last'])('a stored Service that is listed %s', (order) =
   test.each<[string, agentV1.ServiceEntry, agentV1.ServiceEntry, string[]]>([
     ['a cluster IP', owner(), rival({}, ['10.96.0.10']), ['10.96.0.10:80']],
     [
-      'a node port by an external IP',
+      'a node port through an external IP',
       owner({ nodePort: 30_080 }),
       rival({ port: 30_080 }, [nodeIp]),
       [`${nodeIp}:30080`],
     ],
     [
-      'a node port by a load balancer',
+      'a node port through a load balancer',
       owner({ nodePort: 30_080 }),
       rival({ port: 30_080, balancerIps: [nodeIp] }),
       [`${nodeIp}:30080`, '127.0.0.1:30080'],

@@ -17,31 +17,31 @@ function use(volumes: Readonly<Record<string, number>>, containers: Readonly<Rec
 
 test.each<[string, Partial<PodSpec>, DiskUse, string | undefined]>([
   [
-    'a volume',
+    'a volume over its limit',
     { volumes: [{ name: 'cache', emptyDir: { sizeLimit: '1Mi' } }] },
     use({ cache: MiB + 1 }),
     'the volume cache holds more than its limit of 1Mi',
   ],
   [
-    'a volume up to its limit',
+    'a volume exactly at its limit',
     { volumes: [{ name: 'cache', emptyDir: { sizeLimit: '1Mi' } }] },
     use({ cache: MiB }),
     undefined,
   ],
   [
-    'a volume whose limit is none',
+    'a volume with a limit of 0 (unlimited)',
     { volumes: [{ name: 'cache', emptyDir: { sizeLimit: '0' } }] },
     use({ cache: MiB }),
     undefined,
   ],
   [
-    'a container',
+    'a container over its limit',
     { containers: [limited('web', '1Mi'), limited('log')] },
     use({}, { web: 2 * MiB, log: 0 }),
     'the container web has written more to the disk than its limit of 1Mi',
   ],
   [
-    'all together, with volumes that have no limit',
+    'the pod total, including volumes without a limit',
     { containers: [limited('web', '1Mi'), limited('log', '2Mi')], volumes: [{ name: 'cache', emptyDir: {} }] },
     use({ cache: 2 * MiB }, { web: MiB, log: MiB }),
     'containers and volumes have written more to the disk than the limit of all containers together, 3Mi',

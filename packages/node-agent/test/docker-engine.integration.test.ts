@@ -54,7 +54,7 @@ test('requests use an API version that both sides support', async () => {
 
 test.each([
   { what: 'an older engine', newest: '1.41', oldest: '1.12', wanted: '1.41' },
-  { what: 'the newest known', newest: '1.50', oldest: '1.24', wanted: '1.50' },
+  { what: 'an engine with the newest known version', newest: '1.50', oldest: '1.24', wanted: '1.50' },
   { what: 'a newer engine', newest: '1.51', oldest: '1.44', wanted: '1.50' },
   { what: 'an engine that dropped all known versions', newest: '1.70', oldest: '1.60', wanted: '1.60' },
 ])('API version: $what', ({ newest, oldest, wanted }) => {

@@ -134,10 +134,13 @@ describe('firewalld', () => {
 
   test.each([
     ['does not run', new CommandError('firewall-cmd', 252, 'FirewallD is not running')],
-    ['cannot run for want of a system bus', new CommandError('firewall-cmd', 36, 'DBUS_ERROR: Failed to connect')],
+    ['cannot run because D-Bus is unavailable', new CommandError('firewall-cmd', 36, 'DBUS_ERROR: Failed to connect')],
     ['is not installed', new CommandError('firewall-cmd', undefined, 'ENOENT')],
-    ['is not installed on the machine of a container', new CommandError('nsenter', 127, 'No such file or directory')],
-    ['knows the bridge', 'berth'],
+    [
+      'is not installed on the host of a containerized agent',
+      new CommandError('nsenter', 127, 'No such file or directory'),
+    ],
+    ['already has the bridge in its zone', 'berth'],
   ])('where it %s, nothing is changed', async (_, answer) => {
     const firewalld = new Firewalld(answer);
     await joinFirewalld(firewalld, bridge);

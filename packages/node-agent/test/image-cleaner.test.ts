@@ -90,7 +90,7 @@ test('using an image again moves it to the end of the removal order', async () =
 
 test.each([
   { what: 'below the threshold', highPercent: 91 },
-  { what: 'switched off', highPercent: 100 },
+  { what: 'image garbage collection is disabled', highPercent: 100 },
 ])('nothing is removed: $what', async ({ highPercent }) => {
   const { world, cleaner, images } = await nodeWithImages({ highPercent });
   await world.advance(10 * minute);

@@ -114,7 +114,11 @@ describe('an archive for a namespace', () => {
       { 'manifest.json': '[{"Config": "config.json"}, {"Config": "other.json"}]' },
       'must contain one image, found 2',
     ],
-    ['a layer that it only names', { 'config.json': `{"rootfs": {"diff_ids": ${theirs}}}` }, 'do not match'],
+    [
+      'a layer that is referenced but not included',
+      { 'config.json': `{"rootfs": {"diff_ids": ${theirs}}}` },
+      'do not match',
+    ],
     [
       'a second list of layers',
       { 'config.json': `{"rootfs": {"diff_ids": ["${digestOf('x')}"], "DIFF_\\u0049DS": ${theirs}}}` },

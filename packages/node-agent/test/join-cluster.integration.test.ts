@@ -132,7 +132,7 @@ test('a cluster with another CA is rejected before any secret is sent', async ()
 });
 
 test.each([
-  { what: 'a token of another form', text: 'secret', message: 'the join token must look like' },
+  { what: 'a malformed token', text: 'secret', message: 'the join token must look like' },
   { what: 'a token for servers', text: 'server', message: 'this token is for servers' },
 ])('$what is rejected without contacting a server', async ({ text, message }) => {
   await expect(join1(text === 'server' ? token({ role: 'server' }) : text)).rejects.toThrow(message);

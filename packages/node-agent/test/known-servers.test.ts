@@ -113,7 +113,7 @@ test('no query is made if the command line names only known servers', async () =
   const search = new ServerDiscovery({
     urls: ['https://a:6443'],
     knownServers: { list: { current: [], former: servers('a') } },
-    ask: () => Promise.reject(new Error('it was asked')),
+    ask: () => Promise.reject(new Error('unexpected request for the server list')),
     world: realWorld,
     log: { ...silentLog, warn: (_fields, message) => expect.unreachable(message) },
   });

@@ -33,11 +33,14 @@ test.each([
 });
 
 test.each([
-  ['no address', { ...route, nodeName: 'bad', nodeIp: 'no address' }],
+  ['an invalid node IP', { ...route, nodeName: 'bad', nodeIp: 'an invalid node IP' }],
   ['IPv6', { ...route, nodeName: 'bad', nodeIp: 'fd00::3' }],
-  ['the way to everywhere', { ...route, nodeName: 'bad', nodeIp: '192.0.2.2', podCidr: '0.0.0.0/0' }],
-  ['pods outside of the cluster', { ...route, nodeName: 'bad', nodeIp: '192.0.2.2', podCidr: '192.0.2.0/24' }],
-  ['the pods of another node', { ...route, nodeName: 'bad', nodeIp: '192.0.2.2', podCidr: '10.244.1.128/25' }],
+  ['the default route as its pod CIDR', { ...route, nodeName: 'bad', nodeIp: '192.0.2.2', podCidr: '0.0.0.0/0' }],
+  ['a pod CIDR outside the cluster CIDR', { ...route, nodeName: 'bad', nodeIp: '192.0.2.2', podCidr: '192.0.2.0/24' }],
+  [
+    'part of the pod CIDR of another node',
+    { ...route, nodeName: 'bad', nodeIp: '192.0.2.2', podCidr: '10.244.1.128/25' },
+  ],
 ])('a node that claims %s loses its own route only', (_, bad) => {
   const other = { ...route, nodeName: 'n2', nodeIp: '192.0.2.3', podCidr: '10.244.2.0/24' };
   const { table, faults } = checked([], [route, bad, other]);

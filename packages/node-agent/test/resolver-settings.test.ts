@@ -10,17 +10,17 @@ const clusterSearches = ['default.svc.cluster.local', 'svc.cluster.local', 'clus
 
 test.each<{ what: string; spec: Partial<PodSpec>; nameservers: string[]; searches: string[]; options: string[] }>([
   { what: 'by default', spec: {}, nameservers: ['10.244.1.1'], searches: clusterSearches, options: ['ndots:5'] },
-  { what: 'with Default', spec: { dnsPolicy: 'Default' }, ...machine },
+  { what: 'with dnsPolicy Default', spec: { dnsPolicy: 'Default' }, ...machine },
   { what: 'with the host network', spec: { hostNetwork: true }, ...machine },
   {
-    what: 'with the host network and the cluster’s names',
+    what: 'with the host network and dnsPolicy ClusterFirstWithHostNet',
     spec: { hostNetwork: true, dnsPolicy: 'ClusterFirstWithHostNet' },
     nameservers: ['10.244.1.1'],
     searches: clusterSearches,
     options: ['ndots:5'],
   },
   {
-    what: 'with None',
+    what: 'with dnsPolicy None',
     spec: {
       dnsPolicy: 'None',
       dnsConfig: {
@@ -34,7 +34,7 @@ test.each<{ what: string; spec: Partial<PodSpec>; nameservers: string[]; searche
     options: ['ndots:2', 'edns0'],
   },
   {
-    what: 'with additions',
+    what: 'with additional dnsConfig entries',
     spec: {
       dnsConfig: {
         nameservers: ['1.1.1.1', '2.2.2.2', '3.3.3.3'],

@@ -26,7 +26,7 @@ test.each([
     name: 'class-runsc',
     why: 'no runtime for "runsc" is configured: the container engine has fake',
   },
-  { what: 'no class names', name: 'gone', why: 'RuntimeClass "gone" not found' },
+  { what: 'no RuntimeClass defines', name: 'gone', why: 'RuntimeClass "gone" not found' },
 ])('a pod gets no sandbox for a runtime that $what', async ({ name, why }) => {
   await expect(chosenRuntime(aPod({ runtimeClassName: name }), config, engine)).rejects.toThrow(why);
 });

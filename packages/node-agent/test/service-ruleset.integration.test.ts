@@ -81,10 +81,14 @@ describe('a service with topology hints', () => {
   const withoutNodes = (endpoints: readonly agentV1.Endpoint[]) => endpoints.map((each) => ({ ...each, forNodes: [] }));
 
   test.each([
-    ['those of the node first', [here, beside, far], ['10.244.1.2']],
-    ['those of the zone where none is on the node', [beside, far], ['10.244.2.2']],
-    ['those of the zone where nodes do not count', withoutNodes([here, beside, far]), ['10.244.1.2', '10.244.2.2']],
-    ['all where none is near', [far], ['10.244.3.2']],
+    ['endpoints on the same node first', [here, beside, far], ['10.244.1.2']],
+    ['endpoints in the same zone if the node has none', [beside, far], ['10.244.2.2']],
+    [
+      'endpoints in the same zone if there are no node hints',
+      withoutNodes([here, beside, far]),
+      ['10.244.1.2', '10.244.2.2'],
+    ],
+    ['all endpoints if the node and the zone have none', [far], ['10.244.3.2']],
     ['all endpoints if one has no hints', [here, endpoint('10.244.3.3')], ['10.244.1.2', '10.244.3.3']],
   ])('uses %s', (_, endpoints, used) => {
     const rules = rulesAt(ruleset([service([port([...endpoints])])]), 'addresses', place);

@@ -50,7 +50,7 @@ test('an opened directory stays valid after it is replaced with a symlink', asyn
 test.each([
   { what: 'relative', target: 'real' },
   { what: 'absolute', target: 'ROOT/real' },
-  { what: 'upwards, but not out', target: 'real/../real' },
+  { what: 'a target with .. that stays in the volume', target: 'real/../real' },
 ])('a link inside of the volume is followed: $what', async ({ target }) => {
   mkdirSync(join(root, 'real'));
   symlinkSync(target.replace('ROOT', root), join(root, 'link'));
@@ -62,7 +62,7 @@ test.each([
   { what: 'an absolute link', target: 'DIRECTORY/outside', path: 'link/made/here', why: 'leads out of the volume' },
   { what: 'a relative link', target: '../outside', path: 'link/made', why: 'leads out of the volume' },
   {
-    what: 'a link beside the volume of almost the same name',
+    what: 'a link to a sibling directory whose name starts with the volume name',
     target: 'DIRECTORY/volume2',
     path: 'link',
     why: 'leads out of the volume',

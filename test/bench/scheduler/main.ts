@@ -25,8 +25,8 @@ const all: readonly Benchmark[] = [
 ];
 
 /**
- * Runs the benchmarks whose ids begin with one of the arguments, all without any, and prints the results. Returns 1 when a gate
- * is missed or a placement is wrong.
+ * Runs the benchmarks whose IDs start with one of the arguments, or all of them if there are no arguments, and prints
+ * the results. Returns 1 if a benchmark misses its target or a placement is wrong.
  */
 async function main(args: readonly string[]): Promise<number> {
   const wanted = args.filter((arg) => arg !== '--only');

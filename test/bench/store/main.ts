@@ -49,7 +49,10 @@ async function main(args: readonly string[]): Promise<number> {
   return missed.length === 0 ? 0 : 1;
 }
 
-/** Measures one part and reports it at once, so that a later failure does not lose it. Returns the missed rows. */
+/**
+ * Runs one part of the benchmark and prints its results immediately, so that a later failure does not lose them.
+ * Returns the names of the measurements that missed their target.
+ */
 async function measurePart(part: Part, options: BenchOptions, command: string): Promise<string[]> {
   const { extent, output } = options;
   const date = new Date().toISOString().slice(0, 10);

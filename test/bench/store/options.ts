@@ -4,7 +4,7 @@ import type { Extent, Part } from './part.ts';
 export interface BenchOptions {
   readonly extent: Extent;
   readonly parts: readonly Part[];
-  /** Where both keep their data. */
+  /** The directory in which Berth and etcd store their data. */
   readonly directory: string;
   readonly output: string | undefined;
 }
@@ -23,7 +23,7 @@ const numbers = {
 
 type NumberName = keyof typeof numbers;
 
-/** Undefined when only the usage was asked for. Throws a `RangeError` or what `parseArgs` throws. */
+/** Returns undefined for `--help`. Throws a `RangeError` or a `parseArgs` error for invalid arguments. */
 export function benchOptions(args: readonly string[], all: readonly Part[]): BenchOptions | undefined {
   const names = Object.keys(numbers) as NumberName[];
   const { values, positionals } = parseArgs({

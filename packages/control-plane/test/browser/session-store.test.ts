@@ -13,7 +13,7 @@ test('a link is valid for five minutes, and a session for a working day', async 
   const links = [await sessionStore.createLink(certificate, 'ann'), await sessionStore.createLink(certificate, 'ann')];
   await world.pass(5 * minuteMs - 1);
   const entrance = await sessionStore.redeemLink(links[0]?.code ?? '');
-  if (entrance?.kind !== 'session') throw new Error('the link lets nobody in');
+  if (entrance?.kind !== 'session') throw new Error('the login link did not create a session');
   await world.pass(1);
   expect(await sessionStore.redeemLink(links[1]?.code ?? '')).toBeUndefined();
   await world.pass(sessionLifetimeMs - 2);
@@ -41,7 +41,7 @@ test('a listener is notified of each ended session, also after an interrupted wa
   await world.pass(1_000);
   const { code } = await sessionStore.createLink(certificate, 'ann');
   const entrance = await sessionStore.redeemLink(code);
-  if (entrance?.kind !== 'session') throw new Error('the link lets nobody in');
+  if (entrance?.kind !== 'session') throw new Error('the login link did not create a session');
   await sessionStore.end(entrance.session.id);
   await world.quiet();
   expect(new Set(ended)).toEqual(new Set([entrance.session.id]));

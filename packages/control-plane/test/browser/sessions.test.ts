@@ -80,8 +80,8 @@ test('an unauthenticated client cannot create a link or read anything', async ()
 test.each([
   ['another site', { 'sec-fetch-site': 'cross-site' }],
   ['another port of the same host', { 'sec-fetch-site': 'same-site' }],
-  ['a link that was followed', { 'sec-fetch-mode': 'navigate' }],
-  ['a page of another name', { origin: 'https://elsewhere.example' }],
+  ['a link navigation', { 'sec-fetch-mode': 'navigate' }],
+  ['a page on another host', { origin: 'https://elsewhere.example' }],
 ])('a request from %s does not use the session', async (_who, headers) => {
   const browser = await entered(admin);
   const body = { metadata: { name: 'stolen' } };

@@ -167,7 +167,7 @@ describe('the servers of the cluster', () => {
 
 describe('session admission', () => {
   test.each([
-    { what: 'a hello with another name', hello: { nodeName: 'n2' }, code: status.PERMISSION_DENIED },
+    { what: 'a hello with another node name', hello: { nodeName: 'n2' }, code: status.PERMISSION_DENIED },
     { what: 'another version of the protocol', hello: { protocolVersion: 9 }, code: status.FAILED_PRECONDITION },
     { what: 'a node that is not JSON', hello: { node: Buffer.from('{') }, code: status.INVALID_ARGUMENT },
   ])('$what is rejected', async ({ hello, code }) => {

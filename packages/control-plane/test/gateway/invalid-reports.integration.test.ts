@@ -161,7 +161,7 @@ test('a node that reports a thousand invalid values affects no others, and is lo
     serviceCidr: '10.96.0.0/16',
   });
   const [write] = loops.find(({ name }) => name === 'endpoint-slice')?.reconcile(view, 'default/web', now).writes ?? [];
-  if (write?.kind !== 'create') throw new Error('no slice is made');
+  if (write?.kind !== 'create') throw new Error('no EndpointSlice was created');
   const slice = await objects.create(resources.endpointSlices.resource, 'default', write.object, admin);
   const { endpoints } = slice as unknown as EndpointSlice;
   expect(endpoints?.flatMap(({ addresses }) => addresses).sort()).toEqual([goodIp, liarIp].sort());

@@ -76,7 +76,7 @@ async function textOf(output: AsyncIterable<Uint8Array>): Promise<string> {
 
 function failure(promise: Promise<unknown>): Promise<ApiError> {
   return promise.then(
-    () => Promise.reject(new Error('it succeeded')),
+    () => Promise.reject(new Error('expected the call to fail, but it succeeded')),
     (error: ApiError) => error,
   );
 }

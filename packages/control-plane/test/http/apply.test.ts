@@ -90,12 +90,17 @@ test('the manager that scales a workload owns its replicas', async () => {
 });
 
 test.each([
-  { what: 'no manager', query: '', code: 422, says: 'fieldManager: Required value' },
-  { what: 'a manager with a long name', query: `?fieldManager=${'m'.repeat(129)}`, code: 422, says: 'Too long' },
+  { what: 'no field manager', query: '', code: 422, says: 'fieldManager: Required value' },
+  {
+    what: 'a field manager name that is too long',
+    query: `?fieldManager=${'m'.repeat(129)}`,
+    code: 422,
+    says: 'Too long',
+  },
   { what: 'an unknown field', more: { dta: {} }, code: 400, says: 'unknown field "dta"' },
   { what: 'a value of a wrong type', more: { data: 'x' }, code: 400, says: 'cannot unmarshal' },
   {
-    what: 'another name than the path',
+    what: 'a name that differs from the URL',
     more: { metadata: { name: 'two' } },
     code: 400,
     says: 'the name on the URL (bad)',
@@ -103,13 +108,13 @@ test.each([
   { what: 'another kind', more: { kind: 'Secret' }, code: 400, says: 'does not match the expected kind' },
   { what: 'no kind', more: { kind: undefined }, code: 400, says: 'must specify its kind' },
   {
-    what: 'managers of its own',
+    what: 'managedFields set',
     more: { metadata: { name: 'bad', managedFields: [] } },
     code: 400,
     says: 'must be nil',
   },
   {
-    what: 'a uid of an object that is not there',
+    what: 'the uid of an object that does not exist',
     more: { metadata: { name: 'bad', uid: 'u' } },
     code: 409,
     says: 'UID',

@@ -33,13 +33,13 @@ test('ephemeral containers are appended, and nothing else in the pod changes', a
 
 test.each([
   [
-    'one that is there changes',
+    'an existing ephemeral container is changed',
     { name: 'one', image: 'other' },
     'existing ephemeral containers "one" may not be changed',
   ],
   ['the name is taken', { name: 'c', image: 'tools' }, 'spec.ephemeralContainers[0].name: Duplicate value: "c"'],
   [
-    'it is to be probed',
+    'it has a probe',
     { name: 'two', image: 'a', livenessProbe: { tcpSocket: { port: 1 } } },
     'cannot be set for an Ephemeral Container',
   ],

@@ -174,7 +174,7 @@ describe('patch', () => {
     ],
     ['an object as JSON patch', types.json, { spec: {} }, 400, 'error decoding patch'],
     [
-      'an operation that does not fit',
+      'a JSON patch whose test operation fails',
       types.json,
       [{ op: 'test', path: '/spec/replicas', value: 1 }],
       422,
@@ -182,7 +182,7 @@ describe('patch', () => {
     ],
     ['a stale version', types.merge, { metadata: { resourceVersion: '1' } }, 409, 'the object has been modified'],
     ['broken JSON', types.merge, '{"a":', 400, 'error decoding patch: json parse error'],
-    ['a value that breaks a rule', types.merge, { spec: { replicas: -1 } }, 422, 'spec.replicas: Invalid value: -1'],
+    ['a value that fails validation', types.merge, { spec: { replicas: -1 } }, 422, 'spec.replicas: Invalid value: -1'],
   ])('rejects %s', async (_case, type, body, code, message) => {
     const answer = await patch(type, body);
     expect([answer.code, answer.json.message]).toEqual([code, expect.stringContaining(message)]);

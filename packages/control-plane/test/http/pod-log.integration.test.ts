@@ -77,7 +77,7 @@ describe('the log of a pod', () => {
     await placed('web');
     await server.call('GET', log('web', '?follow=true&tailLines=0'));
     const { request } = asked[0] ?? {};
-    if (request?.kind !== 'logs') throw new Error('no log was asked for');
+    if (request?.kind !== 'logs') throw new Error('expected a log request');
     expect(request.tailLines).toBe(0);
     // Another server may hold the node's session, in which case the request is encoded and decoded again.
     const relayed = agentV1.OpenTunnel.decode(agentV1.OpenTunnel.encode(openTunnelMessage('t', request)).finish());
@@ -92,31 +92,31 @@ describe('the log of a pod', () => {
 
   test.each([
     [
-      'no container of several is named',
+      'the pod has several containers and none is specified',
       '',
       400,
       'a container name must be specified for pod web, choose one of: [c1 c2] or one of the init containers: [i]',
     ],
     ['the container does not exist', '?container=x', 400, 'container x is not valid for pod web'],
     [
-      'the one before never ended',
+      'there is no previous terminated container',
       '?container=c1&previous=true',
       400,
       'previous terminated container "c1" in pod "web" not found',
     ],
     [
-      'lines are counted backwards',
+      'tailLines is negative',
       '?container=c1&tailLines=-1',
       422,
       'PodLogOptions "web" is invalid: tailLines: Invalid value: -1: must be greater than or equal to 0',
     ],
     [
-      'two beginnings are given',
+      'both sinceSeconds and sinceTime are set',
       '?container=c1&sinceSeconds=1&sinceTime=2026-01-01T00:00:00Z',
       422,
       'at most one of `sinceTime` or `sinceSeconds` may be specified',
     ],
-    ['the beginning is no time', '?container=c1&sinceTime=yesterday', 422, 'sinceTime: Invalid value: "yesterday"'],
+    ['sinceTime is not a timestamp', '?container=c1&sinceTime=yesterday', 422, 'sinceTime: Invalid value: "yesterday"'],
   ])('is rejected when %s', async (_case, query, code, message) => {
     await placed('web', two);
     const answer = await server.call('GET', log('web', query));

@@ -26,11 +26,11 @@ test('CPU and memory of a pod change in place, and nothing else does', async () 
 });
 
 test.each([
-  ['its class would change', { requests: { cpu: '200m', memory: '100Mi' } }, 'Pod QOS Class may not change'],
-  ['a limit would go', { limits: { memory: null } }, 'resource limits cannot be removed'],
-  ['it asks for more than it may use', { requests: { cpu: '1' } }, 'must be less than or equal to cpu limit of 200m'],
+  ['the QoS class would change', { requests: { cpu: '200m', memory: '100Mi' } }, 'Pod QOS Class may not change'],
+  ['a limit would be removed', { limits: { memory: null } }, 'resource limits cannot be removed'],
+  ['a request exceeds its limit', { requests: { cpu: '1' } }, 'must be less than or equal to cpu limit of 200m'],
   [
-    'it is about other resources',
+    'it changes a resource other than CPU and memory',
     { limits: { 'ephemeral-storage': '1Gi' } },
     'only cpu and memory resources are mutable',
   ],

@@ -66,7 +66,7 @@ describe('an invalid body is rejected with the path of the error, and nothing is
       'yaml: unmarshal errors:\n  line 3: key "spec" already set in map',
     ],
     [
-      'a text for a number',
+      'a string in a numeric field',
       { ...pod('a'), spec: { containers: [container], terminationGracePeriodSeconds: 'ten' } },
       {},
       400,
@@ -100,7 +100,7 @@ describe('an invalid body is rejected with the path of the error, and nothing is
       'metadata.labels: Invalid value: "a b"',
     ],
     [
-      'a kind of volume that is not served',
+      'an unsupported volume type',
       pod('a', { volumes: [{ name: 'v', gitRepo: { repository: 'r' } }] }),
       {},
       422,
@@ -116,7 +116,7 @@ describe('an invalid body is rejected with the path of the error, and nothing is
       'accepted media types include: application/json, application/yaml, application/vnd.kubernetes.protobuf',
     ],
     [
-      'protobuf that is none',
+      'malformed protobuf',
       'x',
       { 'content-type': 'application/vnd.kubernetes.protobuf' },
       400,

@@ -29,7 +29,7 @@ test('the built-in and an external scheduler fill the same nodes concurrently an
   for (const name of nodes) await addNode(server.registry, name, { cpu: '2' });
   const { registry, cache, metrics, store } = server;
   const { leadership } = store.status();
-  if (leadership.kind !== 'leader') throw new Error('a memory store leads itself');
+  if (leadership.kind !== 'leader') throw new Error('expected the in-memory store to be the leader');
   await using _scheduling = startScheduling({
     registry: registry.typed,
     cache,

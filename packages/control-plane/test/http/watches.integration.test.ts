@@ -297,7 +297,7 @@ describe('how a watch ends', () => {
     for (let i = 0; !(await terminated()); i += 1) {
       await create(`big-${i}`, {}, { k: 'x'.repeat(200_000) });
       seen += (await healthy.take(1)).length;
-      if (i > 300) throw new Error('the server keeps 60 MB for one watcher');
+      if (i > 300) throw new Error('the server buffered 60 MB for one watcher');
     }
     expect(seen).toBeGreaterThan(0);
     stuck.resume();

@@ -77,7 +77,7 @@ test('a new revision resolves the tag again', async () => {
 
 test.each([
   ['without the annotation', 'false', `web@${first}`],
-  ['for an image from no registry', 'true', first],
+  ['for an image that was not pulled from a registry', 'true', first],
 ])('nothing is pinned %s', async (_what, pin, imageID) => {
   await using cluster = await open('deployments.apps', { replicas: 2 }, pin);
   await report(cluster, cluster.pods[0], imageID);

@@ -16,7 +16,7 @@ function openTokenStore() {
 async function created(tokenStore: JoinTokenStore, role: 'agent' | 'server' = 'agent', ttlSeconds = 3600) {
   const token = await tokenStore.create({ role, ttlSeconds, description: 'rack 7' });
   const parsed = token === undefined ? undefined : parseJoinToken(token.text);
-  if (token === undefined || parsed === undefined) throw new Error('no token was made');
+  if (token === undefined || parsed === undefined) throw new Error('no token was created');
   return { ...token, parsed };
 }
 

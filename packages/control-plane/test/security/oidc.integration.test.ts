@@ -92,9 +92,9 @@ test.each([
   ['for another audience', {}, 'another', '1h', /"aud" claim/],
   ['that has expired', {}, 'berth', '-1h', /"exp" claim/],
   ['without a required claim', { hd: 'elsewhere' }, 'berth', '1h', /the claim hd of this token must be/],
-  ['whose mail is not verified', { email_verified: false }, 'berth', '1h', /not verified/],
+  ['whose email is not verified', { email_verified: false }, 'berth', '1h', /not verified/],
   ['whose email_verified is the string false', { email_verified: 'false' }, 'berth', '1h', /not verified/],
-  ['for a name of the cluster', { email: 'system:admin' }, 'berth', '1h', /is reserved for the cluster/],
+  ['for a reserved system: username', { email: 'system:admin' }, 'berth', '1h', /is reserved for the cluster/],
 ])('a token %s is rejected', async (_what, more, audience, ends, reason) => {
   expect(await reviewToken(await tokenWith(more, audience, ends))).toMatchObject({
     kind: 'rejected',

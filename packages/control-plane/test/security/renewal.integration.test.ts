@@ -140,8 +140,8 @@ test('a renewal by a server is rejected, because servers renew their own certifi
   expect(answer).toMatchObject({ status: 403, body: { reason: 'Forbidden' } });
 });
 
-test.each(['in its life', 'after its end'])('a user certificate is never renewed: %s', async (when) => {
-  await using server = await startJoinServer(when === 'after its end' ? { leafLifetimeMs: -60_000 } : {});
+test.each(['while it is valid', 'after it has expired'])('a user certificate is never renewed: %s', async (when) => {
+  await using server = await startJoinServer(when === 'after it has expired' ? { leafLifetimeMs: -60_000 } : {});
   const keys = await generateKeyPair();
   for (const kind of ['admin', 'user'] as const) {
     const certificate = await server.ca.issue({ kind, name: 'jane' }, keys.publicKey);

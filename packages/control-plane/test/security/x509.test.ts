@@ -78,7 +78,7 @@ test('the key of a correctly self-signed request is returned', async () => {
 });
 
 test.each([
-  { what: 'text that is no request', request: 'hello', message: 'must be PKCS #10 in PEM' },
+  { what: 'text that is not a certificate request', request: 'hello', message: 'must be PKCS #10 in PEM' },
   {
     what: 'a certificate in place of a request',
     request: '-----BEGIN CERTIFICATE-----\nMAMCAQE=\n-----END CERTIFICATE-----\n',

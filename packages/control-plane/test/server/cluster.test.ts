@@ -51,7 +51,7 @@ describe.each(['embedded', 'etcd'])('three servers over the %s store', (engine) 
     const before = await cluster.admin('s1');
     const leader = (await before.get('/berth/v1/servers')).body.leader;
     const [home, other] = ['s1', 's2', 's3'].filter((name) => name !== leader);
-    if (home === undefined || other === undefined) throw new Error('three servers are wanted');
+    if (home === undefined || other === undefined) throw new Error('expected three servers');
     const { body } = await before.send('/berth/v1/tokens', { method: 'POST', body: { role: 'agent' } });
     const url = cluster.running.get(other)?.url ?? '';
     const identity = await joinCluster({ url, token: body.token, name: 'n1' });

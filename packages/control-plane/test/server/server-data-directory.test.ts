@@ -92,7 +92,7 @@ test('a joining server gets its identity from the cluster once, and a retry afte
     settings: { podCidr: '10.5.0.0/16', clusterDomain: 'berth.test' },
   });
   expect(home.authority.privateKey).toBe(ca.privateKey);
-  const again = await open({ join: () => Promise.reject(new Error('it must not join twice')) });
+  const again = await open({ join: () => Promise.reject(new Error('the server must not join twice')) });
   expect(again.membership).toEqual({ memberId: 7, groupId: 'g1' });
   expect(await readFile(join(dataDir, 'server.json'), 'utf8')).not.toContain('PRIVATE KEY');
 });

@@ -181,8 +181,13 @@ describe('a request through the API', () => {
 
   test.each([
     ['to a missing pod', 'pods/none:80/proxy/', 404, 'pods "none" not found'],
-    ['to a port that is none', 'pods/box:x/proxy/', 400, 'port: must be an integer from 1 to 65535, got "x"'],
-    ['for a kind without programs', 'configmaps/a/proxy/', 404, 'the server could not find the requested resource'],
+    ['to an invalid port', 'pods/box:x/proxy/', 400, 'port: must be an integer from 1 to 65535, got "x"'],
+    [
+      'for a kind without a proxy subresource',
+      'configmaps/a/proxy/',
+      404,
+      'the server could not find the requested resource',
+    ],
   ])('%s is rejected', async (_what, path, code, message) => {
     const { answer, body } = await ask(`${objects}/${path}`);
     expect([answer.statusCode, JSON.parse(body).message]).toEqual([code, message]);

@@ -77,7 +77,11 @@ test('external series are returned for the caller to sum, and an unused query is
 test.each([
   ['a namespace', { apiVersion: 'v1', kind: 'Namespace', name: 'default' }, 'metrics'],
   ['a kind in any version', { apiVersion: 'apps/v1beta2', kind: 'Deployment', name: 'a' }, 'deployments.apps/a'],
-  ['a kind of another server', { apiVersion: 'example.com/v1', kind: 'Flunder', name: 'a' }, 'flunders.example.com/a'],
+  [
+    'a kind of an aggregated API server',
+    { apiVersion: 'example.com/v1', kind: 'Flunder', name: 'a' },
+    'flunders.example.com/a',
+  ],
 ])('a metric of %s is requested at the path that adapters serve', async (_case, object, place) => {
   const path = `/apis/custom.metrics.k8s.io/v1beta1/namespaces/default/${place}/open%20orders`;
   const { metrics, world } = adapterFor('custom.metrics.k8s.io', { [path]: { items: [{ value: '7' }] } });

@@ -78,6 +78,6 @@ function time(ms: number): Uint8Array {
 }
 
 function tagged(tag: number, content: Uint8Array): Uint8Array {
-  if (content.length > 127) throw new Error('too long for a short length');
+  if (content.length > 127) throw new Error('the content is too long for a short-form DER length');
   return Uint8Array.of(tag, content.length, ...content);
 }

@@ -85,7 +85,7 @@ test.each([
     keys: ['l000000010000000000000004', 'l000000010000000000000005'],
     says: 'entry 5 was made durable',
   },
-  { lost: 'the record of where the log begins', keys: ['b'], says: 'the base record of the log is missing' },
+  { lost: 'the base record of the log', keys: ['b'], says: 'the base record of the log is missing' },
   { lost: 'both hard states', keys: ['h0', 'h1'], says: 'was made durable' },
 ])(
   'rule 56: every single corruption starts in a named state: losing $lost causes a quarantine that survives a restart',

@@ -5,7 +5,7 @@ import type { Subject } from './subject.ts';
 async function open(size: number): Promise<Subject> {
   const cluster = await EmbeddedCluster.start(size);
   const [first, ...others] = cluster.stores;
-  if (first === undefined) throw new Error('an empty cluster');
+  if (first === undefined) throw new Error('the cluster has no members');
   return { stores: [first, ...others], close: () => cluster[Symbol.asyncDispose]() };
 }
 

@@ -20,7 +20,7 @@ test('leadership moves when its server leaves, and writes with the old fence are
   ).toEqual(['server-1', 'server-2']);
   await first[Symbol.asyncDispose]();
   await reached(second, 'leader');
-  if (leadership.kind !== 'leader') throw new Error('server-1 never led');
+  if (leadership.kind !== 'leader') throw new Error('server-1 never became the leader');
   const put = { kind: 'put', key: '/a', value: Buffer.from('x') } as const;
   await expectError('fenced', second.txn({ compare: [], success: [put], fence: leadership.fence }));
 });

@@ -91,7 +91,7 @@ test('the memory store compacts history beyond its limits', async () => {
 test('an election starts a new term, and writes with the old fence are rejected', async () => {
   await using store = memoryStore(realWorld);
   const { leadership } = store.status();
-  if (leadership.kind !== 'leader') throw new Error('a memory store leads at first');
+  if (leadership.kind !== 'leader') throw new Error('expected the in-memory store to start as the leader');
   store.elect('lead');
   const put = { kind: 'put', key: '/a', value: new Uint8Array(0) } as const;
   await expect(store.txn({ compare: [], success: [put], fence: leadership.fence })).rejects.toMatchObject({

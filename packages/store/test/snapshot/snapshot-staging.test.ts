@@ -57,7 +57,7 @@ test('a restarted transfer is read again', async () => {
 
 test.each([
   { what: 'is damaged', content: bytes.map((byte, at) => (at === half ? byte ^ 0x10 : byte)) },
-  { what: 'is cut off', content: bytes.subarray(0, bytes.length - 1) },
+  { what: 'is truncated', content: bytes.subarray(0, bytes.length - 1) },
   { what: 'is not a snapshot', content: Buffer.alloc(5000) },
 ])('a snapshot that $what is rejected and leaves nothing', async ({ content }) => {
   const member = await Member.make();

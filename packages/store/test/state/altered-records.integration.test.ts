@@ -10,8 +10,14 @@ const valueBytes = 64;
 const numberBytes = 8;
 
 test.each([
-  { what: 'record of a key that is settled', later: [], key: 'c/k7', unsettled: 0, proven: 3 * numberBytes },
-  { what: 'value that such a record refers to', later: [], key: 'e0000000000000009', unsettled: 0, proven: valueBytes },
+  { what: 'current-value record that is settled', later: [], key: 'c/k7', unsettled: 0, proven: 3 * numberBytes },
+  {
+    what: 'value that is referenced by a settled record',
+    later: [],
+    key: 'e0000000000000009',
+    unsettled: 0,
+    proven: valueBytes,
+  },
   {
     what: 'change that is not settled yet',
     later: [2],
