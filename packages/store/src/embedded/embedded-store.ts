@@ -55,7 +55,7 @@ export interface EmbeddedStore extends Store {
  * The path of a write, `txn`:
  * 1. It is validated and encoded as a command that carries all nondeterministic inputs (`state/command.ts`).
  * 2. The `Proposer` gives it a sequence number in this server's session and sends it to the consensus thread.
- * 3. There `ConsensusShell` steps the Raft core. The leader, local or remote, appends the entry; `LogWriter` syncs it
+ * 3. There `ConsensusDriver` steps the Raft core. The leader, local or remote, appends the entry; `LogWriter` syncs it
  *    in a batch; `PeerTransport` replicates it to the followers, which sync and acknowledge it.
  * 4. Once durable on a majority, it is committed and returns to the main thread as `apply`.
  * 5. The `Replica` applies it to the in-memory index, publishes its events to watchers and queues it for the disk.
