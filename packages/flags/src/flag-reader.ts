@@ -42,11 +42,11 @@ export function usageText(command: string, description: string, table: FlagTable
 }
 
 /** A parsed command line. Each accessor validates the value, throws a `UsageError` if it is invalid, and returns undefined for an absent flag. */
-export class Flags<Table extends FlagTable = FlagTable> {
-  readonly #values = new Map<keyof Table, string[]>();
+export class Flags {
+  readonly #values = new Map<string, string[]>();
 
   /** `argv` does not include the program and the command. */
-  constructor(argv: readonly string[], table: Table) {
+  constructor(argv: readonly string[], table: FlagTable) {
     const command = new Command()
       .helpOption(false)
       .exitOverride()
@@ -71,32 +71,32 @@ export class Flags<Table extends FlagTable = FlagTable> {
     }
   }
 
-  has(name: keyof Table & string): boolean {
+  has(name: string): boolean {
     return this.#values.has(name);
   }
 
   /** All values of a flag that can be repeated. */
-  texts(name: keyof Table & string): readonly string[] {
+  texts(name: string): readonly string[] {
     return this.#values.get(name) ?? [];
   }
 
   /** The last value, which may be empty. */
-  raw(name: keyof Table & string): string | undefined {
+  raw(name: string): string | undefined {
     return this.texts(name).at(-1);
   }
 
   /** The last value, which must not be empty. */
-  text(name: keyof Table & string): string | undefined {
+  text(name: string): string | undefined {
     const value = this.raw(name);
     if (value === '') throw new UsageError(`--${name} must not be empty`);
     return value;
   }
 
-  oneOf<T extends string>(name: keyof Table & string, allowed: readonly T[]): T | undefined {
+  oneOf<T extends string>(name: string, allowed: readonly T[]): T | undefined {
     return this.#parsed(name, `be one of ${allowed.join(', ')}`, (text) => allowed.find((each) => each === text));
   }
 
-  address(name: keyof Table & string): ListenAddress | undefined {
+  address(name: string): ListenAddress | undefined {
     return this.#parsed(name, 'look like "0.0.0.0:6443" or "[::]:6443"', (text) => {
       const [, bracketed, plain, port] = /^(?:\[([0-9a-fA-F:]+)\]|([^:]*)):([0-9]{1,5})$/.exec(text) ?? [];
       if (port === undefined || Number(port) > 65_535) return undefined;
@@ -104,17 +104,17 @@ export class Flags<Table extends FlagTable = FlagTable> {
     });
   }
 
-  integer(name: keyof Table & string, { min = 1, max = 9_999_999, note = '' }: IntegerRange = {}): number | undefined {
+  integer(name: string, { min = 1, max = 9_999_999, note = '' }: IntegerRange = {}): number | undefined {
     return this.#parsed(name, `be a whole number from ${min} to ${max}${note === '' ? '' : ` (${note})`}`, (text) =>
       /^\d+$/.test(text) && Number(text) >= min && Number(text) <= max ? Number(text) : undefined,
     );
   }
 
-  durationMs(name: keyof Table & string): number | undefined {
+  durationMs(name: string): number | undefined {
     return this.#parsed(name, 'be a duration such as 500ms, 90s, 1h30m or 7d', parseDurationMs);
   }
 
-  #parsed<T>(name: keyof Table & string, expected: string, parse: (text: string) => T | undefined): T | undefined {
+  #parsed<T>(name: string, expected: string, parse: (text: string) => T | undefined): T | undefined {
     const text = this.text(name);
     if (text === undefined) return undefined;
     const value = parse(text);

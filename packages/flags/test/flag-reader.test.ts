@@ -7,7 +7,7 @@ const table = {
   wait: { value: 'DURATION', help: 'a duration' },
   force: { value: '', help: 'a switch' },
 } as const;
-const parse = (...argv: readonly string[]): Flags<typeof table> => new Flags(argv, table);
+const parse = (...argv: readonly string[]): Flags => new Flags(argv, table);
 
 test('a value follows its flag after a space or an equals sign, and the last one wins', () => {
   const flags = parse('--name', 'a', '--label=x=1', '--force', '--name=--b', '--label', '-');
