@@ -1,6 +1,5 @@
 import {
   type Cidr,
-  cidrContains,
   cidrSize,
   type FieldErrorList,
   formatCidr,
@@ -36,10 +35,10 @@ export class ClusterIpAllocation {
   async allocateRequested(additionalOps: AdditionalOperations, address: string, errors: FieldErrorList): Promise<void> {
     const reject = (why: string): void =>
       errors.invalid('spec.clusterIPs', [address], `failed to allocate IP ${address}: ${why}`);
-    const number = isIpv4(address) ? parseIpv4(address) : Number.NaN;
-    const [first, size, text] = [this.#range.base, cidrSize(this.#range), formatCidr(this.#range)];
-    if (!cidrContains(this.#range, number) || number === first || number === first + size - 1)
-      reject(`the provided IP (${address}) is not in the valid range. The range of valid IPs is ${text}`);
+    if (!isUsable(this.#range, address))
+      reject(
+        `the provided IP (${address}) is not in the valid range. The range of valid IPs is ${formatCidr(this.#range)}`,
+      );
     else if (await addresses.isTaken(additionalOps.reader, address)) reject('provided IP is already allocated');
     else additionalOps.take(addresses, address);
   }
@@ -47,6 +46,13 @@ export class ClusterIpAllocation {
   free(additionalOps: AdditionalOperations, address: string): void {
     additionalOps.free(addresses, address);
   }
+}
+
+/** Whether the address is in the range, and is neither its first nor its last. */
+function isUsable(range: Cidr, address: string): boolean {
+  if (!isIpv4(address)) return false;
+  const offset = parseIpv4(address) - range.base;
+  return offset > 0 && offset < cidrSize(range) - 1;
 }
 
 /**
