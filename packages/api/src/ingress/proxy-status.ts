@@ -1,0 +1,52 @@
+import type { Node } from '../core/v1/node.ts';
+import { type Cidr, cidrSize, formatIpv4 } from '../text/ipv4.ts';
+
+/** The servers record the state of a node's ingress proxy in this annotation of the Node. */
+export const proxyStatusAnnotation = 'berth.dev/ingress-proxy';
+
+export type ProxyStatus =
+  | {
+      readonly state: 'ready';
+      /** The ports on which the proxy listens. */
+      readonly ports: readonly number[];
+      /** The ACME tokens that it serves. */
+      readonly challenges: readonly string[];
+    }
+  | { readonly state: 'failed'; readonly message: string };
+
+/** The proxy has the last usable address of its node's pod CIDR, which no new pod gets. */
+export function proxyAddressOf(podCidr: Cidr): string {
+  return formatIpv4(podCidr.base + cidrSize(podCidr) - 2);
+}
+
+/** Undefined if the node runs no proxy, or if the annotation is malformed. */
+export function proxyStatusOf({ metadata }: Node): ProxyStatus | undefined {
+  const text = metadata.annotations?.[proxyStatusAnnotation];
+  if (text === undefined) return undefined;
+  try {
+    return checkedProxyStatus(JSON.parse(text));
+  } catch {
+    return undefined;
+  }
+}
+
+export function checkedProxyStatus(value: unknown): ProxyStatus | undefined {
+  const { state, ports, challenges, message } = (value ?? {}) as Record<string, unknown>;
+  if (state === 'failed' && typeof message === 'string') return { state, message };
+  if (state !== 'ready' || !Array.isArray(ports) || !Array.isArray(challenges)) return undefined;
+  const isValid = ports.every(Number.isInteger) && challenges.every((token) => typeof token === 'string');
+  return isValid ? { state, ports, challenges } : undefined;
+}
+
+/** The status of a proxy that receives traffic: it is ready, and so is its node. */
+export function servingProxyOf(node: Node): Extract<ProxyStatus, { state: 'ready' }> | undefined {
+  const isReady = node.status?.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True');
+  const status = proxyStatusOf(node);
+  return isReady === true && status?.state === 'ready' ? status : undefined;
+}
+
+/** Whether there is a proxy that receives traffic, and every such proxy serves the ACME token. */
+export function isChallengeServed(nodes: readonly Node[], token: string): boolean {
+  const proxies = nodes.flatMap((node) => servingProxyOf(node) ?? []);
+  return proxies.length > 0 && proxies.every(({ challenges }) => challenges.includes(token));
+}
