@@ -1,11 +1,14 @@
 export { type ListenAddress, UsageError } from '@berth/flags';
 export { adminKubeconfigPath } from './authn/admin-kubeconfig.ts';
 export { releaseServerNames } from './authn/identity-records.ts';
+export { ServerClients } from './cluster/server-clients.ts';
 export { storedSettings } from './cluster/stored-settings.ts';
+export { type GatewayCoreOptions, openGatewayCore } from './composition/gateway-core.ts';
 export type { ServerEnvironment } from './composition/server-context.ts';
 export { setAsideDifferingHome } from './composition/server-data-directory.ts';
 export { markerFileOf } from './composition/server-marker.ts';
 export { type OpenServerStore, type ServerStore, storeFolder } from './composition/server-store.ts';
+export { assignCaller } from './gateway/rpc-caller.ts';
 export { type JoinClusterOptions, JoinError, type Joined, joinCluster } from './join/join-client.ts';
 export { printKubeconfig } from './pki/kubeconfig.ts';
 export { createCertificateRequest, generateKeyPair } from './pki/x509.ts';

@@ -2,6 +2,7 @@ import { realWorld, type World } from '@berth/world';
 import type { AgentOptions } from './agent-options.ts';
 import { messageOf } from './engine/engine-error.ts';
 import { findIdentity, loadOwnIdentity, removalWith } from './find-identity.ts';
+import { openHostLink } from './host-link.ts';
 import { keepCertificateFresh, renew } from './identity/certificate-renewal.ts';
 import { lockDataDirectory } from './identity/directory-lock.ts';
 import { IdentityFiles, type KnownServer, type NodeIdentity } from './identity/node-identity.ts';
@@ -108,9 +109,9 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   const images = { engine: host.engine, provide: work.images.provide.bind(work.images) };
   const kubelet = nodeEndpoints({ options, work, metrics, identity: () => identityRef.current, world });
   const endpoints = agentEndpoints({ registry: metrics.registry, kubelet, notReady, images });
+  const machine = stack.use(openHostLink({ identity: () => identityRef.current, work, endpoints, world, log }));
   stack.use(
     openServerLink({
-      identity: () => identityRef.current,
       session,
       onCaBundle(caBundle) {
         if (identityManager.updateCaBundle(caBundle)) work.tokens.renewAll();
@@ -119,7 +120,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
       onUnreachable,
       facts,
       work,
-      endpoints,
+      machine,
       world,
       log,
     }),

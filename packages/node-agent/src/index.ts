@@ -6,3 +6,4 @@ export { type CleanupOptions, cleanup } from './cleanup.ts';
 export { inspectEngine } from './engine/docker-engine.ts';
 export { FakeEngine, type FakeEngineOptions, type FakeProgram } from './engine/fake-engine.ts';
 export { runAgent } from './run-agent.ts';
+export * as agentParts from './simulation-parts.ts';

@@ -5,7 +5,7 @@ import { CgroupUsage } from './cgroup/usage-source.ts';
 import { openContainerLogs } from './container-logs/open-container-logs.ts';
 import { hostResolver } from './dns/host-resolver.ts';
 import { killOrphans } from './host/orphan-processes.ts';
-import { hostPodPorts, type NodeContext, type PodComponents } from './host-pod-ports.ts';
+import { hostPodPorts, type NodeContext } from './host-pod-ports.ts';
 import { ImageCleaner } from './image/image-cleaner.ts';
 import { EngineImageProvider } from './image/image-provider.ts';
 import { ImageUse } from './image/image-use.ts';
@@ -18,17 +18,16 @@ import { openNodeWatch } from './node-health.ts';
 import { NodeNetwork, type NodeNetworkOptions } from './node-network.ts';
 import { createNodeStorage, type NodeStorage } from './node-storage.ts';
 import type { Host } from './open-host.ts';
-import { PodManager } from './pod/pod-manager.ts';
+import type { PodManager } from './pod/pod-manager.ts';
 import { scopeLabels } from './pod-model/container-identity.ts';
 import { ContainerTable } from './pod-model/container-table.ts';
 import { isMember, type ObservedContainer } from './pod-model/observed-container.ts';
 import { specifiedContainers } from './pod-model/pod-situation.ts';
+import { openPodRuntime } from './pod-runtime.ts';
 import { ConfigStore } from './pod-spec/config-store.ts';
 import { HostHealthChecker } from './probe/health-check.ts';
-import { NodeProber } from './probe/node-prober.ts';
 import { EventReports } from './session/event-reports.ts';
 import type { ReportQueue } from './session/report-queue.ts';
-import { StatusReports } from './session/status-reports.ts';
 import { DiskGuard } from './usage/disk-guard.ts';
 import { diskUse } from './usage/disk-use.ts';
 import { ProbeTiming } from './usage/probe-timing.ts';
@@ -117,15 +116,14 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
     onUse: (imageId) => imageUse.record(imageId),
   });
   const holdLog = logs && ((containerId: string) => logs.hold(containerId));
-  const { podManager, prober } = createPodManager(context, {
-    containers,
-    config,
-    network,
-    files,
-    storage,
-    images,
-    holdLog,
+  const checker = new HostHealthChecker(host.engine, world);
+  const components = { containers, config, network, files, storage, images, holdLog, checker };
+  const runtime = openPodRuntime({
+    ...context,
+    checker,
+    podPorts: (own) => hostPodPorts(context, { ...components, ...own }),
   });
+  const { podManager, prober } = runtime;
   const watch = openNodeWatch(context, storage, (health) =>
     reports.nodeStatus({ status: Buffer.from(JSON.stringify(nodeStatus(context.facts, health))) }),
   );
@@ -167,7 +165,7 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
   stack.use(imageCleaner);
   // Disposed of in reverse order and in one tick, so that none of them calls another that has already stopped.
   const synchronous = stack.use(new DisposableStack());
-  for (const component of [storage, certificates, tokens, podManager, prober, watch, diskGuard, meter]) {
+  for (const component of [storage, certificates, tokens, runtime, watch, diskGuard, meter]) {
     synchronous.use(component);
   }
 
@@ -175,13 +173,9 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
     onChange(uid) {
       for (const imageId of imagesOf(containers.ofPod(uid))) imageUse.record(imageId);
       logs?.update(containers.existing());
-      podManager.containersChanged(uid);
       network.pods.containersChanged();
     },
-    onHealth(isHealthy) {
-      watch.engineResponds(isHealthy);
-      if (isHealthy) podManager.retryAll();
-    },
+    onHealth: (isHealthy) => watch.engineResponds(isHealthy),
   });
   // The subscription reports only later changes, so pass on the current state.
   logs?.update(containers.existing());
@@ -284,46 +278,4 @@ function createPodFiles(
     cluster: () => network.resolver(),
     hostResolver: () => hostResolver(commands.filePrefix),
   });
-}
-
-function createPodManager(
-  context: NodeWorkOptions,
-  components: Omit<PodComponents, 'checker' | 'events' | 'podOf'>,
-): { readonly podManager: PodManager; readonly prober: NodeProber } {
-  const { host, facts, metrics, reports, world } = context;
-  const hostIps = () => facts.addresses;
-  const events = new EventReports(reports);
-  const checker = new HostHealthChecker(host.engine, world);
-  const statuses = new StatusReports({
-    reports,
-    world,
-    onStarted(seconds) {
-      metrics.podStartSeconds.observe(seconds);
-      metrics.kubeletPodStartSeconds.observe(seconds);
-    },
-  });
-  const prober = new NodeProber({
-    world,
-    checker,
-    events,
-    hostIps,
-    onReport: (uid, containerId, report) => podManager.probed(uid, containerId, report),
-    onOutcome(result) {
-      metrics.probes.inc({ kind: result.kind, outcome: result.ok ? 'success' : 'failure' });
-      metrics.probesOfPods.record(result);
-    },
-  });
-  const podManager: PodManager = new PodManager({
-    ports: hostPodPorts(context, { ...components, events, checker, podOf: (uid) => podManager.find(uid)?.pod }),
-    hostIps,
-    allocatable: facts.allocatable,
-    onStatus: (pod, status) => statuses.status(pod, status),
-    onGone: (uid, pod) => {
-      prober.forget(uid);
-      metrics.probesOfPods.forget(uid);
-      statuses.gone(uid, pod);
-    },
-    onPass: (situation) => prober.follow(situation),
-  });
-  return { podManager, prober };
 }

@@ -1,24 +1,27 @@
-import type { Server } from 'node:http';
+import type { agentV1 } from '@berth/wire';
 import type { World } from '@berth/world';
-import type { NodeIdentity } from './identity/node-identity.ts';
 import type { Log } from './logging/log.ts';
 import { nodeVersion } from './node/host-facts.ts';
-import { describedNode, type NodeFacts } from './node/node-status.ts';
+import { describedNode, type NodeFacts, type NodeHealth } from './node/node-status.ts';
 import type { NodeWork } from './node-work.ts';
-import { isMember, isSandbox } from './pod-model/observed-container.ts';
-import { Checkpoint } from './session/checkpoint.ts';
-import { NodeAssignment } from './session/node-assignment.ts';
+import type { CheckpointStore } from './session/checkpoint.ts';
+import { NodeAssignment, type NodeAssignmentOptions } from './session/node-assignment.ts';
 import type { ServerPayload, ServerSession } from './session/server-session.ts';
 import type { SessionClient } from './session/session-client.ts';
-import { NetworkDialer } from './tunnel/network-dialer.ts';
-import { TunnelHandler } from './tunnel/tunnel-handler.ts';
 
 const protocolVersion = 1;
 /** If no server has sent this node's state within this time, the agent restores it from the checkpoint. */
 const syncTimeoutMs = 2000;
 
+/** What the link needs from the machine: `host-link.ts` for a real host, a model in the cluster simulation. */
+export interface LinkedMachine {
+  readonly checkpoint: CheckpointStore;
+  readonly assignment: Omit<NodeAssignmentOptions, 'podManager' | 'config' | 'checkpoint' | 'log' | 'onSynced'>;
+  health(): NodeHealth;
+  openTunnel(request: agentV1.OpenTunnel, client: agentV1.AgentGatewayClient): void;
+}
+
 export interface ServerLinkOptions {
-  readonly identity: () => NodeIdentity;
   /** Not started yet. The link starts it and disposes of it. */
   readonly session: SessionClient;
   /** Called when every known server has failed. */
@@ -28,57 +31,30 @@ export interface ServerLinkOptions {
   /** Called when this node was removed from the cluster. */
   readonly onRemoved: () => void;
   readonly facts: NodeFacts;
-  readonly work: NodeWork;
-  /** Serves the HTTP requests that a server proxies to the node itself. */
-  readonly endpoints: Server;
+  readonly work: Pick<NodeWork, 'podManager' | 'config' | 'reports'>;
+  readonly machine: LinkedMachine;
   readonly world: World;
   readonly log: Log;
 }
 
 /** Connects the node to the control plane: applies the servers' messages and sends the node's reports. */
 export function openServerLink(options: ServerLinkOptions): AsyncDisposable {
-  const { identity, session, facts, work, endpoints, world, log, onCaBundle, onRemoved, onUnreachable } = options;
-  const { host, podManager, containers, config, network, files, reports, watch, storage } = work;
+  const { session, facts, work, machine, world, log, onCaBundle, onRemoved, onUnreachable } = options;
+  const { podManager, config, reports } = work;
   const processId = world.random.uuid();
-  const checkpoint = new Checkpoint(work.runtimeDir);
+  const { checkpoint } = machine;
   const assignment = new NodeAssignment({
     podManager,
     config,
     checkpoint,
     log,
     onSynced: (uids) => reports.retainOnly(uids),
-    onNode: (node) => network.nodeChanged(node),
-    onNetwork: (table) => network.cluster.offer(table),
-    onVolumes: (volumes) => storage.disk.learn(volumes),
-    onRemoveFolder: (request) => void storage.localVolumes.remove(request),
-    leftovers: () => files.uids(),
-  });
-  const dialer = new NetworkDialer({ commands: host.commands, world });
-  const tunnels = new TunnelHandler({
-    engine: host.engine,
-    dialer,
-    pages: endpoints,
-    identity,
-    world,
-    log,
-    find: (uid) => podManager.find(uid),
-    members: (uid, container) =>
-      containers
-        .ofPod(uid)
-        .filter(isMember)
-        .filter(({ identity }) => identity.container === container)
-        .sort((a, b) => b.identity.attempt - a.identity.attempt),
-    network(uid) {
-      const sandbox = containers
-        .ofPod(uid)
-        .find((container) => isSandbox(container) && container.state.kind === 'running');
-      return sandbox?.state.kind === 'running' ? { containerId: sandbox.id, pid: sandbox.state.pid } : undefined;
-    },
+    ...machine.assignment,
   });
   const dispatch = (message: ServerPayload, from: ServerSession): void => {
     switch (message.$case) {
       case 'openTunnel':
-        tunnels.open(message.value, from.client);
+        machine.openTunnel(message.value, from.client);
         return;
       case 'reportPod':
         reports.repeatPod(message.value.uid);
@@ -111,7 +87,6 @@ export function openServerLink(options: ServerLinkOptions): AsyncDisposable {
 
   const stack = new AsyncDisposableStack();
   stack.defer(() => checkpoint.idle());
-  stack.use(dialer);
   stack.use(session).start({
     onUnreachable,
     onCaBundle,
@@ -127,7 +102,7 @@ export function openServerLink(options: ServerLinkOptions): AsyncDisposable {
       agentVersion: nodeVersion,
       opensStreams: true,
       streamsLogs: true,
-      node: Buffer.from(JSON.stringify(describedNode(facts, watch.health))),
+      node: Buffer.from(JSON.stringify(describedNode(facts, machine.health()))),
     }),
     onWelcome: () => assignment.begin(),
     onMessage: dispatch,

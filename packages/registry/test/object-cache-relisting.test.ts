@@ -9,6 +9,7 @@ const world: World = {
   timers: {
     after: (delayMs, run) => realWorld.timers.after(delayMs, run),
     every: (intervalMs, run) => realWorld.timers.every(intervalMs, run),
+    soon: (run) => void setImmediate(run),
     sleep: () => Promise.resolve(),
   },
 };

@@ -1,4 +1,6 @@
+export { runCore } from './consensus/core-runner.ts';
 export { dataDirectoryId } from './consensus/data-directory.ts';
+export type { OpenCoreLink } from './embedded/core-link.ts';
 export { type EmbeddedStore, openEmbeddedStore } from './embedded/embedded-store.ts';
 export type { Admission, MemberStatus, Members, NewMember } from './embedded/members.ts';
 export type { EmbeddedMetrics } from './embedded/metrics.ts';
@@ -11,6 +13,7 @@ export {
 export type { ScrubReport } from './embedded/scrubber.ts';
 export type { EtcdEndpoints } from './etcd/etcd-endpoints.ts';
 export { type EtcdStoreOptions, openEtcdStore } from './etcd/etcd-store.ts';
+export type { Disk, DiskFile, Level } from './host/disk.ts';
 export { type BoundedRange, boundedRange, inRange, prefixRange } from './key-range.ts';
 export type { CoreMetrics, CoreTimings } from './link/core-messages.ts';
 export type { HistogramCounts } from './link/histogram.ts';
@@ -58,4 +61,4 @@ export type {
   WatchSink,
 } from './store.ts';
 export { StoreError, type StoreErrorCode, type StoreErrorFacts, storeErrors } from './store-error.ts';
-export type { PeerTls, RestrictedServers } from './transport/peer-credentials.ts';
+export { PeerCredentials, type PeerTls, type RestrictedServers } from './transport/peer-credentials.ts';

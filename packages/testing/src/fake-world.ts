@@ -26,6 +26,7 @@ export class FakeWorld implements World {
 
   readonly timers: Timers = {
     after: (delayMs: number, run: () => void) => this.#set(delayMs, run),
+    soon: (run) => void setImmediate(run),
     every: (intervalMs: number, run: () => void) => {
       let alarm: Disposable;
       const again = () => {

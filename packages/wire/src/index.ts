@@ -6,6 +6,7 @@ export * as serverV1 from './generated/berth/server/v1/server.ts';
 export * as csiV1 from './generated/csi/v1/csi.ts';
 export * as etcdV3 from './generated/etcd/v3/rpc.ts';
 export * as registrationV1 from './generated/kubelet/pluginregistration/v1/registration.ts';
+export { grpcNetwork, type RpcClientClass, type RpcNetwork, type RpcServer } from './rpc-network.ts';
 export { type ChannelEnd, type ChannelMessage, ChannelSocket, channel, drained } from './streams/channel-socket.ts';
 export { ChannelWebSocket } from './streams/channel-web-socket.ts';
 export { SpdyConnection } from './streams/spdy-connection.ts';

@@ -25,6 +25,7 @@ export function countedTimers(timers: Timers): CountedTimers {
       });
       return disposing(running, timer);
     },
+    soon: (run) => timers.soon(run),
     every: (intervalMs, run) => disposing(timers.every(intervalMs, run), begin()),
     async sleep(delayMs, signal) {
       const timer = begin();

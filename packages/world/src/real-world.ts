@@ -14,6 +14,7 @@ export const realWorld: World = {
   },
   timers: {
     after,
+    soon: (run) => void setImmediate(run),
     every(intervalMs, run) {
       if (intervalMs > timerMsMax) return everyLong(intervalMs, run);
       const timer = setInterval(run, intervalMs);

@@ -4,6 +4,8 @@ export interface Timers {
   after(delayMs: number, run: () => void): Disposable;
   /** Calls `run` every `intervalMs`; ticks missed in a stall are lost, not replayed. */
   every(intervalMs: number, run: () => void): Disposable;
+  /** Calls `run` in the next turn of the event loop, after pending input. It cannot be cancelled. */
+  soon(run: () => void): void;
   /** Resolves after `delayMs`; rejects with the signal's reason when it is aborted first. */
   sleep(delayMs: number, signal?: AbortSignal): Promise<void>;
 }

@@ -1,8 +1,8 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import type { Socket } from 'node:net';
-import { agentV1, serverV1 } from '@berth/wire';
+import { agentV1, grpcNetwork, type RpcNetwork, serverV1 } from '@berth/wire';
 import type { World } from '@berth/world';
-import { type handleUnaryCall, Server, type ServerCredentials } from '@grpc/grpc-js';
+import type { handleUnaryCall, ServerCredentials } from '@grpc/grpc-js';
 import type { AgentGateway } from '../gateway/agent-gateway.ts';
 import { OpenConnections } from '../http/open-connections.ts';
 import type { RpcAuthenticator } from './rpc-authenticator.ts';
@@ -11,9 +11,11 @@ import type { ServerService } from './server-service.ts';
 export interface RpcListenerOptions {
   /** `host:port`. Port 0 selects a free port. */
   readonly address: string;
+  /** Default: gRPC over TCP. */
+  readonly rpc?: RpcNetwork;
   readonly credentials: ServerCredentials;
   /** Authenticates every call. */
-  readonly authenticator: RpcAuthenticator;
+  readonly authenticator: Pick<RpcAuthenticator, 'stream' | 'unary'>;
   readonly gateway: Pick<AgentGateway, 'session' | 'tunnel'>;
   readonly issuePodToken: handleUnaryCall<agentV1.PodTokenRequest, agentV1.PodToken>;
   readonly requestPodCertificate: handleUnaryCall<agentV1.PodKeyProof, agentV1.RequestedPodCertificate>;
@@ -47,7 +49,7 @@ const acceptedChannel = 'net.server.socket';
 export async function openRpcListener(options: RpcListenerOptions): Promise<RpcListener> {
   const { address, credentials, authenticator, gateway, issuePodToken, requestPodCertificate, servers, world } =
     options;
-  const server = new Server(serverOptions);
+  const server = (options.rpc ?? grpcNetwork).createServer(serverOptions);
   server.addService(sharedAgentGateway(), {
     session: authenticator.stream(gateway.session),
     tunnel: authenticator.stream(gateway.tunnel),
@@ -74,7 +76,8 @@ export async function openRpcListener(options: RpcListenerOptions): Promise<RpcL
     const { socket } = message as { readonly socket: Socket };
     if (socket.localPort === port) connections.add(socket);
   };
-  subscribe(acceptedChannel, note);
+  // The subscription is global, so it would keep a simulated server in memory after its process was killed.
+  if (options.rpc === undefined) subscribe(acceptedChannel, note);
   return {
     port,
     async [Symbol.asyncDispose]() {

@@ -1,4 +1,4 @@
-import { channelOptions, serverV1 } from '@berth/wire';
+import { channelOptions, grpcNetwork, type RpcNetwork, serverV1 } from '@berth/wire';
 import type { ChannelCredentials } from '@grpc/grpc-js';
 
 /** A lost server must be detected, and reconnected, within about a second. */
@@ -14,9 +14,11 @@ const serverChannel = channelOptions({
 /** One connection to each other server, opened when first needed. */
 export class ServerClients implements Disposable {
   readonly #credentials: ChannelCredentials;
+  readonly #rpc: RpcNetwork;
   readonly #clients = new Map<string, serverV1.ServerServiceClient>();
 
-  constructor(credentials: ChannelCredentials) {
+  constructor(credentials: ChannelCredentials, rpc: RpcNetwork = grpcNetwork) {
+    this.#rpc = rpc;
     this.#credentials = credentials;
   }
 
@@ -24,7 +26,7 @@ export class ServerClients implements Disposable {
   to(gatewayAddress: string): serverV1.ServerServiceClient {
     let client = this.#clients.get(gatewayAddress);
     if (client === undefined) {
-      client = new serverV1.ServerServiceClient(gatewayAddress, this.#credentials, serverChannel);
+      client = this.#rpc.connect(serverV1.ServerServiceClient, gatewayAddress, () => this.#credentials, serverChannel);
       this.#clients.set(gatewayAddress, client);
     }
     return client;

@@ -14,7 +14,16 @@ export interface RpcCaller {
 
 type AnyCall<In, Out> = ServerDuplexStream<In, Out> | ServerUnaryCall<In, Out>;
 
+const assignedCallers = new WeakMap<object, RpcCaller>();
+
+/** Sets the caller of a call that did not arrive over TLS, as in the cluster simulation. */
+export function assignCaller(call: object, caller: RpcCaller): void {
+  assignedCallers.set(call, caller);
+}
+
 export function callerOf<In, Out>(call: AnyCall<In, Out>): RpcCaller | undefined {
+  const assigned = assignedCallers.get(call);
+  if (assigned !== undefined) return assigned;
   const certificate = call.getAuthContext().sslPeerCertificate;
   if (certificate?.raw === undefined) return undefined;
   const requester = requesterOf(certificate);

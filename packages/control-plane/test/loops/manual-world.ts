@@ -24,6 +24,7 @@ export class ManualWorld implements World {
 
   readonly timers: World['timers'] = {
     after: (delayMs, run) => this.#add({ dueMs: this.#nowMs + delayMs, everyMs: undefined, run }),
+    soon: (run) => void setImmediate(run),
     every: (everyMs, run) => this.#add({ dueMs: this.#nowMs + everyMs, everyMs, run }),
     sleep: (delayMs, signal) =>
       new Promise((resolve, reject) => {

@@ -19,6 +19,7 @@ export function manualWorld(): ManualWorld {
     clock: { monotonicMs: () => nowMs, wallMs: () => Date.UTC(2026, 0, 1) + nowMs },
     timers: {
       after,
+      soon: (run) => void setImmediate(run),
       every: () => {
         throw new Error('scheduling uses no periodic timers');
       },

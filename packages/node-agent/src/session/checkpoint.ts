@@ -4,6 +4,9 @@ import { unfinishedSuffix, writeFileAtomically } from '../host/atomic-file.ts';
 
 export type CheckpointKind = 'pods' | 'config' | 'node' | 'network';
 
+/** The methods of a checkpoint, for one that is not kept in files. */
+export type CheckpointStore = Pick<Checkpoint, keyof Checkpoint>;
+
 export interface CheckpointEntry {
   readonly key: string;
   readonly bytes: Uint8Array;

@@ -5,7 +5,7 @@ import type { Log } from '../logging/log.ts';
 import type { PodManager } from '../pod/pod-manager.ts';
 import { type ConfigObject, type ConfigStore, configKey, isConfigKind } from '../pod-spec/config-store.ts';
 import { affectedClaims } from '../volume/affected-claims.ts';
-import type { Checkpoint } from './checkpoint.ts';
+import type { CheckpointStore } from './checkpoint.ts';
 import type { ServerPayload } from './server-session.ts';
 
 /** The server messages that describe the desired state of this node. */
@@ -17,7 +17,7 @@ export type AssignmentMessage = Extract<
 export interface NodeAssignmentOptions {
   readonly podManager: PodManager;
   readonly config: ConfigStore;
-  readonly checkpoint: Checkpoint;
+  readonly checkpoint: CheckpointStore;
   readonly log: Log;
   /** Called when the server has sent the full pod list. */
   readonly onSynced: (uids: ReadonlySet<string>) => void;

@@ -1,4 +1,4 @@
-import { agentV1, channelOptions } from '@berth/wire';
+import { agentV1, channelOptions, grpcNetwork, type RpcNetwork } from '@berth/wire';
 import type { World } from '@berth/world';
 import { type ClientDuplexStream, connectivityState, credentials, type ServiceError, status } from '@grpc/grpc-js';
 import type { NodeIdentity } from '../identity/node-identity.ts';
@@ -28,6 +28,8 @@ export interface ServerSessionOptions {
   readonly hello: agentV1.Hello;
   /** The connection timeout. */
   readonly connectMs: number;
+  /** Default: gRPC over TCP. */
+  readonly rpc?: RpcNetwork | undefined;
   readonly world: World;
   /** Called before any other message is delivered. */
   readonly onWelcome: (welcome: agentV1.Welcome, session: ServerSession) => void;
@@ -55,9 +57,14 @@ export class ServerSession {
   constructor(options: ServerSessionOptions) {
     this.#options = options;
     this.address = options.address;
-    const { world, identity } = options;
+    const { world, identity, rpc = grpcNetwork } = options;
     this.#lastMessageMs = world.clock.monotonicMs();
-    this.client = new agentV1.AgentGatewayClient(options.address, sessionCredentials(identity), sessionChannel);
+    this.client = rpc.connect(
+      agentV1.AgentGatewayClient,
+      options.address,
+      () => sessionCredentials(identity),
+      sessionChannel,
+    );
     this.#call = this.client.session();
     this.#call.on('data', (message: agentV1.ServerMessage) => this.#receive(message));
     this.#call.on('drain', () => {

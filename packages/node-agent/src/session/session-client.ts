@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { backoffDelay, nextBackoffDelay } from '@berth/api';
-import type { agentV1 } from '@berth/wire';
+import type { agentV1, RpcNetwork } from '@berth/wire';
 import { jitteredDelayMs, type World } from '@berth/world';
 import { type CallOptions, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import type { NodeIdentity } from '../identity/node-identity.ts';
@@ -45,6 +45,8 @@ const noServer: SessionEnd = { kind: 'lost', reason: 'no other server is known' 
 export interface SessionClientOptions {
   readonly identity: () => NodeIdentity;
   readonly servers: Pick<KnownServers, 'list' | 'learn'>;
+  /** Default: gRPC over TCP. */
+  readonly rpc?: RpcNetwork;
   readonly world: World;
   readonly log: Log;
   readonly reports: ReportQueue;
@@ -231,7 +233,7 @@ export class SessionClient implements AsyncDisposable {
 
   /** Resolves to undefined once the server has sent `welcome`, or to the reason for the failure. */
   async #open(address: string, hasSession: boolean, handlers: SessionHandlers): Promise<SessionEnd | undefined> {
-    const { identity, world } = this.#options;
+    const { identity, rpc, world } = this.#options;
     const session = new ServerSession({
       address,
       identity: identity(),
@@ -243,6 +245,7 @@ export class SessionClient implements AsyncDisposable {
         isDuplicate: this.#rejection !== undefined,
       },
       connectMs: backoffDelay(this.#rotation.rounds - 1, connectMsMin, connectMsMax),
+      rpc,
       world,
       onWelcome: (welcome, from) => this.#begin(welcome, from, handlers),
       onMessage: (payload, from) => {

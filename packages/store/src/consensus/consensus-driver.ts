@@ -12,7 +12,9 @@ import {
   type RaftState,
   step,
 } from '@berth/raft';
+import { grpcNetwork, type RpcNetwork } from '@berth/wire';
 import type { World } from '@berth/world';
+import { type Disk, realDisk } from '../host/disk.ts';
 import type { AdminRequest } from '../link/admin.ts';
 import type { CoreIdentity, CoreOptions, FromCore, StateFound, ToCore } from '../link/core-messages.ts';
 import { isNeededToFreeSpace } from '../state/low-disk-commands.ts';
@@ -42,6 +44,13 @@ const periodicTasksMs = 1_000;
 
 type Post = (message: FromCore, transfer?: readonly ArrayBuffer[]) => void;
 
+/** What the cluster simulation replaces in the consensus thread. */
+export interface CorePorts {
+  readonly disk: Disk;
+  readonly rpc: RpcNetwork;
+  readonly credentials: PeerCredentials;
+}
+
 /**
  * Drives the Raft core: feeds it events and executes its effects, without making decisions itself. It owns the log, the
  * peer connections and the ticker. It reaches the main thread only by messages, so neither thread blocks the other.
@@ -54,7 +63,6 @@ export class ConsensusDriver {
   readonly #state: RaftState;
   readonly #opened: OpenedDirectory;
   readonly #writer: LogWriter;
-  readonly #credentials: PeerCredentials;
   readonly #transport: PeerTransport;
   readonly #snapshots: SnapshotTraffic;
   readonly #administration: Administration;
@@ -79,16 +87,17 @@ export class ConsensusDriver {
     options: CoreOptions,
     post: Post,
     openState: (directory: string) => Promise<StateFound>,
+    ports: CorePorts = { disk: realDisk, rpc: grpcNetwork, credentials: new PeerCredentials(options.tls) },
   ): Promise<ConsensusDriver> {
-    const opened = await openDirectory(world, options, openState);
-    const incoming = new IncomingSnapshot(opened.directory.incoming);
+    const opened = await openDirectory(world, options, openState, ports.disk);
+    const incoming = new IncomingSnapshot(opened.directory.incoming, ports.disk);
     const partialSnapshot = await incoming.resume();
     const { identity, incarnation } = opened.promises.promises;
     const raftOptions = coreRaftOptions(options, memberId(identity.memberId), incarnation, world.random);
     const acceptsOnLowDisk = (payload: Uint8Array): boolean =>
       driver.#disk?.hasSpaceFor(payload.length) === true && isNeededToFreeSpace(payload);
     const state = createRaft({ ...raftOptions, acceptsOnLowDisk }, { ...opened.log.stored, partialSnapshot });
-    const driver: ConsensusDriver = new ConsensusDriver(world, options, post, opened, incoming, state);
+    const driver: ConsensusDriver = new ConsensusDriver(world, options, post, opened, incoming, state, ports);
     await driver.#begin();
     return driver;
   }
@@ -100,6 +109,7 @@ export class ConsensusDriver {
     opened: OpenedDirectory,
     incoming: IncomingSnapshot,
     state: RaftState,
+    { credentials, rpc }: CorePorts,
   ) {
     this.#world = world;
     this.#options = options;
@@ -124,7 +134,6 @@ export class ConsensusDriver {
     this.#administration = new Administration({ world, groupId: identity.groupId, configuration, dispatch });
     this.#routing = new AdminRouting(identity.groupId, state, this.#administration);
     this.#roundTrips = new RoundTrips(() => world.clock.monotonicMs());
-    this.#credentials = new PeerCredentials(options.tls);
     this.#health = new LoopHealth(world, options.timings.tickMs);
     this.#lagTransfer = new LagTransfer({
       electionMs: options.timings.electionMs,
@@ -135,7 +144,8 @@ export class ConsensusDriver {
     });
     this.#transport = new PeerTransport({
       world,
-      credentials: this.#credentials,
+      credentials,
+      rpc,
       listen: options.listen,
       self: {
         ...protocol,
@@ -219,7 +229,7 @@ export class ConsensusDriver {
       (elapsedTicks) => this.dispatch({ kind: 'tick', elapsedTicks }),
       (lagMs) => this.#health.note(lagMs),
     );
-    this.#disk = new DiskSpace(this.#world, this.#opened.directory.path, this.#options.diskReserveBytes, (low) =>
+    this.#disk = new DiskSpace(this.#world, this.#opened.directory, this.#options.diskReserveBytes, (low) =>
       this.dispatch({ kind: 'disk-space', low }),
     );
     this.#running.push(this.#world.timers.every(periodicTasksMs, () => this.#runPeriodicTasks()));

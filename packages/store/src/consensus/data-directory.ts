@@ -1,23 +1,25 @@
-import { mkdir, open, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Random } from '@berth/world';
+import { type Disk, realDisk } from '../host/disk.ts';
 
 /** The layout of a member's data directory. */
 export class DataDirectory {
+  readonly disk: Disk;
   readonly path: string;
   readonly log: string;
   /** A snapshot that is being received. */
   readonly incoming: string;
 
-  constructor(path: string) {
+  constructor(path: string, disk: Disk = realDisk) {
+    this.disk = disk;
     this.path = path;
     this.log = join(path, 'log');
     this.incoming = join(path, 'incoming');
   }
 
   async make(): Promise<void> {
-    await mkdir(this.path, { recursive: true, mode: 0o700 });
-    await mkdir(this.incoming, { recursive: true });
+    await this.disk.mkdir(this.path, { recursive: true, mode: 0o700 });
+    await this.disk.mkdir(this.incoming, { recursive: true });
   }
 
   state(directory: string): string {
@@ -26,14 +28,14 @@ export class DataDirectory {
 
   /** Deletes all state directories but the active one. They are left over from interrupted snapshot installs. */
   async deleteOtherStates(inUse: string): Promise<void> {
-    for (const name of await readdir(this.path))
-      if (name.startsWith('state-') && name !== inUse) await rm(join(this.path, name), { recursive: true });
+    for (const name of await this.disk.readdir(this.path))
+      if (name.startsWith('state-') && name !== inUse) await this.disk.rm(join(this.path, name), { recursive: true });
   }
 
   /** Renames a log that cannot be opened, and keeps it for inspection. */
   async setLogAside(wallMs: number): Promise<string> {
     const aside = `${this.log}-damaged-${wallMs}`;
-    await rename(this.log, aside);
+    await this.disk.rename(this.log, aside);
     return aside;
   }
 }
@@ -60,13 +62,13 @@ export function nextStateDirectory(directory: string): string {
  * Returns the UUID of a data directory, creating it if needed. A server presents it when it joins and on every
  * connection. A wiped directory gets a new UUID, so it cannot be mistaken for the old one.
  */
-export async function dataDirectoryId(path: string, random: Random): Promise<string> {
-  await mkdir(path, { recursive: true, mode: 0o700 });
+export async function dataDirectoryId(path: string, random: Random, disk: Disk = realDisk): Promise<string> {
+  await disk.mkdir(path, { recursive: true, mode: 0o700 });
   const file = join(path, 'directory-id');
-  const found = await readFile(file, 'utf8').catch(() => undefined);
+  const found = await disk.readFile(file).then(String, () => undefined);
   if (found !== undefined && /^[0-9a-f-]{36}\n$/.test(found)) return found.trim();
   const id = random.uuid();
-  const handle = await open(file, 'w', 0o600);
+  const handle = await disk.open(file, 'w', 0o600);
   await handle.writeFile(`${id}\n`);
   await handle.sync();
   await handle.close();

@@ -1,6 +1,6 @@
-import { statfs } from 'node:fs/promises';
 import { inspect, type RaftState } from '@berth/raft';
 import type { World } from '@berth/world';
+import type { DataDirectory } from './data-directory.ts';
 
 const checkEveryMs = 1_000;
 /** Hysteresis: free space must exceed the reserve by this factor, or the disk-full state would flap. */
@@ -18,12 +18,17 @@ export class DiskSpace {
   #checking = false;
 
   /** `reserveBytes` undefined: 5 % of the disk, at most 1 GiB. */
-  constructor(world: World, path: string, reserveBytes: number | undefined, changed: (low: boolean) => void) {
+  constructor(
+    world: World,
+    { disk, path }: DataDirectory,
+    reserveBytes: number | undefined,
+    changed: (low: boolean) => void,
+  ) {
     const check = async (): Promise<void> => {
       if (this.#checking) return;
       this.#checking = true;
       try {
-        const { bavail, bsize, blocks } = await statfs(path);
+        const { bavail, bsize, blocks } = await disk.statfs(path);
         this.#freeBytes = bavail * bsize;
         const reserve = reserveBytes ?? Math.min(reserveMax, blocks * bsize * reserveShare);
         const low = this.#freeBytes < reserve * (this.#low ? recoverFactor : 1);

@@ -1,7 +1,7 @@
-import { type FileHandle, mkdir, open, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { decodeBase, encodeBase, type SnapshotMeta, type StoredState } from '@berth/raft';
+import { type Disk, type DiskFile, realDisk } from '../host/disk.ts';
 
 /** Metadata of a partially received snapshot. */
 interface PartialSnapshotMeta {
@@ -16,9 +16,11 @@ interface PartialSnapshotMeta {
  */
 export class IncomingSnapshot {
   readonly #directory: string;
-  #file: { readonly snapshotId: number; readonly handle: FileHandle; bytes: number } | undefined;
+  readonly #disk: Disk;
+  #file: { readonly snapshotId: number; readonly handle: DiskFile; bytes: number } | undefined;
 
-  constructor(directory: string) {
+  constructor(directory: string, disk: Disk = realDisk) {
+    this.#disk = disk;
     this.#directory = directory;
   }
 
@@ -28,8 +30,8 @@ export class IncomingSnapshot {
 
   /** Returns the partial snapshot that an earlier process received, or undefined if there is no usable one. */
   async resume(): Promise<StoredState['partialSnapshot']> {
-    const meta = await readFile(this.#metaPath, 'utf8').then(
-      (text) => JSON.parse(text) as PartialSnapshotMeta,
+    const meta = await this.#disk.readFile(this.#metaPath).then(
+      (bytes) => JSON.parse(bytes.toString()) as PartialSnapshotMeta,
       () => undefined,
     );
     const base = meta === undefined ? undefined : decodeBase(Buffer.from(meta.base, 'base64'));
@@ -37,7 +39,7 @@ export class IncomingSnapshot {
       await this.#clear();
       return undefined;
     }
-    const handle = await open(this.path(meta.snapshotId), 'r+').catch(() => undefined);
+    const handle = await this.#disk.open(this.path(meta.snapshotId), 'r+').catch(() => undefined);
     if (handle === undefined) return undefined;
     const { size } = await handle.stat();
     this.#file = { snapshotId: meta.snapshotId, handle, bytes: size };
@@ -71,8 +73,8 @@ export class IncomingSnapshot {
     await this.#close();
     await this.#clear();
     const meta: PartialSnapshotMeta = { snapshotId, base: Buffer.from(encodeBase(base)).toString('base64') };
-    const handle = await open(this.path(snapshotId), 'w+');
-    await writeFile(this.#metaPath, JSON.stringify(meta));
+    const handle = await this.#disk.open(this.path(snapshotId), 'w+');
+    await this.#disk.writeFile(this.#metaPath, JSON.stringify(meta));
     this.#file = { snapshotId, handle, bytes: 0 };
   }
 
@@ -82,8 +84,8 @@ export class IncomingSnapshot {
   }
 
   async #clear(): Promise<void> {
-    await rm(this.#directory, { recursive: true, force: true });
-    await mkdir(this.#directory, { recursive: true });
+    await this.#disk.rm(this.#directory, { recursive: true, force: true });
+    await this.#disk.mkdir(this.#directory, { recursive: true });
   }
 
   get #metaPath(): string {

@@ -7,7 +7,8 @@ import {
   type LogBase,
   memberId,
 } from '@berth/raft';
-import { firstStateDirectory } from './data-directory.ts';
+import { type Disk, realDisk } from '../host/disk.ts';
+import { type DataDirectory, firstStateDirectory } from './data-directory.ts';
 import { LogDatabase } from './log-database.ts';
 import { type Identity, PromiseFile, type Watermark } from './promise-file.ts';
 
@@ -20,17 +21,22 @@ export type Initialization =
 
 /** Creates the log first, so that a directory without promise files is known never to have been used. */
 export async function initializeDirectory(
-  directories: { readonly path: string; readonly log: string },
+  { disk, log, path }: DataDirectory,
   identity: Identity,
   initialization: Initialization,
 ): Promise<void> {
-  await writeFirstLog(directories.log, initialBase(identity, initialization), firstStateDirectory);
-  await writeFirstPromises(directories.path, identity, { index: 0, chain: 0 }, initialHardState, firstStateDirectory);
+  await writeFirstLog(log, initialBase(identity, initialization), firstStateDirectory, disk);
+  await writeFirstPromises(path, identity, { index: 0, chain: 0 }, initialHardState, firstStateDirectory, disk);
 }
 
 /** Creates an empty log that starts at `base`. */
-export async function writeFirstLog(directory: string, base: LogBase, stateFolder: string): Promise<void> {
-  const database = await LogDatabase.open(directory);
+export async function writeFirstLog(
+  directory: string,
+  base: LogBase,
+  stateFolder: string,
+  disk: Disk = realDisk,
+): Promise<void> {
+  const database = await LogDatabase.open(directory, disk);
   try {
     const batch = database.batch();
     batch.base({ base, chain: 0, generation: 1, stateFolder });
@@ -47,15 +53,20 @@ export async function writeFirstPromises(
   watermark: Watermark,
   hardState: HardState,
   stateFolder: string,
+  disk: Disk = realDisk,
 ): Promise<void> {
-  const promises = await PromiseFile.open(path, {
-    identity,
-    incarnation: 0,
-    hardState,
-    hardStateSeq: 0,
-    watermark,
-    stateFolder,
-  });
+  const promises = await PromiseFile.open(
+    path,
+    {
+      identity,
+      incarnation: 0,
+      hardState,
+      hardStateSeq: 0,
+      watermark,
+      stateFolder,
+    },
+    disk,
+  );
   await promises.close();
 }
 

@@ -1,8 +1,8 @@
 import { crc32 } from 'node:zlib';
 import { type Entry, parseEntryFrame } from '@berth/raft';
-import { ClassicLevel } from 'classic-level';
 import { CodecError } from '../codec/byte-reader.ts';
 import { ByteWriter } from '../codec/byte-writer.ts';
+import { type Disk, type Level, realDisk } from '../host/disk.ts';
 import type { ChainIndex } from './chain-index.ts';
 import {
   decodeBase,
@@ -18,8 +18,7 @@ import {
   type StoredHardState,
 } from './log-records.ts';
 
-type LogLevel = ClassicLevel<string, Uint8Array>;
-type LogBatch = ReturnType<LogLevel['batch']>;
+type LogBatch = ReturnType<Level['batch']>;
 
 const readAtOnce = 256;
 
@@ -32,20 +31,18 @@ export interface StoredEntry {
 
 /** Entries, base and hard state in a LevelDB of their own, so that the state's compaction never stalls an append. */
 export class LogDatabase {
-  readonly #level: LogLevel;
+  readonly #level: Level;
   readonly #scratch = new ByteWriter(64 * 1024);
   /** Other generations, and this generation up to this index, have been deleted. */
   #cleared: { readonly generation: number; readonly index: number } | undefined;
 
-  private constructor(level: LogLevel) {
+  private constructor(level: Level) {
     this.#level = level;
   }
 
   /** Uses small buffers, because larger ones only lengthen the pauses. Values are mostly text and compress well. */
-  static async open(directory: string): Promise<LogDatabase> {
-    const level: LogLevel = new ClassicLevel(directory, { keyEncoding: 'utf8', valueEncoding: 'view' });
-    await level.open();
-    return new LogDatabase(level);
+  static async open(directory: string, disk: Disk = realDisk): Promise<LogDatabase> {
+    return new LogDatabase(await disk.openLevel(directory));
   }
 
   /** Undefined when there is none; throws a `CodecError` when it is damaged. */

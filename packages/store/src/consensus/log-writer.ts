@@ -102,7 +102,7 @@ export class LogWriter {
 
   async #work(): Promise<void> {
     // Let writes that have already arrived join the first batch.
-    await new Promise((resolve) => setImmediate(resolve));
+    await new Promise<void>((resolve) => this.#world.timers.soon(resolve));
     try {
       while (this.#queue.length > 0) await this.#commitBatch();
     } catch (error) {

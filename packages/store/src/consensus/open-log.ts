@@ -1,6 +1,5 @@
 import { type Entry, type HardState, type LogBase, LogSummarizer, type LogSummary, term } from '@berth/raft';
 import { CodecError } from '../codec/byte-reader.ts';
-import { checkLevelFiles } from '../leveldb/level-files.ts';
 import type { StorageFindings } from '../link/storage-report.ts';
 import { ChainIndex, nextChain } from './chain-index.ts';
 import type { DataDirectory } from './data-directory.ts';
@@ -38,11 +37,11 @@ export async function openLog(
   promises: Promises,
   findings: StorageFindings,
 ): Promise<OpenedLog> {
-  const { journals, damage } = await checkLevelFiles(directory.log);
+  const { journals, damage } = await directory.disk.checkLevelFiles(directory.log);
   if (damage !== undefined) throw new LogUnusable(`the log's file ${damage}`);
   if (journals.kind === 'damaged') findings.lost(`the log's journal ${journals.reason}`);
   if (journals.kind === 'torn') findings.torn(`the log's journal ${journals.reason}`);
-  const database = await openDatabase(directory.log);
+  const database = await openDatabase(directory);
   try {
     const storedBase = await readBase(database);
     const { hardState, hardStateSeq } = await readHardState(database, promises, findings);
@@ -56,13 +55,13 @@ export async function openLog(
   }
 }
 
-async function openDatabase(directory: string): Promise<LogDatabase> {
+async function openDatabase({ disk, log }: DataDirectory): Promise<LogDatabase> {
   try {
-    return await LogDatabase.open(directory);
+    return await LogDatabase.open(log, disk);
   } catch (error) {
     const { cause } = error as Error;
     if ((cause as { code?: string } | undefined)?.code === 'LEVEL_LOCKED')
-      throw new Error(`another process uses the data directory of ${directory}`, { cause: error });
+      throw new Error(`another process uses the data directory of ${log}`, { cause: error });
     throw new LogUnusable(`LevelDB cannot open the log: ${String(cause ?? error)}`, { cause: error });
   }
 }

@@ -1,8 +1,7 @@
-import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import type { HardState } from '@berth/raft';
-import { syncDirectory } from '../codec/sync-directory.ts';
+import { type Disk, type DiskFile, realDisk } from '../host/disk.ts';
 
 /** The member that a data directory belongs to. Only a restore or a recovery changes it. */
 export interface Identity {
@@ -52,30 +51,30 @@ export interface FoundPromises {
 
 /** Two checksummed files of 4 KiB, written alternately and synced, so that a torn write leaves the other one intact. */
 export class PromiseFile {
-  readonly #files: readonly [FileHandle, FileHandle];
+  readonly #files: readonly [DiskFile, DiskFile];
   #seq: number;
   #promises: Promises;
   #writing: Promise<void> = Promise.resolve();
 
-  private constructor(files: readonly [FileHandle, FileHandle], seq: number, promises: Promises) {
+  private constructor(files: readonly [DiskFile, DiskFile], seq: number, promises: Promises) {
     this.#files = files;
     this.#seq = seq;
     this.#promises = promises;
   }
 
-  static async read(directory: string): Promise<FoundPromises> {
-    const { best, damaged } = await readBest(directory);
+  static async read(directory: string, disk: Disk = realDisk): Promise<FoundPromises> {
+    const { best, damaged } = await readBest(disk, directory);
     return { promises: best?.promises, damaged };
   }
 
   /** Opens the files for writing and makes `promises` durable in both of them. */
-  static async open(directory: string, promises: Promises): Promise<PromiseFile> {
-    const { best } = await readBest(directory);
-    const files = [await openFile(directory, names[0]), await openFile(directory, names[1])] as const;
+  static async open(directory: string, promises: Promises, disk: Disk = realDisk): Promise<PromiseFile> {
+    const { best } = await readBest(disk, directory);
+    const files = [await openFile(disk, directory, names[0]), await openFile(disk, directory, names[1])] as const;
     const file = new PromiseFile(files, best?.seq ?? 0, promises);
     await file.update({});
     await file.update({});
-    await syncDirectory(directory);
+    await disk.syncDirectory(directory);
     return file;
   }
 
@@ -105,11 +104,11 @@ export class PromiseFile {
   }
 }
 
-async function readBest(directory: string): Promise<{ best: Copy | undefined; damaged: number }> {
+async function readBest(disk: Disk, directory: string): Promise<{ best: Copy | undefined; damaged: number }> {
   let best: Copy | undefined;
   let damaged = 0;
   for (const name of names) {
-    const bytes = await readFileIfThere(join(directory, name));
+    const bytes = await readFileIfThere(disk, join(directory, name));
     if (bytes === undefined) continue;
     const copy = decodeCopy(bytes);
     if (copy === undefined) damaged += 1;
@@ -140,14 +139,14 @@ function decodeCopy(bytes: Buffer): Copy | undefined {
   return { ...copy, promises: { ...copy.promises, hardState: { term, vote, quarantinedUpTo } } };
 }
 
-async function openFile(directory: string, name: string): Promise<FileHandle> {
+async function openFile(disk: Disk, directory: string, name: string): Promise<DiskFile> {
   const path = join(directory, name);
-  return await open(path, 'r+').catch(() => open(path, 'w+', 0o600));
+  return await disk.open(path, 'r+').catch(() => disk.open(path, 'w+', 0o600));
 }
 
-async function readFileIfThere(path: string): Promise<Buffer | undefined> {
+async function readFileIfThere(disk: Disk, path: string): Promise<Buffer | undefined> {
   try {
-    const file = await open(path, 'r');
+    const file = await disk.open(path, 'r');
     try {
       return await file.readFile();
     } finally {

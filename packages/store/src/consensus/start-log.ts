@@ -62,7 +62,7 @@ async function startWithoutLog(request: StartLogRequest): Promise<StartedLog> {
   const state = await request.openState(promises.stateFolder);
   if (state.kind === 'damaged') findings.lost(`the state is damaged: ${state.reason}`);
   const base = state.kind === 'whole' ? state.base : emptyBase;
-  const database = await LogDatabase.open(directory.log);
+  const database = await LogDatabase.open(directory.log, directory.disk);
   const hardState = { ...promises.hardState, term: laterTerm(promises.hardState.term, base.term) };
   return await restartLog(
     database,

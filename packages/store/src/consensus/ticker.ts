@@ -41,8 +41,8 @@ export class Ticker {
       return;
     }
     this.#yielding = true;
-    setImmediate(() =>
-      setImmediate(() => {
+    this.#world.timers.soon(() =>
+      this.#world.timers.soon(() => {
         this.#yielding = false;
         this.#emitTick();
       }),

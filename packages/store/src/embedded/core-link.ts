@@ -16,7 +16,17 @@ const firstCollectionMb = 48;
 const youngGenerationMb = 6;
 
 /** The main thread's handle to the consensus thread. */
-export class CoreLink {
+export type CoreLink = Pick<WorkerLink, 'post' | 'stop' | 'waitForFailedStart'>;
+
+export type OpenCoreLink = (
+  options: CoreOptions,
+  receive: (message: FromCore) => void,
+  failed: (reason: string) => void,
+) => CoreLink;
+
+export const openWorkerLink: OpenCoreLink = (options, receive, failed) => new WorkerLink(options, receive, failed);
+
+class WorkerLink {
   readonly #worker: Worker;
   readonly #ended = Promise.withResolvers<void>();
   #stopping = false;

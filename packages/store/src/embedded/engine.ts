@@ -8,7 +8,7 @@ import type { StorageReport } from '../link/storage-report.ts';
 import type { Outcome } from '../state/state-machine.ts';
 import type { PeerTls, RestrictedServers } from '../transport/peer-credentials.ts';
 import { ClusterView } from './cluster-view.ts';
-import { CoreLink } from './core-link.ts';
+import type { CoreLink } from './core-link.ts';
 import { LeaderMaintenance } from './leader-maintenance.ts';
 import { MemberRecordUpdater } from './member-record-updater.ts';
 import type { EmbeddedMetrics } from './metrics.ts';
@@ -52,7 +52,7 @@ export class Engine {
   constructor(world: World, options: CompiledOptions) {
     this.#world = world;
     this.#options = options;
-    const { core, requestTimeoutMs: timeoutMs } = options;
+    const { core, ports, requestTimeoutMs: timeoutMs } = options;
     const failed = (error: unknown): void =>
       this.#fail(error instanceof Error ? (error.stack ?? error.message) : String(error));
     const listener: ReplicaListener = {
@@ -61,7 +61,7 @@ export class Engine {
       stateReplaced: () => this.#stateReplaced(),
       failed,
     };
-    this.replica = new Replica(world, core.dataDirectory, listener, options.retention);
+    this.replica = new Replica(world, core.dataDirectory, listener, options.retention, ports.disk);
     const timing = { world, view: this.view, electionMs: core.timings.electionMs, timeoutMs };
     this.proposer = new Proposer({ ...timing, send: (proposals) => this.#propose(proposals) });
     this.reads = new ReadBarrier({
@@ -71,7 +71,7 @@ export class Engine {
       ask: (id) => this.#link.post({ kind: 'read', id }),
     });
     this.#sending = new SnapshotSending(world);
-    this.#staging = new SnapshotStaging(core.dataDirectory, options.onDamage);
+    this.#staging = new SnapshotStaging(core.dataDirectory, options.onDamage, ports.disk);
     this.#maintenance = new LeaderMaintenance({
       world,
       retention: options.retention,
@@ -82,10 +82,10 @@ export class Engine {
     });
     const directories = (): string[] =>
       ['log', this.replica.directory].map((directory) => join(core.dataDirectory, directory));
-    this.#scrubber = new Scrubber(world, options.scrubPauseMs, directories, options.onDamage);
+    this.#scrubber = new Scrubber(world, ports.disk, options.scrubPauseMs, directories, options.onDamage);
     this.#recordUpdater = new MemberRecordUpdater(core.address, this.view, (request) => this.administer(request));
     this.replica.preload();
-    this.#link = new CoreLink(core, (message) => this.#receive(message), failed);
+    this.#link = ports.openCoreLink(core, (message) => this.#receive(message), failed);
   }
 
   get identity(): CoreIdentity {

@@ -1,14 +1,18 @@
 import type { Notice } from '@berth/raft';
 import type { World } from '@berth/world';
+import { type Disk, realDisk } from '../host/disk.ts';
 import type { CoreOptions, CoreTimings } from '../link/core-messages.ts';
 import { encodeAddress } from '../member-record.ts';
 import { defaultRetention, type Retention } from '../retention.ts';
 import type { MemberAddress } from '../store.ts';
 import type { PeerTls } from '../transport/peer-credentials.ts';
+import { type OpenCoreLink, openWorkerLink } from './core-link.ts';
 import type { Admission } from './members.ts';
 
 export interface EmbeddedStoreOptions {
   readonly world: World;
+  /** Default: the real disk, and a worker thread for the consensus core. */
+  readonly ports?: StorePorts;
   /** This member's data directory. It is created if it does not exist. */
   readonly dataDirectory: string;
   /** This server's name and advertised addresses. */
@@ -46,6 +50,12 @@ export interface EmbeddedStoreOptions {
   readonly onDamage?: (damage: string) => void;
 }
 
+/** What the cluster simulation replaces in the main thread. */
+export interface StorePorts {
+  readonly disk: Disk;
+  readonly openCoreLink: OpenCoreLink;
+}
+
 export interface LogLimits {
   /** Maximum distance between checkpoints, after which the log can be compacted. Default 10,000 entries, 64 MiB. */
   readonly checkpointEntries: number;
@@ -59,6 +69,7 @@ export interface LogLimits {
 
 export interface CompiledOptions {
   readonly core: CoreOptions;
+  readonly ports: StorePorts;
   readonly retention: Retention;
   readonly requestTimeoutMs: number;
   readonly maintenanceEveryMs: number;
@@ -89,6 +100,7 @@ export function compileOptions(options: EmbeddedStoreOptions): CompiledOptions {
   };
   return {
     core,
+    ports: options.ports ?? { disk: realDisk, openCoreLink: openWorkerLink },
     retention: { ...defaultRetention, ...options.retention },
     requestTimeoutMs: options.requestTimeoutMs ?? 10_000,
     maintenanceEveryMs: options.maintenanceEveryMs ?? 30_000,

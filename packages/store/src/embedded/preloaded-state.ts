@@ -1,6 +1,6 @@
-import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isStateDirectory } from '../consensus/data-directory.ts';
+import { type Disk, realDisk } from '../host/disk.ts';
 import { type OpenedMachine, openIntactMachine } from '../state/load-machine.ts';
 
 interface Preloaded {
@@ -15,8 +15,8 @@ interface Preloaded {
 export class PreloadedState {
   readonly #opening: Promise<Preloaded | undefined>;
 
-  constructor(dataDirectory: string) {
-    this.#opening = open(dataDirectory).catch(() => undefined);
+  constructor(dataDirectory: string, disk: Disk = realDisk) {
+    this.#opening = open(dataDirectory, disk).catch(() => undefined);
   }
 
   /** Returns the preloaded state if it is from this directory, and otherwise closes it. Call only once. */
@@ -28,9 +28,9 @@ export class PreloadedState {
   }
 }
 
-async function open(dataDirectory: string): Promise<Preloaded | undefined> {
-  const [directory, ...others] = (await readdir(dataDirectory)).filter(isStateDirectory);
+async function open(dataDirectory: string, disk: Disk): Promise<Preloaded | undefined> {
+  const [directory, ...others] = (await disk.readdir(dataDirectory)).filter(isStateDirectory);
   if (directory === undefined || others.length > 0) return undefined;
-  const machine = await openIntactMachine(join(dataDirectory, directory));
+  const machine = await openIntactMachine(join(dataDirectory, directory), disk);
   return machine === undefined ? undefined : { directory, machine };
 }

@@ -181,7 +181,7 @@ export class Proposer {
     pending.attempts += 1;
     pending.sentInRound = this.#round;
     this.#outbox.push(pending);
-    if (this.#outbox.length === 1) setImmediate(() => this.#flush());
+    if (this.#outbox.length === 1) this.#port.world.timers.soon(() => this.#flush());
   }
 
   /**

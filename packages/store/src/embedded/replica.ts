@@ -1,8 +1,8 @@
-import { rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Entry, LogBase } from '@berth/raft';
 import type { World } from '@berth/world';
 import { unpackFrames } from '../consensus/frame-packing.ts';
+import { type Disk, realDisk } from '../host/disk.ts';
 import type { StateFound } from '../link/core-messages.ts';
 import { defaultRetention, type Retention, segmentBytesOf } from '../retention.ts';
 import type { ImportedState } from '../snapshot/snapshot-import.ts';
@@ -46,6 +46,7 @@ interface OpenedState {
 export class Replica {
   readonly #world: World;
   readonly #path: string;
+  readonly #disk: Disk;
   readonly #listener: ReplicaListener;
   readonly watches: WatchHub;
   readonly waiters: AppliedWaiters;
@@ -63,7 +64,14 @@ export class Replica {
   #retiring: Promise<void> = Promise.resolve();
   #closed = false;
 
-  constructor(world: World, path: string, listener: ReplicaListener, retention: Retention = defaultRetention) {
+  constructor(
+    world: World,
+    path: string,
+    listener: ReplicaListener,
+    retention: Retention = defaultRetention,
+    disk: Disk = realDisk,
+  ) {
+    this.#disk = disk;
     this.#segmentBytes = segmentBytesOf(retention);
     this.#world = world;
     this.#path = path;
@@ -94,7 +102,7 @@ export class Replica {
 
   /** Starts to open the state before the consensus thread has named its directory. */
   preload(): void {
-    this.#preloaded = new PreloadedState(this.#path);
+    this.#preloaded = new PreloadedState(this.#path, this.#disk);
   }
 
   /** Opens and verifies the state in a directory. A corrupt state is moved aside and replaced by an empty one. */
@@ -110,7 +118,7 @@ export class Replica {
     } catch (error) {
       if (!(error instanceof StateDamage)) throw error;
       const aside = await this.#setAside(path);
-      this.#opened = { directory, database: await StateDatabase.open(path), loaded: undefined };
+      this.#opened = { directory, database: await StateDatabase.open(path, this.#disk), loaded: undefined };
       return { kind: 'damaged', reason: `${error.message}; it was moved to ${aside}` };
     }
   }
@@ -151,7 +159,7 @@ export class Replica {
     this.#state = this.#inUse(imported.machine, imported.database, startOf(imported));
     this.#retiring = this.#retiring
       .then(() => old.close())
-      .then(() => rm(oldPath, { recursive: true, force: true }))
+      .then(() => this.#disk.rm(oldPath, { recursive: true, force: true }))
       .catch((error) => this.#listener.failed(error));
     this.watches.catchUpAll();
     this.#listener.stateReplaced();
@@ -186,7 +194,7 @@ export class Replica {
     const endMs = clock.monotonicMs() + lockWaitMsMax;
     for (;;) {
       try {
-        return await openMachine(path);
+        return await openMachine(path, undefined, this.#disk);
       } catch (error) {
         if (!(error instanceof StateInUse) || clock.monotonicMs() > endMs) throw error;
         await timers.sleep(lockRetryMs);
@@ -197,8 +205,8 @@ export class Replica {
   /** Keeps a corrupt state for inspection, replacing any earlier one. */
   async #setAside(path: string): Promise<string> {
     const aside = join(this.#path, 'damaged-state');
-    await rm(aside, { recursive: true, force: true });
-    await rename(path, aside);
+    await this.#disk.rm(aside, { recursive: true, force: true });
+    await this.#disk.rename(path, aside);
     return aside;
   }
 
@@ -215,7 +223,8 @@ export class Replica {
       while (this.#next < this.#queue.length && !this.#closed) {
         this.#slice();
         if (this.state.writer.backlogBytes > backlogBytesMax) await this.state.writer.idle();
-        else if (this.#next < this.#queue.length) await new Promise((resolve) => setImmediate(resolve));
+        else if (this.#next < this.#queue.length)
+          await new Promise<void>((resolve) => this.#world.timers.soon(resolve));
       }
     } catch (error) {
       this.#closed = true;

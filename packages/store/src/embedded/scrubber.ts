@@ -1,6 +1,6 @@
-import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { World } from '@berth/world';
+import type { Disk } from '../host/disk.ts';
 import { checkTable } from '../leveldb/table-check.ts';
 
 /** The scrubber's results so far. */
@@ -21,6 +21,7 @@ const damageKept = 16;
 export class Scrubber {
   readonly #directories: () => readonly string[];
   readonly #found: (damage: string) => void;
+  readonly #disk: Disk;
   readonly #timer: Disposable;
   readonly #damage: string[] = [];
   #queue: string[] = [];
@@ -28,9 +29,16 @@ export class Scrubber {
   #working = false;
 
   /** `found` is called once for each corrupt file. */
-  constructor(world: World, pauseMs: number, directories: () => readonly string[], found: (damage: string) => void) {
+  constructor(
+    world: World,
+    disk: Disk,
+    pauseMs: number,
+    directories: () => readonly string[],
+    found: (damage: string) => void,
+  ) {
     this.#directories = directories;
     this.#found = found;
+    this.#disk = disk;
     this.#timer = world.timers.every(pauseMs, () => void this.#next());
   }
 
@@ -46,7 +54,7 @@ export class Scrubber {
     if (this.#working) return;
     this.#working = true;
     try {
-      if (this.#queue.length === 0) this.#queue = await tablesIn(this.#directories());
+      if (this.#queue.length === 0) this.#queue = await tablesIn(this.#disk, this.#directories());
       const file = this.#queue.shift();
       if (file !== undefined) await this.#check(file);
     } finally {
@@ -56,7 +64,7 @@ export class Scrubber {
 
   /** A table that no longer exists was removed by a LevelDB compaction. */
   async #check(file: string): Promise<void> {
-    const bytes = await readFile(file).catch(() => undefined);
+    const bytes = await this.#disk.readFile(file).catch(() => undefined);
     if (bytes === undefined) return;
     this.#filesChecked += 1;
     const damage = checkTable(bytes, file);
@@ -67,10 +75,10 @@ export class Scrubber {
   }
 }
 
-async function tablesIn(directories: readonly string[]): Promise<string[]> {
+async function tablesIn(disk: Disk, directories: readonly string[]): Promise<string[]> {
   const files: string[] = [];
   for (const directory of directories) {
-    for (const name of await readdir(directory).catch(() => []))
+    for (const name of await disk.readdir(directory).catch(() => []))
       if (/^\d+\.(ldb|sst)$/.test(name)) files.push(join(directory, name));
   }
   return files;

@@ -1,6 +1,6 @@
-import { readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isStateDirectory, stateDirectoryOf, stateNumber } from '../consensus/data-directory.ts';
+import { type Disk, realDisk } from '../host/disk.ts';
 import type { FromCore, ToCore } from '../link/core-messages.ts';
 import { GrowingFile } from '../snapshot/growing-file.ts';
 import { SnapshotError } from '../snapshot/snapshot-format.ts';
@@ -21,6 +21,7 @@ interface Staging {
 /** Imports an incoming snapshot into a new state directory. The core decides when to switch to it. */
 export class SnapshotStaging {
   readonly #path: string;
+  readonly #disk: Disk;
   readonly #damaged: (damage: string) => void;
   #highest = 0;
   #staging: Staging | undefined;
@@ -29,7 +30,8 @@ export class SnapshotStaging {
   #cleanup: Promise<void> = Promise.resolve();
 
   /** `damaged` is called for corruption that could be salvaged. */
-  constructor(path: string, damaged: (damage: string) => void) {
+  constructor(path: string, damaged: (damage: string) => void, disk: Disk = realDisk) {
+    this.#disk = disk;
     this.#path = path;
     this.#damaged = damaged;
   }
@@ -83,7 +85,7 @@ export class SnapshotStaging {
   }
 
   async #complete(snapshotId: number, file: string): Promise<Staging> {
-    const { size } = await stat(file);
+    const { size } = await this.#disk.stat(file);
     const staging = await this.#stagingOf(snapshotId, file, size);
     staging.file.complete(size);
     // The caller owns the staging from now on.
@@ -99,8 +101,8 @@ export class SnapshotStaging {
     if (present?.snapshotId === snapshotId && present.file.bytes <= bytes) return present;
     this.#abandon();
     const stateFolder = await this.#newDirectory();
-    const file = new GrowingFile(path);
-    const imported = importSnapshot(file.pieces(), join(this.#path, stateFolder));
+    const file = new GrowingFile(path, this.#disk);
+    const imported = importSnapshot(file.pieces(), join(this.#path, stateFolder), this.#disk);
     // Avoid an unhandled rejection: `stage` gets the error.
     imported.catch(() => undefined);
     this.#staging = { snapshotId, stateFolder, file, imported };
@@ -120,12 +122,12 @@ export class SnapshotStaging {
     const state = await imported.catch(() => undefined);
     if (state === undefined) return;
     await state.database.close();
-    await rm(join(this.#path, stateFolder), { recursive: true, force: true });
+    await this.#disk.rm(join(this.#path, stateFolder), { recursive: true, force: true });
   }
 
   /** A process never reuses a number, because an older directory may still be in the middle of deletion. */
   async #newDirectory(): Promise<string> {
-    for (const name of await readdir(this.#path))
+    for (const name of await this.#disk.readdir(this.#path))
       if (isStateDirectory(name)) this.#highest = Math.max(this.#highest, stateNumber(name));
     this.#highest += 1;
     return stateDirectoryOf(this.#highest);

@@ -1,4 +1,4 @@
-import { type FileHandle, open } from 'node:fs/promises';
+import { type Disk, type DiskFile, realDisk } from '../host/disk.ts';
 import { SnapshotError } from './snapshot-format.ts';
 
 const pieceBytes = 1024 * 1024;
@@ -6,11 +6,13 @@ const pieceBytes = 1024 * 1024;
 /** A file that is still being written. The writer reports how much of it can be read. */
 export class GrowingFile {
   readonly #path: string;
+  readonly #disk: Disk;
   #bytes = 0;
   #state: 'growing' | 'complete' | 'abandoned' = 'growing';
   #changed: PromiseWithResolvers<void> = Promise.withResolvers<void>();
 
-  constructor(path: string) {
+  constructor(path: string, disk: Disk = realDisk) {
+    this.#disk = disk;
     this.#path = path;
   }
 
@@ -41,7 +43,7 @@ export class GrowingFile {
    * file is abandoned or shorter than reported.
    */
   async *pieces(): AsyncGenerator<Uint8Array, void, undefined> {
-    const handle = await openExisting(this.#path);
+    const handle = await openExisting(this.#disk, this.#path);
     const buffer = Buffer.allocUnsafeSlow(pieceBytes);
     try {
       for (let at = 0; ; ) {
@@ -65,9 +67,9 @@ export class GrowingFile {
 }
 
 /** It may have been discarded before its first byte was read. */
-async function openExisting(path: string): Promise<FileHandle> {
+async function openExisting(disk: Disk, path: string): Promise<DiskFile> {
   try {
-    return await open(path, 'r');
+    return await disk.open(path, 'r');
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
     throw new SnapshotError(`the snapshot file no longer exists: ${path}`, { cause: error });

@@ -1,4 +1,5 @@
 import { CodecError } from '../codec/byte-reader.ts';
+import type { Disk } from '../host/disk.ts';
 import { loadMachine } from '../state/load-machine.ts';
 import { StateDatabase } from '../state/state-database.ts';
 import { recordKeys } from '../state/state-records.ts';
@@ -23,8 +24,8 @@ export class RecordImport implements SnapshotImport {
     this.#batch = database.level.batch();
   }
 
-  static async begin(directory: string): Promise<RecordImport> {
-    return new RecordImport(await StateDatabase.open(directory));
+  static async begin(directory: string, disk: Disk): Promise<RecordImport> {
+    return new RecordImport(await StateDatabase.open(directory, disk));
   }
 
   record(key: string, value: Uint8Array): void | Promise<void> {

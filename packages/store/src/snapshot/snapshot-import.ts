@@ -1,6 +1,5 @@
-import { rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { syncDirectory } from '../codec/sync-directory.ts';
+import { type Disk, realDisk } from '../host/disk.ts';
 import type { LoadedMachine } from '../state/load-machine.ts';
 import type { StateDatabase } from '../state/state-database.ts';
 import { FileImport } from './file-import.ts';
@@ -28,23 +27,27 @@ export interface SnapshotImport {
  * Imports a snapshot into a new state directory, and verifies the result by loading it. A failure leaves nothing
  * behind, and a crash leaves a directory that is not a valid state.
  */
-export async function importSnapshot(pieces: AsyncIterable<Uint8Array>, directory: string): Promise<ImportedState> {
-  await rm(directory, { recursive: true, force: true });
+export async function importSnapshot(
+  pieces: AsyncIterable<Uint8Array>,
+  directory: string,
+  disk: Disk = realDisk,
+): Promise<ImportedState> {
+  await disk.rm(directory, { recursive: true, force: true });
   let into: SnapshotImport | undefined;
   try {
     await readSnapshot(pieces, {
       head: async ({ form }) => {
-        into = form === 'files' ? await FileImport.begin(directory) : await RecordImport.begin(directory);
+        into = form === 'files' ? await FileImport.begin(directory) : await RecordImport.begin(directory, disk);
       },
       record: (key, value) => into?.record(key, value),
     });
     if (into === undefined) throw new SnapshotError('the snapshot has no header');
     const imported = await into.finish();
-    await syncDirectory(dirname(directory));
+    await disk.syncDirectory(dirname(directory));
     return imported;
   } catch (error) {
     await into?.abandon();
-    await rm(directory, { recursive: true, force: true });
+    await disk.rm(directory, { recursive: true, force: true });
     throw error;
   }
 }

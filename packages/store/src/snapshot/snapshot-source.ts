@@ -1,6 +1,6 @@
 import { createHash, type Hash } from 'node:crypto';
 import { ByteWriter } from '../codec/byte-writer.ts';
-import { PinnedLevelFiles } from '../leveldb/pinned-level-files.ts';
+import type { PinnedLevelFiles } from '../leveldb/pinned-level-files.ts';
 import { readBlocks } from '../state/level-blocks.ts';
 import type { StateDatabase } from '../state/state-database.ts';
 import { decodeMeta, type StateMeta } from '../state/state-meta.ts';
@@ -61,10 +61,10 @@ export class SnapshotSource {
    * Must be called between writes. Returns undefined if nothing was ever written. Throws if the files cannot be held
    * open; see `PinnedLevelFiles`.
    */
-  static async ofFiles({ level }: StateDatabase): Promise<SnapshotSource | undefined> {
+  static async ofFiles({ disk, level }: StateDatabase): Promise<SnapshotSource | undefined> {
     const record = await level.get(recordKeys.meta);
     if (record === undefined) return undefined;
-    const pinned = await PinnedLevelFiles.open(level.location);
+    const pinned = await disk.pinLevelFiles(level.location);
     return new SnapshotSource(
       'files',
       decodeMeta(record),

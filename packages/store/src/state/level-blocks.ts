@@ -1,7 +1,7 @@
-import type { ClassicLevel } from 'classic-level';
+import type { Level } from '../host/disk.ts';
 
 /** The LevelDB instance of a state database. */
-export type StateLevel = ClassicLevel<string, Uint8Array>;
+export type StateLevel = Level;
 
 /** Records and bytes per iterator read: a few milliseconds of work for the consumer. */
 const readAtOnce = 1000;

@@ -1,6 +1,6 @@
 import { messageOf } from '@berth/world';
 import { CodecError } from '../codec/byte-reader.ts';
-import { checkLevelFiles } from '../leveldb/level-files.ts';
+import { type Disk, realDisk } from '../host/disk.ts';
 import { salvageState } from './salvage-state.ts';
 import { StateDatabase } from './state-database.ts';
 import { StateMachine } from './state-machine.ts';
@@ -41,25 +41,29 @@ export interface OpenedMachine {
  * content afterwards. Throws `StateDamage` (with the database closed) or `StateInUse`; other errors do not indicate
  * corruption. Tables in `verified` were verified earlier.
  */
-export async function openMachine(path: string, verified?: ReadonlySet<string>): Promise<OpenedMachine> {
-  const { damage } = await checkLevelFiles(path, verified);
-  if (damage === undefined) return await openVerified(path, undefined);
+export async function openMachine(
+  path: string,
+  verified?: ReadonlySet<string>,
+  disk: Disk = realDisk,
+): Promise<OpenedMachine> {
+  const { damage } = await disk.checkLevelFiles(path, verified);
+  if (damage === undefined) return await openVerified(disk, path, undefined);
   try {
     await salvageState(path);
   } catch (error) {
     throw new StateDamage(`${damage}; salvaging it failed: ${String(error)}`, { cause: error });
   }
-  return await openVerified(path, damage);
+  return await openVerified(disk, path, damage);
 }
 
 /** Returns undefined, without changing anything, if the files are corrupt. Throws `StateDamage` if their content is. */
-export async function openIntactMachine(path: string): Promise<OpenedMachine | undefined> {
-  const { damage } = await checkLevelFiles(path);
-  return damage === undefined ? await openVerified(path, undefined) : undefined;
+export async function openIntactMachine(path: string, disk: Disk): Promise<OpenedMachine | undefined> {
+  const { damage } = await disk.checkLevelFiles(path);
+  return damage === undefined ? await openVerified(disk, path, undefined) : undefined;
 }
 
-async function openVerified(path: string, salvaged: string | undefined): Promise<OpenedMachine> {
-  const database = await open(path);
+async function openVerified(disk: Disk, path: string, salvaged: string | undefined): Promise<OpenedMachine> {
+  const database = await open(disk, path);
   try {
     return { database, loaded: await loadMachine(database), salvaged };
   } catch (error) {
@@ -84,9 +88,9 @@ export async function loadMachine(database: StateDatabase): Promise<LoadedMachin
   return { machine, meta, unsettled };
 }
 
-async function open(path: string): Promise<StateDatabase> {
+async function open(disk: Disk, path: string): Promise<StateDatabase> {
   try {
-    return await StateDatabase.open(path);
+    return await StateDatabase.open(path, disk);
   } catch (error) {
     const { cause } = error as { cause?: { code?: string } };
     if (cause?.code === 'LEVEL_LOCKED') throw new StateInUse(path, { cause: error });

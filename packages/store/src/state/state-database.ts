@@ -1,7 +1,7 @@
-import { ClassicLevel } from 'classic-level';
 import { CodecError } from '../codec/byte-reader.ts';
 import { ByteWriter } from '../codec/byte-writer.ts';
 import { sealed, unsealed } from '../codec/checksum.ts';
+import { type Disk, realDisk } from '../host/disk.ts';
 import type { OrderedMap } from '../mvcc/ordered-map.ts';
 import type { KeyValue } from '../store.ts';
 import type { HistoryJournal } from './history-journal.ts';
@@ -58,22 +58,18 @@ const writeBufferSize = 16 * 1024 * 1024;
  */
 export class StateDatabase {
   readonly level: StateLevel;
+  readonly disk: Disk;
   /** LevelDB copies each record immediately, so one buffer serves all of them. */
   readonly #scratch = new ByteWriter(4096);
 
-  private constructor(level: StateLevel) {
+  private constructor(level: StateLevel, disk: Disk) {
+    this.disk = disk;
     this.level = level;
   }
 
   /** Creates the directory if needed. LevelDB's lock rejects a second process. */
-  static async open(directory: string): Promise<StateDatabase> {
-    const level: StateLevel = new ClassicLevel(directory, {
-      keyEncoding: 'utf8',
-      valueEncoding: 'view',
-      writeBufferSize,
-    });
-    await level.open();
-    return new StateDatabase(level);
+  static async open(directory: string, disk: Disk = realDisk): Promise<StateDatabase> {
+    return new StateDatabase(await disk.openLevel(directory, { writeBufferSize }), disk);
   }
 
   /** The whole state in memory; throws a `CodecError` that says what is missing or altered. */

@@ -1,4 +1,4 @@
-import { consensusV1 } from '@berth/wire';
+import { consensusV1, type RpcNetwork } from '@berth/wire';
 import type { World } from '@berth/world';
 import type { ClientDuplexStream } from '@grpc/grpc-js';
 import { peerChannelOptions } from './channel-options.ts';
@@ -9,6 +9,7 @@ type Stream = ClientDuplexStream<OutgoingFrame, consensusV1.PeerFrame>;
 
 export interface OutgoingLinkOptions {
   readonly world: World;
+  readonly rpc: RpcNetwork;
   readonly credentials: PeerCredentials;
   /** `host:port`. */
   readonly address: string;
@@ -73,7 +74,7 @@ export class OutgoingLink {
     this.#queuedBytes += bytes;
     this.#outbox.push(message);
     if (this.#outbox.length > 1) return;
-    if (this.#options.batches) setImmediate(() => this.#flush());
+    if (this.#options.batches) this.#options.world.timers.soon(() => this.#flush());
     else queueMicrotask(() => this.#flush());
   }
 
@@ -129,7 +130,7 @@ export class OutgoingLink {
    * replaced.
    */
   #presentClient(): consensusV1.ConsensusServiceClient {
-    const { address, credentials, serverName, reconnectMsMax } = this.#options;
+    const { address, credentials, rpc, serverName, reconnectMsMax } = this.#options;
     if (this.#client !== undefined && this.#clientGeneration === credentials.generation) return this.#client;
     this.#client?.close();
     this.#clientGeneration = credentials.generation;
@@ -138,7 +139,12 @@ export class OutgoingLink {
       'grpc.initial_reconnect_backoff_ms': reconnectMsMin,
       'grpc.max_reconnect_backoff_ms': reconnectMsMax,
     };
-    this.#client = new consensusV1.ConsensusServiceClient(address, credentials.forChannel(serverName), options);
+    this.#client = rpc.connect(
+      consensusV1.ConsensusServiceClient,
+      address,
+      () => credentials.forChannel(serverName),
+      options,
+    );
     return this.#client;
   }
 

@@ -1,6 +1,6 @@
-import { consensusV1 } from '@berth/wire';
+import { consensusV1, type RpcNetwork, type RpcServer } from '@berth/wire';
 import type { World } from '@berth/world';
-import { Server, type ServerDuplexStream, type ServerUnaryCall, type sendUnaryData, status } from '@grpc/grpc-js';
+import { type ServerDuplexStream, type ServerUnaryCall, type sendUnaryData, status } from '@grpc/grpc-js';
 import { peerServerOptions } from './channel-options.ts';
 import { type PeerCredentials, serverName } from './peer-credentials.ts';
 import { decodePeerFrame } from './peer-frame-decoding.ts';
@@ -32,15 +32,15 @@ const helloMs = 5_000;
 export class PeerServer {
   readonly #world: World;
   readonly #handlers: PeerServerHandlers;
-  readonly #server: Server;
+  readonly #server: RpcServer;
   /** Open streams, with the peer's hello once it has been accepted. */
   readonly #streams = new Map<Stream, consensusV1.PeerHello | undefined>();
   #credentials: PeerCredentials | undefined;
 
-  constructor(world: World, handlers: PeerServerHandlers) {
+  constructor(world: World, rpc: RpcNetwork, handlers: PeerServerHandlers) {
     this.#world = world;
     this.#handlers = handlers;
-    this.#server = new Server(peerServerOptions);
+    this.#server = rpc.createServer(peerServerOptions);
     this.#server.addService(service, {
       converse: (call: Stream) => this.#converse(call),
       administer: (call: AdministerCall, answer: AdministerAnswer) => this.#administer(call, answer),

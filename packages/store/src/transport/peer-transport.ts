@@ -12,7 +12,7 @@ import {
   type Message,
   memberId,
 } from '@berth/raft';
-import { consensusV1 } from '@berth/wire';
+import { consensusV1, grpcNetwork, type RpcNetwork } from '@berth/wire';
 import type { World } from '@berth/world';
 import { type ClientUnaryCall, Metadata } from '@grpc/grpc-js';
 import { decodeAddress } from '../member-record.ts';
@@ -24,6 +24,8 @@ import { PeerServer } from './peer-server.ts';
 
 export interface PeerTransportOptions {
   readonly world: World;
+  /** Default: gRPC over TCP. */
+  readonly rpc?: RpcNetwork;
   readonly credentials: PeerCredentials;
   /** `host:port` to listen on. */
   readonly listen: string;
@@ -58,6 +60,7 @@ const queuedBytesMax: Readonly<Record<Channel, number>> = { urgent: 256 * 1024, 
 /** Carries messages between the members: three connections per peer and direction, so that bulk never delays a heartbeat. */
 export class PeerTransport {
   readonly #options: PeerTransportOptions;
+  readonly #rpc: RpcNetwork;
   readonly #server: PeerServer;
   readonly #peers = new Map<MemberId, Peer>();
   /**
@@ -76,8 +79,9 @@ export class PeerTransport {
 
   constructor(options: PeerTransportOptions) {
     this.#options = options;
+    this.#rpc = options.rpc ?? grpcNetwork;
     this.#delayed = new DelayedMessages(options.world, (message) => this.#sendNow(message));
-    this.#server = new PeerServer(options.world, {
+    this.#server = new PeerServer(options.world, this.#rpc, {
       checkHello: (hello, name) => this.#checkHello(hello, name),
       welcome: (hello) => this.#hello(memberId(hello.member)),
       messages: (hello, { messages, loopLagMs }) => {
@@ -175,8 +179,13 @@ export class PeerTransport {
   /** Asks the member at `address` to change the membership. */
   async administer(address: string, request: consensusV1.AdministerRequest): Promise<consensusV1.AdministerResponse> {
     const { name, peerAddress } = decodeAddress(address);
-    const credentials = this.#options.credentials.forChannel(name);
-    const client = new consensusV1.ConsensusServiceClient(peerAddress, credentials, peerChannelOptions(name));
+    const credentials = () => this.#options.credentials.forChannel(name);
+    const client = this.#rpc.connect(
+      consensusV1.ConsensusServiceClient,
+      peerAddress,
+      credentials,
+      peerChannelOptions(name),
+    );
     try {
       return await new Promise((resolve, reject) => {
         const deadline = this.#options.world.clock.wallMs() + administerMs;
@@ -209,6 +218,7 @@ export class PeerTransport {
     for (const channel of ['urgent', 'log', 'snapshot'] as const) {
       const link = new OutgoingLink({
         world: this.#options.world,
+        rpc: this.#rpc,
         credentials: this.#options.credentials,
         address: peerAddress,
         serverName: name,

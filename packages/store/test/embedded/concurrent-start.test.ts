@@ -16,8 +16,7 @@ test("a server that holds the log's lock waits for a concurrently started server
     await contender.close();
     await realWorld.timers.sleep(delayMs);
   };
-  const { after, every } = realWorld.timers;
-  const store = await cluster.restart(0, { world: { ...realWorld, timers: { after, every, sleep } } });
+  const store = await cluster.restart(0, { world: { ...realWorld, timers: { ...realWorld.timers, sleep } } });
   await leadershipOf(store, 'leader');
   expect(waits).toBeGreaterThan(0);
 });

@@ -123,6 +123,7 @@ class Fixture {
       clock: { monotonicMs: () => 0, wallMs: () => 0 },
       timers: {
         after: () => ({ [Symbol.dispose]: () => undefined }),
+        soon: (run) => void setImmediate(run),
         every: (_intervalMs, run) => {
           this.#rounds.add(run);
           return { [Symbol.dispose]: () => void this.#rounds.delete(run) };

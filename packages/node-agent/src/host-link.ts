@@ -1,0 +1,67 @@
+import type { Server } from 'node:http';
+import type { World } from '@berth/world';
+import type { NodeIdentity } from './identity/node-identity.ts';
+import type { Log } from './logging/log.ts';
+import type { NodeWork } from './node-work.ts';
+import { isMember, isSandbox } from './pod-model/observed-container.ts';
+import type { LinkedMachine } from './server-link.ts';
+import { Checkpoint } from './session/checkpoint.ts';
+import { NetworkDialer } from './tunnel/network-dialer.ts';
+import { TunnelHandler } from './tunnel/tunnel-handler.ts';
+
+export interface HostLinkOptions {
+  readonly identity: () => NodeIdentity;
+  readonly work: NodeWork;
+  /** Serves the HTTP requests that a server proxies to the node itself. */
+  readonly endpoints: Server;
+  readonly world: World;
+  readonly log: Log;
+}
+
+/** The side of the server link that acts on a real host. Dispose of it after the link. */
+export function openHostLink({
+  identity,
+  work,
+  endpoints,
+  world,
+  log,
+}: HostLinkOptions): LinkedMachine & AsyncDisposable {
+  const { host, podManager, containers, network, files, watch, storage } = work;
+  const dialer = new NetworkDialer({ commands: host.commands, world });
+  const tunnels = new TunnelHandler({
+    engine: host.engine,
+    dialer,
+    pages: endpoints,
+    identity,
+    world,
+    log,
+    find: (uid) => podManager.find(uid),
+    members: (uid, container) =>
+      containers
+        .ofPod(uid)
+        .filter(isMember)
+        .filter(({ identity }) => identity.container === container)
+        .sort((a, b) => b.identity.attempt - a.identity.attempt),
+    network(uid) {
+      const sandbox = containers
+        .ofPod(uid)
+        .find((container) => isSandbox(container) && container.state.kind === 'running');
+      return sandbox?.state.kind === 'running' ? { containerId: sandbox.id, pid: sandbox.state.pid } : undefined;
+    },
+  });
+  const stack = new AsyncDisposableStack();
+  stack.use(dialer);
+  return {
+    checkpoint: new Checkpoint(work.runtimeDir),
+    health: () => watch.health,
+    openTunnel: (request, client) => tunnels.open(request, client),
+    assignment: {
+      onNode: (node) => network.nodeChanged(node),
+      onNetwork: (table) => network.cluster.offer(table),
+      onVolumes: (volumes) => storage.disk.learn(volumes),
+      onRemoveFolder: (request) => void storage.localVolumes.remove(request),
+      leftovers: () => files.uids(),
+    },
+    [Symbol.asyncDispose]: () => stack.disposeAsync(),
+  };
+}

@@ -1,0 +1,82 @@
+import type { Pod } from '@berth/api';
+import type { World } from '@berth/world';
+import type { AgentInstruments } from './metrics/agent-metrics.ts';
+import type { NodeFacts } from './node/node-status.ts';
+import { PodManager } from './pod/pod-manager.ts';
+import type { EventSink, PodPorts } from './pod-model/pod-ports.ts';
+import type { HealthChecker } from './probe/health-check.ts';
+import { NodeProber } from './probe/node-prober.ts';
+import { EventReports } from './session/event-reports.ts';
+import type { ReportQueue } from './session/report-queue.ts';
+import { StatusReports } from './session/status-reports.ts';
+
+export interface PodRuntimePorts {
+  readonly facts: Pick<NodeFacts, 'addresses' | 'allocatable'>;
+  readonly reports: ReportQueue;
+  readonly checker: HealthChecker;
+  readonly metrics: AgentInstruments;
+  readonly world: World;
+  /** Creates the ports of the pod workers. */
+  podPorts(runtime: { readonly events: EventSink; podOf(uid: string): Pod | undefined }): PodPorts;
+}
+
+export interface PodRuntime extends Disposable {
+  readonly podManager: PodManager;
+  readonly prober: NodeProber;
+}
+
+/**
+ * Runs pods: their workers, probes and status reports. The agent and the cluster simulation both run this composition,
+ * so it reaches the machine only through its ports.
+ */
+export function openPodRuntime(options: PodRuntimePorts): PodRuntime {
+  const { checker, facts, metrics, reports, world } = options;
+  const hostIps = () => facts.addresses;
+  const events = new EventReports(reports);
+  const statuses = new StatusReports({
+    reports,
+    world,
+    onStarted(seconds) {
+      metrics.podStartSeconds.observe(seconds);
+      metrics.kubeletPodStartSeconds.observe(seconds);
+    },
+  });
+  const prober = new NodeProber({
+    world,
+    checker,
+    events,
+    hostIps,
+    onReport: (uid, containerId, report) => podManager.probed(uid, containerId, report),
+    onOutcome(result) {
+      metrics.probes.inc({ kind: result.kind, outcome: result.ok ? 'success' : 'failure' });
+      metrics.probesOfPods.record(result);
+    },
+  });
+  const ports = options.podPorts({ events, podOf: (uid) => podManager.find(uid)?.pod });
+  const podManager: PodManager = new PodManager({
+    ports,
+    hostIps,
+    allocatable: facts.allocatable,
+    onStatus: (pod, status) => statuses.status(pod, status),
+    onGone: (uid, pod) => {
+      prober.forget(uid);
+      metrics.probesOfPods.forget(uid);
+      statuses.gone(uid, pod);
+    },
+    onPass: (situation) => prober.follow(situation),
+  });
+  ports.containers.subscribe({
+    onChange: (uid) => podManager.containersChanged(uid),
+    onHealth(isHealthy) {
+      if (isHealthy) podManager.retryAll();
+    },
+  });
+  return {
+    podManager,
+    prober,
+    [Symbol.dispose]() {
+      prober[Symbol.dispose]();
+      podManager[Symbol.dispose]();
+    },
+  };
+}

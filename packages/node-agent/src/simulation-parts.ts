@@ -1,0 +1,25 @@
+// The parts from which the cluster simulation assembles an agent. The package exports them as `agentParts`.
+export { StartLimiter } from './concurrency/start-limiter.ts';
+export type { ContainerRecord } from './engine/container-record.ts';
+export type { ContainerSpec } from './engine/container-spec.ts';
+export type { Engine } from './engine/engine.ts';
+export { EngineError } from './engine/engine-error.ts';
+export type { NodeIdentity } from './identity/node-identity.ts';
+export type { Log } from './logging/log.ts';
+export { agentInstruments } from './metrics/agent-metrics.ts';
+export { AddressPool } from './network/address-pool.ts';
+export { type NodeFacts, nodeStatus } from './node/node-status.ts';
+export { configHash } from './pod-model/config-hash.ts';
+export { containerName, identityLabels, parseIdentity } from './pod-model/container-identity.ts';
+export { ContainerTable } from './pod-model/container-table.ts';
+export { type PodPorts, PodStepError } from './pod-model/pod-ports.ts';
+export { openPodRuntime } from './pod-runtime.ts';
+export { ConfigStore } from './pod-spec/config-store.ts';
+export { resourceSettings } from './pod-spec/resource-settings.ts';
+export { HostHealthChecker } from './probe/health-check.ts';
+export { LifecycleHooks } from './probe/lifecycle-hooks.ts';
+export { type LinkedMachine, openServerLink } from './server-link.ts';
+export type { CheckpointStore } from './session/checkpoint.ts';
+export { KnownServers } from './session/known-servers.ts';
+export { ReportQueue } from './session/report-queue.ts';
+export { SessionClient } from './session/session-client.ts';
