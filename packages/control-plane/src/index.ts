@@ -2,13 +2,21 @@ export { type ListenAddress, UsageError } from '@berth/flags';
 export { adminKubeconfigPath } from './authn/admin-kubeconfig.ts';
 export { releaseServerNames } from './authn/identity-records.ts';
 export { ServerClients } from './cluster/server-clients.ts';
+export { SessionDirectory } from './cluster/session-directory.ts';
 export { storedSettings } from './cluster/stored-settings.ts';
+export { type Core, type CorePorts, openCore } from './composition/core.ts';
+export { type CoreApiPorts, openCoreApi } from './composition/core-api.ts';
+export { type CoreLoopPorts, startCoreLoops } from './composition/core-loops.ts';
 export { type GatewayCoreOptions, openGatewayCore } from './composition/gateway-core.ts';
 export type { ServerEnvironment } from './composition/server-context.ts';
 export { setAsideDifferingHome } from './composition/server-data-directory.ts';
 export { markerFileOf } from './composition/server-marker.ts';
 export { type OpenServerStore, type ServerStore, storeFolder } from './composition/server-store.ts';
+export { placeholderSigner, type Signer } from './composition/signer-port.ts';
+export { NodeRegistration } from './gateway/node-registration.ts';
+export { PodStatusWriter, type Reporter } from './gateway/pod-status-writer.ts';
 export { assignCaller } from './gateway/rpc-caller.ts';
+export type { Outbound } from './http/outbound-port.ts';
 export { type JoinClusterOptions, JoinError, type Joined, joinCluster } from './join/join-client.ts';
 export { printKubeconfig } from './pki/kubeconfig.ts';
 export { createCertificateRequest, generateKeyPair } from './pki/x509.ts';
@@ -24,3 +32,4 @@ export {
   serverUsage,
 } from './server-options.ts';
 export { runServer } from './server-process.ts';
+export { UsageDirectory } from './usage/usage-directory.ts';

@@ -41,7 +41,7 @@ export async function startServer(options: ServerOptions, environment: ServerEnv
   await writeMarker(context, state.store.clusterId);
   const metrics = await openMetrics(context, state.readiness, starting);
   const nodes = await openNodes(context, state, starting);
-  const { api, extensions } = await openApi(context, state, nodes, starting);
+  const api = await openApi(context, state, nodes, starting);
   await api.listen(options.listen.host, options.listen.port);
   starting.use(
     announceServer({
@@ -52,7 +52,7 @@ export async function startServer(options: ServerOptions, environment: ServerEnv
     }),
   );
   starting.use(startSnapshotSchedule(context, state.group, nodes.monitor));
-  starting.use(startLeaderLoops(context, state, nodes, extensions));
+  starting.use(startLeaderLoops(context, state, nodes));
   starting.defer(() => state.abdicate());
   const url = `https://${state.self.apiAddress}`;
   const kubeconfig = await openKubeconfig(context, state, url);

@@ -1,3 +1,4 @@
+export { EventQueue, SeededRandom } from '@berth/world';
 export type { Plan } from './consensus/plan.ts';
 export { generatePlan } from './consensus/plan-generation.ts';
 export { type Failure, type RunResult, runPlan } from './consensus/run.ts';
@@ -5,6 +6,4 @@ export { type Call, History, type Operation, type Outcome } from './history/hist
 export { checkByRevisions } from './history/revision-check.ts';
 export { checkKey, type Verdict } from './history/wing-gong.ts';
 export { Probes } from './probes.ts';
-export { EventQueue } from './world/event-queue.ts';
-export { SeededRandom } from './world/seeded-random.ts';
 export { TraceHash } from './world/trace-hash.ts';

@@ -22,7 +22,7 @@ import { type ClientRequest, publicKeyHash, readClientRequest } from '../pki/x50
 
 export interface CertificateRequestsOptions {
   readonly authorize: Authorize;
-  issuer(): CertificateAuthority;
+  issuer(): Pick<CertificateAuthority, 'issue'>;
   readonly registrar: Pick<IdentityRegistrar, 'enter'>;
   readonly world: Pick<World, 'clock'>;
 }

@@ -38,6 +38,15 @@ export interface WebhookDispatcherDependencies {
   readonly world: World;
   readonly webhooks: WebhookDependencies;
   readonly metrics: AdmissionMetrics;
+  /** If present, a matching webhook is reported here instead of being called, and the request is allowed. */
+  readonly skipWebhook?: ((skipped: SkippedWebhook) => void) | undefined;
+}
+
+/** A webhook call that a fork did not make. */
+export interface SkippedWebhook {
+  readonly webhook: string;
+  /** The plural name, such as `pods`. */
+  readonly resource: string;
 }
 
 type RequestOperation = Pick<AdmissionContext['attributes'], 'operation' | 'subresource'>;
@@ -94,6 +103,11 @@ export class WebhookDispatcher {
       admission.namespaceLabels,
     );
     if (version === undefined || !(await matchesConditions(webhook, admission, version))) return false;
+    const { skipWebhook } = this.#parts;
+    if (skipWebhook !== undefined) {
+      skipWebhook({ webhook: webhook.name, resource: version.resource });
+      return false;
+    }
     const response = await this.#response(known, admission, version, role);
     if (response === undefined) return false;
     const { context } = admission.subject;

@@ -40,6 +40,8 @@ export interface ExtensionApi {
 
 export interface ExtensionApisOptions extends ExtensionDependencies {
   readonly kinds: Pick<KindDirectory, 'all'>;
+  /** Ignores all APIServices, so that nothing is probed and their status stays as it is. For forks. */
+  readonly isDisabled?: boolean;
   /** Called after each probe. */
   onProbe(api: ExtensionApi): void;
 }
@@ -135,6 +137,7 @@ export class ExtensionApis implements AsyncDisposable {
   }
 
   #follow(name: string, apiService: Stored<APIService> | undefined): void {
+    if (this.#options.isDisabled === true) return;
     const known = this.#followed.get(name);
     if (apiService !== undefined && deepEqual(known?.api.apiService.spec, apiService.spec)) return;
     if (known === undefined && apiService?.spec.service === undefined) return;

@@ -1,11 +1,10 @@
 import type { APIService, Stored } from '@berth/api';
 import type { ObjectCache } from '@berth/registry';
 import type { World } from '@berth/world';
+import type { Outbound } from '../http/outbound-port.ts';
 import { responseText } from '../http/response-text.ts';
-import type { OpenStream } from '../http/stream-port.ts';
 import { exchange, type ProxiedRequest, type ProxiedResponse, secured } from '../streams/proxy/proxy-exchange.ts';
 import { type ProxyTarget, proxyTarget } from '../streams/proxy/proxy-target.ts';
-import { connectToTarget } from '../streams/proxy/target-connection.ts';
 import { bundleText, trustIn } from '../webhooks/outgoing-tls.ts';
 import type { FrontProxy } from './front-proxy.ts';
 
@@ -13,8 +12,8 @@ import type { FrontProxy } from './front-proxy.ts';
 export interface ExtensionDependencies {
   readonly cache: ObjectCache;
   readonly world: World;
-  readonly openStream: OpenStream;
-  readonly frontProxy: FrontProxy;
+  readonly outbound: Outbound;
+  readonly frontProxy: Pick<FrontProxy, 'certificate'>;
 }
 
 /** Resolves the Service of an APIService to an endpoint. Throws an `ApiError` if there is none. */
@@ -37,7 +36,7 @@ export async function requestExtension(
   const { caBundle = '', insecureSkipTLSVerify = false, service = {} } = apiService.spec;
   const target = extensionTarget(dependencies, apiService);
   const certificate = await dependencies.frontProxy.certificate();
-  const connection = await connectToTarget(dependencies.openStream, target, signal);
+  const connection = await dependencies.outbound.connectToTarget(target, signal);
   const host = `${service.name}.${service.namespace}.svc`;
   const socket = insecureSkipTLSVerify
     ? secured(connection, { ...certificate, servername: host, rejectUnauthorized: false })

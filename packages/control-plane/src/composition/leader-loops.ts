@@ -1,19 +1,5 @@
-import type { Pod, Stored } from '@berth/api';
-import { type ControllerSettings, defaultTimings } from '@berth/controllers';
-import type { Fence } from '@berth/store';
-import type { ExtensionApis } from '../aggregation/extension-apis.ts';
-import { ExtensionObjects } from '../aggregation/extension-objects.ts';
-import { NamespaceSweeps } from '../aggregation/namespace-sweeps.ts';
-import { ChangeRecorder } from '../audit/change-recorder.ts';
-import { apiServerAddresses } from '../cluster/server-list.ts';
-import type { EventReport } from '../loops/event-recorder.ts';
-import { startControllers } from '../loops/start-controllers.ts';
-import { whileLeader } from '../loops/while-leader.ts';
-import { type SchedulingEvent, startScheduling } from '../scheduling/scheduling-loop.ts';
-import { AdapterMetrics } from '../usage/adapter-metrics.ts';
-import { CustomMetrics } from '../usage/custom-metrics.ts';
-import { usageOfPod } from '../usage/usage-objects.ts';
-import { kubernetesServiceIp } from './cluster-directory.ts';
+import { defaultTimings } from '@berth/controllers';
+import { startCoreLoops } from './core-loops.ts';
 import type { ServerContext } from './server-context.ts';
 import type { ServerNodes } from './server-nodes.ts';
 import type { ServerState } from './server-state.ts';
@@ -25,18 +11,27 @@ import type { ServerState } from './server-state.ts';
 const outageGraceFactor = 3;
 
 /**
- * Runs the controllers and the scheduler on the leader, with every write fenced by the leadership term. They restart
- * when the CA bundle changes, because it is published in every namespace.
+ * Runs the leader's work on a real server. Forks never call this, so tasks that use the network or the disk start here.
+ * Everything restarts when the CA bundle changes, because it is published in every namespace.
  */
-export function startLeaderLoops(
-  context: ServerContext,
-  state: ServerState,
-  nodes: ServerNodes,
-  extensions: ExtensionApis,
-): AsyncDisposable {
-  const { trust, world } = context;
-  const startedMs = world.clock.monotonicMs();
-  const start = (): AsyncDisposable => startLoops(context, state, nodes, extensions, startedMs);
+export function startLeaderLoops(context: ServerContext, state: ServerState, nodes: ServerNodes): AsyncDisposable {
+  const { options, trust, world } = context;
+  const { newLeaderGraceMs = defaultTimings.newLeaderGraceMs } = options.timings;
+  const agentsExpectedFromMs = world.clock.monotonicMs() + (outageGraceFactor - 1) * newLeaderGraceMs;
+  const start = (): AsyncDisposable => {
+    const tasks = new AsyncDisposableStack();
+    tasks.use(
+      startCoreLoops(state, {
+        sessions: nodes.directory,
+        usage: nodes.usage,
+        schedulers: options.schedulers,
+        timings: options.timings,
+        engine: 'thread',
+        agentsExpectedFromMs,
+      }),
+    );
+    return tasks;
+  };
   let loops = start();
   let last = trust.trusted;
   const following = trust.onChange(async () => {
@@ -50,81 +45,5 @@ export function startLeaderLoops(
       following[Symbol.dispose]();
       await loops[Symbol.asyncDispose]();
     },
-  };
-}
-
-function startLoops(
-  context: ServerContext,
-  state: ServerState,
-  nodes: ServerNodes,
-  extensions: ExtensionApis,
-  startedMs: number,
-): AsyncDisposable {
-  const { log, loopMetrics, metrics, options, world } = context;
-  const { schedulers } = options;
-  const { cache, events, registry, self, store } = state;
-  const apiServers = apiServerAddresses(store, self);
-  const settings = controllerSettings(context);
-  return whileLeader(store, (fence: Fence) => {
-    const loops = new AsyncDisposableStack();
-    const common = { registry, cache, fence, world, log };
-    const recordEvent = events.record;
-    const own = new CustomMetrics(cache, nodes.usage);
-    const readings = loops.use(new AdapterMetrics({ extensions, kinds: registry.kinds, world, own }));
-    const sweeps = loops.use(new NamespaceSweeps({ extensions, cache, registry, world }));
-    const objects = loops.use(new ExtensionObjects({ apis: extensions, cache, registry, world, log }));
-    loops.use(
-      startControllers({
-        ...common,
-        metrics: loopMetrics,
-        recordEvent,
-        sessions: nodes.directory,
-        apiServers,
-        podUsage: (pod) => usageOfPod(pod, nodes.usage),
-        readings,
-        extensionContent: (namespace) => sweeps.contentOf(namespace),
-        extensions: objects,
-        settings,
-        agentsExpectedFromMs: startedMs + (outageGraceFactor - 1) * settings.newLeaderGraceMs,
-      }),
-    );
-    loops.use(
-      startScheduling({
-        ...common,
-        metrics,
-        schedulers,
-        recordEvent: (event) => recordEvent(schedulingReport(event)),
-      }),
-    );
-    loops.use(new ChangeRecorder({ store, fence, world, log }));
-    return loops;
-  });
-}
-
-function schedulingReport({ about, message, reason, type }: SchedulingEvent): EventReport {
-  const { name, namespace, resourceVersion, uid } = about.metadata as Stored<Pod>['metadata'];
-  return {
-    about: {
-      kind: 'Pod',
-      apiVersion: 'v1',
-      name,
-      uid,
-      resourceVersion,
-      ...(namespace === undefined ? {} : { namespace }),
-    },
-    type,
-    reason,
-    message,
-    component: about.spec.schedulerName ?? 'default-scheduler',
-  };
-}
-
-function controllerSettings({ dataDirectory, options, trust }: ServerContext): ControllerSettings {
-  return {
-    ...defaultTimings,
-    ...options.timings,
-    rootCaPem: trust.trusted,
-    kubernetesServiceIp: kubernetesServiceIp(dataDirectory.settings),
-    serviceCidr: dataDirectory.settings.serviceCidr,
   };
 }

@@ -1,98 +1,40 @@
-import {
-  type ApiObject,
-  bindingResource,
-  componentStatus,
-  type Kind,
-  nodeMetrics,
-  podMetrics,
-  resources,
-} from '@berth/api';
-import { PageFiles } from '@berth/dashboard';
-import { reportAvailability } from '../aggregation/availability-reports.ts';
-import { ExtensionApis } from '../aggregation/extension-apis.ts';
-import { FrontProxy } from '../aggregation/front-proxy.ts';
+import { resources } from '@berth/api';
 import { AuditFile } from '../audit/audit-file.ts';
 import { AuditTrail } from '../audit/audit-trail.ts';
 import { createApiAuthenticator } from '../authn/authentication.ts';
 import { FailureLimiter } from '../authn/failure-limiter.ts';
-import { issuerRoutes } from '../authn/issuer-routes.ts';
-import { boundNamespaces } from '../authz/authorization.ts';
-import { type BrowserAuthenticator, createBrowserAuthenticator } from '../browser/browser-authenticator.ts';
-import { pageRoutes } from '../browser/page-routes.ts';
-import { sessionRoutes } from '../browser/session-routes.ts';
-import { type BrowserSessionStore, browserSessionStore } from '../browser/session-store.ts';
+import type { Authenticate } from '../authz/access.ts';
 import { memberRoutes } from '../cluster/member-routes.ts';
 import { nodeRemovalRoutes } from '../cluster/node-removal-routes.ts';
-import { serverRoutes } from '../cluster/server-routes.ts';
 import { snapshotRoutes } from '../cluster/snapshot-routes.ts';
-import { conversionWebhook } from '../custom-resources/conversion-webhook.ts';
-import { serveDefinitions } from '../custom-resources/served-definitions.ts';
-import { type StreamRouteOptions, streamRoute } from '../gateway/stream-route.ts';
-import { clusterHealthRoutes } from '../health/cluster-health-routes.ts';
-import type { ControlPlaneMonitor } from '../health/control-plane-monitor.ts';
+import { streamRoute } from '../gateway/stream-route.ts';
 import { joinRoutes } from '../join/join-routes.ts';
 import { JoinService } from '../join/join-service.ts';
 import { joinTokenStore } from '../join/join-token-store.ts';
 import { tokenRoutes } from '../join/token-routes.ts';
 import { userRoutes } from '../join/user-routes.ts';
 import type { CaRotation } from '../pki/ca-rotation.ts';
-import { type ApiServer, createApiServer } from '../rest/api-server.ts';
+import type { ApiServer } from '../rest/api-server.ts';
 import { caRoutes } from '../rest/ca-routes.ts';
-import { customMetricsRoutes } from '../rest/metrics/custom-metrics-routes.ts';
-import { usageRoutes } from '../rest/metrics/usage-routes.ts';
-import { reviewKinds } from '../rest/objects/review-handlers.ts';
-import { placementRoutes } from '../rest/placement-routes.ts';
 import type { ApiServerOptions, RouteExtension, TlsOptions } from '../rest/server-options.ts';
-import { PlacementQuestions } from '../scheduling/placement-questions.ts';
 import { secretKeyRoutes } from '../secrets/secret-key-routes.ts';
-import { CustomMetrics } from '../usage/custom-metrics.ts';
-import type { UsageDirectory } from '../usage/usage-directory.ts';
 import { clusterDirectory } from './cluster-directory.ts';
+import { openCoreApi } from './core-api.ts';
 import { openCaRotation } from './server-ca-rotation.ts';
 import type { ServerContext } from './server-context.ts';
 import type { ServerNodes } from './server-nodes.ts';
 import type { ServerState } from './server-state.ts';
 
-export interface OpenedApi {
-  /** Not listening yet. */
-  readonly api: ApiServer;
-  /** The aggregated APIs behind this server. */
-  readonly extensions: ExtensionApis;
-}
-
-/** The HTTPS API. */
+/** The HTTPS API of a real server. It is not listening yet. */
 export async function openApi(
   context: ServerContext,
   state: ServerState,
-  { exchange, monitor, openStream, openTunnel, usage }: ServerNodes,
+  nodes: ServerNodes,
   starting: AsyncDisposableStack,
-): Promise<OpenedApi> {
-  const { certificate, log, metrics, options, trust, world } = context;
+): Promise<ApiServer> {
+  const { certificate, options, trust, world } = context;
   const rotation = starting.use(openCaRotation(context, state));
-  const { authorize, cache, identities, reviewToken, readiness, registry, rulesOf, self, store, tokens } = state;
-  for (const kind of [bindingResource, componentStatus, nodeMetrics, podMetrics, ...reviewKinds])
-    starting.use(registry.kinds.add<ApiObject>(kind as Kind));
-  const converter = conversionWebhook.bind(undefined, { cache, world, openStream });
-  starting.use(serveDefinitions({ cache, kinds: registry.kinds, log, converter }));
-  const extensions = starting.use(
-    new ExtensionApis({
-      cache,
-      world,
-      openStream,
-      kinds: registry.kinds,
-      frontProxy: new FrontProxy(() => trust.servingCa, world),
-      onProbe: (api) => reportAvailability({ registry, store, world, log }, api),
-    }),
-  );
-  const sessions = browserSessionStore(store, world);
-  const authenticator = starting.use(
-    createBrowserAuthenticator({
-      authenticator: starting.use(createApiAuthenticator({ ...identities, trust, reviewToken, clock: world.clock })),
-      sessionStore: sessions,
-      limiter: new FailureLimiter(world.clock),
-      world,
-    }),
-  );
+  const { identities, reviewToken, readiness, tokens } = state;
   const tls = (): TlsOptions => ({
     key: certificate.current.privateKey,
     cert: certificate.current.certificate,
@@ -101,38 +43,21 @@ export async function openApi(
   });
   const { namespaceWriteBytesPerHour } = options;
   const api = starting.use(
-    await createApiServer({
-      registry,
-      store,
-      cache,
-      authenticate: authenticator.authenticate,
-      authorize,
-      rulesOf,
+    await openCoreApi(state, {
+      ...nodes,
+      authenticator: starting.use(createApiAuthenticator({ ...identities, trust, reviewToken, clock: world.clock })),
       reviewToken,
       tokens,
       tls: tls(),
-      openTunnel,
-      openStream,
-      extensions,
       readiness,
-      metrics,
-      world,
-      log,
-      clusterInfo: { serverName: self.name, advertisedAddress: self.apiAddress },
+      schedulers: options.schedulers,
       limits: namespaceWriteBytesPerHour === undefined ? {} : { namespaceWriteBytesPerHour },
       ...openAudit(context, state, starting),
-      extend: ownRoutes(context, state, rotation, { authenticator, exchange, monitor, sessions, usage }),
+      extend: (authenticate) => serverOnlyRoutes(context, state, nodes, { authenticate, rotation }),
     }),
   );
   starting.use(certificate.onChange(() => api.replaceCertificate(tls())));
-  return { api, extensions };
-}
-
-interface OwnRouteDependencies extends Pick<StreamRouteOptions, 'exchange'> {
-  readonly authenticator: BrowserAuthenticator;
-  readonly sessions: BrowserSessionStore;
-  readonly usage: UsageDirectory;
-  readonly monitor: ControlPlaneMonitor;
+  return api;
 }
 
 function openAudit(
@@ -145,12 +70,12 @@ function openAudit(
   return { audit: new AuditTrail({ policy: settings.policy, file, kinds, clock }) };
 }
 
-/** Berth's own routes, in addition to the Kubernetes API. */
-function ownRoutes(
-  { dataDirectory, metrics, options, trust, world }: ServerContext,
+/** The routes that need certificates, files, other servers or agents. Forks do not have them. */
+function serverOnlyRoutes(
+  { dataDirectory, trust, world }: ServerContext,
   state: ServerState,
-  rotation: CaRotation,
-  { authenticator, exchange, monitor, sessions, usage }: OwnRouteDependencies,
+  { exchange }: ServerNodes,
+  { authenticate, rotation }: { readonly authenticate: Authenticate; readonly rotation: CaRotation },
 ): RouteExtension {
   const { cache, group, identities, registry, secrets, self, store } = state;
   const tokens = joinTokenStore(store, world, () => trust.servingCa.hash);
@@ -168,19 +93,9 @@ function ownRoutes(
   return {
     open(app) {
       joinRoutes(app, { service, servingCa: () => trust.servingCa });
-      streamRoute(app, { authenticate: authenticator.authenticate, exchange });
-      const limiter = new FailureLimiter(world.clock);
-      sessionRoutes(app, {
-        authenticator,
-        sessionStore: sessions,
-        limiter,
-        serverName: self.name,
-        clock: world.clock,
-        namespacesOf: (requester) => boundNamespaces(cache, requester),
-      });
-      pageRoutes(app, new PageFiles());
+      streamRoute(app, { authenticate, exchange });
     },
-    guarded(app, server) {
+    guarded(app) {
       tokenRoutes(app, { tokenStore: tokens, clock: world.clock });
       userRoutes(app, { issuer: () => trust.issuer, clock: world.clock, ...identities });
       caRoutes(app, {
@@ -196,31 +111,9 @@ function ownRoutes(
         wallMs: () => world.clock.wallMs(),
       });
       secretKeyRoutes(app, secrets);
-      serverRoutes(app, { store, self });
-      clusterHealthRoutes(app, {
-        ...state,
-        monitor,
-        clock: world.clock,
-        clusterId: store.clusterId,
-        serverName: self.name,
-      });
       nodeRemovalRoutes(app, { registry, ...identities });
       memberRoutes(app, { group, self, store, ...identities });
       snapshotRoutes(app, { group });
-      usageRoutes(app, { cache, directory: usage, clock: world.clock });
-      customMetricsRoutes(app, {
-        metrics: new CustomMetrics(cache, usage),
-        authorize: state.authorize,
-        kinds: registry.kinds,
-        pods: cache.of(resources.pods),
-      });
-      issuerRoutes(app, { tokens: state.tokens, apiAddress: self.apiAddress });
-      placementRoutes(
-        app,
-        server,
-        new PlacementQuestions({ cache: state.cache, schedulers: options.schedulers, timers: world.timers }),
-      );
-      app.get('/metrics', async (_request, reply) => reply.type(metrics.contentType).send(await metrics.metrics()));
     },
   };
 }

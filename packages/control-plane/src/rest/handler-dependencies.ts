@@ -19,6 +19,7 @@ export interface HandlerDependencies
     | 'tokens'
     | 'openTunnel'
     | 'openStream'
+    | 'outbound'
     | 'world'
     | 'log'
     | 'clusterInfo'

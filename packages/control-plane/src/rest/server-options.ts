@@ -11,6 +11,7 @@ import type { ServiceAccountTokens } from '../authn/service-account-tokens.ts';
 import type { Authenticate, Authorize } from '../authz/access.ts';
 import type { RulesOf } from '../authz/authorization.ts';
 import type { ShareLimits } from '../fairness/user-shares.ts';
+import type { Outbound } from '../http/outbound-port.ts';
 import type { Readiness } from '../http/readiness.ts';
 import type { OpenStream } from '../http/stream-port.ts';
 import type { OpenTunnel } from '../http/tunnel-port.ts';
@@ -31,6 +32,7 @@ export interface ApiServerOptions {
   readonly tls?: TlsOptions;
   readonly openTunnel: OpenTunnel;
   readonly openStream: OpenStream;
+  readonly outbound: Outbound;
   readonly readiness: Readiness;
   readonly metrics: MetricsRegistry;
   readonly world: World;

@@ -4,11 +4,10 @@ import type { Duplex } from 'node:stream';
 import { parseExactJson } from '@berth/api';
 import type { ObjectCache } from '@berth/registry';
 import type { World } from '@berth/world';
+import type { Outbound } from '../http/outbound-port.ts';
 import { responseText } from '../http/response-text.ts';
-import type { OpenStream } from '../http/stream-port.ts';
 import { proxyTarget } from '../streams/proxy/proxy-target.ts';
-import { connectToTarget } from '../streams/proxy/target-connection.ts';
-import { bundleText, connectToUrl, trustIn } from './outgoing-tls.ts';
+import { bundleText, trustIn } from './outgoing-tls.ts';
 
 /** The `clientConfig` of an admission or conversion webhook. */
 export interface WebhookAddress {
@@ -28,7 +27,7 @@ export interface WebhookAddress {
 export interface WebhookDependencies {
   readonly cache: ObjectCache;
   readonly world: World;
-  readonly openStream: OpenStream;
+  readonly outbound: Outbound;
 }
 
 export interface WebhookCall {
@@ -123,14 +122,10 @@ async function connectTo(
   signal: AbortSignal,
 ): Promise<Duplex> {
   const ca = bundleText(caBundle);
-  if (service === undefined) return await connectToUrl(url, ca, signal);
+  if (service === undefined) return await dependencies.outbound.connectToUrl(url, ca, signal);
   const name = `https:${service.name}:${service.port ?? 443}`;
   const path = { group: '', version: 'v1', plural: 'services', namespace: service.namespace, name };
-  const connection = await connectToTarget(
-    dependencies.openStream,
-    proxyTarget({ server: dependencies, path }),
-    signal,
-  );
+  const connection = await dependencies.outbound.connectToTarget(proxyTarget({ server: dependencies, path }), signal);
   return trustIn({ ca }).connect({ socket: connection, servername: hostOf(service) });
 }
 

@@ -7,6 +7,7 @@ import { admissionMetrics } from '../../src/admission/admission-metrics.ts';
 import { dynamicAdmission } from '../../src/admission/dynamic-admission.ts';
 import { cachedAuthorizer } from '../../src/authz/authorization.ts';
 import { newestState } from '../../src/authz/newest-state.ts';
+import { networkOutbound } from '../../src/webhooks/network-outbound.ts';
 import { LocalNode } from '../streams/local-node.ts';
 
 type Sent = Readonly<Record<string, unknown>> & { readonly metadata: object };
@@ -36,7 +37,7 @@ export async function openAdmissionCluster(): Promise<AdmissionCluster> {
     dynamicAdmission: dynamicAdmission({
       cache,
       world,
-      webhooks: { cache, world, openStream: new LocalNode().openStream },
+      webhooks: { cache, world, outbound: networkOutbound(new LocalNode().openStream) },
       metrics: admissionMetrics(metrics),
       kinds: () => registry.kinds,
       newest: newestState({ store, cache, world }),

@@ -1,3 +1,5 @@
+import { NodeStreams } from '../../src/streams/node-streams.ts';
+import { networkOutbound } from '../../src/webhooks/network-outbound.ts';
 import 'reflect-metadata';
 import { execFile } from 'node:child_process';
 import { KeyObject, type webcrypto } from 'node:crypto';
@@ -82,7 +84,7 @@ async function outcome(presented: Issued, bundle: string): Promise<unknown> {
   const url = `https://127.0.0.1:${await serve(presented, () => requests++)}`;
   const address = { url, caBundle: Buffer.from(bundle).toString('base64') };
   const result = await callWebhook(
-    { world: realWorld } as WebhookDependencies,
+    { world: realWorld, outbound: networkOutbound(new NodeStreams().open) } as WebhookDependencies,
     address,
     {},
     { timeoutMs: 30_000 },

@@ -2,6 +2,7 @@ import { resources } from '@berth/api';
 import { FakeWorld } from '@berth/testing';
 import { expect, test } from 'vitest';
 import { ExtensionApis } from '../../src/aggregation/extension-apis.ts';
+import { networkOutbound } from '../../src/webhooks/network-outbound.ts';
 import { openServer } from '../http/server-fixture.ts';
 
 test('the availability of an APIService is updated immediately when its Service or endpoints change', async () => {
@@ -10,7 +11,7 @@ test('the availability of an APIService is updated immediately when its Service 
     cache: server.cache,
     world: new FakeWorld(),
     kinds: { all: Object.values(resources) },
-    openStream: () => Promise.reject(new Error('this test has no nodes')),
+    outbound: networkOutbound(() => Promise.reject(new Error('this test has no nodes'))),
     frontProxy: { certificate: () => Promise.reject(new Error('this test sends no requests')) } as never,
     onProbe: () => undefined,
   });

@@ -5,6 +5,7 @@ import { reportAvailability } from '../../src/aggregation/availability-reports.t
 import { ExtensionApis } from '../../src/aggregation/extension-apis.ts';
 import { FrontProxy } from '../../src/aggregation/front-proxy.ts';
 import { createCertificateAuthority } from '../../src/pki/certificate-authority.ts';
+import { networkOutbound } from '../../src/webhooks/network-outbound.ts';
 import { openServer, type ServerFixture } from '../http/server-fixture.ts';
 import { type Address, openWatch } from '../http/watch-client.ts';
 import { LocalNode } from '../streams/local-node.ts';
@@ -26,7 +27,7 @@ beforeAll(async () => {
     const { kinds } = registry;
     const onProbe: ConstructorParameters<typeof ExtensionApis>[0]['onProbe'] = (api) =>
       reportAvailability({ registry, store, world, log }, api);
-    extensions = new ExtensionApis({ cache, world, openStream, frontProxy, kinds, onProbe });
+    extensions = new ExtensionApis({ cache, world, outbound: networkOutbound(openStream), frontProxy, kinds, onProbe });
     return { extensions };
   });
   await addNode(server.registry);

@@ -3,6 +3,8 @@ import { realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
 import { draftOf } from '../../../api/test/custom/definitions.ts';
 import { conversionWebhook } from '../../src/custom-resources/conversion-webhook.ts';
+import { NodeStreams } from '../../src/streams/node-streams.ts';
+import { networkOutbound } from '../../src/webhooks/network-outbound.ts';
 import type { WebhookDependencies } from '../../src/webhooks/webhook-client.ts';
 import { WebhookServer } from '../admission/webhook-server.ts';
 
@@ -26,7 +28,10 @@ async function converted(convertedObjects: readonly object[], result: object = {
       conversion: { strategy: 'Webhook', webhook },
     },
   });
-  const ask = conversionWebhook({ world: realWorld } as WebhookDependencies, definition);
+  const ask = conversionWebhook(
+    { world: realWorld, outbound: networkOutbound(new NodeStreams().open) } as WebhookDependencies,
+    definition,
+  );
   return await ask?.([thing('v1', 'a', { uid: '1' }), thing('v1', 'b', { uid: '2' })], 'example.com/v2');
 }
 

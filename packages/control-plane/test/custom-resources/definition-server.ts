@@ -8,6 +8,8 @@ import { serveDefinitions } from '../../src/custom-resources/served-definitions.
 import { loopMetrics } from '../../src/loops/loop-metrics.ts';
 import { startControllers } from '../../src/loops/start-controllers.ts';
 import { whileLeader } from '../../src/loops/while-leader.ts';
+import { NodeStreams } from '../../src/streams/node-streams.ts';
+import { networkOutbound } from '../../src/webhooks/network-outbound.ts';
 import type { WebhookDependencies } from '../../src/webhooks/webhook-client.ts';
 import { openServer, type Reply, type ServerFixture } from '../http/server-fixture.ts';
 
@@ -23,7 +25,10 @@ export async function openDefinitionServer(): Promise<DefinitionServer> {
   const server = await openServer();
   const log = pino({ level: 'silent' });
   const { kinds } = server.registry.typed;
-  const converter = conversionWebhook.bind(undefined, { world: realWorld } as WebhookDependencies);
+  const converter = conversionWebhook.bind(undefined, {
+    world: realWorld,
+    outbound: networkOutbound(new NodeStreams().open),
+  } as WebhookDependencies);
   const serving = serveDefinitions({ cache: server.cache, kinds, log, converter });
   const loops = whileLeader(server.store, (fence) =>
     startControllers({

@@ -9,6 +9,7 @@ import { admin } from '../../../registry/test/registry-fixture.ts';
 import { createApiServer } from '../../src/rest/api-server.ts';
 import type { ApiServerOptions } from '../../src/rest/server-options.ts';
 import { nodeCapacity } from '../../src/scheduling/binding-reservations.ts';
+import { networkOutbound } from '../../src/webhooks/network-outbound.ts';
 import { newTokens, noTokens } from '../security/no-records.ts';
 
 /** The fixed time of all timestamps in these tests. */
@@ -60,6 +61,7 @@ export async function openServer(
   const metrics = new MetricsRegistry();
   const logged: string[] = [];
   const log = pino({ level: 'debug' }, { write: (line: string) => void logged.push(line) });
+  const { openStream = () => Promise.reject(new Error('this test has no nodes')) } = options;
   const server = await createApiServer({
     registry,
     store,
@@ -75,9 +77,8 @@ export async function openServer(
     openTunnel: async () => {
       throw new Error('this test has no nodes');
     },
-    openStream: async () => {
-      throw new Error('this test has no nodes');
-    },
+    openStream,
+    outbound: networkOutbound(openStream),
     readiness: { live: () => [], ready: () => [] },
     clusterInfo: { serverName: 'server-1', advertisedAddress: '127.0.0.1:6443' },
     ...options,

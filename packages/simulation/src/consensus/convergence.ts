@@ -1,5 +1,5 @@
 import { memberId } from '@berth/raft';
-import { SeededRandom } from '../world/seeded-random.ts';
+import { SeededRandom } from '@berth/world';
 import { encodeCommand } from './command.ts';
 import type { Process } from './process.ts';
 import type { SimMember } from './sim-member.ts';

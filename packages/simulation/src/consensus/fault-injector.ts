@@ -1,5 +1,5 @@
 import { memberId } from '@berth/raft';
-import { SeededRandom } from '../world/seeded-random.ts';
+import { SeededRandom } from '@berth/world';
 import type { Fault, FaultKind, Target } from './fault.ts';
 import type { Operator } from './operator.ts';
 import type { SimMember } from './sim-member.ts';

@@ -1,5 +1,5 @@
 import { type Entry, entryKinds, entryOrigin, entryPayload } from '@berth/raft';
-import { hashText } from '../world/seeded-random.ts';
+import { hashText } from '@berth/world';
 import { type Command, decodeCommand } from './command.ts';
 import { SessionTable, type StoredSession } from './session-table.ts';
 

@@ -1,5 +1,5 @@
 import type { RaftOptions } from '@berth/raft';
-import { SeededRandom } from '../world/seeded-random.ts';
+import { SeededRandom } from '@berth/world';
 import type { DurableMessageKind, Fault, PartitionShape, Target } from './fault.ts';
 import type { LoadPlan, NetworkPlan, Plan } from './plan.ts';
 import type { CrashImage } from './sim-disk.ts';

@@ -1,5 +1,5 @@
+import type { SeededRandom } from '@berth/world';
 import type { Call, Operation, Outcome } from '../history/history.ts';
-import type { SeededRandom } from '../world/seeded-random.ts';
 import { type Command, encodeCommand } from './command.ts';
 import type { Result } from './key-value-machine.ts';
 import type { Process } from './process.ts';

@@ -14,7 +14,7 @@ import {
   type SnapshotMeta,
   type StoredState,
 } from '@berth/raft';
-import type { SeededRandom } from '../world/seeded-random.ts';
+import type { SeededRandom } from '@berth/world';
 import { KeyValueMachine } from './key-value-machine.ts';
 
 /** The state machine's state with its applied position, written atomically (rule 25). */

@@ -1,6 +1,5 @@
 import { decodeMessage, encodeMessage, type Message } from '@berth/raft';
-import type { EventQueue } from '../world/event-queue.ts';
-import type { SeededRandom } from '../world/seeded-random.ts';
+import type { EventQueue, SeededRandom } from '@berth/world';
 import { checksum } from './checksum.ts';
 import type { PartitionShape } from './fault.ts';
 import type { NetworkPlan } from './plan.ts';

@@ -6,10 +6,9 @@ import {
   type Member,
   memberId,
 } from '@berth/raft';
+import { EventQueue, SeededRandom } from '@berth/world';
 import { History } from '../history/history.ts';
 import { Probes } from '../probes.ts';
-import { EventQueue } from '../world/event-queue.ts';
-import { SeededRandom } from '../world/seeded-random.ts';
 import { TraceHash } from '../world/trace-hash.ts';
 import type { Target } from './fault.ts';
 import { FaultInjector } from './fault-injector.ts';

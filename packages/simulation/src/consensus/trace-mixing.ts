@@ -1,5 +1,5 @@
 import type { Effect, Event } from '@berth/raft';
-import { hashText } from '../world/seeded-random.ts';
+import { hashText } from '@berth/world';
 import type { TraceHash } from '../world/trace-hash.ts';
 
 const codes = new Map<string, number>();

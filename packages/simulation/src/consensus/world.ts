@@ -1,6 +1,5 @@
+import type { EventQueue, SeededRandom } from '@berth/world';
 import type { Probes } from '../probes.ts';
-import type { EventQueue } from '../world/event-queue.ts';
-import type { SeededRandom } from '../world/seeded-random.ts';
 import type { InvariantChecker } from './invariant-checker.ts';
 import type { Plan } from './plan.ts';
 import type { SimNetwork } from './sim-network.ts';

@@ -8,10 +8,11 @@ import { RecentHistory } from '../mvcc/recent-history.ts';
 import { checkRevision, currentRangeResponse, pastRangeResponse } from '../range-response.ts';
 import { checkRange, checkTxn } from '../request-validation.ts';
 import { defaultRetention, type Retention } from '../retention.ts';
-import { type Revision, revision } from '../revision.ts';
+import type { Revision } from '../revision.ts';
 import type {
   HistoryPage,
   HistoryRequest,
+  KeyValue,
   Leadership,
   MemberAddress,
   RangeRequest,
@@ -33,6 +34,10 @@ export interface MemoryStoreOptions {
   readonly member?: MemberAddress;
   /** Default: 24 h, 64 MiB. */
   readonly retention?: Partial<Retention>;
+  /** The state to start from. It has no history. Default: empty. */
+  readonly initial?: { readonly revision: Revision; readonly kvs: Iterable<KeyValue> };
+  /** How long a commit takes. Writes that arrive meanwhile are committed together. Default: writes apply at once. */
+  readonly commitMs?: number;
 }
 
 /** An in-memory store whose leadership the caller controls, for tests and what-if runs. */
@@ -62,6 +67,9 @@ class InMemory implements MemoryStore {
   readonly #watches: WatchHub;
   readonly #notifier: LeadershipNotifier;
   readonly #waiting = new Set<() => void>();
+  readonly #commitMs: number | undefined;
+  readonly #startRevision: Revision;
+  #commit: Promise<void> | undefined;
   #term = 1;
   #closed = false;
 
@@ -77,7 +85,12 @@ class InMemory implements MemoryStore {
     };
     this.#retention = { ...defaultRetention, historyBytes: historyBytesMax, ...options.retention };
     const space = new KeySpace();
-    space.begin(world.clock.wallMs());
+    const { initial } = options;
+    const wallMs = world.clock.wallMs();
+    if (initial === undefined) space.begin(wallMs);
+    else space.restore({ ...initial, compactRevision: initial.revision, wallMs, createdMs: wallMs });
+    this.#startRevision = space.revision;
+    this.#commitMs = options.commitMs;
     const history = this.#history;
     this.#space = space;
     this.#watches = new WatchHub(world, {
@@ -108,6 +121,7 @@ class InMemory implements MemoryStore {
 
   async txn(request: TxnRequest): Promise<TxnResponse> {
     checkTxn(request);
+    if (this.#commitMs !== undefined && !this.#closed) await this.#nextCommit(this.#commitMs);
     this.#checkOpen();
     this.#checkLeader();
     const { fence } = request;
@@ -171,8 +185,8 @@ class InMemory implements MemoryStore {
     const found = this.#history.lastAtOrBefore(wallMs);
     if (found !== undefined) return found.revision;
     const oldest = this.#history.oldest;
-    const everythingKept = oldest === undefined || oldest.revision === 2;
-    return everythingKept && wallMs >= this.#space.createdMs ? revision(1) : undefined;
+    const everythingKept = oldest === undefined || oldest.revision === this.#startRevision + 1;
+    return everythingKept && wallMs >= this.#space.createdMs ? this.#startRevision : undefined;
   }
 
   async history({ from, limit }: HistoryRequest): Promise<HistoryPage> {
@@ -184,6 +198,13 @@ class InMemory implements MemoryStore {
   async [Symbol.asyncDispose](): Promise<void> {
     this.#closed = true;
     this.#watches.close();
+  }
+
+  #nextCommit(commitMs: number): Promise<void> {
+    this.#commit ??= this.#world.timers.sleep(commitMs).then(() => {
+      this.#commit = undefined;
+    });
+    return this.#commit;
   }
 
   /** Resolves once the store has reached `wanted`. Fails with `not-yet` after 3 s. */

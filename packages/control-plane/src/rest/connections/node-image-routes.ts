@@ -4,7 +4,6 @@ import { storageKey } from '@berth/registry';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { clientPresence } from '../../streams/client-presence.ts';
 import { exchange } from '../../streams/proxy/proxy-exchange.ts';
-import { connectToTarget } from '../../streams/proxy/target-connection.ts';
 import type { HandlerDependencies } from '../handler-dependencies.ts';
 
 interface Route {
@@ -37,7 +36,7 @@ async function askAgent(
   const query = new URLSearchParams({ uid, name: given.get('name') ?? '', content: given.get('content') ?? 'image' });
   using presence = clientPresence({ reply, server });
   const route = { kind: 'node', nodeName, podUid: '' } as const;
-  const connection = await connectToTarget(server.openStream, { port: 0, route }, presence.signal);
+  const connection = await server.outbound.connectToTarget({ port: 0, route }, presence.signal);
   const body = request.method === 'POST' ? request.raw : undefined;
   const unreachable = (error: Error): never => {
     throw serviceUnavailable(`error trying to reach the agent of ${nodeName}: ${error.message}`);

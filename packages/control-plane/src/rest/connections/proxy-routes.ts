@@ -6,7 +6,6 @@ import { clientPresence } from '../../streams/client-presence.ts';
 import { exchange, unverified } from '../../streams/proxy/proxy-exchange.ts';
 import { type ProxyTarget, proxyTarget } from '../../streams/proxy/proxy-target.ts';
 import { relayResponse } from '../../streams/proxy/relayed-response.ts';
-import { connectToTarget } from '../../streams/proxy/target-connection.ts';
 import type { HandlerDependencies } from '../handler-dependencies.ts';
 import { takeNodeStream } from '../request-shares.ts';
 import { admitConnection } from './connection-request.ts';
@@ -48,7 +47,7 @@ async function proxy(server: HandlerDependencies, request: FastifyRequest, reply
   const upgrade = upgradeOf(request.raw);
   using _share = target.route.kind === 'node' ? takeNodeStream({ request, server }, target.route.nodeName) : undefined;
   using presence = clientPresence({ reply, server });
-  const connection = await connectToTarget(server.openStream, target, presence.signal);
+  const connection = await server.outbound.connectToTarget(target, presence.signal);
   const response = await exchange(target.scheme === 'https' ? unverified(connection) : connection, target.host, {
     method: request.method,
     path: rest.startsWith('/') ? rest : `/${rest}`,

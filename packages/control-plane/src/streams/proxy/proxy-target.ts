@@ -12,6 +12,7 @@ import {
 } from '@berth/api';
 import type { ObjectCache } from '@berth/registry';
 import type { World } from '@berth/world';
+import type { OutboundTarget } from '../../http/outbound-port.ts';
 import type { ResourcePath } from '../../http/resource-path.ts';
 
 /** Where a proxied request goes. */
@@ -34,9 +35,7 @@ export interface ProxyLookup {
  * A node's agent connects to pods, and to the node itself if `podUid` is empty. This server connects to all other
  * addresses.
  */
-export type ProxyRoute =
-  | { readonly kind: 'node'; readonly nodeName: string; readonly podUid: string }
-  | { readonly kind: 'address'; readonly address: string };
+export type ProxyRoute = OutboundTarget['route'];
 
 interface ProxyAddress {
   readonly scheme: 'http' | 'https';

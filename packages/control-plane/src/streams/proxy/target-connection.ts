@@ -1,8 +1,8 @@
 import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';
+import type { OutboundTarget } from '../../http/outbound-port.ts';
 import type { OpenStream } from '../../http/stream-port.ts';
 import { NodeConnection } from '../node-connection.ts';
-import type { ProxyTarget } from './proxy-target.ts';
 
 /** The connect timeout for an endpoint that is not a pod. */
 const connectMs = 10_000;
@@ -12,7 +12,7 @@ const connectMs = 10_000;
  */
 export async function connectToTarget(
   openStream: OpenStream,
-  { port, route }: Pick<ProxyTarget, 'port' | 'route'>,
+  { port, route }: OutboundTarget,
   signal: AbortSignal,
 ): Promise<Duplex> {
   if (route.kind === 'node') {

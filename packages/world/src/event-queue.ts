@@ -20,6 +20,11 @@ export class EventQueue {
     return this.#executed;
   }
 
+  /** The time of the earliest event, or undefined if there is none. */
+  get nextUs(): number | undefined {
+    return this.#heap[0]?.atUs;
+  }
+
   after(delayUs: number, run: () => void): void {
     this.at(this.#nowUs + delayUs, run);
   }
@@ -40,13 +45,24 @@ export class EventQueue {
 
   /** Runs everything that is due up to `untilUs`, and advances the time to it. */
   runUntil(untilUs: number): void {
-    for (let next = this.#heap[0]; next !== undefined && next.atUs <= untilUs; next = this.#heap[0]) {
-      this.#pop();
-      this.#nowUs = next.atUs;
-      this.#executed++;
-      next.run();
-    }
-    this.#nowUs = Math.max(this.#nowUs, untilUs);
+    while ((this.nextUs ?? Number.POSITIVE_INFINITY) <= untilUs && this.runNext());
+    this.advanceTo(untilUs);
+  }
+
+  /** Runs the earliest event. Returns false if there is none. */
+  runNext(): boolean {
+    const next = this.#heap[0];
+    if (next === undefined) return false;
+    this.#pop();
+    this.advanceTo(next.atUs);
+    this.#executed++;
+    next.run();
+    return true;
+  }
+
+  /** Moves the time forward without running anything. Events that become overdue run late. */
+  advanceTo(atUs: number): void {
+    this.#nowUs = Math.max(this.#nowUs, atUs);
   }
 
   #pop(): void {

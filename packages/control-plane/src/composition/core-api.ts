@@ -1,0 +1,97 @@
+import { resources } from '@berth/api';
+import { PageFiles } from '@berth/dashboard';
+import type { FastifyInstance } from 'fastify';
+import type { ApiAuthenticator } from '../authn/authentication.ts';
+import { FailureLimiter } from '../authn/failure-limiter.ts';
+import { issuerRoutes } from '../authn/issuer-routes.ts';
+import type { Authenticate } from '../authz/access.ts';
+import { boundNamespaces } from '../authz/authorization.ts';
+import { createBrowserAuthenticator } from '../browser/browser-authenticator.ts';
+import { pageRoutes } from '../browser/page-routes.ts';
+import { sessionRoutes } from '../browser/session-routes.ts';
+import { browserSessionStore } from '../browser/session-store.ts';
+import { serverRoutes } from '../cluster/server-routes.ts';
+import { clusterHealthRoutes } from '../health/cluster-health-routes.ts';
+import type { ControlPlaneMonitor } from '../health/control-plane-monitor.ts';
+import { type ApiServer, createApiServer } from '../rest/api-server.ts';
+import type { HandlerDependencies } from '../rest/handler-dependencies.ts';
+import { customMetricsRoutes } from '../rest/metrics/custom-metrics-routes.ts';
+import { usageRoutes } from '../rest/metrics/usage-routes.ts';
+import { placementRoutes } from '../rest/placement-routes.ts';
+import type { ApiServerOptions, RouteExtension } from '../rest/server-options.ts';
+import type { SchedulerConfig } from '../scheduling/placement-engine.ts';
+import { PlacementQuestions } from '../scheduling/placement-questions.ts';
+import { CustomMetrics } from '../usage/custom-metrics.ts';
+import type { UsageDirectory } from '../usage/usage-directory.ts';
+import type { Core } from './core.ts';
+
+export interface CoreApiPorts
+  extends Pick<
+    ApiServerOptions,
+    'reviewToken' | 'tokens' | 'tls' | 'openTunnel' | 'openStream' | 'readiness' | 'limits' | 'audit'
+  > {
+  readonly authenticator: ApiAuthenticator;
+  readonly usage: UsageDirectory;
+  readonly monitor: Pick<ControlPlaneMonitor, 'check'>;
+  readonly schedulers: readonly SchedulerConfig[];
+  /** The routes that only this kind of server has. */
+  extend(authenticate: Authenticate): RouteExtension;
+}
+
+/** The HTTPS API and the dashboard, as real servers and forks serve them. It is not listening yet. */
+export async function openCoreApi(core: Core, ports: CoreApiPorts): Promise<ApiServer> {
+  await using parts = new AsyncDisposableStack();
+  const { cache, self, store, world } = core;
+  const sessionStore = browserSessionStore(store, world);
+  const authenticator = parts.use(
+    createBrowserAuthenticator({ ...ports, sessionStore, limiter: new FailureLimiter(world.clock), world }),
+  );
+  const extension = ports.extend(authenticator.authenticate);
+  const api = parts.use(
+    await createApiServer({
+      ...core,
+      ...ports,
+      authenticate: authenticator.authenticate,
+      clusterInfo: { serverName: self.name, advertisedAddress: self.apiAddress },
+      extend: {
+        async open(app) {
+          await extension.open?.(app);
+          sessionRoutes(app, {
+            authenticator,
+            sessionStore,
+            limiter: new FailureLimiter(world.clock),
+            serverName: self.name,
+            clock: world.clock,
+            namespacesOf: (requester) => boundNamespaces(cache, requester),
+          });
+          pageRoutes(app, new PageFiles());
+        },
+        async guarded(app, server) {
+          await extension.guarded?.(app, server);
+          coreRoutes(app, server, core, ports);
+        },
+      },
+    }),
+  );
+  const open = parts.move();
+  return { ...api, [Symbol.asyncDispose]: () => open.disposeAsync() };
+}
+
+/** Berth's own routes that need only the core. */
+function coreRoutes(app: FastifyInstance, server: HandlerDependencies, core: Core, ports: CoreApiPorts): void {
+  const { authorize, cache, metrics, registry, self, store, world } = core;
+  const { monitor, schedulers, tokens, usage } = ports;
+  const { clock, timers } = world;
+  serverRoutes(app, { store, self });
+  clusterHealthRoutes(app, { cache, authorize, monitor, clock, clusterId: store.clusterId, serverName: self.name });
+  usageRoutes(app, { cache, directory: usage, clock });
+  customMetricsRoutes(app, {
+    metrics: new CustomMetrics(cache, usage),
+    authorize,
+    kinds: registry.kinds,
+    pods: cache.of(resources.pods),
+  });
+  issuerRoutes(app, { tokens, apiAddress: self.apiAddress });
+  placementRoutes(app, server, new PlacementQuestions({ cache, schedulers, timers }));
+  app.get('/metrics', async (_request, reply) => reply.type(metrics.contentType).send(await metrics.metrics()));
+}
