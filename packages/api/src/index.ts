@@ -389,6 +389,7 @@ export { status as statusMessage } from './meta/v1/status.ts';
 export type { Cell, Table, TableColumnDefinition, TableRow } from './meta/v1/table.ts';
 export { type NodeMetrics, nodeMetrics } from './metrics/v1beta1/node-metrics.ts';
 export { type PodMetrics, podMetrics } from './metrics/v1beta1/pod-metrics.ts';
+export * from './networking/network-settings.ts';
 export type * from './networking/v1/ingress.ts';
 export { ingressClassAnnotation } from './networking/v1/ingress.ts';
 export type * from './networking/v1/ingress-backend.ts';
@@ -448,6 +449,7 @@ export { validateFields } from './schema/field-validation.ts';
 export { type Int64, int64Of, parseExactJson, secondsToMs } from './schema/int64.ts';
 export type { Draft, Message } from './schema/message.ts';
 export { type Decoded, type DecodeError, structuralDecode } from './schema/structural-decode.ts';
+export * from './section/section.ts';
 export {
   type FieldRequirement,
   type FieldRequirements,

@@ -11,6 +11,7 @@ import { wholeNumber } from './commands/flag-values.ts';
 import { healthCommand } from './commands/health-command.ts';
 import { imageCommand } from './commands/image-command.ts';
 import { memberCommand } from './commands/member-command.ts';
+import { networkCommand } from './commands/network-command.ts';
 import { nodeCommand } from './commands/node-command.ts';
 import { type ObjectCommands, objectCommands } from './commands/object-commands.ts';
 import { recoverCommand } from './commands/recover-command.ts';
@@ -111,6 +112,7 @@ export async function berthCommand(terminal: Terminal): Promise<Command> {
   accountCommands(berth, 'admin', commands);
   accountCommands(berth, 'user', commands);
   nodeCommand(berth.command('node'), commands);
+  networkCommand(berth.command('network'), commands);
   caCommand(berth.command('ca'), commands);
   secretsCommand(berth.command('secrets'), commands);
   memberCommand(berth.command('member'), commands);

@@ -27,6 +27,7 @@ import { namespaceController } from './namespace/namespace-controller.ts';
 import { rootCaController, serviceAccountController } from './namespace/namespace-defaults.ts';
 import { accountSecretsController } from './namespace/service-account-secrets.ts';
 import { systemNamespacesController } from './namespace/system-namespaces.ts';
+import { networkSettingsController } from './network-settings.ts';
 import { nodeLifecycleController } from './node-lifecycle/node-lifecycle-controller.ts';
 import { podDependencyController } from './order/pod-dependency.ts';
 import { podGarbageCollector } from './pod-garbage-collector.ts';
@@ -62,6 +63,7 @@ export function allControllers(settings: ControllerSettings): readonly Controlle
     extensionAuthenticationController(settings),
     kubernetesServiceController(settings),
     dnsServiceController(settings),
+    networkSettingsController,
     serviceAddressController(settings),
     deploymentController(settings),
     daemonSetController,

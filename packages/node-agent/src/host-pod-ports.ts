@@ -46,6 +46,7 @@ export interface PodComponents {
   readonly containers: ContainerTable;
   readonly config: ConfigStore;
   readonly network: NodeNetwork;
+  readonly served: PodPorts['served'];
   readonly files: HostPodFiles;
   readonly storage: NodeStorage;
   readonly images: ImageProvider;
@@ -83,7 +84,7 @@ export function hostPodPorts(context: NodeContext, components: PodComponents): P
     processes: new ContainerProcesses(host.commands),
     groups: new HostPodCgroups(host.commands, engineInfo.cgroupDriver),
     devices: new DeviceAllocator({ inventory: devices, given: (uid) => devicesOfOthers(components, uid) }),
-    served: network.cluster,
+    served: components.served,
     images: components.images,
     handOver: (pod, container) => handOver(engine, pod, container, ownerOfPod(pod, config)),
     hooks: new LifecycleHooks({ checker, world, hostIps: () => hostIps }),

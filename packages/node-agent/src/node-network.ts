@@ -1,5 +1,6 @@
 import type { Node } from '@berth/api';
 import { type Cidr, parseCidr } from '@berth/api';
+import type { agentV1 } from '@berth/wire';
 import type { World } from '@berth/world';
 import { ClusterZone } from './dns/cluster-zone.ts';
 import { DnsForwarder } from './dns/dns-forwarder.ts';
@@ -34,7 +35,8 @@ export interface NodeNetworkOptions extends Required<Pick<ClusterNetworkOptions,
   readonly log: Log;
   readonly containers: () => readonly ObservedContainer[];
   readonly events: EventSink;
-  readonly onApplied: (version: number) => void;
+  /** Called when the kernel's rules reflect the table. */
+  readonly onApplied: (table: agentV1.NetworkTable) => void;
 }
 
 /** The node's networking: pod interfaces, services, host ports and DNS. */
@@ -71,9 +73,9 @@ export class NodeNetwork implements AsyncDisposable {
       world,
       log,
       reservedAddresses: options.reservedAddresses,
-      onApplied: (version) => {
+      onApplied: (_version, table) => {
         this.#updateHealthChecks();
-        onApplied(version);
+        onApplied(table);
       },
       onSharing: () => this.pods.applyHostPorts(),
     });

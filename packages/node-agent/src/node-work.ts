@@ -26,7 +26,9 @@ import { specifiedContainers } from './pod-model/pod-situation.ts';
 import { openPodRuntime } from './pod-runtime.ts';
 import { ConfigStore } from './pod-spec/config-store.ts';
 import { HostHealthChecker } from './probe/health-check.ts';
+import { EndpointDrain } from './session/endpoint-drain.ts';
 import { EventReports } from './session/event-reports.ts';
+import { NodeSections } from './session/node-sections.ts';
 import type { ReportQueue } from './session/report-queue.ts';
 import { DiskGuard } from './usage/disk-guard.ts';
 import { diskUse } from './usage/disk-use.ts';
@@ -51,6 +53,8 @@ export interface NodeWork extends AsyncDisposable {
   readonly runtimeDir: string;
   readonly config: ConfigStore;
   readonly reports: ReportQueue;
+  readonly sections: NodeSections;
+  readonly drain: EndpointDrain;
   readonly network: NodeNetwork;
   readonly files: HostPodFiles;
   readonly tokens: TokenManager;
@@ -83,7 +87,14 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
   // Do not await between here and `subscribe`: the callbacks may run only once all components exist.
   const onDue = (uid: string): void => podManager.filesDue(uid);
   const config = new ConfigStore();
-  const network = stack.use(createNetwork(context, containers, () => podManager.networkChanged()));
+  const sections = new NodeSections({ reports, world, log });
+  const drain = new EndpointDrain({ nodeName: scope.nodeName, reports, world });
+  const network = stack.use(
+    createNetwork(context, containers, (table) => {
+      drain.applied(table);
+      podManager.networkChanged();
+    }),
+  );
   const tokens = new TokenManager({ ask: context.requestToken, world, onDue });
   const certificates = new PodCertificateManager({
     ask: context.requestCertificate,
@@ -117,7 +128,7 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
   });
   const holdLog = logs && ((containerId: string) => logs.hold(containerId));
   const checker = new HostHealthChecker(host.engine, world);
-  const components = { containers, config, network, files, storage, images, holdLog, checker };
+  const components = { containers, config, network, files, storage, images, holdLog, checker, served: drain };
   const runtime = openPodRuntime({
     ...context,
     checker,
@@ -189,6 +200,8 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
     runtimeDir: host.directories.own(options.runtimeDir),
     config,
     reports,
+    sections,
+    drain,
     network,
     files,
     tokens,
@@ -231,7 +244,7 @@ function imagesOf(containers: readonly ObservedContainer[]): readonly string[] {
 function createNetwork(
   { host, identity, scope, facts, metrics, reports, reservedAddresses, world, log }: NodeWorkOptions,
   containers: ContainerTable,
-  onChange: () => void,
+  onChange: NodeNetworkOptions['onApplied'],
 ): NodeNetwork {
   const [nodeIp = ''] = facts.addresses;
   return new NodeNetwork({
@@ -244,10 +257,10 @@ function createNetwork(
     log,
     containers: () => containers.existing(),
     events: new EventReports(reports),
-    onApplied: (version) => {
-      reports.networkApplied(version);
-      metrics.networkVersion.set(version);
-      onChange();
+    onApplied: (table) => {
+      reports.networkApplied(table.version);
+      metrics.networkVersion.set(table.version);
+      onChange(table);
     },
   });
 }

@@ -31,7 +31,7 @@ export interface ServerLinkOptions {
   /** Called when this node was removed from the cluster. */
   readonly onRemoved: () => void;
   readonly facts: NodeFacts;
-  readonly work: Pick<NodeWork, 'podManager' | 'config' | 'reports'>;
+  readonly work: Pick<NodeWork, 'podManager' | 'config' | 'reports' | 'sections' | 'drain'>;
   readonly machine: LinkedMachine;
   readonly world: World;
   readonly log: Log;
@@ -47,6 +47,7 @@ export function openServerLink(options: ServerLinkOptions): AsyncDisposable {
     podManager,
     config,
     checkpoint,
+    sections: work.sections,
     log,
     onSynced: (uids) => reports.retainOnly(uids),
     ...machine.assignment,
@@ -63,6 +64,10 @@ export function openServerLink(options: ServerLinkOptions): AsyncDisposable {
         reports.forgetPod(message.value.uid);
         assignment.take(message);
         return;
+      case 'barrier':
+        work.drain.confirmed(message.value);
+        return;
+      case 'section':
       case 'pod':
       case 'config':
       case 'configGone':
@@ -102,9 +107,13 @@ export function openServerLink(options: ServerLinkOptions): AsyncDisposable {
       agentVersion: nodeVersion,
       opensStreams: true,
       streamsLogs: true,
+      features: { sections: [...work.sections.names()] },
       node: Buffer.from(JSON.stringify(describedNode(facts, machine.health()))),
     }),
-    onWelcome: () => assignment.begin(),
+    onWelcome(welcome) {
+      work.drain.welcomed(welcome);
+      assignment.begin();
+    },
     onMessage: dispatch,
   });
   stack.use(

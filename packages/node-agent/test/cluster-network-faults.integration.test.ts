@@ -24,6 +24,7 @@ test('flows to a removed endpoint are dropped even if applying the table needed 
   };
   const world = new FakeWorld();
   const applied = Promise.withResolvers<void>();
+  const versions: number[] = [];
   using network = new ClusterNetwork({
     commands: { filePrefix, run } as HostCommands,
     nft: { apply } as NftTool,
@@ -32,7 +33,10 @@ test('flows to a removed endpoint are dropped even if applying the table needed 
     serviceCidr: undefined,
     world,
     log: silentLog,
-    onApplied: () => applied.resolve(),
+    onApplied(version) {
+      versions.push(version);
+      applied.resolve();
+    },
     onSharing: () => undefined,
   });
   const offer = (version: number, ip: string) =>
@@ -44,5 +48,5 @@ test('flows to a removed endpoint are dropped even if applying the table needed 
   await world.advance(0);
   fails = false;
   await world.advance(1000);
-  expect([network.isServed('10.244.1.3'), dropped]).toEqual([true, ['10.244.1.2']]);
+  expect([versions.at(-1), dropped]).toEqual([2, ['10.244.1.2']]);
 });

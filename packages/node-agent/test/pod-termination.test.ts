@@ -63,12 +63,14 @@ test('a pod that is still a service endpoint is stopped only after it has been r
   expect(node.engine.calls).toContain('signal SIGTERM web/0');
 });
 
-test('a pod that is never removed from its service is stopped after a second', async () => {
+test('a pod that is never removed from its service is stopped after five seconds', async () => {
   await using node = new FakeNode();
   const pod = await node.run(aPod());
   node.served.add('10.244.0.2');
   node.podManager.assign(deleted(pod, 30));
-  await node.world.advance(1010);
+  await node.world.advance(4900);
+  expect(node.gone).toEqual([]);
+  await node.world.advance(110);
   expect(node.gone).toEqual(['u1']);
 });
 

@@ -11,6 +11,7 @@ import { defaultIngressClass } from './admission/ingress-classes.ts';
 import { limitRanges } from './admission/limit-ranges.ts';
 import { namespaceLifecycle } from './admission/namespace-lifecycle.ts';
 import { type NetworkRanges, nodePodCidrs, serviceAddresses } from './admission/network-allocation.ts';
+import { networkSettingsAdmission } from './admission/network-settings.ts';
 import { newNodeTaint } from './admission/new-nodes.ts';
 import { pinnedImages } from './admission/pinned-images.ts';
 import { podPriority, podServiceAccount, priorityClasses } from './admission/pod-defaults.ts';
@@ -158,6 +159,7 @@ function builtInSteps(options: RegistryOptions): readonly AdmissionStep[] {
     runtimeClasses,
     defaultStorageClass,
     defaultIngressClass,
+    networkSettingsAdmission,
     claimExpansion,
     limitRanges,
     newNodeTaint,

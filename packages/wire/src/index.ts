@@ -1,6 +1,7 @@
 export { channelOptions } from './channel-options.ts';
 export { aeadCipherSuites, withAeadCipherSuites } from './cipher-suites.ts';
 export * as agentV1 from './generated/berth/agent/v1/agent.ts';
+export * as sectionV1 from './generated/berth/agent/v1/section.ts';
 export * as consensusV1 from './generated/berth/consensus/v1/consensus.ts';
 export * as serverV1 from './generated/berth/server/v1/server.ts';
 export * as csiV1 from './generated/csi/v1/csi.ts';

@@ -21,10 +21,7 @@ export interface RpcListenerOptions {
   readonly requestPodCertificate: handleUnaryCall<agentV1.PodKeyProof, agentV1.RequestedPodCertificate>;
   readonly issueServingCertificate: handleUnaryCall<agentV1.ServingCertificateRequest, agentV1.ServingCertificate>;
   readonly reviewKubeletRequest: handleUnaryCall<agentV1.KubeletRequest, agentV1.KubeletRequestReview>;
-  readonly servers: Pick<
-    ServerService,
-    'reportSessions' | 'locateNode' | 'findRivals' | 'readClock' | 'askNode' | 'shareUsage' | 'relayTunnel'
-  >;
+  readonly servers: Omit<ServerService, keyof Disposable>;
   readonly checkHealth: handleUnaryCall<serverV1.CheckHealthRequest, serverV1.CheckHealthResponse>;
   readonly world: World;
 }
@@ -65,6 +62,8 @@ export async function openRpcListener(options: RpcListenerOptions): Promise<RpcL
     locateNode: authenticator.unary(servers.locateNode),
     askNode: authenticator.unary(servers.askNode),
     shareUsage: authenticator.unary(servers.shareUsage),
+    shareReports: authenticator.unary(servers.shareReports),
+    awaitApplied: authenticator.unary(servers.awaitApplied),
     checkHealth: authenticator.unary(options.checkHealth),
     relayTunnel: authenticator.stream(servers.relayTunnel),
   });

@@ -16,7 +16,7 @@ import { serveRelay } from './tunnel-relay.ts';
 
 export interface ServerServiceOptions {
   readonly store: Pick<Store, 'onLeadership' | 'status'>;
-  readonly gateway: Pick<AgentGateway, 'hasSession' | 'openTunnel' | 'askAgent' | 'duplicates'>;
+  readonly gateway: Pick<AgentGateway, 'hasSession' | 'openTunnel' | 'askAgent' | 'duplicates' | 'feeds'>;
   readonly directory: SessionDirectory;
   readonly usage: Pick<UsageDirectory, 'put'>;
   readonly world: World;
@@ -122,6 +122,27 @@ export class ServerService implements Disposable {
     for (const { nodeName, usage } of call.request.nodes)
       this.#options.usage.put(nodeName, agentV1.NodeUsage.decode(usage));
     respond(null, {});
+  };
+
+  /** The gRPC handler `ShareReports`. */
+  readonly shareReports: handleUnaryCall<serverV1.SharedReports, serverV1.SharedReportsAck> = (call, respond) => {
+    if (serverNameOf(call) === undefined)
+      return respond({ code: status.PERMISSION_DENIED, details: 'for servers only' });
+    const { gateway } = this.#options;
+    // After an agent has moved to this server, its previous server may still share an older report.
+    for (const report of call.request.reports)
+      if (!gateway.hasSession(report.nodeName)) gateway.feeds.reports.put(report);
+    respond(null, {});
+  };
+
+  /** The gRPC handler `AwaitApplied`. */
+  readonly awaitApplied: handleUnaryCall<serverV1.AwaitAppliedRequest, serverV1.AwaitAppliedResponse> = (
+    call,
+    respond,
+  ) => {
+    if (serverNameOf(call) === undefined)
+      return respond({ code: status.PERMISSION_DENIED, details: 'for servers only' });
+    void this.#options.gateway.feeds.awaitOwnNodes(call.request.revision).then((applied) => respond(null, { applied }));
   };
 
   /** The gRPC handler `FindRivals`. */

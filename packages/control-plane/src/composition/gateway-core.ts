@@ -3,6 +3,7 @@ import type { MemberAddress, Store } from '@berth/store';
 import type { World } from '@berth/world';
 import type { Logger } from 'pino';
 import type { Registry as MetricsRegistry } from 'prom-client';
+import { feedPeer } from '../cluster/feed-peer.ts';
 import { LeaderContact } from '../cluster/leader-contact.ts';
 import { peerQueries } from '../cluster/peer-queries.ts';
 import { openRpcListener, type RpcListenerOptions } from '../cluster/rpc-listener.ts';
@@ -16,6 +17,7 @@ import { UsageSharing } from '../cluster/usage-sharing.ts';
 import { AgentGateway } from '../gateway/agent-gateway.ts';
 import type { RecordEvent } from '../loops/event-recorder.ts';
 import { UsageDirectory } from '../usage/usage-directory.ts';
+import { sectionProviders } from './node-sections.ts';
 
 export interface GatewayCoreOptions {
   readonly store: Store;
@@ -78,6 +80,8 @@ export async function openGatewayCore(
     removal: options.removal,
     otherServers: () => peers().map(({ findRivals }) => findRivals),
     impairment: () => contact.impairment,
+    sections: sectionProviders,
+    feedPeers: () => otherGateways().map((address) => feedPeer(clients, world, address)),
     onUsage(nodeName, used) {
       usage.put(nodeName, used);
       sharing.offer(nodeName, used);

@@ -10,6 +10,7 @@ import type { SessionDirectory } from '../cluster/session-directory.ts';
 import { streamRouter } from '../cluster/stream-router.ts';
 import { tunnelRouter } from '../cluster/tunnel-router.ts';
 import { kubeletReviews, servingCertificates } from '../gateway/kubelet-access.ts';
+import type { NodeFeeds } from '../gateway/node-feeds.ts';
 import { podCertificateHandler } from '../gateway/pod-certificates.ts';
 import { podTokens } from '../gateway/pod-tokens.ts';
 import { StreamExchange } from '../gateway/stream-exchange.ts';
@@ -30,6 +31,8 @@ export interface ServerNodes {
   readonly directory: SessionDirectory;
   /** Resource usage of all nodes and pods, regardless of which server their agents are connected to. */
   readonly usage: UsageDirectory;
+  /** The section reports of all nodes, and the barrier that waits until all nodes have applied a revision. */
+  readonly feeds: Pick<NodeFeeds, 'reports' | 'awaitAllNodes'>;
   readonly openTunnel: OpenTunnel;
   readonly openStream: OpenStream;
   /** Pairs the streams that agents open with the clients of this server. */
@@ -83,6 +86,7 @@ export async function openNodes(
   return {
     directory,
     usage,
+    feeds: gateway.feeds,
     exchange,
     monitor,
     openTunnel: logRouter(openStream, tunnelRouter({ gateway, clients, world, otherGateways })),

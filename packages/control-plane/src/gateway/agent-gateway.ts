@@ -1,11 +1,9 @@
 import type { ConfigKind } from '@berth/api';
 import { backoffDelay } from '@berth/api';
-import type { ObjectCache, ObjectChange, Registry } from '@berth/registry';
+import type { ObjectChange, Registry } from '@berth/registry';
 import type { Store } from '@berth/store';
 import type { agentV1, serverV1 } from '@berth/wire';
-import type { World } from '@berth/world';
 import { status } from '@grpc/grpc-js';
-import type { Logger } from 'pino';
 import type { Registry as MetricsRegistry } from 'prom-client';
 import type { TunnelRequest } from '../http/tunnel-port.ts';
 import type { RecordEvent } from '../loops/event-recorder.ts';
@@ -15,7 +13,7 @@ import { configKinds } from './config-kinds.ts';
 import { DuplicateAgents, type RivalSource } from './duplicate-agents.ts';
 import { defaultGatewayLimits, type GatewayLimits, silenceTickMs } from './gateway-limits.ts';
 import { type GatewayMetrics, gatewayMetrics } from './gateway-metrics.ts';
-import { NetworkFeed } from './network-feed.ts';
+import { NodeFeeds, type NodeFeedsOptions } from './node-feeds.ts';
 import { isMarkedLost } from './pod-status-merge.ts';
 import { PodStatusWriter } from './pod-status-writer.ts';
 import { endWithStatus } from './rpc-caller.ts';
@@ -23,12 +21,9 @@ import { ServerRoster } from './server-roster.ts';
 import { admitAgent, type Rejected } from './session-admission.ts';
 import { TunnelBroker, type TunnelCall, unreachable } from './tunnel-broker.ts';
 
-export interface AgentGatewayOptions {
+export interface AgentGatewayOptions extends NodeFeedsOptions {
   readonly registry: Registry;
-  readonly cache: ObjectCache;
   readonly store: Pick<Store, 'range' | 'clusterId'>;
-  readonly world: World;
-  readonly log: Logger;
   readonly metrics: MetricsRegistry;
   readonly recordEvent: RecordEvent;
   readonly serverName: string;
@@ -66,11 +61,11 @@ const kindOfResource: ReadonlyMap<string, ConfigKind> = new Map(
 export class AgentGateway implements AsyncDisposable {
   readonly metrics: GatewayMetrics;
   readonly duplicates: DuplicateAgents;
+  readonly feeds: NodeFeeds;
   readonly #options: AgentGatewayOptions;
   readonly #limits: GatewayLimits;
   readonly #sessions = new Map<string, AgentSession>();
   readonly #listeners = new Set<(change: SessionChange) => void>();
-  readonly #network: NetworkFeed;
   readonly #roster: ServerRoster;
   readonly #reports: AgentReports;
   readonly #broker: TunnelBroker;
@@ -83,9 +78,7 @@ export class AgentGateway implements AsyncDisposable {
     const { cache, log, metrics, registry, world } = options;
     this.#options = options;
     this.#limits = { ...defaultGatewayLimits, ...options.limits };
-    this.#network = new NetworkFeed(cache, world, () => {
-      for (const session of this.#sessions.values()) session.networkChanged();
-    });
+    this.feeds = new NodeFeeds(options, this.#sessions);
     this.#roster = new ServerRoster(options);
     const writer = new PodStatusWriter({ registry, world, log });
     const onUsage: AgentReportsOptions['onUsage'] = (nodeName, usage) => options.onUsage?.(nodeName, usage);
@@ -95,6 +88,7 @@ export class AgentGateway implements AsyncDisposable {
       world,
       log,
       writer,
+      feeds: this.feeds,
       onUsage,
       recordEvent: options.recordEvent,
     });
@@ -171,7 +165,7 @@ export class AgentGateway implements AsyncDisposable {
     this.duplicates[Symbol.dispose]();
     await this.#redirectAgents('the server is shutting down');
     this.#following[Symbol.dispose]();
-    this.#network[Symbol.dispose]();
+    this.feeds[Symbol.dispose]();
   }
 
   /** Permanently redirects agents to other servers, and waits up to `goodbyeMs` for them to disconnect. */
@@ -214,7 +208,7 @@ export class AgentGateway implements AsyncDisposable {
       understandsImpairment: hello.hasSession !== undefined,
       cache,
       servers: () => this.#roster.current,
-      networkTable: () => this.#network.current,
+      feeds: this.feeds.forSession(hello),
       confirmedRevision: () => confirmed,
     });
     this.#begin(session);
@@ -226,6 +220,7 @@ export class AgentGateway implements AsyncDisposable {
         heartbeatIntervalMs: this.#limits.heartbeatIntervalMs,
         clusterDomain,
         clusterDns: '',
+        confirmsBarriers: true,
       },
     });
     session.serversChanged();
@@ -234,6 +229,7 @@ export class AgentGateway implements AsyncDisposable {
     this.#reports.follow(call, session, node);
     confirmed = await this.#confirm(session);
     if (session.ended.aborted) return;
+    this.feeds.flush();
     session.sendSynced();
     log.info({ node: nodeName, revision: confirmed }, 'agent session synced');
   }
@@ -255,6 +251,7 @@ export class AgentGateway implements AsyncDisposable {
 
   #ended(session: AgentSession): void {
     const { nodeName, processId } = session;
+    this.feeds.progressed(session);
     const isReplaced = this.#sessions.get(nodeName) !== session;
     this.metrics.sessionsEnded.inc({ cause: isReplaced ? 'replaced' : 'closed' });
     if (isReplaced) return;
@@ -291,7 +288,7 @@ export class AgentGateway implements AsyncDisposable {
 
   /** Dispatches a change to the sessions that it affects. */
   #dispatch(change: ObjectChange): void {
-    this.#network.consider(change);
+    this.feeds.consider(change);
     const { key, resource } = change;
     if (resource === 'pods') {
       this.#dispatchPod(key, change);

@@ -10,6 +10,7 @@ import type { AgentSession, SessionCall } from './agent-session.ts';
 import { DriverReports } from './driver-reports.ts';
 import { writeExpansion } from './expansion-reports.ts';
 import { LocalVolumeReports } from './local-volume-reports.ts';
+import type { NodeFeeds } from './node-feeds.ts';
 import { NodeRegistration } from './node-registration.ts';
 import type { PodStatusWriter, Reporter } from './pod-status-writer.ts';
 import { ReportCheck } from './report-check.ts';
@@ -20,6 +21,7 @@ export interface AgentReportsOptions {
   readonly world: World;
   readonly log: Logger;
   readonly writer: PodStatusWriter;
+  readonly feeds: NodeFeeds;
   readonly recordEvent: RecordEvent;
   onUsage(nodeName: string, usage: agentV1.NodeUsage): void;
 }
@@ -105,7 +107,18 @@ export class AgentReports {
         this.#takeEvent(check.event(message.value), session.nodeName);
         return;
       case 'networkApplied':
-        session.appliedNetworkVersion = message.value.version;
+        session.feeds.networkApplied(message.value.version);
+        this.#options.feeds.progressed(session);
+        return;
+      case 'sectionApplied':
+        session.feeds.sectionApplied(message.value);
+        this.#options.feeds.progressed(session);
+        return;
+      case 'sectionReport':
+        this.#options.feeds.takeReport(session, message.value);
+        return;
+      case 'barrier':
+        void this.#options.feeds.serveBarrier(session, message.value.revision);
         return;
       case 'usage': {
         const { cache, onUsage } = this.#options;

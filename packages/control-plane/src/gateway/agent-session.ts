@@ -4,6 +4,7 @@ import type { ServerDuplexStream, status } from '@grpc/grpc-js';
 import { type AssignmentSource, NodeAssignment } from './node-assignment.ts';
 import { endWithStatus } from './rpc-caller.ts';
 import { SessionConditions } from './session-conditions.ts';
+import type { SessionFeeds } from './session-feeds.ts';
 import { type Message, SessionOutbox } from './session-outbox.ts';
 
 export type SessionCall = ServerDuplexStream<agentV1.AgentMessage, agentV1.ServerMessage>;
@@ -23,7 +24,7 @@ export interface AgentSessionOptions {
   readonly cache: AssignmentSource;
   /** Returns the current server list; called at send time. */
   servers(): agentV1.Servers;
-  networkTable(): agentV1.NetworkTable;
+  readonly feeds: SessionFeeds;
   /** Revision up to which a quorum has confirmed what is sent; read when `synced` is sent. */
   confirmedRevision(): number;
 }
@@ -47,14 +48,12 @@ export class AgentSession {
   readonly streamsLogs: boolean;
   readonly understandsRejection: boolean;
   readonly conditions: SessionConditions;
-  /** The version of the network table that the node has applied; 0 before the first. */
-  appliedNetworkVersion = 0;
+  readonly feeds: SessionFeeds;
   readonly #call: SessionCall;
   readonly #options: AgentSessionOptions;
   readonly #assignment: NodeAssignment;
   readonly #outbox: SessionOutbox;
   readonly #ended = new AbortController();
-  #sentNetworkVersion = -1;
   #reportedImpairment: string | undefined;
   #messagesHeard = 0;
   #ageTicks = 0;
@@ -68,6 +67,7 @@ export class AgentSession {
     this.conditions = new SessionConditions(options.onConditionsChange);
     this.opensStreams = options.opensStreams;
     this.streamsLogs = options.streamsLogs;
+    this.feeds = options.feeds;
     this.#call = options.call;
     this.#options = options;
     this.#assignment = new NodeAssignment(this.nodeName, options.cache);
@@ -94,7 +94,9 @@ export class AgentSession {
   /** Sends everything that is assigned to the node. */
   sendAll(): void {
     const localVolumes = this.#assignment.localVolumesToRemove().map(localVolumeMark);
-    this.#outbox.mark('node', 'volumes', ...this.#assignment.podKeys().map(podMark), ...localVolumes, 'network');
+    const sections = this.feeds.sectionNames().map(sectionMark);
+    const pods = this.#assignment.podKeys().map(podMark);
+    this.#outbox.mark('node', 'volumes', ...sections, ...pods, ...localVolumes, 'network');
   }
 
   /** Sends everything that is out of date, followed by `synced`. */
@@ -134,6 +136,10 @@ export class AgentSession {
 
   networkChanged(): void {
     this.#outbox.mark('network');
+  }
+
+  sectionChanged(name: string): void {
+    this.#outbox.mark(sectionMark(name));
   }
 
   /** Sends a message ahead of all state. Returns false if the agent's queue is full. */
@@ -181,7 +187,8 @@ export class AgentSession {
     if (mark === 'node') return this.#assignment.node();
     if (mark === 'volumes') return this.#assignment.volumes();
     if (mark === 'servers') return [{ $case: 'servers', value: this.#options.servers() }];
-    if (mark === 'network') return this.#renderNetwork();
+    if (mark === 'network') return this.feeds.renderNetwork();
+    if (mark.startsWith('section:')) return this.feeds.renderSection(mark.slice('section:'.length));
     if (mark === 'synced') return [{ $case: 'synced', value: { revision: this.#options.confirmedRevision() } }];
     if (mark.startsWith('report:')) return [{ $case: 'reportPod', value: { uid: mark.slice('report:'.length) } }];
     if (mark.startsWith('folder:')) return this.#assignment.removal(mark.slice('folder:'.length));
@@ -189,13 +196,10 @@ export class AgentSession {
     if (mark.startsWith('selected:')) return this.#assignment.selected(mark.slice('selected:'.length));
     return this.#assignment.config(mark.slice('config:'.length));
   }
+}
 
-  #renderNetwork(): readonly Message[] {
-    const table = this.#options.networkTable();
-    if (table.version === this.#sentNetworkVersion) return [];
-    this.#sentNetworkVersion = table.version;
-    return [{ $case: 'network', value: table }];
-  }
+function sectionMark(name: string): string {
+  return `section:${name}`;
 }
 
 function podMark(key: string): string {

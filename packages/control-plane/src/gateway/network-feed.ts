@@ -1,25 +1,27 @@
 import { isDeepStrictEqual } from 'node:util';
-import { type Node, type Pod, resources, type Stored } from '@berth/api';
+import { type ApiObject, type Node, type Pod, resources, type Stored } from '@berth/api';
 import { wasReadyWhenDisconnected } from '@berth/controllers';
 import type { ObjectCache, ObjectChange } from '@berth/registry';
 import type { agentV1 } from '@berth/wire';
 import type { World } from '@berth/world';
 import { clusterDnsKey } from './dns-settings.ts';
-import { networkTable, nodeRoute } from './network-table.ts';
+import { networkTable, nodeRoute, objectKey, serviceNameLabel } from './network-table.ts';
 
 /** A burst of changes, such as the slices of a rolling update, becomes one table. */
 const coalesceMs = 20;
 
 const { configMaps, endpointSlices, nodes, pods, services } = resources;
-const watchedResources: ReadonlySet<string> = new Set(
-  [services, endpointSlices, nodes].map(({ resource }) => resource),
-);
 
-/** The cluster's network table, shared by all sessions and rebuilt when its inputs change. */
+/** The cluster's network table, shared by all sessions. Only the entries whose inputs have changed are rebuilt. */
 export class NetworkFeed implements Disposable {
   readonly #cache: ObjectCache;
   readonly #world: World;
   readonly #onTable: (table: agentV1.NetworkTable) => void;
+  /** By Service key. An entry keeps its identity until its content changes. */
+  readonly #entries = new Map<string, agentV1.ServiceEntry>();
+  readonly #changedServices = new Set<string>();
+  /** The differences between earlier tables and the current one. */
+  #differences = new WeakMap<agentV1.NetworkTable, agentV1.NetworkTable>();
   #pending: Disposable | undefined;
   #table: agentV1.NetworkTable | undefined;
 
@@ -29,43 +31,108 @@ export class NetworkFeed implements Disposable {
     this.#onTable = onTable;
   }
 
-  /** The current table. */
   get current(): agentV1.NetworkTable {
-    return this.#table ?? this.#make();
+    return this.#table ?? this.#make(this.#cache.of(services).list().map(objectKey));
   }
 
-  consider({ key, resource, before, after }: ObjectChange): void {
-    const isDnsSettings = resource === configMaps.resource && key === clusterDnsKey;
-    const isRelevant =
-      resource === pods.resource
-        ? keepsHostName(before) !== keepsHostName(after)
-        : watchedResources.has(resource) || isDnsSettings;
-    if (!isRelevant || this.#pending !== undefined || this.#table === undefined) return;
-    if (resource === nodes.resource && sameRoute(before, after)) return;
-    this.#pending = this.#world.timers.after(coalesceMs, () => {
-      this.#pending = undefined;
-      const known = this.#table;
-      const table = this.#make();
-      if (table !== known) this.#onTable(table);
-    });
+  /** The message that turns an earlier table into the current one. */
+  differenceFrom(before: agentV1.NetworkTable): agentV1.NetworkTable {
+    const known = this.#differences.get(before);
+    if (known !== undefined) return known;
+    const table = this.current;
+    const unchanged = new Set(before.services);
+    const keepsRoutes = before.routes === table.routes;
+    const removedServices = before.services.map(entryKey).filter((key) => !this.#entries.has(key));
+    const difference = {
+      ...table,
+      services: table.services.filter((entry) => !unchanged.has(entry)),
+      routes: keepsRoutes ? [] : table.routes,
+      difference: { removedServices, keepsRoutes },
+    };
+    this.#differences.set(before, difference);
+    return difference;
+  }
+
+  consider(change: ObjectChange): void {
+    if (this.#table === undefined) return;
+    const keys = affectedServices(change);
+    if (keys.length === 0) return;
+    for (const key of keys) this.#changedServices.add(key);
+    this.#pending ??= this.#world.timers.after(coalesceMs, () => this.flush());
+  }
+
+  /** Builds and announces the table now, if its inputs have changed. */
+  flush(): void {
+    if (this.#pending === undefined) return;
+    this.#pending[Symbol.dispose]();
+    this.#pending = undefined;
+    const known = this.#table;
+    const table = this.#make([...this.#changedServices]);
+    this.#changedServices.clear();
+    if (table !== known) this.#onTable(table);
   }
 
   [Symbol.dispose](): void {
     this.#pending?.[Symbol.dispose]();
   }
 
-  #make(): agentV1.NetworkTable {
-    const content = networkTable({
-      services: this.#cache.of(services).list(),
-      slices: this.#cache.of(endpointSlices).list(),
-      nodes: this.#cache.of(nodes).list(),
-      keepsHostName: (key) => keepsHostName(this.#cache.of(pods).get(key)),
-      dnsConfigMap: this.#cache.of(configMaps).get(clusterDnsKey),
+  #make(keys: readonly string[]): agentV1.NetworkTable {
+    const cache = this.#cache;
+    const changed = keys.flatMap((key) => cache.of(services).get(key) ?? []);
+    const { services: entries, ...rest } = networkTable({
+      services: changed,
+      slices: changed.flatMap(({ metadata: { name, namespace = '' } }) =>
+        cache.of(endpointSlices).labelled(namespace, { [serviceNameLabel]: name }),
+      ),
+      nodes: cache.of(nodes).list(),
+      keepsHostName: (key) => keepsHostName(cache.of(pods).get(key)),
+      dnsConfigMap: cache.of(configMaps).get(clusterDnsKey),
     });
     const known = this.#table;
-    if (known !== undefined && isDeepStrictEqual({ ...content, version: known.version }, known)) return known;
-    this.#table = { ...content, version: this.#cache.revision };
+    const hasChanged = this.#replaceEntries(keys, entries);
+    const routes = isDeepStrictEqual(rest.routes, known?.routes) ? (known?.routes ?? []) : rest.routes;
+    const unchanged = { ...rest, routes, services: known?.services, version: known?.version };
+    if (known !== undefined && !hasChanged && isDeepStrictEqual(unchanged, known)) return known;
+    const sorted = [...this.#entries].sort(([left], [right]) => (left < right ? -1 : 1)).map(([, entry]) => entry);
+    this.#differences = new WeakMap();
+    this.#table = { ...rest, routes, services: sorted, version: cache.revision };
     return this.#table;
+  }
+
+  /** Returns whether any entry was added, changed or removed. */
+  #replaceEntries(keys: readonly string[], entries: readonly agentV1.ServiceEntry[]): boolean {
+    const built = new Map(entries.map((entry) => [entryKey(entry), entry]));
+    const changed = keys.filter((key) => !isDeepStrictEqual(built.get(key), this.#entries.get(key)));
+    for (const key of changed) {
+      const entry = built.get(key);
+      if (entry === undefined) this.#entries.delete(key);
+      else this.#entries.set(key, entry);
+    }
+    return changed.length > 0;
+  }
+}
+
+function entryKey({ name, namespace }: agentV1.ServiceEntry): string {
+  return `${namespace}/${name}`;
+}
+
+/** The keys of the Services whose entries depend on the object. The DNS Service depends on the nodes and its ConfigMap. */
+function affectedServices({ key, resource, before, after }: ObjectChange): readonly string[] {
+  const namespace = (after ?? before)?.metadata.namespace;
+  switch (resource) {
+    case services.resource:
+      return [key];
+    case endpointSlices.resource:
+      return [before, after]
+        .flatMap((slice) => slice?.metadata.labels?.[serviceNameLabel] ?? [])
+        .map((name) => `${namespace}/${name}`);
+    case pods.resource:
+      if (keepsHostName(before) === keepsHostName(after)) return [];
+      return [`${namespace}/${((after ?? before) as ApiObject as Pod).spec.subdomain}`];
+    case nodes.resource:
+      return sameRoute(before, after) ? [] : [clusterDnsKey];
+    default:
+      return resource === configMaps.resource && key === clusterDnsKey ? [key] : [];
   }
 }
 

@@ -14,7 +14,7 @@ import {
 import type { agentV1 } from '@berth/wire';
 import { clusterDnsKey, dnsSettings } from './dns-settings.ts';
 
-const serviceNameLabel = 'kubernetes.io/service-name';
+export const serviceNameLabel = 'kubernetes.io/service-name';
 const dnsPort = 53;
 
 export interface NetworkState {
@@ -169,7 +169,7 @@ export function nodeRoute(node: Node): readonly agentV1.NodeRoute[] {
   return [{ nodeName: name, nodeIp, podCidr, zone: labels?.[zoneLabel] ?? '' }];
 }
 
-function objectKey(object: Service): string {
+export function objectKey(object: Service): string {
   return `${object.metadata.namespace}/${object.metadata.name}`;
 }
 

@@ -59,6 +59,7 @@ describe('session start', () => {
         heartbeatIntervalMs: 300,
         clusterDomain: 'cluster.local',
         clusterDns: '',
+        confirmsBarriers: true,
       },
     });
   });

@@ -7,6 +7,7 @@ import { Registry as MetricsRegistry } from 'prom-client';
 import { grpcChannelCredentials, grpcServerCredentials } from '../../src/authn/grpc-credentials.ts';
 import { StoredIdentities } from '../../src/authn/identity-cache.ts';
 import { type IdentityRegistrar, identityRegistrar } from '../../src/authn/identity-registrar.ts';
+import { feedPeer } from '../../src/cluster/feed-peer.ts';
 import { peerQueries } from '../../src/cluster/peer-queries.ts';
 import { RpcAuthenticator } from '../../src/cluster/rpc-authenticator.ts';
 import { openRpcListener, type RpcListener } from '../../src/cluster/rpc-listener.ts';
@@ -21,6 +22,7 @@ import type { EventReport } from '../../src/loops/event-recorder.ts';
 import { type CertificateAuthority, createCertificateAuthority } from '../../src/pki/certificate-authority.ts';
 import type { TlsSource } from '../../src/pki/server-certificate.ts';
 import { generateKeyPair } from '../../src/pki/x509.ts';
+import type { OpenSectionProvider } from '../../src/sections/section-provider.ts';
 import { newTokens, trustAll } from '../security/no-records.ts';
 import { type PlainRegistry, plainRegistry } from './plain-registry.ts';
 import { type AgentIdentity, ScriptedAgent } from './scripted-agent.ts';
@@ -59,6 +61,7 @@ export interface GatewayFixtureOptions {
   readonly removal?: () => string | undefined;
   /** Gateway addresses of the other servers. */
   readonly others?: () => readonly string[];
+  readonly sections?: readonly OpenSectionProvider[];
   readonly impairment?: () => string | undefined;
 }
 
@@ -98,6 +101,8 @@ export async function openGatewayFixture(options: GatewayFixtureOptions = {}): P
       (options.others?.() ?? []).map(
         (gatewayAddress) => peerQueries(clients, world, { name: '', gatewayAddress }).findRivals,
       ),
+    sections: options.sections ?? [],
+    feedPeers: () => (options.others?.() ?? []).map((other) => feedPeer(clients, world, other)),
     impairment: () => options.impairment?.(),
     ...(options.removal === undefined ? {} : { removal: options.removal }),
   });

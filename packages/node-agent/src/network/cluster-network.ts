@@ -15,7 +15,7 @@ import type { KernelTables, NftTool } from './nft-tool.ts';
 import { applyRoutes, areRoutesMissing, neededRoutes, openLoopback, type Route } from './node-routes.ts';
 import { type Ruleset, rulesetChange, rulesetReplacement } from './ruleset.ts';
 import { dropInvalidChain, serviceRuleset } from './service-ruleset.ts';
-import { type Protocol, serviceTargets } from './service-targets.ts';
+import type { Protocol } from './service-targets.ts';
 import { SharedDirectory } from './shared-directory.ts';
 import { dropUntranslatedFlows, servedUdpPorts, type UdpPort } from './untranslated-flows.ts';
 
@@ -36,7 +36,7 @@ export interface ClusterNetworkOptions {
   readonly world: World;
   readonly log: Log;
   /** Called when the kernel has this version of the network table. */
-  readonly onApplied: (version: number) => void;
+  readonly onApplied: (version: number, table: agentV1.NetworkTable) => void;
   /** Called when the set of agents that share this network namespace changes. */
   readonly onSharing: () => void;
 }
@@ -70,8 +70,6 @@ export class ClusterNetwork implements Disposable {
    * The services at the last conntrack cleanup. Kept apart from `#applied`, because flows survive a table replacement.
    */
   #conntrackServices: readonly agentV1.ServiceEntry[] = [];
-  /** Endpoint addresses that receive new connections, regardless of which agent applied the table. */
-  #served: ReadonlySet<string> = new Set();
   #faults: ReadonlySet<string> = new Set();
   #conflicts: ReadonlySet<string> = new Set();
   /** The ports of this machine that the current rules depend on. */
@@ -116,10 +114,6 @@ export class ClusterNetwork implements Disposable {
   /** Other agents of this cluster live in the same network namespace. */
   get isShared(): boolean {
     return !this.#ownership.isOwner || this.#nodes.length > 1;
-  }
-
-  isServed(podIp: string): boolean {
-    return this.#served.has(podIp);
   }
 
   /** Accepts a table from a server. A table older than the current one is ignored, because that server is behind. */
@@ -193,9 +187,7 @@ export class ClusterNetwork implements Disposable {
   }
 
   #confirm(table: agentV1.NetworkTable): void {
-    const targets = serviceTargets(table.services, []);
-    this.#served = new Set(targets.flatMap(({ endpoints }) => endpoints.map(({ ip }) => ip)));
-    this.#options.onApplied(table.version);
+    this.#options.onApplied(table.version, table);
   }
 
   #apply(): void {

@@ -13,9 +13,9 @@ import { graceMsMin, planStop } from './stop-plan.ts';
 
 /** The short grace period for containers whose pod object no longer exists. */
 const goneGraceMs = 1000;
-/** The longest wait for a terminating pod to be removed from this node's service rules. */
-const unservedLimitMs = 1000;
-/** An additional wait for other hosts, which receive the same update at about the same time. */
+/** The longest wait until all nodes and proxies have dropped a terminating pod, unless its grace period is shorter. */
+const unservedLimitMs = 5000;
+/** An additional wait, in which the requests on the last new connections arrive. */
 const settleMs = 100;
 
 /** The `status.reason` of a pod that its node evicted for exceeding a limit. */
@@ -92,7 +92,7 @@ function isStillServed(draft: PlanDraft, { goal, workerState, nowMs }: PodSituat
   const { deletionSeenMs, lastServedMs } = workerState;
   if (goal.kind === 'gone' || podGraceMs(goal.pod) === 0) return false;
   if (deletionSeenMs === undefined || lastServedMs === undefined) return false;
-  const untilMs = Math.min(lastServedMs + settleMs, deletionSeenMs + unservedLimitMs);
+  const untilMs = Math.min(lastServedMs + settleMs, deletionSeenMs + Math.min(unservedLimitMs, podGraceMs(goal.pod)));
   if (nowMs >= untilMs) return false;
   draft.wakeAt(untilMs);
   return true;

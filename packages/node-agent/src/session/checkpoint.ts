@@ -2,7 +2,7 @@ import { mkdir, readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { unfinishedSuffix, writeFileAtomically } from '../host/atomic-file.ts';
 
-export type CheckpointKind = 'pods' | 'config' | 'node' | 'network';
+export type CheckpointKind = 'pods' | 'config' | 'node' | 'network' | 'sections';
 
 /** The methods of a checkpoint, for one that is not kept in files. */
 export type CheckpointStore = Pick<Checkpoint, keyof Checkpoint>;

@@ -6,18 +6,33 @@ import type { PodManager } from '../pod/pod-manager.ts';
 import { type ConfigObject, type ConfigStore, configKey, isConfigKind } from '../pod-spec/config-store.ts';
 import { affectedClaims } from '../volume/affected-claims.ts';
 import type { CheckpointStore } from './checkpoint.ts';
+import { completeTable } from './network-difference.ts';
+import type { NodeSections } from './node-sections.ts';
 import type { ServerPayload } from './server-session.ts';
 
 /** The server messages that describe the desired state of this node. */
 export type AssignmentMessage = Extract<
   ServerPayload,
-  { $case: 'pod' | 'podGone' | 'config' | 'configGone' | 'node' | 'network' | 'synced' | 'removeFolder' | 'volumes' }
+  {
+    $case:
+      | 'pod'
+      | 'podGone'
+      | 'config'
+      | 'configGone'
+      | 'node'
+      | 'network'
+      | 'synced'
+      | 'removeFolder'
+      | 'volumes'
+      | 'section';
+  }
 >;
 
 export interface NodeAssignmentOptions {
   readonly podManager: PodManager;
   readonly config: ConfigStore;
   readonly checkpoint: CheckpointStore;
+  readonly sections?: NodeSections;
   readonly log: Log;
   /** Called when the server has sent the full pod list. */
   readonly onSynced: (uids: ReadonlySet<string>) => void;
@@ -35,6 +50,7 @@ export class NodeAssignment {
   /** Received since the session began. */
   #pods = new Set<string>();
   #configs = new Set<string>();
+  #table: agentV1.NetworkTable | undefined;
   #wasSynced = false;
   /** The messages of a session until its server says `synced`: before that, the server may be behind. */
   #held: AssignmentMessage[] | undefined;
@@ -90,7 +106,8 @@ export class NodeAssignment {
   async restore(): Promise<void> {
     const { checkpoint, log } = this.#options;
     log.warn({}, 'no server with a quorum can be reached: continuing with the last known state');
-    const [nodes, networks, configs, pods] = await Promise.all([
+    const [sections, nodes, networks, configs, pods] = await Promise.all([
+      checkpoint.load('sections'),
       checkpoint.load('node'),
       checkpoint.load('network'),
       checkpoint.load('config'),
@@ -99,6 +116,7 @@ export class NodeAssignment {
     // A server has synced in the meantime, and its state is newer.
     if (this.#wasSynced) return;
     for (const { bytes } of nodes) this.#node(bytes);
+    for (const { key, bytes } of sections) this.#options.sections?.restore(key, Buffer.from(bytes).toString());
     for (const { bytes } of networks) this.#options.onNetwork(agentV1.NetworkTable.decode(bytes));
     for (const { key, bytes } of configs) this.#config(key.split('/')[0] ?? '', bytes);
     for (const { bytes } of pods) this.#pod(bytes);
@@ -131,11 +149,18 @@ export class NodeAssignment {
         this.#node(payload.value.node);
         return;
       case 'network':
-        checkpoint.put('network', 'table', agentV1.NetworkTable.encode(payload.value).finish());
-        this.#options.onNetwork(payload.value);
+        this.#table = completeTable(this.#table, payload.value);
+        checkpoint.put('network', 'table', agentV1.NetworkTable.encode(this.#table).finish());
+        this.#options.onNetwork(this.#table);
         return;
+      case 'section': {
+        const section = this.#options.sections?.take(payload.value);
+        if (section !== undefined) checkpoint.put('sections', payload.value.name, Buffer.from(section));
+        return;
+      }
       case 'synced':
         this.#takeHeld();
+        this.#options.sections?.synced();
         this.#sync().catch((error: unknown) => this.#options.log.error({ error }, 'cannot scan for leftover pods'));
         return;
       case 'removeFolder':

@@ -1,4 +1,4 @@
-import type { agentV1 } from '@berth/wire';
+import type { agentV1, sectionV1 } from '@berth/wire';
 
 type Message = NonNullable<agentV1.AgentMessage['message']>;
 
@@ -13,9 +13,9 @@ export class ReportQueue {
   /** The latest status of each pod by UID, sent or not. A new session gets all of them. */
   readonly #pods = new Map<string, Message>();
   readonly #waiting = new Set<string>();
-  /** The latest report for each local volume and each claim expanded here. A new session gets all of them. */
-  readonly #volumes = new Map<string, Message>();
-  readonly #volumesWaiting = new Set<string>();
+  /** The latest report for each local volume, expanded claim and section. A new session gets all of them. */
+  readonly #latest = new Map<string, Message>();
+  readonly #latestWaiting = new Set<string>();
   readonly #events: Message[] = [];
   #nodeStatus: Message | undefined;
   #network: Message | undefined;
@@ -23,6 +23,7 @@ export class ReportQueue {
   #drivers: Message | undefined;
   #driversSent: Message | undefined;
   #usage: Message | undefined;
+  #barrierRevision = 0;
   #dropped = 0;
   readonly #wake: () => void;
 
@@ -31,7 +32,7 @@ export class ReportQueue {
   }
 
   get depth(): number {
-    return this.#waiting.size + this.#volumesWaiting.size + this.#events.length;
+    return this.#waiting.size + this.#latestWaiting.size + this.#events.length;
   }
 
   get droppedEvents(): number {
@@ -68,16 +69,31 @@ export class ReportQueue {
   }
 
   folder(value: agentV1.FolderReport): void {
-    this.#volume(value.uid, { $case: 'folder', value });
+    this.#replace(value.uid, { $case: 'folder', value });
   }
 
   expansion(value: agentV1.ExpansionReport): void {
-    this.#volume(value.uid, { $case: 'expansion', value });
+    this.#replace(value.uid, { $case: 'expansion', value });
   }
 
-  #volume(uid: string, message: Message): void {
-    this.#volumes.set(uid, message);
-    this.#volumesWaiting.add(uid);
+  sectionApplied(value: sectionV1.SectionApplied): void {
+    this.#replace(`applied:${value.name}`, { $case: 'sectionApplied', value });
+  }
+
+  sectionReport(value: sectionV1.SectionReport): void {
+    this.#replace(`report:${value.name}`, { $case: 'sectionReport', value });
+  }
+
+  /** Asks for the confirmation that all nodes have applied the revision, unless a request covers it already. */
+  barrier(revision: number): void {
+    if (revision <= this.#barrierRevision) return;
+    this.#barrierRevision = revision;
+    this.#replace('barrier', { $case: 'barrier', value: { revision } });
+  }
+
+  #replace(key: string, message: Message): void {
+    this.#latest.set(key, message);
+    this.#latestWaiting.add(key);
     this.#wake();
   }
 
@@ -109,7 +125,7 @@ export class ReportQueue {
   /** Queues all known state again for a new session. */
   restart(): void {
     for (const uid of this.#pods.keys()) this.#waiting.add(uid);
-    for (const uid of this.#volumes.keys()) this.#volumesWaiting.add(uid);
+    for (const key of this.#latest.keys()) this.#latestWaiting.add(key);
     this.#networkSent = undefined;
     this.#driversSent = undefined;
     this.#wake();
@@ -122,10 +138,10 @@ export class ReportQueue {
       this.#waiting.delete(uid);
       return this.#pods.get(uid);
     }
-    const { value: volume } = this.#volumesWaiting.values().next();
-    if (volume !== undefined) {
-      this.#volumesWaiting.delete(volume);
-      return this.#volumes.get(volume);
+    const { value: key } = this.#latestWaiting.values().next();
+    if (key !== undefined) {
+      this.#latestWaiting.delete(key);
+      return this.#latest.get(key);
     }
     if (this.#nodeStatus !== undefined) {
       const status = this.#nodeStatus;

@@ -20,6 +20,7 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
+import { NetworkBarrier, SectionApplied, SectionReport, SectionUpdate } from "./section.ts";
 
 export const protobufPackage = "berth.agent.v1";
 
@@ -94,6 +95,9 @@ export interface AgentMessage {
     | { $case: "folder"; value: FolderReport }
     | { $case: "drivers"; value: NodeDrivers }
     | { $case: "expansion"; value: ExpansionReport }
+    | { $case: "sectionApplied"; value: SectionApplied }
+    | { $case: "sectionReport"; value: SectionReport }
+    | { $case: "barrier"; value: NetworkBarrier }
     | undefined;
 }
 
@@ -140,7 +144,16 @@ export interface Hello {
    * `DuplicateAgent` condition true. An agent that sets this field to either value is rejected with ALREADY_EXISTS, and
    * any other with FAILED_PRECONDITION.
    */
-  isDuplicate?: boolean | undefined;
+  isDuplicate?:
+    | boolean
+    | undefined;
+  /** Absent from older agents. They get no sections, and only complete network tables. */
+  features?: AgentFeatures | undefined;
+}
+
+export interface AgentFeatures {
+  /** The names of the sections that the agent applies. */
+  sections: string[];
 }
 
 /** Sent at the `heartbeat_interval_ms` given in `Welcome`. Never written to the Raft log. */
@@ -320,6 +333,8 @@ export interface ServerMessage {
     | { $case: "removeFolder"; value: RemoveFolder }
     | { $case: "impairment"; value: Impairment }
     | { $case: "volumes"; value: NodeVolumes }
+    | { $case: "section"; value: SectionUpdate }
+    | { $case: "barrier"; value: NetworkBarrier }
     | undefined;
 }
 
@@ -331,6 +346,8 @@ export interface Welcome {
   clusterDomain: string;
   /** Address of the DNS service; empty before it exists. */
   clusterDns: string;
+  /** The server responds to `NetworkBarrier`. */
+  confirmsBarriers?: boolean | undefined;
 }
 
 /**
@@ -445,7 +462,7 @@ export interface HeartbeatAck {
 }
 
 /**
- * The complete network configuration for every node. `version` is the store revision that it was built from. An agent
+ * The network configuration for every node. `version` is the store revision that it was built from. An agent
  * that has applied a newer table, from a server that was ahead, ignores an older one.
  */
 export interface NetworkTable {
@@ -453,7 +470,18 @@ export interface NetworkTable {
   services: ServiceEntry[];
   routes: NodeRoute[];
   /** Absent when nothing is configured. Agents that do not know this field ask the machine's name servers. */
-  dns?: DnsSettings | undefined;
+  dns?:
+    | DnsSettings
+    | undefined;
+  /** If present, `services` has only the entries that changed since the previous table of this session. */
+  difference?: TableDifference | undefined;
+}
+
+export interface TableDifference {
+  /** As `NAMESPACE/NAME`. */
+  removedServices: string[];
+  /** The routes have not changed, and are omitted. */
+  keepsRoutes: boolean;
 }
 
 /** Where a node forwards queries for names outside the cluster domain. A server is `ADDRESS`, `IPV4:PORT` or `[IPV6]:PORT`. */
@@ -1132,6 +1160,15 @@ export const AgentMessage: MessageFns<AgentMessage> = {
       case "expansion":
         ExpansionReport.encode(message.message.value, writer.uint32(82).fork()).join();
         break;
+      case "sectionApplied":
+        SectionApplied.encode(message.message.value, writer.uint32(162).fork()).join();
+        break;
+      case "sectionReport":
+        SectionReport.encode(message.message.value, writer.uint32(170).fork()).join();
+        break;
+      case "barrier":
+        NetworkBarrier.encode(message.message.value, writer.uint32(178).fork()).join();
+        break;
     }
     return writer;
   },
@@ -1229,6 +1266,30 @@ export const AgentMessage: MessageFns<AgentMessage> = {
             message.message = { $case: "expansion", value: ExpansionReport.decode(reader, reader.uint32()) };
             continue;
           }
+          case 20: {
+            if (tag !== 162) {
+              break;
+            }
+
+            message.message = { $case: "sectionApplied", value: SectionApplied.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 21: {
+            if (tag !== 170) {
+              break;
+            }
+
+            message.message = { $case: "sectionReport", value: SectionReport.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 22: {
+            if (tag !== 178) {
+              break;
+            }
+
+            message.message = { $case: "barrier", value: NetworkBarrier.decode(reader, reader.uint32()) };
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1255,6 +1316,7 @@ function createBaseHello(): Hello {
     processAgeMs: undefined,
     wasWelcomed: undefined,
     isDuplicate: undefined,
+    features: undefined,
   };
 }
 
@@ -1292,6 +1354,9 @@ export const Hello: MessageFns<Hello> = {
     }
     if (message.isDuplicate !== undefined) {
       writer.uint32(88).bool(message.isDuplicate);
+    }
+    if (message.features !== undefined) {
+      AgentFeatures.encode(message.features, writer.uint32(162).fork()).join();
     }
     return writer;
   },
@@ -1395,6 +1460,60 @@ export const Hello: MessageFns<Hello> = {
             }
 
             message.isDuplicate = reader.bool();
+            continue;
+          }
+          case 20: {
+            if (tag !== 162) {
+              break;
+            }
+
+            message.features = AgentFeatures.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseAgentFeatures(): AgentFeatures {
+  return { sections: [] };
+}
+
+export const AgentFeatures: MessageFns<AgentFeatures> = {
+  encode(message: AgentFeatures, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.sections) {
+      writer.uint32(10).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AgentFeatures {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAgentFeatures();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.sections.push(reader.string());
             continue;
           }
         }
@@ -2706,6 +2825,12 @@ export const ServerMessage: MessageFns<ServerMessage> = {
       case "volumes":
         NodeVolumes.encode(message.message.value, writer.uint32(130).fork()).join();
         break;
+      case "section":
+        SectionUpdate.encode(message.message.value, writer.uint32(162).fork()).join();
+        break;
+      case "barrier":
+        NetworkBarrier.encode(message.message.value, writer.uint32(170).fork()).join();
+        break;
     }
     return writer;
   },
@@ -2851,6 +2976,22 @@ export const ServerMessage: MessageFns<ServerMessage> = {
             message.message = { $case: "volumes", value: NodeVolumes.decode(reader, reader.uint32()) };
             continue;
           }
+          case 20: {
+            if (tag !== 162) {
+              break;
+            }
+
+            message.message = { $case: "section", value: SectionUpdate.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 21: {
+            if (tag !== 170) {
+              break;
+            }
+
+            message.message = { $case: "barrier", value: NetworkBarrier.decode(reader, reader.uint32()) };
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2865,7 +3006,14 @@ export const ServerMessage: MessageFns<ServerMessage> = {
 };
 
 function createBaseWelcome(): Welcome {
-  return { clusterId: "", serverName: "", heartbeatIntervalMs: 0, clusterDomain: "", clusterDns: "" };
+  return {
+    clusterId: "",
+    serverName: "",
+    heartbeatIntervalMs: 0,
+    clusterDomain: "",
+    clusterDns: "",
+    confirmsBarriers: undefined,
+  };
 }
 
 export const Welcome: MessageFns<Welcome> = {
@@ -2884,6 +3032,9 @@ export const Welcome: MessageFns<Welcome> = {
     }
     if (message.clusterDns !== "") {
       writer.uint32(50).string(message.clusterDns);
+    }
+    if (message.confirmsBarriers !== undefined) {
+      writer.uint32(160).bool(message.confirmsBarriers);
     }
     return writer;
   },
@@ -2939,6 +3090,14 @@ export const Welcome: MessageFns<Welcome> = {
             }
 
             message.clusterDns = reader.string();
+            continue;
+          }
+          case 20: {
+            if (tag !== 160) {
+              break;
+            }
+
+            message.confirmsBarriers = reader.bool();
             continue;
           }
         }
@@ -3707,7 +3866,7 @@ export const HeartbeatAck: MessageFns<HeartbeatAck> = {
 };
 
 function createBaseNetworkTable(): NetworkTable {
-  return { version: 0, services: [], routes: [], dns: undefined };
+  return { version: 0, services: [], routes: [], dns: undefined, difference: undefined };
 }
 
 export const NetworkTable: MessageFns<NetworkTable> = {
@@ -3723,6 +3882,9 @@ export const NetworkTable: MessageFns<NetworkTable> = {
     }
     if (message.dns !== undefined) {
       DnsSettings.encode(message.dns, writer.uint32(34).fork()).join();
+    }
+    if (message.difference !== undefined) {
+      TableDifference.encode(message.difference, writer.uint32(162).fork()).join();
     }
     return writer;
   },
@@ -3770,6 +3932,71 @@ export const NetworkTable: MessageFns<NetworkTable> = {
             }
 
             message.dns = DnsSettings.decode(reader, reader.uint32());
+            continue;
+          }
+          case 20: {
+            if (tag !== 162) {
+              break;
+            }
+
+            message.difference = TableDifference.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseTableDifference(): TableDifference {
+  return { removedServices: [], keepsRoutes: false };
+}
+
+export const TableDifference: MessageFns<TableDifference> = {
+  encode(message: TableDifference, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.removedServices) {
+      writer.uint32(10).string(v!);
+    }
+    if (message.keepsRoutes !== false) {
+      writer.uint32(16).bool(message.keepsRoutes);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): TableDifference {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseTableDifference();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.removedServices.push(reader.string());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.keepsRoutes = reader.bool();
             continue;
           }
         }

@@ -30,6 +30,28 @@ export const protobufFileName = "berth/server/v1/server.proto";
  * be rebuilt within a second.
  */
 
+export interface SharedReports {
+  reports: SharedReport[];
+}
+
+export interface SharedReport {
+  nodeName: string;
+  section: string;
+  json: string;
+}
+
+export interface SharedReportsAck {
+}
+
+export interface AwaitAppliedRequest {
+  revision: number;
+}
+
+export interface AwaitAppliedResponse {
+  /** False after the timeout. */
+  applied: boolean;
+}
+
 export interface SessionReport {
   serverName: string;
   /** All sessions of this server (first report), or only what changed. */
@@ -135,6 +157,247 @@ export interface CheckHealthResponse {
   /** A JSON array of problems, in the form in which GET /berth/v1/health returns them. */
   problemsJson: string;
 }
+
+function createBaseSharedReports(): SharedReports {
+  return { reports: [] };
+}
+
+export const SharedReports: MessageFns<SharedReports> = {
+  encode(message: SharedReports, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.reports) {
+      SharedReport.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SharedReports {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSharedReports();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.reports.push(SharedReport.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseSharedReport(): SharedReport {
+  return { nodeName: "", section: "", json: "" };
+}
+
+export const SharedReport: MessageFns<SharedReport> = {
+  encode(message: SharedReport, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.nodeName !== "") {
+      writer.uint32(10).string(message.nodeName);
+    }
+    if (message.section !== "") {
+      writer.uint32(18).string(message.section);
+    }
+    if (message.json !== "") {
+      writer.uint32(26).string(message.json);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SharedReport {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSharedReport();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.nodeName = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.section = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.json = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseSharedReportsAck(): SharedReportsAck {
+  return {};
+}
+
+export const SharedReportsAck: MessageFns<SharedReportsAck> = {
+  encode(_: SharedReportsAck, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SharedReportsAck {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSharedReportsAck();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseAwaitAppliedRequest(): AwaitAppliedRequest {
+  return { revision: 0 };
+}
+
+export const AwaitAppliedRequest: MessageFns<AwaitAppliedRequest> = {
+  encode(message: AwaitAppliedRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.revision !== 0) {
+      writer.uint32(8).uint64(message.revision);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AwaitAppliedRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAwaitAppliedRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.revision = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseAwaitAppliedResponse(): AwaitAppliedResponse {
+  return { applied: false };
+}
+
+export const AwaitAppliedResponse: MessageFns<AwaitAppliedResponse> = {
+  encode(message: AwaitAppliedResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.applied !== false) {
+      writer.uint32(8).bool(message.applied);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AwaitAppliedResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAwaitAppliedResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.applied = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
 
 function createBaseSessionReport(): SessionReport {
   return { serverName: "", whole: false, sessions: [] };
@@ -1208,6 +1471,33 @@ export const ServerServiceService = {
     responseSerialize: (value: CheckHealthResponse): Buffer => Buffer.from(CheckHealthResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): CheckHealthResponse => CheckHealthResponse.decode(value),
   },
+  /**
+   * The server with an agent's session to all others: the agent's section reports, when they change and every 10 s.
+   * Older servers return UNIMPLEMENTED.
+   */
+  shareReports: {
+    path: "/berth.server.v1.ServerService/ShareReports" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: SharedReports): Buffer => Buffer.from(SharedReports.encode(value).finish()),
+    requestDeserialize: (value: Buffer): SharedReports => SharedReports.decode(value),
+    responseSerialize: (value: SharedReportsAck): Buffer => Buffer.from(SharedReportsAck.encode(value).finish()),
+    responseDeserialize: (value: Buffer): SharedReportsAck => SharedReportsAck.decode(value),
+  },
+  /**
+   * Any server to all others. Responds when the nodes that are connected to the called server have applied the state of
+   * a revision to their Service rules and proxies, or after 5 s. Older servers return UNIMPLEMENTED.
+   */
+  awaitApplied: {
+    path: "/berth.server.v1.ServerService/AwaitApplied" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: AwaitAppliedRequest): Buffer => Buffer.from(AwaitAppliedRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): AwaitAppliedRequest => AwaitAppliedRequest.decode(value),
+    responseSerialize: (value: AwaitAppliedResponse): Buffer =>
+      Buffer.from(AwaitAppliedResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): AwaitAppliedResponse => AwaitAppliedResponse.decode(value),
+  },
 } as const;
 
 export interface ServerServiceServer extends UntypedServiceImplementation {
@@ -1244,6 +1534,16 @@ export interface ServerServiceServer extends UntypedServiceImplementation {
    * servers return UNIMPLEMENTED.
    */
   checkHealth: handleUnaryCall<CheckHealthRequest, CheckHealthResponse>;
+  /**
+   * The server with an agent's session to all others: the agent's section reports, when they change and every 10 s.
+   * Older servers return UNIMPLEMENTED.
+   */
+  shareReports: handleUnaryCall<SharedReports, SharedReportsAck>;
+  /**
+   * Any server to all others. Responds when the nodes that are connected to the called server have applied the state of
+   * a revision to their Service rules and proxies, or after 5 s. Older servers return UNIMPLEMENTED.
+   */
+  awaitApplied: handleUnaryCall<AwaitAppliedRequest, AwaitAppliedResponse>;
 }
 
 export interface ServerServiceClient extends Client {
@@ -1370,6 +1670,44 @@ export interface ServerServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: CheckHealthResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * The server with an agent's session to all others: the agent's section reports, when they change and every 10 s.
+   * Older servers return UNIMPLEMENTED.
+   */
+  shareReports(
+    request: SharedReports,
+    callback: (error: ServiceError | null, response: SharedReportsAck) => void,
+  ): ClientUnaryCall;
+  shareReports(
+    request: SharedReports,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: SharedReportsAck) => void,
+  ): ClientUnaryCall;
+  shareReports(
+    request: SharedReports,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: SharedReportsAck) => void,
+  ): ClientUnaryCall;
+  /**
+   * Any server to all others. Responds when the nodes that are connected to the called server have applied the state of
+   * a revision to their Service rules and proxies, or after 5 s. Older servers return UNIMPLEMENTED.
+   */
+  awaitApplied(
+    request: AwaitAppliedRequest,
+    callback: (error: ServiceError | null, response: AwaitAppliedResponse) => void,
+  ): ClientUnaryCall;
+  awaitApplied(
+    request: AwaitAppliedRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: AwaitAppliedResponse) => void,
+  ): ClientUnaryCall;
+  awaitApplied(
+    request: AwaitAppliedRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: AwaitAppliedResponse) => void,
   ): ClientUnaryCall;
 }
 

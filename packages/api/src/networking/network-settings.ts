@@ -1,0 +1,48 @@
+import type { ConfigMap } from '../core/v1/config-map.ts';
+import { FieldErrorList } from '../errors/field-error-list.ts';
+
+/** Namespace and name of the ConfigMap that holds the cluster's network settings. */
+export const networkSettingsKey = 'kube-system/berth-network';
+
+export interface NetworkSettings {
+  /** `off`: nodes reach each other's pods by plain routes only. */
+  readonly overlay: 'on' | 'off';
+  /** `audit`: nodes count the packets that a NetworkPolicy denies, and deliver them. */
+  readonly policies: 'enforce' | 'audit';
+  /** `explicit`: the built-in proxy serves only objects that name its class. */
+  readonly ingress: 'on' | 'explicit' | 'off';
+}
+
+export const networkSettingValues: { readonly [Name in keyof NetworkSettings]: readonly NetworkSettings[Name][] } = {
+  overlay: ['on', 'off'],
+  policies: ['enforce', 'audit'],
+  ingress: ['on', 'explicit', 'off'],
+};
+
+export const newClusterNetworkSettings: NetworkSettings = { overlay: 'on', policies: 'enforce', ingress: 'on' };
+
+/** These settings leave the traffic of a cluster from an earlier release as it is. */
+export const upgradedClusterNetworkSettings: NetworkSettings = {
+  overlay: 'off',
+  policies: 'audit',
+  ingress: 'explicit',
+};
+
+/** Reads the ConfigMap. Without it, and for a value that is added to `errors`, an upgraded cluster's settings apply. */
+export function networkSettings(
+  configMap: Pick<ConfigMap, 'data'> | undefined,
+  errors: FieldErrorList = new FieldErrorList(),
+): NetworkSettings {
+  if (configMap === undefined) return upgradedClusterNetworkSettings;
+  const { data = {} } = configMap;
+  const read = <Name extends keyof NetworkSettings>(name: Name): NetworkSettings[Name] => {
+    const values = networkSettingValues[name];
+    const value = values.find((each) => each === data[name]);
+    if (value === undefined) errors.invalid(`data[${name}]`, data[name] ?? '', `must be one of ${values.join(', ')}`);
+    return value ?? upgradedClusterNetworkSettings[name];
+  };
+  const names = Object.keys(networkSettingValues);
+  for (const name of Object.keys(data).filter((each) => !names.includes(each)))
+    errors.invalid('data', name, `is not a network setting; expected one of ${names.join(', ')}`);
+  return { overlay: read('overlay'), policies: read('policies'), ingress: read('ingress') };
+}

@@ -1,0 +1,29 @@
+import { type ConfigMap, networkSettings, networkSettingsKey, networkSettingValues } from '@berth/api';
+import { type ApiClient, ApiFailure } from '../client/api-client.ts';
+import type { Terminal } from '../terminal/terminal.ts';
+
+const [namespace, name] = networkSettingsKey.split('/');
+const path = `/api/v1/namespaces/${namespace}/configmaps/${name}`;
+
+/** Applies arguments such as `overlay=on`, and prints the resulting settings. */
+export async function setNetwork(client: ApiClient, terminal: Terminal, args: readonly string[]): Promise<number> {
+  const data = Object.fromEntries(args.map(parseSetting));
+  const patch = { method: 'PATCH', contentType: 'application/merge-patch+json', body: { data } } as const;
+  const configMap = await client
+    .json<ConfigMap>({ path, ...(args.length > 0 ? patch : {}) })
+    .catch((error: unknown) => {
+      if (!(error instanceof ApiFailure) || error.code !== 404) throw error;
+      throw new Error('this cluster has no network settings; upgrade its servers first', { cause: error });
+    });
+  for (const [setting, value] of Object.entries(networkSettings(configMap))) terminal.line(`${setting}=${value}`);
+  return 0;
+}
+
+function parseSetting(arg: string): readonly [string, string] {
+  const allowed = Object.entries<readonly string[]>(networkSettingValues);
+  const [setting = '', value = '', ...rest] = arg.split('=');
+  if (rest.length === 0 && allowed.some(([each, values]) => each === setting && values.includes(value)))
+    return [setting, value];
+  const expected = allowed.map(([each, values]) => `${each}=${values.join('|')}`).join(', ');
+  throw new Error(`${JSON.stringify(arg)} is not a network setting; expected ${expected}`);
+}

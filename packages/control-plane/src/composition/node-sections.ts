@@ -1,0 +1,4 @@
+import type { OpenSectionProvider } from '../sections/section-provider.ts';
+
+/** The sections that servers send to agents, in the order in which a new session gets them. */
+export const sectionProviders: readonly OpenSectionProvider[] = [];

@@ -1,0 +1,100 @@
+import type { SectionEntries } from '@berth/api';
+import type { ObjectChange } from '@berth/registry';
+import type { sectionV1 } from '@berth/wire';
+import type { OpenSectionProvider, SectionContext, SectionProvider } from './section-provider.ts';
+
+/** A burst of changes becomes one update. */
+const coalesceMs = 20;
+
+/** A node's entries as JSON, by key. */
+export type SerializedEntries = ReadonlyMap<string, string>;
+
+export interface NodeSection {
+  readonly version: number;
+  readonly entries: SerializedEntries;
+}
+
+/** One section for all sessions of a server. It is built only when a session reads it after a change. */
+export class SectionFeed implements Disposable {
+  readonly name: string;
+  readonly directsTraffic: boolean;
+  readonly #context: SectionContext;
+  readonly #provider: SectionProvider;
+  readonly #onChange: () => void;
+  readonly #entryTexts = new WeakMap<object, string>();
+  readonly #serialized = new WeakMap<SectionEntries<unknown>, SerializedEntries>();
+  #built: ((nodeName: string) => SectionEntries<unknown>) | undefined;
+  #changedRevision = 1;
+  #pending: Disposable | undefined;
+
+  constructor(open: OpenSectionProvider, context: Omit<SectionContext, 'invalidate'>, onChange: () => void) {
+    this.#context = { ...context, invalidate: () => this.#invalidate() };
+    this.#onChange = onChange;
+    this.#provider = open(this.#context);
+    this.name = this.#provider.section.name;
+    this.directsTraffic = this.#provider.directsTraffic === true;
+  }
+
+  [Symbol.dispose](): void {
+    this.#pending?.[Symbol.dispose]();
+    this.#provider[Symbol.dispose]?.();
+  }
+
+  /** The revision of the last change that concerned the section; at least 1. */
+  get changedRevision(): number {
+    return this.#changedRevision;
+  }
+
+  consider(change: ObjectChange): void {
+    if (!this.#provider.concerns(change)) return;
+    this.#changedRevision = change.revision;
+    this.#invalidate();
+    if (this.#provider.isUrgent?.(change) === true) this.flush();
+  }
+
+  /** Announces the collected changes now. */
+  flush(): void {
+    if (this.#pending === undefined) return;
+    this.#pending[Symbol.dispose]();
+    this.#pending = undefined;
+    this.#onChange();
+  }
+
+  read(nodeName: string): NodeSection {
+    this.#built ??= this.#provider.build();
+    const entries = this.#built(nodeName);
+    const serialized =
+      this.#serialized.get(entries) ?? new Map([...entries].map(([key, entry]) => [key, this.#textOf(entry)]));
+    this.#serialized.set(entries, serialized);
+    // The cache announces a change before it advances its own revision.
+    return { version: Math.max(this.#changedRevision, this.#context.cache.revision), entries: serialized };
+  }
+
+  #invalidate(): void {
+    // No session has read the section since the last change was announced.
+    if (this.#built === undefined) return;
+    this.#built = undefined;
+    this.#pending ??= this.#context.world.timers.after(coalesceMs, () => this.flush());
+  }
+
+  #textOf(entry: unknown): string {
+    if (typeof entry !== 'object' || entry === null) return JSON.stringify(entry);
+    const text = this.#entryTexts.get(entry) ?? JSON.stringify(entry);
+    this.#entryTexts.set(entry, text);
+    return text;
+  }
+}
+
+/** The message that turns `sent` into `current`; undefined if they are equal. */
+export function sectionUpdate(
+  name: string,
+  sent: SerializedEntries | undefined,
+  { entries: current, version }: NodeSection,
+): sectionV1.SectionUpdate | undefined {
+  if (sent === current) return undefined;
+  const entries: sectionV1.SectionEntry[] = [];
+  for (const [key, json] of current) if (sent?.get(key) !== json) entries.push({ key, json });
+  const removedKeys = sent === undefined ? [] : [...sent.keys().filter((key) => !current.has(key))];
+  if (sent !== undefined && entries.length === 0 && removedKeys.length === 0) return undefined;
+  return { name, version, complete: sent === undefined, entries, removedKeys };
+}

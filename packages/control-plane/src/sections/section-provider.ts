@@ -1,0 +1,30 @@
+import type { Section, SectionEntries } from '@berth/api';
+import type { ObjectCache, ObjectChange } from '@berth/registry';
+import type { World } from '@berth/world';
+import type { NodeReports } from './node-reports.ts';
+
+/** Computes one section for the nodes whose agents are connected to this server. */
+export interface SectionProvider<Entry = unknown> extends Partial<Disposable> {
+  readonly section: Section<Entry, unknown>;
+  /** Whether the change can affect the entries. Called for every change in the cluster, so it must be cheap. */
+  concerns(change: ObjectChange): boolean;
+  /** Such a change reaches the nodes before any later pod does. Other changes are collected for 20 ms. */
+  isUrgent?(change: ObjectChange): boolean;
+  /**
+   * Reads the cache and returns each node's entries. An entry must not be modified afterwards. Nodes that get the same
+   * entry or map should get the same object, because it is then serialized and compared only once.
+   */
+  build(): (nodeName: string) => SectionEntries<Entry>;
+  /** The section directs traffic to pods, so a terminating pod waits until all nodes have applied it. */
+  readonly directsTraffic?: boolean;
+}
+
+export interface SectionContext {
+  readonly cache: ObjectCache;
+  readonly world: World;
+  readonly reports: NodeReports;
+  /** Rebuilds the section, after a change of an input that is not in the cache. */
+  invalidate(): void;
+}
+
+export type OpenSectionProvider = (context: SectionContext) => SectionProvider;

@@ -1,0 +1,115 @@
+import { resources, type Section } from '@berth/api';
+import { expect, test } from 'vitest';
+import type { OpenSectionProvider } from '../../src/sections/section-provider.ts';
+import { type GatewayFixture, openGatewayFixture } from './gateway-fixture.ts';
+import type { ScriptedAgent } from './scripted-agent.ts';
+import { putConfig } from './session-objects.ts';
+
+const section: Section<unknown, { readonly count: number }> = { name: 'test' };
+
+/** One entry for each ConfigMap. */
+const configMapSection: OpenSectionProvider = ({ cache }) => ({
+  section,
+  directsTraffic: true,
+  concerns: ({ resource }) => resource === 'configmaps',
+  build() {
+    const entries = new Map(
+      cache
+        .of(resources.configMaps)
+        .list()
+        .map(({ data, metadata }) => [metadata.name, data]),
+    );
+    return () => entries;
+  },
+});
+
+async function connect(fixture: GatewayFixture, nodeName: string): Promise<ScriptedAgent> {
+  const agent = await fixture.agent(nodeName);
+  agent.hello({ features: { sections: [section.name, 'from-a-later-release'] } });
+  await agent.next('synced');
+  return agent;
+}
+
+async function putService(fixture: GatewayFixture, name: string, port: number): Promise<void> {
+  const spec = { clusterIP: 'None', ports: [{ port }] };
+  await fixture.registry.put(
+    { resource: 'services', namespace: 'default', name },
+    { apiVersion: 'v1', kind: 'Service', spec },
+  );
+}
+
+test('a section is sent whole once and then as differences, and only to agents that ask for it', async () => {
+  await using fixture = await openGatewayFixture({ sections: [configMapSection] });
+  await putConfig(fixture, 'configmaps', 'a', { data: { value: '1' } });
+  const old = await fixture.agent('old');
+  old.hello();
+  const agent = await connect(fixture, 'n1');
+  const first = agent.received.find(({ $case }) => $case === 'section')?.value;
+  expect(first).toMatchObject({ complete: true, entries: [{ key: 'a', json: '{"value":"1"}' }] });
+
+  await putConfig(fixture, 'configmaps', 'b', { data: {} });
+  expect(await agent.next('section')).toMatchObject({ complete: false, entries: [{ key: 'b' }], removedKeys: [] });
+  await old.roundTrip();
+  expect(old.received.filter(({ $case }) => $case === 'section')).toEqual([]);
+});
+
+test('a new agent gets only the Services that changed, and an old agent gets all', async () => {
+  await using fixture = await openGatewayFixture();
+  await putService(fixture, 'a', 80);
+  await putService(fixture, 'b', 80);
+  const old = await fixture.agent('old');
+  old.hello();
+  await old.next('synced');
+  const agent = await connect(fixture, 'n1');
+
+  await putService(fixture, 'b', 81);
+  const changed = { name: 'b', ports: [{ port: 81 }] };
+  expect(await agent.next('network')).toMatchObject({ services: [changed], difference: { keepsRoutes: true } });
+  expect(await old.next('network')).toMatchObject({ services: [{ name: 'a' }, changed], difference: undefined });
+});
+
+test('a barrier passes only when the nodes of all servers have applied the table and the section', async () => {
+  const addresses: string[] = [];
+  await using first = await openGatewayFixture({ sections: [configMapSection], others: () => addresses });
+  await using second = await openGatewayFixture({
+    name: 's2',
+    sections: [configMapSection],
+    store: first.store,
+    ca: first.ca,
+  });
+  addresses.push(second.address);
+  const [asking, remote] = [await connect(first, 'n1'), await connect(second, 'n2')];
+  await putConfig(first, 'configmaps', 'route', { data: {} });
+  await putService(first, 'web', 80);
+  const { revision } = first.store.status();
+  const applyTable = (agent: ScriptedAgent): void =>
+    agent.send({ $case: 'networkApplied', value: { version: Number.MAX_SAFE_INTEGER } });
+  const applySection = async (agent: ScriptedAgent): Promise<void> => {
+    const { name, version } = await agent.next('section');
+    agent.send({ $case: 'sectionApplied', value: { name, version } });
+  };
+
+  asking.send({ $case: 'barrier', value: { revision } });
+  await applySection(asking);
+  for (const agent of [asking, remote]) applyTable(agent);
+  for (const agent of [asking, remote, remote, asking]) await agent.roundTrip();
+  expect(asking.received.filter(({ $case }) => $case === 'barrier')).toEqual([]);
+  await applySection(remote);
+  expect(await asking.next('barrier')).toEqual({ revision });
+});
+
+test("a node's report reaches the other servers, unless it is invalid or for an unknown section", async () => {
+  const addresses: string[] = [];
+  await using first = await openGatewayFixture({ sections: [configMapSection], others: () => addresses });
+  await using second = await openGatewayFixture({ name: 's2', store: first.store, ca: first.ca });
+  addresses.push(second.address);
+  const agent = await connect(first, 'n1');
+  for (const [name, json] of [
+    ['unknown', '{}'],
+    ['test', '{"count":3}'],
+    ['test', '{"count":'],
+  ] as const)
+    agent.send({ $case: 'sectionReport', value: { name, json } });
+  await expect.poll(() => second.gateway.feeds.reports.get(section, 'n1')?.report).toEqual({ count: 3 });
+  expect(first.gateway.feeds.reports.all({ name: 'unknown' }).size).toBe(0);
+});

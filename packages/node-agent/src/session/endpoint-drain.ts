@@ -1,0 +1,58 @@
+import type { agentV1, sectionV1 } from '@berth/wire';
+import type { World } from '@berth/world';
+import type { ServedAddresses } from '../pod-model/pod-ports.ts';
+import type { ReportQueue } from './report-queue.ts';
+
+export interface EndpointDrainOptions {
+  readonly nodeName: string;
+  readonly reports: Pick<ReportQueue, 'barrier'>;
+  readonly world: Pick<World, 'clock'>;
+}
+
+/** A removal that no pod has asked about is forgotten after this long. */
+const removalLifetimeMs = 10_000;
+
+/** Tracks which pods of this node may still get new connections from any node or proxy in the cluster. */
+export class EndpointDrain implements ServedAddresses {
+  readonly #options: EndpointDrainOptions;
+  #ready: ReadonlySet<string> = new Set();
+  /** Addresses that this node has removed from its rules, and that other nodes may still use. */
+  readonly #removals = new Map<string, { readonly revision: number; readonly atMs: number }>();
+  #serverConfirms = false;
+
+  constructor(options: EndpointDrainOptions) {
+    this.#options = options;
+  }
+
+  /** Asking about a removed address also requests the confirmation of the other nodes. */
+  isServed(podIp: string): boolean {
+    if (this.#ready.has(podIp)) return true;
+    const removal = this.#removals.get(podIp);
+    if (removal === undefined || !this.#serverConfirms) return false;
+    this.#options.reports.barrier(removal.revision);
+    return true;
+  }
+
+  welcomed({ confirmsBarriers }: agentV1.Welcome): void {
+    this.#serverConfirms = confirmsBarriers === true;
+  }
+
+  /** Call when this node's rules reflect the table. */
+  applied({ services, version }: agentV1.NetworkTable): void {
+    const { nodeName, world } = this.#options;
+    const ready = new Set<string>();
+    for (const { ports } of services)
+      for (const { endpoints } of ports)
+        for (const { ip, nodeName: node, ready: isReady, terminating } of endpoints)
+          if (isReady && !terminating && (node === nodeName || node === '')) ready.add(ip);
+    const atMs = world.clock.monotonicMs();
+    for (const [ip, removal] of this.#removals) if (atMs - removal.atMs > removalLifetimeMs) this.#removals.delete(ip);
+    for (const ip of this.#ready.difference(ready)) this.#removals.set(ip, { revision: version, atMs });
+    this.#ready = ready;
+  }
+
+  /** Call when the server confirms that all nodes have applied the revision. */
+  confirmed({ revision }: sectionV1.NetworkBarrier): void {
+    for (const [ip, removal] of this.#removals) if (removal.revision <= revision) this.#removals.delete(ip);
+  }
+}

@@ -1,0 +1,116 @@
+import { backoffDelay, type Section, type SectionEntries } from '@berth/api';
+import type { sectionV1 } from '@berth/wire';
+import { messageOf, type World } from '@berth/world';
+import type { Log } from '../logging/log.ts';
+import type { ReportQueue } from './report-queue.ts';
+
+/** Makes the node match a section. It must be idempotent. If it throws, it is called again with back-off. */
+export type ApplySection<Entry> = (entries: SectionEntries<Entry>, version: number) => Promise<void> | void;
+
+export interface NodeSectionsOptions {
+  readonly reports: Pick<ReportQueue, 'sectionApplied' | 'sectionReport'>;
+  readonly world: World;
+  readonly log: Log;
+}
+
+interface Content {
+  readonly version: number;
+  readonly entries: SectionEntries<unknown>;
+}
+
+interface Subscription {
+  readonly apply: ApplySection<unknown>;
+  readonly stop: AbortController;
+  content: Content | undefined;
+  isApplying: boolean;
+}
+
+const retryMsMin = 200;
+const retryMsMax = 10_000;
+
+/** The sections that servers send to this node. Components subscribe before the agent opens its first session. */
+export class NodeSections {
+  readonly #options: NodeSectionsOptions;
+  readonly #subscriptions = new Map<string, Subscription>();
+
+  constructor(options: NodeSectionsOptions) {
+    this.#options = options;
+  }
+
+  names(): readonly string[] {
+    return [...this.#subscriptions.keys()];
+  }
+
+  /**
+   * Calls `apply` with all entries after each change, one call at a time, and confirms the version to the server when
+   * it returns. An unchanged entry keeps its identity within a session. If the server does not know the section,
+   * `apply` is called once without entries and with version 0.
+   */
+  subscribe<Entry>({ name }: Section<Entry, unknown>, apply: ApplySection<Entry>): Disposable {
+    const stop = new AbortController();
+    this.#subscriptions.set(name, {
+      apply: apply as ApplySection<unknown>,
+      stop,
+      content: undefined,
+      isApplying: false,
+    });
+    return { [Symbol.dispose]: () => stop.abort() };
+  }
+
+  /** Replaces this node's report for a section that it has subscribed to. */
+  report<Report extends object>({ name }: Section<unknown, Report>, report: Report): void {
+    this.#options.reports.sectionReport({ name, json: JSON.stringify(report) });
+  }
+
+  /** Applies an update. Returns the whole section for the checkpoint; undefined if nothing subscribes to it. */
+  take({ complete, entries: changed, name, removedKeys, version }: sectionV1.SectionUpdate): string | undefined {
+    const subscription = this.#subscriptions.get(name);
+    if (subscription === undefined) return undefined;
+    const entries = new Map(complete ? [] : subscription.content?.entries);
+    for (const key of removedKeys) entries.delete(key);
+    for (const { json, key } of changed) entries.set(key, JSON.parse(json));
+    this.#set(name, { version, entries });
+    return JSON.stringify([version, [...entries]]);
+  }
+
+  /** Applies what `take` has returned to an earlier process. */
+  restore(name: string, checkpoint: string): void {
+    const [version, entries] = JSON.parse(checkpoint) as [number, [string, unknown][]];
+    this.#set(name, { version, entries: new Map(entries) });
+  }
+
+  /** Call when a server has sent all that it has. */
+  synced(): void {
+    for (const [name, { content }] of this.#subscriptions)
+      if (content === undefined) this.#set(name, { version: 0, entries: new Map() });
+  }
+
+  #set(name: string, content: Content): void {
+    const subscription = this.#subscriptions.get(name);
+    if (subscription === undefined) return;
+    subscription.content = content;
+    if (!subscription.isApplying) void this.#apply(name, subscription);
+  }
+
+  async #apply(name: string, subscription: Subscription): Promise<void> {
+    const { log, reports, world } = this.#options;
+    const { signal } = subscription.stop;
+    subscription.isApplying = true;
+    let applied: Content | undefined;
+    for (
+      let failures = 0;
+      subscription.content !== undefined && subscription.content !== applied && !signal.aborted;
+    ) {
+      const { content } = subscription;
+      try {
+        await subscription.apply(content.entries, content.version);
+        reports.sectionApplied({ name, version: content.version });
+        [applied, failures] = [content, 0];
+      } catch (error) {
+        log.error({ section: name, error: messageOf(error) }, "cannot apply a section of the node's state; retrying");
+        await world.timers.sleep(backoffDelay(failures++, retryMsMin, retryMsMax), signal).catch(() => undefined);
+      }
+    }
+    subscription.isApplying = false;
+  }
+}
