@@ -313,6 +313,8 @@ export {
 export { matchesFlowSchema } from './flowcontrol/flow-matching.ts';
 export type { FlowSchema, FlowSchemaSpec } from './flowcontrol/v1/flow-schema.ts';
 export type { PriorityLevelConfiguration } from './flowcontrol/v1/priority-level-configuration.ts';
+export { gatewayDefinitions } from './gateway/gateway-definitions.ts';
+export * from './gateway/gateway-objects.ts';
 export {
   type ClusterHealth,
   type ControlPlaneHealth,
@@ -336,6 +338,7 @@ export { nodeProblems } from './health/node-health.ts';
 export { standalonePodProblems } from './health/pod-health.ts';
 export { type ChangeRecord, requestsDeletion } from './history/change-record.ts';
 export { type FieldDifference, type ObjectDifference, objectDifference } from './history/object-difference.ts';
+export * from './ingress/acme-settings.ts';
 export * from './ingress/proxy-section.ts';
 export * from './ingress/proxy-status.ts';
 export type * from './ingress/route-table.ts';
@@ -490,7 +493,7 @@ export {
 export { formatAge, formatDuration } from './text/age.ts';
 export { parseDurationMs } from './text/duration.ts';
 export { checkEndpointAddress } from './text/endpoint-address.ts';
-export { isIpAddress, isIpv4 } from './text/ip-address.ts';
+export { checkCidr, isIpAddress, isIpv4 } from './text/ip-address.ts';
 export {
   type Cidr,
   cidrContains,

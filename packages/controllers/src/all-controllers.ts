@@ -37,6 +37,8 @@ import { replicaSetController } from './replica-set/replica-set-controller.ts';
 import { resourceQuotaController } from './resource-quota.ts';
 import { defaultRolesController } from './roles/default-roles-controller.ts';
 import { roleAggregationController } from './roles/role-aggregation-controller.ts';
+import { ingressClassController } from './routes/default-classes.ts';
+import { routeStatusController } from './routes/route-status-controller.ts';
 import type { ControllerSettings } from './settings.ts';
 import { statefulSetController } from './stateful-set/stateful-set-controller.ts';
 import { attachmentController } from './volume/attachment-controller.ts';
@@ -90,6 +92,8 @@ export function allControllers(settings: ControllerSettings): readonly Controlle
     endpointsObjectController,
     endpointMirroringController,
     loadBalancerController,
+    ingressClassController,
+    routeStatusController(() => ({ addresses: [] })),
     namespaceController,
     garbageCollector,
     eventExpiryController(settings),

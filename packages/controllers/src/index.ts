@@ -3,6 +3,8 @@ export type * from './controller.ts';
 export { everyKind } from './controller.ts';
 export { blocksOwnerDeletion, isOwnerGone } from './garbage-collector/assumptions.ts';
 export { wasReadyWhenDisconnected } from './pod-disconnection.ts';
+export { routeTable } from './routes/route-compiler.ts';
+export { routeInputs } from './routes/route-inputs.ts';
 export { type ControllerSettings, defaultTimings, type NodeLossSettings } from './settings.ts';
 export { claimSharing } from './volume/claim-sharing.ts';
 export { localProvisioningError, newLocalVolume } from './volume/local-provisioning.ts';

@@ -234,6 +234,9 @@ const storageRules: readonly AnnotationRule[] = [
   ),
 ];
 
+const tlsOwners = ['Ingress', 'Gateway', 'ListenerSet'];
+const likeTlsAcme = 'Like `kubernetes.io/tls-acme`, unless cert-manager is installed.';
+
 const clusterRules: readonly AnnotationRule[] = [
   option(
     'ingressclass.kubernetes.io/is-default-class',
@@ -247,6 +250,16 @@ const clusterRules: readonly AnnotationRule[] = [
     anyText('a name'),
     'The deprecated way to select a class. The Ingress gets no default class.',
   ),
+  option(
+    'berth.dev/share-hosts',
+    ['Ingress'],
+    anyText('namespaces, separated by commas, or `*`'),
+    'Ingresses in these namespaces may [use its hosts too](ingress.md).',
+  ),
+  option('kubernetes.io/tls-acme', tlsOwners, boolean, 'Requests certificates for its TLS hosts by ACME.'),
+  option('cert-manager.io/cluster-issuer', tlsOwners, anyText(), likeTlsAcme),
+  option('cert-manager.io/issuer', tlsOwners, anyText(), likeTlsAcme),
+  state('berth.dev/ingress-status', ['Ingress'], 'Whether the built-in ingress serves it, and its problems.'),
   option(
     'kubernetes.io/enforce-mountable-secrets',
     ['ServiceAccount'],

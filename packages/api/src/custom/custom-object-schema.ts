@@ -1,5 +1,5 @@
 import { typeFields } from '../cel/schema/ratcheting.ts';
-import { schemaRules } from '../cel/schema/schema-rules.ts';
+import { type SchemaRules, schemaRules } from '../cel/schema/schema-rules.ts';
 import type { FieldErrorKind } from '../errors/field-error.ts';
 import type { FieldErrorList } from '../errors/field-error-list.ts';
 import type { ObjectSchema } from '../kind/object-schema.ts';
@@ -36,7 +36,8 @@ const skipsRules: ReadonlySet<FieldErrorKind> = new Set([
  * documents.
  */
 export function customObjectSchema(schema: CustomSchema, definitionName: string): ObjectSchema {
-  const rules = schemaRules(schema, true);
+  // Compiled at the first write, because most kinds are served for a long time without one.
+  let compiled: { readonly rules: SchemaRules | undefined } | undefined;
   const status = schema.properties?.['status'] ?? {};
   const checkParts = (
     part: 'whole' | 'status',
@@ -55,7 +56,9 @@ export function customObjectSchema(schema: CustomSchema, definitionName: string)
     } else if (object['status'] !== undefined)
       errors.within('status', () => checkValue(status, object['status'], old?.['status'], errors));
     checkDistinctItems(schema, object, old, errors);
-    if (!errors.errors.some(({ kind }) => skipsRules.has(kind))) rules?.check(object, old, errors);
+    if (errors.errors.some(({ kind }) => skipsRules.has(kind))) return;
+    compiled ??= { rules: schemaRules(schema, true) };
+    compiled.rules?.check(object, old, errors);
   };
   return {
     decode(body) {

@@ -1,5 +1,14 @@
 import { componentRules, leaderElectionRules } from './component-rules.ts';
-import { adminRules, editRules, metricsRules, nodeImageRules, plainRules, viewRules } from './default-rules.ts';
+import {
+  adminRules,
+  editRules,
+  gatewayEditRules,
+  gatewayViewRules,
+  metricsRules,
+  nodeImageRules,
+  plainRules,
+  viewRules,
+} from './default-rules.ts';
 import type { ClusterRole } from './v1/cluster-role.ts';
 import type { ClusterRoleBinding } from './v1/cluster-role-binding.ts';
 import type { PolicyRule } from './v1/policy-rule.ts';
@@ -39,6 +48,8 @@ export const defaultClusterRoles: readonly ClusterRole[] = [
   aggregatedRole('admin'),
   aggregatedRole('edit', partOf('admin')),
   aggregatedRole('view', partOf('edit')),
+  role('berth:gateway-editor', gatewayEditRules, partOf('edit')),
+  role('berth:gateway-viewer', gatewayViewRules, partOf('view')),
   role('berth:node-images', nodeImageRules, partOf('edit')),
   role('system:aggregate-to-admin', adminRules, partOf('admin')),
   role('system:aggregate-to-edit', editRules, partOf('edit')),

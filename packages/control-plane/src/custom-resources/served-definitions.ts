@@ -2,15 +2,18 @@ import {
   type CustomResourceDefinition,
   customKinds,
   deepEqual,
+  gatewayDefinitions,
   type Kind,
+  networkSettings,
+  networkSettingsKey,
   resources,
-  type Stored,
   type WebhookConverter,
 } from '@berth/api';
 import type { KindDirectory, ObjectCache } from '@berth/registry';
 import type { Logger } from 'pino';
 
-const { customResourceDefinitions } = resources;
+const { configMaps, customResourceDefinitions } = resources;
+const builtIn = new Map(gatewayDefinitions.map((definition) => [definition.metadata.name ?? '', definition]));
 
 export interface ServedDefinitionsOptions {
   readonly cache: ObjectCache;
@@ -21,20 +24,30 @@ export interface ServedDefinitionsOptions {
 }
 
 interface Served {
-  readonly definition: Stored<CustomResourceDefinition>;
+  readonly definition: CustomResourceDefinition;
   readonly kinds: readonly Kind[];
 }
 
 /**
  * Serves the kinds of all established CRDs. Each server does this from its own cache. The kinds of a terminating CRD
  * are served until its last object is deleted.
+ *
+ * A kind of Gateway API without an established CRD is served from its built-in definition, if the network setting
+ * `ingress` is `on` or objects of the kind exist.
  */
 export function serveDefinitions(options: ServedDefinitionsOptions): Disposable {
   const { cache, kinds, log } = options;
   const served = new Map<string, Served>();
-  const follow = (name: string, definition: Stored<CustomResourceDefinition> | undefined): void => {
+  const definitionOf = (name: string): CustomResourceDefinition | undefined => {
+    const stored = cache.of(customResourceDefinitions).get(name);
+    if (stored !== undefined && isEstablished(stored)) return stored;
+    if (!builtIn.has(name)) return undefined;
+    const { ingress } = networkSettings(cache.of(configMaps).get(networkSettingsKey));
+    return ingress === 'on' || cache.of(name).list().length > 0 ? builtIn.get(name) : undefined;
+  };
+  const follow = (name: string): void => {
     const before = served.get(name);
-    const wanted = definition !== undefined && isEstablished(definition) ? definition : undefined;
+    const wanted = definitionOf(name);
     if (before === undefined && wanted === undefined) return;
     if (before !== undefined && wanted !== undefined && deepEqual(before.definition.spec, wanted.spec)) return;
     try {
@@ -46,12 +59,14 @@ export function serveDefinitions(options: ServedDefinitionsOptions): Disposable 
       log.error({ err: error, definition: name }, 'cannot serve the kinds of a CustomResourceDefinition');
     }
   };
-  const listening = cache.onChange(({ after, key, resource }) => {
-    if (resource === customResourceDefinitions.resource) follow(key, after === undefined ? undefined : current(key));
+  const listening = cache.onChange(({ key, resource }) => {
+    if (resource === customResourceDefinitions.resource) follow(key);
+    else if (builtIn.has(resource) && !served.has(resource)) follow(resource);
+    else if (resource === configMaps.resource && key === networkSettingsKey)
+      for (const name of builtIn.keys()) follow(name);
   });
-  const current = (key: string): Stored<CustomResourceDefinition> | undefined =>
-    cache.of(customResourceDefinitions).get(key);
-  for (const definition of cache.of(customResourceDefinitions).list()) follow(definition.metadata.name, definition);
+  for (const { metadata } of cache.of(customResourceDefinitions).list()) follow(metadata.name);
+  for (const name of builtIn.keys()) follow(name);
   return listening;
 }
 

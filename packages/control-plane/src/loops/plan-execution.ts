@@ -109,10 +109,12 @@ export class PlanExecution {
       return object.metadata.name;
     }
     const kind = registry.kinds.of(resource);
-    // Controllers change only the metadata of custom resources. The rest may be stored in an older version.
+    // Controllers change only the metadata or status of custom resources. The rest may be stored in an older version.
+    const { metadata, status } = latest as AnyObject & { readonly status?: object };
+    const changed = part === 'object' ? { metadata } : { metadata, status };
     const { written } =
       kind.isCustom === true
-        ? await registry.modify(kind, nameOf(object), part, (now) => ({ ...now, metadata: latest.metadata }), context)
+        ? await registry.modify(kind, nameOf(object), part, (now) => ({ ...now, ...changed }), context)
         : await registry.replace(kind, nameOf(object), part, latest, context);
     return this.#recordWrite(written, object.metadata);
   }

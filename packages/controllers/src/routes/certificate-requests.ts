@@ -1,0 +1,43 @@
+import { acmeObjectNames, acmeSettingsOf, type HostPattern, resources, tlsAcmeAnnotation } from '@berth/api';
+import type { AnyObject } from '../controller.ts';
+import { isWildcard } from './host-patterns.ts';
+import { type RouteView, systemConfigMap } from './route-inputs.ts';
+
+/** A certificate that ACME is to keep in a Secret, in the namespace of `about`. */
+export interface CertificateRequest {
+  /** The Ingress, Gateway or ListenerSet. */
+  readonly about: AnyObject;
+  readonly secretName: string;
+  readonly hosts: readonly string[];
+  /** `namespace/name` of the Gateway that answers the challenges. Absent for an Ingress. */
+  readonly gateway?: string;
+}
+
+function hasCertManager(view: RouteView): boolean {
+  return view.of(resources.customResourceDefinitions).get('certificates.cert-manager.io') !== undefined;
+}
+
+/** The annotations of cert-manager count only while it is not installed. */
+export function requestsCertificates(view: RouteView, { metadata: { annotations = {} } }: AnyObject): boolean {
+  if ((annotations['cert-manager.io/cluster-issuer'] ?? annotations['cert-manager.io/issuer']) !== undefined)
+    return !hasCertManager(view) && annotations[tlsAcmeAnnotation] !== 'false';
+  return annotations[tlsAcmeAnnotation] === 'true';
+}
+
+/** Why no certificate can be ordered for a host, if that is known beforehand. */
+export function orderObstacle(view: RouteView, host: HostPattern): string | undefined {
+  if (isWildcard(host)) return `ACME with HTTP-01 cannot issue a certificate for the wildcard ${host}`;
+  if (acmeSettingsOf(systemConfigMap(view, acmeObjectNames.settings)) !== undefined) return undefined;
+  return 'automatic HTTPS is off; an administrator can turn it on with "berth network acme"';
+}
+
+/** Joins the requests for one Secret. Requests through another Gateway than the first one are left out. */
+export function mergedRequests(requests: readonly CertificateRequest[]): readonly CertificateRequest[] {
+  const bySecret = Map.groupBy(requests, ({ about, secretName }) => `${about.metadata.namespace}/${secretName}`);
+  return [...bySecret.values()].flatMap((group) =>
+    group.slice(0, 1).map((first) => {
+      const hosts = group.filter(({ gateway }) => gateway === first.gateway).flatMap((request) => request.hosts);
+      return { ...first, hosts: [...new Set(hosts)].sort() };
+    }),
+  );
+}

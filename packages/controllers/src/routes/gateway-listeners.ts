@@ -1,0 +1,212 @@
+import {
+  type Gateway,
+  type GatewayClass,
+  type GatewayListener,
+  gatewayGroup,
+  gatewayResources,
+  type HostPattern,
+  type ListenerSet,
+  type Stored,
+} from '@berth/api';
+import { objectKey } from '../object-key.ts';
+import { type CertificateRequest, orderObstacle, requestsCertificates } from './certificate-requests.ts';
+import { allowsNamespace, isCoreKind, parentKey, permittedKey, referencedParent } from './gateway-references.ts';
+import { everyHost } from './host-patterns.ts';
+import {
+  addCertificate,
+  controllerName,
+  type Fault,
+  ingressMode,
+  namespaceOf,
+  oldestFirst,
+  type RouteView,
+  type TableDraft,
+} from './route-inputs.ts';
+
+export interface Listener {
+  readonly owner: Stored<Gateway | ListenerSet>;
+  readonly spec: GatewayListener;
+  readonly host: HostPattern;
+  /** The kinds of routes that may attach. */
+  readonly kinds: readonly string[];
+  /** Why the listener is not accepted. */
+  readonly rejection: Fault | undefined;
+  readonly unresolved: Fault | undefined;
+  /** The key of its certificate in the table. */
+  readonly certificate: string | undefined;
+  /** Accepted, and has a certificate if it needs one. */
+  readonly isServed: boolean;
+}
+
+/** A Gateway or ListenerSet. */
+export interface ListenerOwner {
+  readonly object: Stored<Gateway | ListenerSet>;
+  /** Why none of its listeners is served. */
+  readonly rejection: Fault | undefined;
+  readonly listeners: readonly Listener[];
+}
+
+export interface CompiledGateway {
+  /** `namespace/name`. */
+  readonly key: string;
+  readonly gateway: ListenerOwner;
+  readonly sets: readonly ListenerOwner[];
+  /** Those of the Gateway, then those of its ListenerSets. */
+  readonly listeners: readonly Listener[];
+  readonly requests: readonly CertificateRequest[];
+}
+
+const routeKindsByProtocol: ReadonlyMap<string, readonly string[]> = new Map([
+  ['HTTP', ['HTTPRoute', 'GRPCRoute']],
+  ['HTTPS', ['HTTPRoute', 'GRPCRoute']],
+  ['TLS', ['TLSRoute']],
+]);
+
+export function ownGatewayClasses(view: RouteView): readonly Stored<GatewayClass>[] {
+  if (ingressMode(view) === 'off') return [];
+  const classes = oldestFirst<GatewayClass>(view, gatewayResources.gatewayClasses);
+  return classes.filter(({ spec }) => spec.controllerName === controllerName);
+}
+
+export function classRejection({ spec }: GatewayClass): Fault | undefined {
+  if (spec.parametersRef === undefined) return undefined;
+  return { reason: 'InvalidParameters', message: 'the GatewayClass has a parametersRef, but Berth has no parameters' };
+}
+
+/** Decides on the listeners of all Gateways of the built-in controller, and adds their certificates to the table. */
+export function compileGateways(view: RouteView, table: TableDraft): readonly CompiledGateway[] {
+  const classes = new Map(ownGatewayClasses(view).map((each) => [each.metadata.name, each]));
+  const allSets = oldestFirst<ListenerSet>(view, gatewayResources.listenerSets);
+  const setsByParent = Map.groupBy(allSets, (set) => referencedParent(set, set.spec.parentRef));
+  return oldestFirst<Gateway>(view, gatewayResources.gateways).flatMap((object) => {
+    const gatewayClass = classes.get(object.spec.gatewayClassName);
+    if (gatewayClass === undefined) return [];
+    const listeners: Listener[] = [];
+    const ownerOf = (owner: ListenerOwner['object'], rejection: Fault | undefined): ListenerOwner => {
+      const specs = rejection === undefined ? owner.spec.listeners : [];
+      const own = specs.map((spec) => listenerOf(view, table, owner, spec, listeners));
+      listeners.push(...own);
+      return { object: owner, rejection, listeners: own };
+    };
+    const gateway = ownerOf(object, classRejection(gatewayClass) ?? gatewayRejection(object));
+    const sets = (setsByParent.get(parentKey(object)) ?? []).map((set) =>
+      ownerOf(set, setRejection(view, object, gateway.rejection, set)),
+    );
+    const key = objectKey(object);
+    const requests = listeners.flatMap((listener) => requestOf(view, key, listener, listeners) ?? []);
+    return { key, gateway, sets, listeners, requests };
+  });
+}
+
+function gatewayRejection({ spec }: Gateway): Fault | undefined {
+  if (spec.infrastructure?.parametersRef !== undefined)
+    return { reason: 'InvalidParameters', message: 'spec.infrastructure.parametersRef is not supported' };
+  if (spec.addresses?.some(({ type = 'IPAddress', value }) => type !== 'IPAddress' || value) === true)
+    return { reason: 'UnsupportedAddress', message: 'Berth assigns the addresses; remove spec.addresses' };
+  // Ignoring the validation of client certificates would expose the routes.
+  if ((spec.tls?.frontend ?? spec.tls?.backend) !== undefined)
+    return { reason: 'Invalid', message: 'client certificates (spec.tls) are not supported' };
+  return undefined;
+}
+
+function setRejection(
+  view: RouteView,
+  gateway: Stored<Gateway>,
+  rejection: Fault | undefined,
+  set: Stored<ListenerSet>,
+): Fault | undefined {
+  if (!allowsNamespace(view, gateway, gateway.spec.allowedListeners?.namespaces ?? {}, set))
+    return { reason: 'NotAllowed', message: 'spec.allowedListeners of the Gateway does not allow this namespace' };
+  return rejection && { reason: 'ParentNotAccepted', message: 'the Gateway is not accepted' };
+}
+
+/** `earlier` has the listeners of the owners that take precedence. */
+function listenerOf(
+  view: RouteView,
+  table: TableDraft,
+  owner: Listener['owner'],
+  spec: GatewayListener,
+  earlier: readonly Listener[],
+): Listener {
+  const supported = routeKindsByProtocol.get(spec.protocol);
+  const rivals = [
+    ...earlier.filter((other) => other.rejection === undefined).map((other) => other.spec),
+    ...owner.spec.listeners.filter((other) => other !== spec && routeKindsByProtocol.has(other.protocol)),
+  ];
+  const unsupported = { reason: 'UnsupportedProtocol', message: `protocol ${spec.protocol} is not HTTP, HTTPS or TLS` };
+  const rejection = conflictOf(spec, rivals) ?? (supported === undefined ? unsupported : undefined);
+  const named = spec.allowedRoutes?.kinds ?? [];
+  const valid = named.filter(({ group = gatewayGroup, kind }) => group === gatewayGroup && supported?.includes(kind));
+  const invalidKinds = {
+    reason: 'InvalidRouteKinds',
+    message: `allowedRoutes.kinds has a kind that protocol ${spec.protocol} does not support`,
+  };
+  const certificate =
+    rejection === undefined && terminatesTls(spec) ? certificateOf(view, table, owner, spec) : undefined;
+  const certificateFault = typeof certificate === 'object' ? certificate : undefined;
+  return {
+    owner,
+    spec,
+    host: spec.hostname ?? everyHost,
+    kinds: named.length === 0 ? (supported ?? []) : valid.map(({ kind }) => kind),
+    rejection,
+    unresolved: certificateFault ?? (valid.length < named.length ? invalidKinds : undefined),
+    certificate: typeof certificate === 'string' ? certificate : undefined,
+    isServed: rejection === undefined && certificateFault === undefined,
+  };
+}
+
+function terminatesTls({ protocol, tls }: GatewayListener): boolean {
+  return protocol === 'HTTPS' || (protocol === 'TLS' && tls?.mode !== 'Passthrough');
+}
+
+function conflictOf(spec: GatewayListener, rivals: readonly GatewayListener[]): Fault | undefined {
+  const family = ({ protocol }: GatewayListener): string => (protocol === 'HTTPS' ? 'TLS' : protocol);
+  const onPort = spec.protocol === 'UDP' ? [] : rivals.filter(({ port }) => port === spec.port);
+  if (onPort.some((other) => family(other) !== family(spec)))
+    return { reason: 'ProtocolConflict', message: `another listener uses port ${spec.port} with another protocol` };
+  if (onPort.some(({ hostname }) => hostname === spec.hostname))
+    return { reason: 'HostnameConflict', message: `another listener has the same hostname on port ${spec.port}` };
+  return undefined;
+}
+
+function certificateOf(
+  view: RouteView,
+  table: TableDraft,
+  owner: Listener['owner'],
+  spec: GatewayListener,
+): string | Fault {
+  const [reference] = spec.tls?.certificateRefs ?? [];
+  if (reference === undefined || !isCoreKind(reference, 'Secret'))
+    return { reason: 'InvalidCertificateRef', message: 'tls.certificateRefs must name a Secret' };
+  const key = permittedKey(view, owner, 'Secret', reference);
+  const certificate = typeof key === 'string' ? addCertificate(view, table, key) : key;
+  if (typeof certificate === 'string' || !requestsCertificates(view, owner)) return certificate;
+  const obstacle =
+    listenerObstacle(view, owner, spec) ?? 'ACME orders it if the Gateway has an HTTP listener on port 80';
+  return { ...certificate, message: `${certificate.message}; ${obstacle}` };
+}
+
+function listenerObstacle(view: RouteView, owner: Listener['owner'], spec: GatewayListener): string | undefined {
+  const { namespace = namespaceOf(owner) } = spec.tls?.certificateRefs?.[0] ?? {};
+  // A ReferenceGrant allows reading a Secret, not writing it.
+  if (namespace !== namespaceOf(owner)) return 'ACME writes only Secrets in the namespace of the listener';
+  return orderObstacle(view, spec.hostname ?? everyHost);
+}
+
+function requestOf(
+  view: RouteView,
+  gateway: string,
+  { host, owner, rejection, spec }: Listener,
+  all: readonly Listener[],
+): CertificateRequest | undefined {
+  const [reference] = spec.tls?.certificateRefs ?? [];
+  if (rejection !== undefined || !terminatesTls(spec) || !requestsCertificates(view, owner)) return undefined;
+  if (reference === undefined || !isCoreKind(reference, 'Secret') || listenerObstacle(view, owner, spec))
+    return undefined;
+  // A ListenerSet must not get a certificate for a host that an earlier listener of another namespace has.
+  const first = all.find((other) => other.host === host && other.rejection === undefined);
+  if (first === undefined || namespaceOf(first.owner) !== namespaceOf(owner)) return undefined;
+  const hasPort80 = all.some((other) => other.isServed && other.spec.port === 80 && other.spec.protocol === 'HTTP');
+  return hasPort80 ? { about: owner, secretName: reference.name, hosts: [host], gateway } : undefined;
+}

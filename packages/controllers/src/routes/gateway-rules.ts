@@ -1,0 +1,217 @@
+import {
+  type GatewayBackendReference,
+  type GatewayPathModifier,
+  type GatewayRoute,
+  type GatewayRouteFilter,
+  type GatewayRouteMatch,
+  type GatewayRouteRule,
+  type GatewayValueMatch,
+  linearPattern,
+  type PathMatch,
+  type PathRewrite,
+  type ProxyRoute,
+  type ProxyRule,
+  parseDurationMs,
+  type RouteAction,
+  type RouteTarget,
+  type Stored,
+  type ValueMatch,
+} from '@berth/api';
+import { objectKey } from '../object-key.ts';
+import type { BackendPolicies, CompiledPolicy } from './backend-tls.ts';
+import { isCoreKind, permittedKey } from './gateway-references.ts';
+import { type Fault, namespaceOf, protocolOf, type RouteView, servicePort } from './route-inputs.ts';
+
+/** Of the rules that match a request, the one with the highest rank wins. Ranks are compared element by element. */
+export interface RankedRule {
+  readonly rule: ProxyRule;
+  readonly rank: readonly number[];
+}
+
+/** The rules of an HTTPRoute, GRPCRoute or TLSRoute. */
+export interface CompiledRules {
+  /** The table entries, by key. */
+  readonly routes: ReadonlyMap<string, ProxyRoute>;
+  readonly rules: readonly RankedRule[];
+  /** A message for each rule that cannot be served. */
+  readonly invalid: readonly string[];
+  readonly unresolved: readonly Fault[];
+  /** The BackendTLSPolicies of its backends. */
+  readonly policies: ReadonlySet<CompiledPolicy>;
+}
+
+interface RuleContext {
+  readonly view: RouteView;
+  readonly route: Stored<GatewayRoute>;
+  readonly backendPolicies: BackendPolicies;
+  readonly unresolved: Fault[];
+  readonly policies: Set<CompiledPolicy>;
+}
+
+const backendFilters: ReadonlySet<string> = new Set(['RequestHeaderModifier', 'ResponseHeaderModifier']);
+const ruleFilters: ReadonlySet<string> = new Set([...backendFilters, 'RequestRedirect', 'URLRewrite', 'CORS']);
+const failing: RouteAction = { type: 'respond', status: 500 };
+
+export function compileRules(
+  view: RouteView,
+  backendPolicies: BackendPolicies,
+  route: Stored<GatewayRoute>,
+): CompiledRules {
+  const context: RuleContext = { view, route, backendPolicies, unresolved: [], policies: new Set() };
+  const source = { kind: route.kind, namespace: namespaceOf(route), name: route.metadata.name };
+  const routes = new Map<string, ProxyRoute>();
+  const rules: RankedRule[] = [];
+  const invalid: string[] = [];
+  for (const [index, rule] of (route.spec?.rules ?? []).entries()) {
+    const key = `route ${route.kind} ${objectKey(route)} ${index}`;
+    const matches = (rule.matches?.length ? rule.matches : [{}]).map((match) => rankedRule(key, match));
+    const patternError = matches.map(regexError).find((error) => error !== undefined);
+    const error = patternError ?? unsupportedPart(rule);
+    if (error !== undefined) invalid.push(`spec.rules[${index}]: ${error}`);
+    if (patternError !== undefined) continue;
+    // A filter may protect the backend, so the requests of an unsupported rule fail, and reach no other rule.
+    routes.set(key, { kind: 'route', source, ...(error === undefined ? stepsOf(context, rule) : { action: failing }) });
+    rules.push(...matches);
+  }
+  return { routes, rules, invalid, unresolved: context.unresolved, policies: context.policies };
+}
+
+function unsupportedPart(rule: GatewayRouteRule): string | undefined {
+  const filter = rule.filters?.find(({ type }) => !ruleFilters.has(type));
+  if (filter !== undefined) return `the filter ${filter.type} is not supported`;
+  const ofBackend = rule.backendRefs
+    ?.flatMap(({ filters = [] }) => filters)
+    .find(({ type }) => !backendFilters.has(type));
+  if (ofBackend !== undefined) return `the filter ${ofBackend.type} is not supported in backendRefs`;
+  // Fields of the experimental channel.
+  const field = ['retry', 'sessionPersistence'].find((name) => Object.hasOwn(rule, name));
+  return field && `${field} is not supported`;
+}
+
+function regexError({ rule: { headers = [], path, query = [] } }: RankedRule): string | undefined {
+  for (const { type, value } of [path, ...headers, ...query]) {
+    const compiled = type === 'regex' ? linearPattern(value) : {};
+    if ('error' in compiled)
+      return `${JSON.stringify(value)} is not a regular expression in RE2 syntax: ${compiled.error}`;
+  }
+  return undefined;
+}
+
+function rankedRule(route: string, match: GatewayRouteMatch): RankedRule {
+  const { method } = match;
+  const headers = valueMatches(match.headers, (name) => name.toLowerCase());
+  const query = valueMatches(match.queryParams, (name) => name);
+  const [path, ...pathRank] = typeof method === 'object' ? grpcPath(method) : httpPath(match.path);
+  return {
+    rule: {
+      route,
+      path,
+      ...(typeof method === 'string' && { method }),
+      ...(headers.length > 0 && { headers }),
+      ...(query.length > 0 && { query }),
+    },
+    rank: [...pathRank, Number(typeof method === 'string'), headers.length, query.length],
+  };
+}
+
+type RankedPath = readonly [path: PathMatch, first: number, second: number];
+
+/** Exact paths come first, then regular expressions, then prefixes, each with the longest first. */
+function httpPath({ type, value = '/' }: GatewayRouteMatch['path'] = {}): RankedPath {
+  if (type === 'Exact') return [{ type: 'exact', value }, 2_048, value.length];
+  if (type === 'RegularExpression') return [{ type: 'regex', value }, 1, value.length];
+  return [{ type: 'prefix', value }, 0, value.length];
+}
+
+/** The longest service comes first, then the longest method. */
+function grpcPath({
+  method = '',
+  service = '',
+  type,
+}: Exclude<GatewayRouteMatch['method'], string | undefined>): RankedPath {
+  const rank = [service.length, method.length + 1] as const;
+  if (type === 'RegularExpression' || service === '')
+    return [{ type: 'regex', value: `/(?:${service || '[^/]+'})/(?:${method || '[^/]+'})` }, ...rank];
+  if (method === '') return [{ type: 'prefix', value: `/${service}` }, ...rank];
+  return [{ type: 'exact', value: `/${service}/${method}` }, ...rank];
+}
+
+/** Of several matches with an equivalent name, only the first counts. */
+function valueMatches(
+  matches: readonly GatewayValueMatch[] | undefined,
+  identity: (name: string) => string,
+): readonly ValueMatch[] {
+  return (matches ?? [])
+    .filter(({ name }, at, all) => all.findIndex((other) => identity(other.name) === identity(name)) === at)
+    .map(({ name, type, value }) => ({ name, type: type === 'RegularExpression' ? 'regex' : 'exact', value }));
+}
+
+function stepsOf(context: RuleContext, rule: GatewayRouteRule): Omit<ProxyRoute, 'kind' | 'source'> {
+  const { cors, requestRedirect, urlRewrite, ...others } = merged(rule.filters);
+  const { maxAge = 5, ...corsLists } = cors ?? {};
+  const destination = ({ hostname, path }: NonNullable<typeof urlRewrite>): NonNullable<ProxyRoute['rewrite']> => ({
+    ...(hostname !== undefined && { host: hostname }),
+    ...(path && { path: pathRewrite(rule, path) }),
+  });
+  const { port, scheme, statusCode: status = 302 } = requestRedirect ?? {};
+  const targets = (rule.backendRefs ?? []).map((reference) => targetOf(context, reference));
+  return {
+    ...(cors && { cors: { allowOrigins: [], ...corsLists, maxAgeSeconds: maxAge } }),
+    ...headerChanges(others),
+    ...(urlRewrite && { rewrite: destination(urlRewrite) }),
+    action: requestRedirect
+      ? { type: 'redirect', status, ...(scheme && { scheme }), ...(port && { port }), ...destination(requestRedirect) }
+      : { type: 'forward', targets },
+    ...timeoutOf(context.route, rule),
+  };
+}
+
+type Filters = Omit<GatewayRouteFilter, 'type'>;
+
+/** Each type of filter occurs at most once, and has a field of its own. */
+function merged(filters: readonly GatewayRouteFilter[] = []): Filters {
+  return Object.assign({}, ...filters) as Filters;
+}
+
+function headerChanges(filters: Filters): Pick<RouteTarget, 'requestHeaders' | 'responseHeaders'> {
+  const { requestHeaderModifier: requestHeaders, responseHeaderModifier: responseHeaders } = filters;
+  return { ...(requestHeaders && { requestHeaders }), ...(responseHeaders && { responseHeaders }) };
+}
+
+function pathRewrite({ matches }: GatewayRouteRule, modifier: GatewayPathModifier): PathRewrite {
+  if (modifier.type === 'ReplaceFullPath') return { type: 'full', value: modifier.replaceFullPath || '/' };
+  return { type: 'prefix', from: matches?.[0]?.path?.value ?? '/', value: modifier.replacePrefixMatch || '/' };
+}
+
+/** The longest timeout that the proxy accepts is about 24 days. */
+const timeoutMsMax = 2_000_000_000;
+
+function timeoutOf({ kind }: GatewayRoute, { timeouts = {} }: GatewayRouteRule): Pick<ProxyRoute, 'timeoutMs'> {
+  // A gRPC stream may be silent for any time.
+  if (kind === 'GRPCRoute') return { timeoutMs: 0 };
+  const given = [timeouts.request, timeouts.backendRequest].flatMap((text) => (text && parseDurationMs(text)) ?? []);
+  const limits = given.map(Number).filter((milliseconds) => milliseconds > 0);
+  if (given.length === 0) return {};
+  return { timeoutMs: limits.length === 0 ? 0 : Math.min(...limits, timeoutMsMax) };
+}
+
+function targetOf(context: RuleContext, reference: GatewayBackendReference): RouteTarget {
+  const { backendPolicies, policies, route, unresolved, view } = context;
+  const { filters, name, namespace = namespaceOf(route), weight = 1 } = reference;
+  const key = isCoreKind(reference, 'Service')
+    ? permittedKey(view, route, 'Service', reference)
+    : { reason: 'InvalidKind', message: `backend ${name} must be a Service` };
+  const port = typeof key === 'string' ? servicePort(view, key, reference.port ?? 0) : key;
+  if ('reason' in port) {
+    unresolved.push(port);
+    return { weight };
+  }
+  const service = { namespace, name, port: port.port };
+  if (route.kind === 'TLSRoute') return { weight, service };
+  const applicable = backendPolicies.of(`${namespace}/${name}`, port.name);
+  for (const policy of applicable) policies.add(policy);
+  const tls = applicable[0]?.tls;
+  if (applicable.length > 0 && tls === undefined) return { weight };
+  const protocol = route.kind === 'GRPCRoute' ? { protocol: 'http2' as const } : protocolOf(port);
+  return { weight, service, ...protocol, ...(tls && { tls }), ...headerChanges(merged(filters)) };
+}

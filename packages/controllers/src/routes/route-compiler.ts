@@ -1,0 +1,58 @@
+import { acmeObjectNames, type PendingChallenge, type RouteTable } from '@berth/api';
+import { backendPolicies, type CompiledPolicy } from './backend-tls.ts';
+import { type CertificateRequest, mergedRequests } from './certificate-requests.ts';
+import { type CompiledGateway, compileGateways } from './gateway-listeners.ts';
+import { type Attachments, addGateway, attachRoutes, type CompiledRoute } from './gateway-routes.ts';
+import { type CompiledIngresses, compileIngresses } from './ingress-compiler.ts';
+import { frontendKey, type RouteView, systemConfigMap, type TableDraft } from './route-inputs.ts';
+
+/** The route table, and everything that the statuses are made from. */
+export interface Compilation {
+  readonly table: RouteTable;
+  readonly ingresses: CompiledIngresses;
+  readonly gateways: readonly CompiledGateway[];
+  readonly routes: readonly CompiledRoute[];
+  readonly attachments: Attachments;
+  readonly policies: readonly CompiledPolicy[];
+}
+
+/** Compiles the Ingresses and Gateway API objects of the built-in controller. An invalid object affects only itself. */
+export function compileRoutes(view: RouteView): Compilation {
+  const table: TableDraft = {};
+  const ingresses = compileIngresses(view, table);
+  const gateways = compileGateways(view, table);
+  const policies = backendPolicies(view);
+  const { attachments, routes } = attachRoutes(view, gateways, policies);
+  for (const gateway of gateways) addGateway(table, gateway, attachments);
+  addChallenges(view, table);
+  return { table, ingresses, gateways, routes, attachments, policies: policies.all };
+}
+
+export function routeTable(view: RouteView): RouteTable {
+  return compileRoutes(view).table;
+}
+
+/** The certificates that ACME is to keep. Empty while automatic HTTPS is off. */
+export function certificateRequests(view: RouteView): readonly CertificateRequest[] {
+  const table: TableDraft = {};
+  const compiled = [compileIngresses(view, table), ...compileGateways(view, table)];
+  return mergedRequests(compiled.flatMap(({ requests }) => requests));
+}
+
+/** Only the frontend of the requester serves a token, so that it cannot validate a name that points to another one. */
+function addChallenges(view: RouteView, table: TableDraft): void {
+  for (const [token, text] of Object.entries(systemConfigMap(view, acmeObjectNames.challenges)?.data ?? {})) {
+    const { gateway, keyAuthorization } = parsedChallenge(text);
+    const frontend = frontendKey(gateway, 80);
+    if (typeof keyAuthorization === 'string' && Object.hasOwn(table, frontend))
+      table[`challenge ${token}`] = { kind: 'challenge', token, keyAuthorization, ...{ frontend } };
+  }
+}
+
+function parsedChallenge(text: string): Partial<PendingChallenge> {
+  try {
+    return { ...(JSON.parse(text) as object) };
+  } catch {
+    return {};
+  }
+}

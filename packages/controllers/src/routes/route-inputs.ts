@@ -1,0 +1,116 @@
+import {
+  type ApiObject,
+  type ConfigMap,
+  gatewayResources,
+  type NetworkSettings,
+  networkSettings,
+  networkSettingsKey,
+  type ProxyCertificate,
+  pemBlocks,
+  type RouteTableEntry,
+  type RouteTarget,
+  resources,
+  type Secret,
+  type ServicePort,
+  type Stored,
+} from '@berth/api';
+import type { AnyObject, Resource, View } from '../controller.ts';
+import { compareAge, compareText, objectKey } from '../object-key.ts';
+
+/** Identifies the built-in ingress in an IngressClass and in a GatewayClass. */
+export const controllerName = 'berth.dev/ingress';
+export const systemNamespace = 'kube-system';
+
+export type RouteView = Pick<View, 'of'>;
+
+/** The route table while it is being built. */
+export type TableDraft = Record<string, RouteTableEntry>;
+
+/** The resources that the compiler reads. */
+export const routeInputs: readonly Resource[] = [
+  ...[
+    resources.configMaps,
+    resources.customResourceDefinitions,
+    resources.ingressClasses,
+    resources.ingresses,
+    resources.namespaces,
+    resources.secrets,
+    resources.services,
+  ].map(({ resource }) => resource),
+  ...Object.values(gatewayResources),
+];
+
+export function systemConfigMap(view: RouteView, name: string): Stored<ConfigMap> | undefined {
+  return view.of(resources.configMaps).get(`${systemNamespace}/${name}`);
+}
+
+export function ingressMode(view: RouteView): NetworkSettings['ingress'] {
+  return networkSettings(view.of(resources.configMaps).get(networkSettingsKey)).ingress;
+}
+
+/** The objects of a resource in the order of precedence: the oldest first, then by namespace and name. */
+export function oldestFirst<T extends ApiObject>(view: RouteView, resource: Resource): readonly Stored<T>[] {
+  return view.of(resource).list().toSorted(comparePrecedence) as Stored<T>[];
+}
+
+export function comparePrecedence(left: AnyObject, right: AnyObject): number {
+  const isSameAge = left.metadata.creationTimestamp === right.metadata.creationTimestamp;
+  return isSameAge ? compareText(objectKey(left), objectKey(right)) : compareAge(left, right);
+}
+
+export function namespaceOf({ metadata }: AnyObject): string {
+  return metadata.namespace ?? '';
+}
+
+/** `gateway` is `namespace/name`, or undefined for the ports of all Ingresses. */
+export function frontendKey(gateway: string | undefined, port: number): string {
+  return `frontend ${gateway ?? 'ingress'} ${port}`;
+}
+
+/** Why a reference cannot be used. `reason` is the reason of a Gateway API condition. */
+export interface Fault {
+  readonly reason: string;
+  readonly message: string;
+}
+
+const parsedSecrets = new WeakMap<Secret, ProxyCertificate | undefined>();
+
+/** Adds the certificate of a Secret to the table, and returns its key. */
+export function addCertificate(view: RouteView, table: TableDraft, secretKey: string): string | Fault {
+  const reason = 'InvalidCertificateRef';
+  const secret = view.of(resources.secrets).get(secretKey);
+  if (secret === undefined) return { reason, message: `Secret ${secretKey} does not exist` };
+  if (!parsedSecrets.has(secret)) parsedSecrets.set(secret, certificateOf(secret));
+  const certificate = parsedSecrets.get(secret);
+  if (certificate === undefined)
+    return { reason, message: `Secret ${secretKey} must have a PEM certificate in tls.crt and its key in tls.key` };
+  table[`certificate ${secretKey}`] = certificate;
+  return `certificate ${secretKey}`;
+}
+
+function certificateOf({ data }: Secret): ProxyCertificate | undefined {
+  const [chainPem, keyPem] = [atob(data?.['tls.crt'] ?? ''), atob(data?.['tls.key'] ?? '')];
+  const hasKey = pemBlocks(keyPem).some(({ label }) => label.endsWith('PRIVATE KEY'));
+  return hasKey && hasCertificate(chainPem) ? { kind: 'certificate', chainPem, keyPem } : undefined;
+}
+
+export function hasCertificate(pem: string): boolean {
+  return pemBlocks(pem).some(({ label }) => label === 'CERTIFICATE');
+}
+
+/** Finds a TCP port of a Service by its number or name. */
+export function servicePort(view: RouteView, serviceKey: string, port: number | string): ServicePort | Fault {
+  const reason = 'BackendNotFound';
+  const service = view.of(resources.services).get(serviceKey);
+  if (service === undefined) return { reason, message: `Service ${serviceKey} does not exist` };
+  if (service.spec.type === 'ExternalName')
+    return { reason, message: `Service ${serviceKey} has the type ExternalName, which cannot be a backend` };
+  const found = service.spec.ports?.find(
+    ({ name, port: number, protocol = 'TCP' }) => protocol === 'TCP' && (number === port || name === port),
+  );
+  return found ?? { reason, message: `Service ${serviceKey} has no TCP port ${port}` };
+}
+
+export function protocolOf({ appProtocol }: ServicePort): Pick<RouteTarget, 'protocol'> {
+  return ['kubernetes.io/h2c', 'h2c', 'grpc'].includes(appProtocol ?? '') ? { protocol: 'http2' } : {};
+}

@@ -1,0 +1,125 @@
+import {
+  customKinds,
+  gatewayDefinitions,
+  type Kind,
+  kinds,
+  type ProxyHost,
+  type ProxyRoute,
+  type ProxyRule,
+  type ProxyTlsHost,
+  pemText,
+} from '@berth/api';
+import { ingressClassController } from '../../src/routes/default-classes.ts';
+import type { ProxyReach } from '../../src/routes/gateway-status.ts';
+import { routeTable } from '../../src/routes/route-compiler.ts';
+import { routeStatusController } from '../../src/routes/route-status-controller.ts';
+import { FakeCluster } from '../fake-cluster.ts';
+import { Loops } from '../loops.ts';
+
+const allKinds = [...kinds, ...gatewayDefinitions.flatMap((definition) => customKinds(definition))];
+
+export interface RequestDetails {
+  readonly gateway?: string;
+  readonly method?: string;
+  readonly headers?: Readonly<Record<string, string>>;
+}
+
+/** A cluster with the route controllers. It answers requests from the route table, by the rules of the table's types. */
+export class RouteCluster extends FakeCluster {
+  reach: ProxyReach = { addresses: ['192.0.2.1'] };
+  readonly #loops = new Loops(this, [ingressClassController, routeStatusController(() => this.reach)]);
+
+  constructor(ingress = 'on') {
+    super();
+    this.add('ConfigMap', 'kube-system/berth-network', { data: { overlay: 'on', policies: 'enforce', ingress } });
+  }
+
+  override kinds(): readonly Kind[] {
+    return allKinds;
+  }
+
+  /** Creates an object one second after the previous one, and runs the controllers. */
+  add(
+    kind: string,
+    key: string,
+    { metadata, ...content }: { readonly metadata?: object; readonly [field: string]: unknown },
+  ): void {
+    const { apiVersion, resource } = allKinds.find((each) => each.kind === kind) as Kind;
+    const [name, namespace] = key.split('/').reverse();
+    this.advance(1_000);
+    this.create(resource, { apiVersion, kind, metadata: { name, namespace, ...metadata }, ...content });
+    this.settle();
+  }
+
+  settle(): void {
+    this.#loops.settle();
+  }
+
+  addServices(...keys: readonly string[]): void {
+    for (const key of keys) this.add('Service', key, { spec: { ports: [{ name: 'web', port: 80 }] } });
+  }
+
+  /** The certificate's body is the key of the Secret, so that a test can see which one is served. */
+  addCertificate(key: string): void {
+    const data = { 'tls.crt': btoa(pemText('CERTIFICATE', key)), 'tls.key': btoa(pemText('PRIVATE KEY', 'AA')) };
+    this.add('Secret', key, { data });
+  }
+
+  /** The key of the Secret for a server name, `passthrough to SERVICE`, or undefined if the handshake fails. */
+  handshake(name: string, gateway?: string): string | undefined {
+    const table = routeTable(this);
+    const { certificate = '', route = '' } = this.#entryFor<ProxyTlsHost>('tlsHost', gateway, 443, name) ?? {};
+    const [found, stream] = [table[certificate], table[route]];
+    if (found?.kind === 'certificate') return found.chainPem.split('\n')[1];
+    return stream?.kind === 'route' ? `passthrough to ${outcomeOf(stream)}` : undefined;
+  }
+
+  routeFor(url: string, details: RequestDetails = {}): ProxyRoute | undefined {
+    const { hostname, pathname, protocol } = new URL(url);
+    const host = this.#entryFor<ProxyHost>('host', details.gateway, protocol === 'https:' ? 443 : 80, hostname);
+    const rule = host?.rules.find((each) => matches(each, pathname, details));
+    return routeTable(this)[rule?.route ?? ''] as ProxyRoute | undefined;
+  }
+
+  /** The Services that receive the request, or the status of the response. */
+  request(url: string, details: RequestDetails = {}): string | number {
+    const route = this.routeFor(url, details);
+    return route === undefined ? 404 : outcomeOf(route);
+  }
+
+  #entryFor<T extends ProxyHost | ProxyTlsHost>(
+    kind: T['kind'],
+    gateway: string | undefined,
+    port: number,
+    name: string,
+  ): T | undefined {
+    const entries = Object.entries(routeTable(this));
+    const [frontend] =
+      entries.find(([, each]) => each.kind === 'frontend' && each.gateway === gateway && each.port === port) ?? [];
+    const covers = (entry: T): boolean => {
+      if (!entry.host.startsWith('*')) return entry.host === name;
+      const depth = name.split('.').length - entry.host.split('.').length;
+      return name.endsWith(entry.host.slice(1)) && (depth === 0 || !('singleLabel' in entry));
+    };
+    const length = ({ host }: T): number => (host === name ? 1_000 : host.length);
+    return entries
+      .map(([, entry]) => entry as T)
+      .filter((entry) => entry.kind === kind && entry.frontend === frontend && covers(entry))
+      .sort((left, right) => length(right) - length(left))[0];
+  }
+}
+
+function matches({ headers = [], method, path }: ProxyRule, requested: string, details: RequestDetails): boolean {
+  const isPath = {
+    exact: () => requested === path.value,
+    prefix: () => `${requested}/`.startsWith(path.value.replace(/\/?$/, '/')),
+    regex: () => new RegExp(`^(?:${path.value})$`, path.ignoreCase ? 'i' : '').test(requested),
+  }[path.type]();
+  const isMethod = method === undefined || method === (details.method ?? 'GET');
+  return isPath && isMethod && headers.every(({ name, value }) => details.headers?.[name] === value);
+}
+
+function outcomeOf({ action }: ProxyRoute): string | number {
+  if (action.type !== 'forward') return action.status;
+  return action.targets.map(({ service }) => (service ? `${service.namespace}/${service.name}` : 500)).join(' ');
+}
