@@ -393,11 +393,16 @@ export type { Cell, Table, TableColumnDefinition, TableRow } from './meta/v1/tab
 export { type NodeMetrics, nodeMetrics } from './metrics/v1beta1/node-metrics.ts';
 export { type PodMetrics, podMetrics } from './metrics/v1beta1/pod-metrics.ts';
 export * from './networking/network-settings.ts';
+export * from './network-policy/policy-evaluator.ts';
+export * from './network-policy/policy-pod.ts';
+export * from './network-policy/policy-resolver.ts';
+export * from './network-policy/policy-section.ts';
 export type * from './networking/v1/ingress.ts';
 export { ingressClassAnnotation } from './networking/v1/ingress.ts';
 export type * from './networking/v1/ingress-backend.ts';
 export type * from './networking/v1/ingress-class.ts';
 export type * from './networking/v1/ip-address.ts';
+export type * from './networking/v1/network-policy.ts';
 export type * from './networking/v1/network-policy.ts';
 export type * from './networking/v1/service-cidr.ts';
 export type * from './node/v1/runtime-class.ts';
@@ -494,6 +499,8 @@ export { formatAge, formatDuration } from './text/age.ts';
 export { parseDurationMs } from './text/duration.ts';
 export { checkEndpointAddress } from './text/endpoint-address.ts';
 export { checkCidr, isIpAddress, isIpv4 } from './text/ip-address.ts';
+export { isIpAddress, isIpv4 } from './text/ip-address.ts';
+export { parseNetwork } from './text/ip-number.ts';
 export {
   type Cidr,
   cidrContains,

@@ -7,7 +7,13 @@ import { processesOfPods } from './host/pod-processes.ts';
 import { IdentityFiles } from './identity/node-identity.ts';
 import { leaveFirewalld } from './network/firewalld.ts';
 import { withdrawForwarding } from './network/forward-rules.ts';
-import { bridgeName, nodeTableName, routeProtocol, serviceTableName } from './network/interface-names.ts';
+import {
+  bridgeName,
+  nodeTableName,
+  policyTableName,
+  routeProtocol,
+  serviceTableName,
+} from './network/interface-names.ts';
 import { hasNetworkOwner } from './network/network-ownership.ts';
 import { leaveNetworkd } from './network/networkd.ts';
 import { NftTool } from './network/nft-tool.ts';
@@ -111,6 +117,9 @@ async function removeNetwork(
   await commands.run('ip', ['link', 'delete', 'dev', bridge]).catch(() => undefined);
   const nft = new NftTool(commands, directory);
   await nft.deleteTable(nodeTableName(scope));
+  await nft.deleteTable(policyTableName(scope));
+  // Some kernels lack the bridge family.
+  await nft.deleteTable(policyTableName(scope), 'bridge').catch(() => undefined);
   // The last node of the cluster on this host removes the shared state.
   const shared = SharedDirectory.of(scope.clusterId, commands.filePrefix);
   if (await hasNetworkOwner(shared)) return;

@@ -35,6 +35,12 @@ export interface HostPodNetworkOptions {
   readonly events: EventSink;
   /** Containers of this node that exist now. */
   readonly containers: () => readonly ObservedContainer[];
+  readonly policies?: {
+    /** Resolves when the kernel has the rules of the sandbox's pod. */
+    admit(sandboxId: string): Promise<void>;
+    /** Addresses that the rules of some node may still attribute to a former pod. */
+    heldAddresses(): Iterable<string>;
+  };
 }
 
 /** The pod network on a real host: the node's bridge, an address and a veth pair per sandbox, and host ports. */
@@ -73,9 +79,10 @@ export class HostPodNetwork implements PodNetwork {
     this.#mtu = await hostMtu();
     this.#attached = await attachedVeths(commands, this.#bridge);
     this.#range = range;
-    this.#pool = new AddressPool(range, () =>
-      containers().flatMap(({ identity }) => (identity.role === 'sandbox' ? [identity.podIp] : [])),
-    );
+    this.#pool = new AddressPool(range, () => [
+      ...containers().flatMap(({ identity }) => (identity.role === 'sandbox' ? [identity.podIp] : [])),
+      ...(this.#options.policies?.heldAddresses() ?? []),
+    ]);
     this.#ready.resolve();
   }
 
@@ -99,6 +106,7 @@ export class HostPodNetwork implements PodNetwork {
     const { commands, world } = this.#options;
     const name = vethName(sandbox.id);
     if (this.#attached.has(name)) return;
+    await this.#options.policies?.admit(sandbox.id);
     if (this.#nodeTable.isStale) await this.#nodeTable.apply();
     this.#reportPortConflict(pod, sandbox.podIp);
     const { gateway } = this;

@@ -44,5 +44,10 @@ export function nodeTableName(scope: NodeScope): string {
   return `berth-node-${nodeTag(scope)}`;
 }
 
+/** nftables tables of one node, in the families `ip` and `bridge`: the network policies of its pods. */
+export function policyTableName(scope: NodeScope): string {
+  return `berth-policy-${nodeTag(scope)}`;
+}
+
 /** The `proto` value that marks our routes, so that other routes are never touched. */
 export const routeProtocol = 190;

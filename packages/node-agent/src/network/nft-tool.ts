@@ -1,6 +1,7 @@
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { HostCommands } from '../host/host-commands.ts';
+import { type TableFamily, tableRemoval } from './ruleset.ts';
 
 /** The names of the kernel's IPv4 nftables tables. */
 export type KernelTables = ReadonlySet<string>;
@@ -42,7 +43,7 @@ export class NftTool {
     );
   }
 
-  async deleteTable(name: string): Promise<void> {
-    await this.apply([`add table ip ${name}`, `delete table ip ${name}`]);
+  async deleteTable(name: string, family: TableFamily = 'ip'): Promise<void> {
+    await this.apply(tableRemoval(name, family));
   }
 }

@@ -19,7 +19,7 @@ export async function ensureBridge(commands: HostCommands, bridge: string, range
     'ip',
     ['-batch', '-'],
     [
-      `link set dev ${bridge} address ${bridgeMac(address)} up`,
+      `link set dev ${bridge} address ${macOf(address)} up`,
       `address replace ${address}/${range.prefix} dev ${bridge}`,
       '',
     ].join('\n'),
@@ -37,10 +37,11 @@ export async function addNodeAddress(commands: HostCommands, bridge: string, nod
 }
 
 /**
- * A fixed, locally administered MAC address. Otherwise it would change as veths are added and break pods' ARP caches.
+ * The locally administered MAC address of the bridge or pod that has this IP address. It is fixed, so that ARP caches
+ * stay valid when veths are added to the bridge or an address is reused.
  */
-function bridgeMac(gateway: string): string {
-  const bytes = gateway.split('.').map((part) => Number(part).toString(16).padStart(2, '0'));
+export function macOf(address: string): string {
+  const bytes = address.split('.').map((part) => Number(part).toString(16).padStart(2, '0'));
   return `02:be:${bytes.join(':')}`;
 }
 

@@ -4,6 +4,7 @@ import type { HostCommands } from '../host/host-commands.ts';
 import { belongsToContainer } from '../host/process-owner.ts';
 import { joinBridge } from './bridge-veths.ts';
 import { vethName } from './interface-names.ts';
+import { macOf } from './node-bridge.ts';
 
 export interface PodInterface {
   readonly sandboxId: string;
@@ -34,7 +35,7 @@ export async function createPodInterface(commands: HostCommands, world: World, v
     'ip',
     ['-batch', '-'],
     [
-      `link add ${outer} mtu ${mtu} type veth peer name eth0 mtu ${mtu} netns ${pid}`,
+      `link add ${outer} mtu ${mtu} type veth peer name eth0 address ${macOf(podIp)} mtu ${mtu} netns ${pid}`,
       ...joinBridge(outer, bridge),
       '',
     ].join('\n'),

@@ -19,14 +19,21 @@ export interface Chain {
   readonly rules: readonly string[];
 }
 
+export type TableFamily = 'ip' | 'bridge';
+
 export const emptyRuleset: Ruleset = { sets: new Map(), chains: new Map() };
 
 /**
  * The commands that turn a table from one ruleset into another, in an order in which the kernel accepts them; they are applied
  * as one transaction. Empty when nothing changes. What is not named stays as it is, filled sets included.
  */
-export function rulesetChange(table: string, from: Ruleset, to: Ruleset): readonly string[] {
-  const at = `ip ${table}`;
+export function rulesetChange(
+  table: string,
+  from: Ruleset,
+  to: Ruleset,
+  family: TableFamily = 'ip',
+): readonly string[] {
+  const at = `${family} ${table}`;
   const declarations: string[] = [];
   const rules: string[] = [];
   const removedElements: string[] = [];
@@ -61,13 +68,17 @@ export function rulesetChange(table: string, from: Ruleset, to: Ruleset): readon
 }
 
 /** Replaces whatever the table holds. */
-export function rulesetReplacement(table: string, to: Ruleset): readonly string[] {
+export function rulesetReplacement(table: string, to: Ruleset, family: TableFamily = 'ip'): readonly string[] {
   return [
-    `add table ip ${table}`,
-    `delete table ip ${table}`,
-    `add table ip ${table}`,
-    ...rulesetChange(table, emptyRuleset, to),
+    ...tableRemoval(table, family),
+    `add table ${family} ${table}`,
+    ...rulesetChange(table, emptyRuleset, to, family),
   ];
+}
+
+/** Deletes the table if it exists. */
+export function tableRemoval(table: string, family: TableFamily = 'ip'): readonly string[] {
+  return [`add table ${family} ${table}`, `delete table ${family} ${table}`];
 }
 
 type Elements = ReadonlyMap<string, string>;

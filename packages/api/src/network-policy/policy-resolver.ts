@@ -1,0 +1,259 @@
+import type { LabelSelector } from '../meta/v1/label-selector.ts';
+import type { IPBlock, NetworkPolicy, NetworkPolicyPeer, NetworkPolicyPort } from '../networking/v1/network-policy.ts';
+import {
+  type LabelRequirements,
+  type Labels,
+  matchesLabels,
+  printLabelRequirements,
+} from '../selector/label-requirement.ts';
+import { labelSelectorTerms } from '../selector/label-selector-match.ts';
+import { parseNetwork } from '../text/ip-number.ts';
+import { cidrContains, parseIpv4 } from '../text/ipv4.ts';
+import type { PolicyPod } from './policy-pod.ts';
+import {
+  type PolicyDirection,
+  type PolicyMode,
+  type PolicyPeersEntry,
+  type PolicySection,
+  type PolicySectionEntry,
+  type PortRange,
+  policyDirections,
+  type ResolvedPeer,
+  type ResolvedRule,
+} from './policy-section.ts';
+
+/** A live view of the objects that policies depend on. */
+export interface PolicyCluster {
+  mode(): PolicyMode;
+  /** Of one namespace, or of all. */
+  policies(namespace?: string): readonly NetworkPolicy[];
+  namespaces(): readonly string[];
+  namespaceLabels(namespace: string): Labels;
+  /** Includes the ingress proxies. May leave out pods that lack one of the labels. */
+  podsIn(namespace: string, labels: Labels): readonly PolicyPod[];
+  podsOn(nodeName: string): readonly PolicyPod[];
+}
+
+/**
+ * Each pair of a peer and a port name in an egress rule needs a lookup of its own. Beyond this many in one policy, port
+ * names allow nothing, so that one policy cannot occupy a server.
+ */
+const namedPortLookUpsMax = 1000;
+
+/** The pods that one peer of a rule selects. */
+interface PeerQuery {
+  /** One namespace, or a selector of namespaces. */
+  readonly namespaces: string | LabelRequirements;
+  readonly pods: LabelRequirements;
+  readonly block?: IPBlock;
+  /** Only pods that have a port with this name. */
+  readonly port?: { readonly name: string; readonly protocol: string };
+}
+
+interface PeerGroup {
+  readonly query: PeerQuery;
+  /** By the number of the named port, or under 0 if the query names none. */
+  readonly members: ReadonlyMap<number, { readonly group: string; readonly entries: readonly PeersPair[] }>;
+  /** The nodes whose sections have used it. */
+  readonly nodes: Set<string>;
+}
+
+type PeersPair = readonly [key: string, entry: PolicyPeersEntry];
+
+interface SectionDraft {
+  readonly nodeName: string;
+  readonly entries: Map<string, PolicySectionEntry>;
+  /** The groups whose entries are already in the section. */
+  readonly groups: Set<string>;
+}
+
+/**
+ * Computes the policy section of each node. The members of a selector are looked up once for all nodes, and kept until
+ * the caller reports a change that affects them.
+ */
+export class PolicyResolver {
+  readonly #cluster: PolicyCluster;
+  readonly #groups = new Map<string, PeerGroup>();
+
+  constructor(cluster: PolicyCluster) {
+    this.#cluster = cluster;
+  }
+
+  /** Call after a change of a policy, a namespace or a node. Any section may have changed. */
+  reset(): void {
+    this.#groups.clear();
+  }
+
+  /** Call with the states of a pod before and after a change. Returns the nodes whose sections may have changed. */
+  podChanged(states: readonly PolicyPod[]): ReadonlySet<string> {
+    const affected = new Set(states.map(({ nodeName }) => nodeName));
+    for (const [key, { nodes, query }] of this.#groups) {
+      if (!states.some((pod) => this.#coversNamespace(query, pod.namespace) && isMember(query, pod))) continue;
+      this.#groups.delete(key);
+      for (const nodeName of nodes) affected.add(nodeName);
+    }
+    return affected;
+  }
+
+  sectionOf(nodeName: string): PolicySection {
+    const draft: SectionDraft = { nodeName, entries: new Map(), groups: new Set() };
+    if (this.#cluster.policies().length === 0) return draft.entries;
+    draft.entries.set('mode', { kind: 'mode', mode: this.#cluster.mode() });
+    for (const pod of this.#cluster.podsOn(nodeName)) {
+      const selecting = this.#cluster
+        .policies(pod.namespace)
+        .filter(({ spec }) => matchesLabels(labelSelectorTerms(spec?.podSelector), pod.labels));
+      const [ingress = [], egress = []] = policyDirections.map((direction) =>
+        selecting
+          .filter(({ spec }) => spec?.policyTypes?.some((type) => type.toLowerCase() === direction))
+          .map((policy) => this.#addRules(draft, policy, direction, pod)),
+      );
+      draft.entries.set(`pod/${pod.uid}`, { kind: 'pod', uid: pod.uid, address: pod.address, ingress, egress });
+    }
+    return draft.entries;
+  }
+
+  /** Returns the key of the entry. Pods share it unless they give different numbers to the policy's port names. */
+  #addRules(
+    draft: SectionDraft,
+    { metadata, spec }: NetworkPolicy,
+    direction: PolicyDirection,
+    pod: PolicyPod,
+  ): string {
+    const written =
+      direction === 'ingress'
+        ? (spec?.ingress ?? []).map(({ from = [], ports = [] }) => ({ peers: from, ports }))
+        : (spec?.egress ?? []).map(({ to = [], ports = [] }) => ({ peers: to, ports }));
+    const ownPorts = (ports: readonly NetworkPolicyPort[]): readonly PortRange[] =>
+      direction === 'ingress' ? ports.flatMap((port) => namedRanges(port, pod)) : [];
+    const numbers = written.flatMap(({ ports }) => ports.map((port) => ownPorts([port]).map(({ first }) => first)));
+    const variant = numbers.some(({ length }) => length > 0) ? `/${numbers.join(';')}` : '';
+    const key = `rules/${pod.namespace}/${metadata.name}/${direction}${variant}`;
+    if (draft.entries.has(key)) return key;
+    let lookUpsLeft = namedPortLookUpsMax;
+    const rules = written.flatMap(({ peers, ports }): readonly ResolvedRule[] => {
+      const resolvedPeers = () =>
+        peers.length === 0 ? {} : { peers: peers.map((peer) => this.#peerOf(draft, peer, pod.namespace)) };
+      if (ports.length === 0) return [resolvedPeers()];
+      const ranges = [...ports.flatMap(numberedRanges), ...ownPorts(ports)];
+      const numbered = ranges.length === 0 ? [] : [{ ...resolvedPeers(), ports: ranges }];
+      const named = direction === 'egress' ? ports.filter(({ port }) => typeof port === 'string') : [];
+      const queries = (peers.length === 0 ? [undefined] : peers).map((peer) => queryOf(peer, pod.namespace));
+      lookUpsLeft -= named.length * queries.length;
+      if (lookUpsLeft < 0) return numbered;
+      return [
+        ...numbered,
+        ...named.flatMap((port) => queries.flatMap((query) => this.#namedPortRules(draft, query, port))),
+      ];
+    });
+    draft.entries.set(key, { kind: 'rules', rules });
+    return key;
+  }
+
+  #peerOf(draft: SectionDraft, peer: NetworkPolicyPeer, policyNamespace: string): ResolvedPeer {
+    if (peer.ipBlock !== undefined)
+      return { kind: 'block', cidr: peer.ipBlock.cidr, except: peer.ipBlock.except ?? [] };
+    const query = queryOf(peer, policyNamespace);
+    this.#addGroup(draft, query);
+    return { kind: 'group', group: queryText(query) };
+  }
+
+  /** In an egress rule, each destination pod gives its own number to a port name. */
+  #namedPortRules(
+    draft: SectionDraft,
+    query: PeerQuery,
+    { port, protocol = 'TCP' }: NetworkPolicyPort,
+  ): ResolvedRule[] {
+    if (typeof port !== 'string') return [];
+    const { members } = this.#addGroup(draft, { ...query, port: { name: port, protocol } });
+    return [...members]
+      .sort(([left], [right]) => left - right)
+      .map(([number, { group }]) => ({
+        peers: [{ kind: 'group', group }],
+        ports: [{ protocol, first: number, last: number }],
+      }));
+  }
+
+  #addGroup(draft: SectionDraft, query: PeerQuery): PeerGroup {
+    const key = queryText(query);
+    const group = this.#groups.get(key) ?? this.#lookUp(key, query);
+    this.#groups.set(key, group);
+    if (draft.groups.has(key)) return group;
+    draft.groups.add(key);
+    group.nodes.add(draft.nodeName);
+    for (const { entries } of group.members.values()) for (const pair of entries) draft.entries.set(...pair);
+    return group;
+  }
+
+  #lookUp(key: string, query: PeerQuery): PeerGroup {
+    const { namespaces, port } = query;
+    const candidates = typeof namespaces === 'string' ? [namespaces] : this.#cluster.namespaces();
+    const labels = Object.fromEntries(
+      query.pods.flatMap(({ key: label, operator, values }) => (operator === '=' ? [[label, values[0] ?? '']] : [])),
+    );
+    const found = candidates
+      .filter((namespace) => this.#coversNamespace(query, namespace))
+      .flatMap((namespace) => this.#cluster.podsIn(namespace, labels))
+      .filter((pod) => isMember(query, pod))
+      .flatMap((pod) =>
+        port === undefined
+          ? [{ pod, number: 0 }]
+          : namedRanges({ port: port.name, protocol: port.protocol }, pod).map(({ first }) => ({ pod, number: first })),
+      );
+    const members = [...Map.groupBy(found, ({ number }) => number)].map(([number, withNumber]) => {
+      const group = number === 0 ? key : `${key}=${number}`;
+      const entries = [...Map.groupBy(withNumber, ({ pod }) => pod.nodeName)].map(([nodeName, onNode]): PeersPair => {
+        const addresses = onNode.map(({ pod }) => pod.address).sort();
+        return [`peers/${nodeName}/${group}`, { kind: 'peers', group, family: 'IPv4', addresses }];
+      });
+      return [number, { group, entries }] as const;
+    });
+    return { query, members: new Map(members), nodes: new Set() };
+  }
+
+  #coversNamespace({ namespaces }: PeerQuery, namespace: string): boolean {
+    return typeof namespaces === 'string'
+      ? namespaces === namespace
+      : matchesLabels(namespaces, this.#cluster.namespaceLabels(namespace));
+  }
+}
+
+/** Without selectors, the query covers the pods of all namespaces. */
+function queryOf(peer: NetworkPolicyPeer | undefined, policyNamespace: string): PeerQuery {
+  if (peer === undefined) return { namespaces: [], pods: [] };
+  if (peer.ipBlock !== undefined) return { namespaces: [], pods: [], block: peer.ipBlock };
+  const terms = (selector: LabelSelector = {}) => labelSelectorTerms(selector);
+  const namespaces = peer.namespaceSelector === undefined ? policyNamespace : terms(peer.namespaceSelector);
+  return { namespaces, pods: terms(peer.podSelector) };
+}
+
+/** Equal for equal queries. Labels and names contain none of the separators. */
+function queryText({ namespaces, pods, block, port }: PeerQuery): string {
+  return [
+    typeof namespaces === 'string' ? namespaces : `[${printLabelRequirements(namespaces)}]`,
+    printLabelRequirements(pods),
+    block === undefined ? '' : [block.cidr, ...(block.except ?? [])].join(','),
+    port === undefined ? '' : `${port.name}/${port.protocol}`,
+  ].join('|');
+}
+
+function isMember({ pods, block }: PeerQuery, { address, labels }: PolicyPod): boolean {
+  if (address === '' || !matchesLabels(pods, labels)) return false;
+  const isIn = (cidr: string): boolean => {
+    const network = parseNetwork(cidr);
+    if (network?.bits !== 32) return false;
+    return cidrContains({ base: Number(network.value), prefix: network.prefix }, parseIpv4(address));
+  };
+  return block === undefined || (isIn(block.cidr) && !block.except?.some(isIn));
+}
+
+function numberedRanges({ protocol = 'TCP', port, endPort }: NetworkPolicyPort): readonly PortRange[] {
+  if (typeof port === 'string') return [];
+  return [port === undefined ? { protocol, first: 0, last: 65_535 } : { protocol, first: port, last: endPort ?? port }];
+}
+
+function namedRanges({ protocol = 'TCP', port }: NetworkPolicyPort, pod: PolicyPod): readonly PortRange[] {
+  return pod.namedPorts
+    .filter((named) => named.name === port && named.protocol === protocol)
+    .map((named) => ({ protocol, first: named.port, last: named.port }));
+}

@@ -1,0 +1,135 @@
+import type { DeniedFlow, PolicyDirection } from '@berth/api';
+import type { HostCommands } from '../host/host-commands.ts';
+import type { KernelTables, NftTool } from '../network/nft-tool.ts';
+import { type Ruleset, rulesetChange, rulesetReplacement, type TableFamily, tableRemoval } from '../network/ruleset.ts';
+import { spoofedChain } from './frame-ruleset.ts';
+import { deniedFlowSeconds, parseDenyName } from './policy-ruleset.ts';
+
+export type PolicyRulesets = Readonly<Record<TableFamily, Ruleset>>;
+
+export interface PolicyCounters {
+  readonly denied: readonly {
+    readonly namespace: string;
+    readonly direction: PolicyDirection;
+    readonly packets: number;
+  }[];
+  /** Undefined without a frame filter. */
+  readonly spoofedFrames: number | undefined;
+}
+
+/** The parts of `nft --json list table` that are read here. */
+interface ListedObject {
+  readonly rule?: {
+    readonly chain: string;
+    readonly expr: readonly { readonly counter?: { readonly packets: number } }[];
+  };
+  readonly set?: { readonly name: string; readonly elem?: readonly { readonly elem: ListedFlow }[] };
+}
+
+interface ListedFlow {
+  readonly val: { readonly concat: readonly [string, string, string | number, number?] };
+  readonly expires?: number;
+  readonly counter?: { readonly packets: number };
+}
+
+const protocolNames: Readonly<Record<string, string>> = { 1: 'ICMP', 6: 'TCP', 17: 'UDP', 132: 'SCTP' };
+
+/** The two nftables tables of one node's policies. They stay in the kernel when the agent stops. */
+export class PolicyTables {
+  readonly #name: string;
+  readonly #commands: HostCommands;
+  readonly #nft: NftTool;
+  #kernel: PolicyRulesets | 'absent' | 'unknown' = 'unknown';
+  #hasBridgeFamily = true;
+
+  constructor(name: string, commands: HostCommands, nft: NftTool) {
+    this.#name = name;
+    this.#commands = commands;
+    this.#nft = nft;
+  }
+
+  /** False on a kernel without the bridge family of nftables. */
+  get filtersFrames(): boolean {
+    return this.#hasBridgeFamily;
+  }
+
+  /** Changes both tables in one transaction. `absent` deletes them. */
+  async apply(wanted: PolicyRulesets | 'absent'): Promise<void> {
+    const before = this.#kernel;
+    if (before === wanted) return;
+    try {
+      await this.#nft.apply(this.#change(before, wanted));
+    } catch (error) {
+      this.#kernel = 'unknown';
+      if (!this.#hasBridgeFamily || !(await this.#lacksBridgeFamily())) throw error;
+      this.#hasBridgeFamily = false;
+      await this.#nft.apply(this.#change('unknown', wanted));
+    }
+    this.#kernel = wanted;
+  }
+
+  /** Whether another program has deleted a table. If so, the next `apply` replaces both. */
+  async areLost(ipTables: KernelTables): Promise<boolean> {
+    if (typeof this.#kernel === 'string') return false;
+    const hasFrameFilter = async () =>
+      (await this.#commands.run('nft', ['list', 'tables', 'bridge'])).includes(this.#name);
+    if (ipTables.has(this.#name) && (!this.#hasBridgeFamily || (await hasFrameFilter()))) return false;
+    this.#kernel = 'unknown';
+    return true;
+  }
+
+  async counters(): Promise<PolicyCounters> {
+    const counted = async (family: TableFamily) =>
+      (await this.#list(family, '--terse')).flatMap(({ rule }) => {
+        const packets = rule?.expr.find(({ counter }) => counter)?.counter?.packets;
+        return rule === undefined || packets === undefined ? [] : [{ chain: rule.chain, packets }];
+      });
+    const denied = (await counted('ip')).flatMap(({ chain, packets }) => {
+      const owner = parseDenyName(chain);
+      return owner === undefined ? [] : [{ ...owner, packets }];
+    });
+    return { denied, spoofedFrames: (await counted('bridge')).find(({ chain }) => chain === spoofedChain)?.packets };
+  }
+
+  /** By namespace. */
+  async deniedFlows(): Promise<Readonly<Record<string, readonly DeniedFlow[]>>> {
+    const flows = new Map<string, DeniedFlow[]>();
+    for (const { set } of await this.#list('ip')) {
+      const owner = parseDenyName(set?.name ?? '');
+      if (owner === undefined) continue;
+      const listed = (set?.elem ?? []).map(({ elem: { val, counter, expires = deniedFlowSeconds } }) => {
+        const [source, destination, number, port = 0] = val.concat;
+        const protocol = protocolNames[number] ?? String(number).toUpperCase();
+        const use = { packets: counter?.packets ?? 0, secondsAgo: deniedFlowSeconds - expires };
+        return { direction: owner.direction, source, destination, protocol, port, ...use };
+      });
+      if (listed.length > 0) flows.set(owner.namespace, [...(flows.get(owner.namespace) ?? []), ...listed]);
+    }
+    return Object.fromEntries(flows);
+  }
+
+  #change(before: PolicyRulesets | 'absent' | 'unknown', wanted: PolicyRulesets | 'absent'): readonly string[] {
+    const families: readonly TableFamily[] = this.#hasBridgeFamily ? ['ip', 'bridge'] : ['ip'];
+    return families.flatMap((family) => {
+      if (wanted === 'absent') return tableRemoval(this.#name, family);
+      if (typeof before === 'string') return rulesetReplacement(this.#name, wanted[family], family);
+      return rulesetChange(this.#name, before[family], wanted[family], family);
+    });
+  }
+
+  /** Tries an empty base chain. Any other failure of nft must not switch the frame filter off. */
+  #lacksBridgeFamily(): Promise<boolean> {
+    const table = `${this.#name}-probe`;
+    const chain = `add chain bridge ${table} probe { type filter hook prerouting priority 0; }`;
+    return this.#nft.apply([`add table bridge ${table}`, chain, `delete table bridge ${table}`]).then(
+      () => false,
+      (error: unknown) => /not supported|No such file or directory/.test(String(error)),
+    );
+  }
+
+  async #list(family: TableFamily, ...options: readonly string[]): Promise<readonly ListedObject[]> {
+    if (typeof this.#kernel === 'string' || (family === 'bridge' && !this.#hasBridgeFamily)) return [];
+    const listing = await this.#commands.run('nft', ['--json', ...options, 'list', 'table', family, this.#name]);
+    return (JSON.parse(listing) as { readonly nftables: readonly ListedObject[] }).nftables;
+  }
+}
