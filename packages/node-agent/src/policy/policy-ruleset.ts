@@ -107,7 +107,8 @@ class TableDraft implements Ruleset {
   }
 
   /** Pods with the same policies share a chain. */
-  podChain({ namespace, [direction]: keys }: LocalPod, direction: PolicyDirection): string {
+  podChain(pod: LocalPod, direction: PolicyDirection): string {
+    const { namespace, [direction]: keys } = pod;
     const name = `${direction}-${hashOf(namespace, ...keys)}`;
     if (this.chains.has(name)) return name;
     const jumps = keys.map((key) => `jump ${this.#policyChain(key, direction)}`);

@@ -44,7 +44,7 @@ export interface LabPacket {
 
 /** Sends each line as a raw IP packet, and answers an empty line. Node has no raw sockets. */
 const senderProgram = `use Socket; $| = 1; socket(S, AF_INET, SOCK_RAW, 255) or die $!;
-while (<STDIN>) { chomp; if ($_ eq '') { print "\\n"; next } $p = pack('H*', $_); send(S, $p, 0, sockaddr_in(0, substr($p, 16, 4))) }`;
+while (<STDIN>) { chomp; if ($_ eq '') { print "\\n"; next } $p = pack('H*', $_); $to = substr($p, 16, 4); send(S, $p, 0, pack_sockaddr_in(0, $to)) }`;
 const protocolNumbers: Readonly<Record<string, number>> = { ICMP: 1, TCP: 6, UDP: 17, SCTP: 132 };
 /** Marks the packets of the lab. */
 const ttl = 99;
@@ -169,7 +169,9 @@ export class PolicyLab implements Disposable {
       const sender = this.#senders.get(place) ?? spawn('nsenter', [this.#enter(place), 'perl', '-e', senderProgram]);
       this.#senders.set(place, sender);
       sender.stdin.write(`${batch.map(({ packet, id }) => `${encode(packet, id).toString('hex')}\n`).join('')}\n`);
-      await once(sender.stdout, 'data');
+      const done = new AbortController();
+      const failure = once(sender.stderr, 'data', done).then((text) => Promise.reject(new Error(String(text))));
+      await Promise.race([once(sender.stdout, 'data'), failure]).finally(() => done.abort());
     });
     await Promise.all(batches);
     this.#sentToHost += packets.filter(({ from }) => from !== 'host').length;
