@@ -395,6 +395,7 @@ export { type PodMetrics, podMetrics } from './metrics/v1beta1/pod-metrics.ts';
 export * from './networking/network-settings.ts';
 export * from './network-policy/policy-evaluator.ts';
 export * from './network-policy/policy-pod.ts';
+export * from './network-policy/policy-reports.ts';
 export * from './network-policy/policy-resolver.ts';
 export * from './network-policy/policy-section.ts';
 export type * from './networking/v1/ingress.ts';

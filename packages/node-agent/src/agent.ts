@@ -108,7 +108,9 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   ];
   const images = { engine: host.engine, provide: work.images.provide.bind(work.images) };
   const kubelet = nodeEndpoints({ options, work, metrics, identity: () => identityRef.current, world });
-  const endpoints = agentEndpoints({ registry: metrics.registry, kubelet, notReady, images });
+  const containersOf = (uid: string) => work.containers.ofPod(uid);
+  const policies = { enforcer: work.network.policies, commands: host.commands, containersOf };
+  const endpoints = agentEndpoints({ registry: metrics.registry, kubelet, notReady, policies, images });
   const machine = stack.use(openHostLink({ identity: () => identityRef.current, work, endpoints, world, log }));
   stack.use(
     openServerLink({

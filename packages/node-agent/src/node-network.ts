@@ -19,6 +19,7 @@ import type { Host } from './open-host.ts';
 import type { NodeScope } from './pod-model/container-identity.ts';
 import type { ObservedContainer } from './pod-model/observed-container.ts';
 import type { EventSink } from './pod-model/pod-ports.ts';
+import { PolicyEnforcer } from './policy/policy-enforcer.ts';
 
 const retryMs = 1000;
 /** How often to verify our rules and routes, which other programs may remove. */
@@ -31,6 +32,8 @@ export interface NodeNetworkOptions extends Required<Pick<ClusterNetworkOptions,
   readonly identity: NodeIdentity;
   readonly scope: NodeScope;
   readonly nodeIp: string;
+  /** The runtime directory, as a path in the agent's mount namespace. */
+  readonly runtimeDir: string;
   readonly world: World;
   readonly log: Log;
   readonly containers: () => readonly ObservedContainer[];
@@ -43,6 +46,7 @@ export interface NodeNetworkOptions extends Required<Pick<ClusterNetworkOptions,
 export class NodeNetwork implements AsyncDisposable {
   readonly pods: HostPodNetwork;
   readonly cluster: ClusterNetwork;
+  readonly policies: PolicyEnforcer;
   readonly #options: NodeNetworkOptions;
   readonly #stop = new AbortController();
   readonly #checkTimer: Disposable;
@@ -63,7 +67,9 @@ export class NodeNetwork implements AsyncDisposable {
     const { podCidr, serviceCidr, clusterDomain } = identity.settings;
     this.#zone = new ClusterZone(clusterDomain, { services: [] }, nodeIp);
     const hostPortIps = () => (this.cluster.isShared ? [nodeIp] : []);
-    this.pods = new HostPodNetwork({ commands, nft, world, log, scope, hostPortIps, containers, events });
+    const policies = new PolicyEnforcer({ commands, nft, scope, runtimeDir: options.runtimeDir, containers, world, log });
+    this.policies = policies;
+    this.pods = new HostPodNetwork({ commands, nft, world, log, scope, hostPortIps, containers, events, policies });
     this.cluster = new ClusterNetwork({
       commands,
       nft,
@@ -87,6 +93,7 @@ export class NodeNetwork implements AsyncDisposable {
     this.#checkTimer[Symbol.dispose]();
     this.cluster[Symbol.dispose]();
     await this.#opening;
+    await this.policies[Symbol.asyncDispose]();
     this.#healthChecks?.[Symbol.dispose]();
     await this.#dns?.[Symbol.asyncDispose]();
   }
@@ -111,6 +118,7 @@ export class NodeNetwork implements AsyncDisposable {
     const { log, world } = this.#options;
     while (!this.#stop.signal.aborted) {
       try {
+        await this.policies.open(range);
         await this.pods.open(range);
         await this.#openHealthChecks();
         await this.#openDns();
@@ -178,6 +186,7 @@ export class NodeNetwork implements AsyncDisposable {
 
   async #verify(whole: boolean): Promise<void> {
     const tables = await this.#options.host.nft.tables();
+    await this.policies.verify(tables);
     await this.pods.verify(tables);
     await this.cluster.verify(tables);
     if (!whole) return;

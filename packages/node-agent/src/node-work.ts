@@ -1,6 +1,6 @@
 import { cpus, loadavg } from 'node:os';
 import { join } from 'node:path';
-import { isFinalPhase, type Pod } from '@berth/api';
+import { isFinalPhase, type Pod, policySection } from '@berth/api';
 import { CgroupUsage } from './cgroup/usage-source.ts';
 import { openContainerLogs } from './container-logs/open-container-logs.ts';
 import { hostResolver } from './dns/host-resolver.ts';
@@ -64,7 +64,7 @@ export interface NodeWork extends AsyncDisposable {
   readonly podManager: PodManager;
   readonly watch: NodeWatch;
   readonly usage: { readonly groups: CgroupUsage; readonly meter: UsageMeter };
-  readonly gauges: Pick<AgentGauges, 'pods' | 'containers' | 'engineResponds'>;
+  readonly gauges: Pick<AgentGauges, 'pods' | 'containers' | 'engineResponds' | 'policies'>;
   /** The reasons why the node is not ready, one sentence each. */
   notReady(): readonly string[];
 }
@@ -95,6 +95,8 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
       podManager.networkChanged();
     }),
   );
+  // Not awaited: a slow nft must not hold back the next section, which may make new pods wait.
+  stack.use(sections.subscribe(policySection, (entries) => void network.policies.update(entries)));
   const tokens = new TokenManager({ ask: context.requestToken, world, onDue });
   const certificates = new PodCertificateManager({
     ask: context.requestCertificate,
@@ -184,6 +186,7 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
     onChange(uid) {
       for (const imageId of imagesOf(containers.ofPod(uid))) imageUse.record(imageId);
       logs?.update(containers.existing());
+      network.policies.containersChanged();
       network.pods.containersChanged();
     },
     onHealth: (isHealthy) => watch.engineResponds(isHealthy),
@@ -191,6 +194,7 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
   // The subscription reports only later changes, so pass on the current state.
   logs?.update(containers.existing());
   if (!containers.isHealthy) watch.engineResponds(false);
+  sections.report(policySection, {});
   await storage.start();
   await watch.refresh();
 
@@ -215,6 +219,7 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
       pods: () => podManager.size,
       containers: () => containers.existing().length,
       engineResponds: () => watch.health.engineResponds,
+      policies: network.policies,
     },
     notReady: () => [
       ...(watch.health.engineResponds ? [] : ['the container engine is not responding']),
@@ -242,7 +247,7 @@ function imagesOf(containers: readonly ObservedContainer[]): readonly string[] {
 }
 
 function createNetwork(
-  { host, identity, scope, facts, metrics, reports, reservedAddresses, world, log }: NodeWorkOptions,
+  { options, host, identity, scope, facts, metrics, reports, reservedAddresses, world, log }: NodeWorkOptions,
   containers: ContainerTable,
   onChange: NodeNetworkOptions['onApplied'],
 ): NodeNetwork {
@@ -252,6 +257,7 @@ function createNetwork(
     identity,
     scope,
     nodeIp,
+    runtimeDir: host.directories.own(options.runtimeDir),
     reservedAddresses,
     world,
     log,

@@ -89,6 +89,10 @@ function scrapeAgent(): Promise<string> {
     connected: no,
     reportsWaiting: zero,
     engineResponds: no,
+    policies: {
+      mode: 'audit',
+      counters: async () => ({ denied: [{ namespace: 'a', direction: 'egress', packets: 1 }], spoofedFrames: 1 }),
+    },
   });
   probes.inc({ kind: 'startup', outcome: 'success' });
   return registry.metrics();

@@ -69,7 +69,7 @@ interface SectionDraft {
 
 /**
  * Computes the policy section of each node. The members of a selector are looked up once for all nodes, and kept until
- * the caller reports a change that affects them.
+ * one of them changes. After a change of a policy, a namespace or a node, use a new resolver.
  */
 export class PolicyResolver {
   readonly #cluster: PolicyCluster;
@@ -77,11 +77,6 @@ export class PolicyResolver {
 
   constructor(cluster: PolicyCluster) {
     this.#cluster = cluster;
-  }
-
-  /** Call after a change of a policy, a namespace or a node. Any section may have changed. */
-  reset(): void {
-    this.#groups.clear();
   }
 
   /** Call with the states of a pod before and after a change. Returns the nodes whose sections may have changed. */

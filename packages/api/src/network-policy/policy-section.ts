@@ -1,5 +1,7 @@
-/** The name of the section that carries network policies to the agents. It is empty in a cluster without policies. */
-export const policySectionName = 'policies';
+import type { Section } from '../section/section.ts';
+
+/** Empty in a cluster without policies. An agent's report has no content: it shows that the agent enforces policies. */
+export const policySection: Section<PolicySectionEntry, Readonly<Record<string, never>>> = { name: 'policies' };
 
 export type PolicyMode = 'enforce' | 'audit';
 export type PolicyDirection = 'ingress' | 'egress';

@@ -64,6 +64,7 @@ const boundGroups: Readonly<Record<string, readonly string[]>> = {
   'system:basic-user': ['system:authenticated'],
   'system:cluster-trust-bundle-discovery': ['system:serviceaccounts'],
   'system:discovery': ['system:authenticated'],
+  'berth:policy-viewer': ['system:authenticated'],
   'berth:health-viewer': ['system:authenticated'],
   'system:monitoring': ['system:monitoring'],
   'system:public-info-viewer': ['system:authenticated', 'system:unauthenticated'],

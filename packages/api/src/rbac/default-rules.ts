@@ -104,6 +104,11 @@ export const plainRules: Readonly<Record<string, readonly PolicyRule[]>> = {
   'cluster-admin': everything,
   // The response contains only what the user may list.
   'berth:health-viewer': [onPaths('/berth/v1/health')],
+  // The responses contain only what the user may read. A POST tries a connection, which also needs `pods/exec`.
+  'berth:policy-viewer': [
+    onPaths('/berth/v1/network/policies'),
+    { nonResourceURLs: ['/berth/v1/network/can-reach'], verbs: ['get', 'post'] },
+  ],
   'system:auth-delegator': [
     on('authentication.k8s.io', ['tokenreviews'], ['create']),
     on('authorization.k8s.io', ['subjectaccessreviews'], ['create']),

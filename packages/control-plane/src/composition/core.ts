@@ -1,3 +1,4 @@
+import { PolicyWarnings } from '../policy/policy-warnings.ts';
 import { type ApiObject, bindingResource, componentStatus, type Kind, nodeMetrics, podMetrics } from '@berth/api';
 import { createRegistry, type ObjectCache, openObjectCache, type Registry } from '@berth/registry';
 import type { MemberAddress, Store } from '@berth/store';
@@ -66,6 +67,7 @@ export interface Core extends Required<Omit<CorePorts, 'onSkippedWebhook'>> {
   /** The aggregated APIs behind this server. */
   readonly extensions: ExtensionApis;
   readonly admissionFailures: AdmissionFailures;
+  readonly policyWarnings: PolicyWarnings;
 }
 
 /** Opens the core on a store, which the caller closes afterwards. `startCoreLoops` and `openCoreApi` build on it. */
@@ -91,6 +93,7 @@ export function openCore(store: Store, world: World, ports: CorePorts): Core & A
     metrics: admissionMetrics(metrics),
   });
   const admissionFailures = new AdmissionFailures(cache, world.clock);
+  const policyWarnings = new PolicyWarnings(cache);
   const registry: Registry = createRegistry({
     dynamicAdmission: admissionFailures.observe(admission),
     mayOverrideAnnotation: annotationRights(authorize),
@@ -111,6 +114,7 @@ export function openCore(store: Store, world: World, ports: CorePorts): Core & A
       trustBundles(authorize),
       serviceAddressOwners({ cache, newest, authorize, servers: () => serverList(store, self), podCidr, serviceCidr }),
       dnsSettingsAdmission(clusterDomain),
+      policyWarnings,
       deviceTaints(world.clock),
       healthReportTimes(world.clock),
     ],
@@ -131,7 +135,7 @@ export function openCore(store: Store, world: World, ports: CorePorts): Core & A
   );
   return {
     ...{ store, world, self, settings, signer, outbound, log, metrics, loopMetrics },
-    ...{ cache, registry, newest, authorize, events, extensions, admissionFailures },
+    ...{ cache, registry, newest, authorize, events, extensions, admissionFailures, policyWarnings },
     rulesOf: rulesByRoles({ cache, newest }),
     [Symbol.asyncDispose]: () => parts.disposeAsync(),
   };

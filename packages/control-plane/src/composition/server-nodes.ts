@@ -83,6 +83,7 @@ export async function openNodes(
   const { apiAddress } = self;
   const openStream = streamRouter({ gateway, exchange, clients, world, apiAddress, otherGateways });
   nodeStreams.begin(openStream);
+  state.policyWarnings.begin(gateway.feeds.reports);
   return {
     directory,
     usage,

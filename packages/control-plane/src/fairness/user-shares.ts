@@ -114,7 +114,7 @@ export class UserShares {
     if (isExempt) return undefined;
     const taken = this.#explanations.take(name);
     if (taken === undefined)
-      throw this.#rejection('explanations', `${name} has too many pending scheduling explanations`);
+      throw this.#rejection('explanations', `${name} has too many pending explanations`);
     return taken;
   }
 

@@ -1,4 +1,5 @@
 import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom-client';
+import { type PolicyMetricSource, registerPolicyMetrics } from '../policy/policy-metrics.ts';
 import { ProbeMetrics } from '../probe/probe-metrics.ts';
 
 /** Values that are read at scrape time. */
@@ -8,6 +9,7 @@ export interface AgentGauges {
   readonly connected: () => boolean;
   readonly reportsWaiting: () => number;
   readonly engineResponds: () => boolean;
+  readonly policies: PolicyMetricSource;
 }
 
 /** Metrics that the agent's components update. */
@@ -46,6 +48,7 @@ export function agentMetrics(gauges: AgentGauges, instruments: AgentInstruments 
   read('berth_agent_connected', '1 while the agent has a session with a server.', () => Number(gauges.connected()));
   read('berth_agent_reports_waiting', 'Reports that no server has acknowledged yet.', gauges.reportsWaiting);
   read('berth_agent_engine_up', '1 while the container engine responds.', () => Number(gauges.engineResponds()));
+  registerPolicyMetrics(registry, gauges.policies);
   for (const metric of Object.values(instruments)) {
     // Probe metrics have their own registry and endpoint.
     if (!(metric instanceof ProbeMetrics)) registry.registerMetric(metric);

@@ -2,6 +2,7 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Registry } from 'prom-client';
 import { type ImageEndpointsOptions, serveImages } from '../image/image-endpoints.ts';
+import { type PolicyEndpointsOptions, servePolicies } from '../policy/policy-endpoints.ts';
 import { endpointOf, type KubeletEndpoints, serveEndpoint } from './kubelet-endpoints.ts';
 
 export interface AgentEndpointsOptions {
@@ -10,6 +11,7 @@ export interface AgentEndpointsOptions {
   readonly notReady: () => readonly string[];
   /** Absent on listeners that clients outside the cluster can reach. */
   readonly images?: ImageEndpointsOptions;
+  readonly policies?: PolicyEndpointsOptions;
   /** Also absent on those listeners, because these endpoints describe the node's pods. */
   readonly kubelet?: KubeletEndpoints;
 }
@@ -20,12 +22,14 @@ export interface MetricsServerOptions extends AgentEndpointsOptions {
 }
 
 /** Creates the HTTP server for the agent's own endpoints. It is not listening yet. */
-export function agentEndpoints({ images, kubelet, notReady, registry }: AgentEndpointsOptions): Server {
+export function agentEndpoints({ images, kubelet, notReady, policies, registry }: AgentEndpointsOptions): Server {
   return createServer((request, response) => {
     if (images !== undefined && /^\/images(?:[/?]|$)/.test(request.url ?? '')) {
       void serveImages(images, request, response);
       return;
     }
+    if (policies !== undefined && request.url?.startsWith('/network-policies'))
+      return void servePolicies(policies, request, response);
     const page = kubelet && endpointOf(kubelet, request);
     if (page !== undefined) return void serveEndpoint(page, request, response);
     const respond = (code: number, body: string, type = 'text/plain; charset=utf-8') => {

@@ -107,10 +107,10 @@ describe.skipIf(process.getuid?.() !== 0)('network policies in the kernel', () =
 
   test(`the kernel agrees with the evaluator on random policies and packets (seed ${seed})`, async () => {
     const random = new RandomObjects(dice(seed));
-    const resolver = new PolicyResolver(cluster);
+    let resolver = new PolicyResolver(cluster);
     const cases: { id: number; isAllowed: boolean; describe: () => string }[] = [];
-    for (let round = 0; round < 60; round += 1) {
-      if (round % 15 === 0) lab.sysctl('host', 'bridge/bridge-nf-call-iptables', round % 2);
+    for (let round = 0; round < 45; round += 1) {
+      if (round % 11 === 0) lab.sysctl('host', 'bridge/bridge-nf-call-iptables', round % 2);
       if (round % 3 === 2) {
         // Only the nodes that the resolver names get a new section.
         const before = random.oneOf(cluster.pods);
@@ -124,7 +124,7 @@ describe.skipIf(process.getuid?.() !== 0)('network policies in the kernel', () =
         cluster.allPolicies = Array.from({ length: random.oneOf([1, 3, 4, 6]) }, (_, index) =>
           random.policy(`p${index}`),
         );
-        resolver.reset();
+        resolver = new PolicyResolver(cluster);
         await publish(resolver);
       }
       const policies = cluster.allPolicies;

@@ -175,7 +175,6 @@ export const networkPolicy: Kind<NetworkPolicy> = kind({
   verbs: allVerbs,
   subresources: [],
   nameError: checkDnsSubdomain,
-  noEffect: 'network policies are not enforced yet',
   specChanged: specDiffers,
   columns: [
     nameColumn,

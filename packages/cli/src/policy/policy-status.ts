@@ -1,0 +1,38 @@
+import { type PolicyStatusReport, policyStatusPath } from '@berth/api';
+import type { ApiClient } from '../client/api-client.ts';
+import { formatTable } from '../terminal/table.ts';
+import type { Terminal } from '../terminal/terminal.ts';
+import { nodeText } from './reach-text.ts';
+
+/** `berth network policies`. */
+export async function showPolicyStatus(
+  client: ApiClient,
+  terminal: Terminal,
+  { namespace, output }: { readonly namespace?: string; readonly output?: string },
+): Promise<number> {
+  const report = await client.json<PolicyStatusReport>({ path: policyStatusPath, query: { namespace } });
+  for (const line of output === 'json' ? [JSON.stringify(report, null, 2)] : statusLines(report)) terminal.line(line);
+  return 0;
+}
+
+function statusLines({ denied, mode, nodes, policyCount }: PolicyStatusReport): readonly string[] {
+  const applied = nodes.filter(({ state }) => state === 'applied');
+  const summary = [
+    mode === 'enforce'
+      ? 'Mode:      enforce'
+      : 'Mode:      audit (denied traffic is counted but not dropped; to drop it: berth network set policies=enforce)',
+    `Policies:  ${policyCount}, applied on ${applied.length} of ${nodes.length} nodes`,
+    ...nodes.filter(({ problem, state }) => state !== 'applied' || problem).map((node) => `Warning:   ${nodeText(node)}`),
+    '',
+  ];
+  if (denied.length === 0) return [...summary, 'No traffic was denied in the last hour.'];
+  const rows = denied.map((flow) => [
+    flow.sourceName ?? flow.source,
+    flow.destinationName ?? flow.destination,
+    flow.port === 0 ? flow.protocol : `${flow.port}/${flow.protocol}`,
+    flow.direction,
+    String(flow.packets),
+    `${flow.secondsAgo}s ago`,
+  ]);
+  return [...summary, ...formatTable([['SOURCE', 'DESTINATION', 'PORT', 'DENIED BY', 'PACKETS', 'LAST'], ...rows])];
+}

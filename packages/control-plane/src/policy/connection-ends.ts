@@ -1,0 +1,126 @@
+import {
+  badRequest,
+  type ConnectionEnd,
+  cidrContains,
+  formatIpv4,
+  isIpv4,
+  type Node,
+  type Pod,
+  type PolicyPod,
+  parseCidr,
+  parseIpv4,
+  resources,
+  type Service,
+} from '@berth/api';
+import type { ObjectCache } from '@berth/registry';
+import { CachedPolicyCluster } from './cached-policy-cluster.ts';
+
+export interface Target {
+  readonly end: ConnectionEnd;
+  readonly port: number;
+}
+
+/** Finds the pods and nodes behind names and addresses. An instance serves one request. */
+export class ConnectionEnds {
+  readonly cluster: CachedPolicyCluster;
+  readonly #cache: ObjectCache;
+  readonly #known = new Map<string, ConnectionEnd>();
+  #proxies: readonly PolicyPod[] | undefined;
+
+  constructor(cache: ObjectCache) {
+    this.#cache = cache;
+    this.cluster = new CachedPolicyCluster(cache);
+  }
+
+  ofPod(pod: Pod): ConnectionEnd {
+    const { metadata, spec, status } = pod;
+    if (spec.hostNetwork === true && spec.nodeName && status?.podIP)
+      return { kind: 'node', nodeName: spec.nodeName, address: status.podIP };
+    const found = this.cluster.podOf(pod);
+    if (found === undefined || found.address === '')
+      throw badRequest(`pod ${metadata.namespace}/${metadata.name} has no address: it is ${status?.phase ?? 'Pending'}`);
+    return this.#podEnd(found);
+  }
+
+  ofProxy(): ConnectionEnd {
+    const [proxy] = this.cluster.proxies();
+    if (proxy === undefined) throw badRequest('no node runs the ingress proxy: it starts with the first route');
+    return this.#podEnd(proxy);
+  }
+
+  ofAddress(address: string): ConnectionEnd {
+    const end = this.#known.get(address) ?? this.#lookUp(address);
+    this.#known.set(address, end);
+    return end;
+  }
+
+  serviceAt(address: string): Service | undefined {
+    return this.#cache
+      .of(resources.services)
+      .list()
+      .find(({ spec }) => spec.clusterIP === address);
+  }
+
+  /** The Service's port and the endpoints that receive its new connections. */
+  behind({ metadata, spec }: Service, wanted: { port: number | string; protocol: string; source: ConnectionEnd }): {
+    readonly port: number;
+    readonly targets: readonly Target[];
+  } {
+    const { namespace = '', name = '' } = metadata;
+    const { protocol, source } = wanted;
+    if (spec.type === 'ExternalName')
+      throw badRequest(`service ${namespace}/${name} is an alias of ${spec.externalName}: specify an address of that host`);
+    const { ports = [] } = spec;
+    const declared = ports.find((each) => (each.protocol ?? 'TCP') === protocol && [each.port, each.name].includes(wanted.port));
+    // The name of a headless Service resolves to its pods, so the client chooses the port.
+    const isHeadless = spec.clusterIP === 'None';
+    const port = isHeadless && typeof wanted.port === 'number' ? wanted.port : declared?.port;
+    if (port === undefined) {
+      const has = ports.map((each) => `${each.port}/${each.protocol ?? 'TCP'}`).join(', ') || 'none';
+      throw badRequest(`service ${namespace}/${name} has no port ${wanted.port}/${protocol}; its ports: ${has}`);
+    }
+    const slices = this.#cache.of(resources.endpointSlices).labelled(namespace, { 'kubernetes.io/service-name': name });
+    const sourceNode = nodeNameOf(source);
+    if (namespace === 'kube-system' && name === 'kube-dns' && slices.length === 0 && sourceNode !== undefined) {
+      const address = gatewayOf(this.#cache.of(resources.nodes).get(sourceNode)) ?? '';
+      return { port, targets: [{ end: { kind: 'node', nodeName: sourceNode, address }, port }] };
+    }
+    const targets = slices.flatMap(({ endpoints = [], ports: numbers = [] }) => {
+      const target = isHeadless ? port : numbers.find((each) => (each.name ?? '') === (declared?.name ?? ''))?.port;
+      if (target === undefined) return [];
+      return endpoints
+        .filter(({ conditions }) => conditions?.ready !== false)
+        .filter(({ nodeName }) => isHeadless || spec.internalTrafficPolicy !== 'Local' || nodeName === sourceNode)
+        .flatMap(({ addresses }) => addresses.filter(isIpv4))
+        .map((address) => ({ end: this.ofAddress(address), port: target }));
+    });
+    return { port, targets };
+  }
+
+  #lookUp(address: string): ConnectionEnd {
+    if (!isIpv4(address)) return { kind: 'address', address };
+    for (const node of this.#cache.of(resources.nodes).list()) {
+      const { metadata, spec, status } = node;
+      if (gatewayOf(node) === address || status?.addresses?.some((each) => each.address === address))
+        return { kind: 'node', nodeName: metadata.name, address };
+      if (gatewayOf(node) === undefined || !cidrContains(parseCidr(spec.podCIDR ?? ''), parseIpv4(address))) continue;
+      this.#proxies ??= this.cluster.proxies();
+      const pod = [...this.cluster.podsOn(metadata.name), ...this.#proxies].find((each) => each.address === address);
+      if (pod !== undefined) return this.#podEnd(pod);
+    }
+    return { kind: 'address', address };
+  }
+
+  #podEnd(pod: PolicyPod): ConnectionEnd {
+    return { kind: 'pod', address: pod.address, pod, namespaceLabels: this.cluster.namespaceLabels(pod.namespace) };
+  }
+}
+
+export function nodeNameOf(end: ConnectionEnd): string | undefined {
+  return end.kind === 'pod' ? end.pod.nodeName : end.kind === 'node' ? end.nodeName : undefined;
+}
+
+function gatewayOf(node: Node | undefined): string | undefined {
+  const [base = ''] = node?.spec.podCIDR?.split('/') ?? [];
+  return isIpv4(base) ? formatIpv4(parseIpv4(base) + 1) : undefined;
+}

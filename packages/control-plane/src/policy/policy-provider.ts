@@ -1,0 +1,90 @@
+import { isDeepStrictEqual } from 'node:util';
+import {
+  type Node,
+  networkSettingsKey,
+  type Pod,
+  PolicyResolver,
+  type PolicySection,
+  type PolicySectionEntry,
+  policySection,
+  proxyStatusAnnotation,
+  resources,
+} from '@berth/api';
+import type { ObjectCache, ObjectChange } from '@berth/registry';
+import type { SectionProvider } from '../sections/section-provider.ts';
+import { CachedPolicyCluster } from './cached-policy-cluster.ts';
+
+const { configMaps, namespaces, networkPolicies, nodes, pods } = resources;
+const noEntries: PolicySection = new Map();
+
+/** Sends each node the policies of its pods. A change of a pod rebuilds only the sections that mention the pod. */
+export class PolicyProvider implements SectionProvider<PolicySectionEntry> {
+  readonly section: typeof policySection = policySection;
+  readonly #cache: ObjectCache;
+  readonly #sections = new Map<string, PolicySection>();
+  #cluster: CachedPolicyCluster;
+  #resolver: PolicyResolver;
+  /** Whether the nodes were last told that there are enforced policies, so that new pods wait for their entries. */
+  #podsWait = false;
+
+  constructor(cache: ObjectCache) {
+    this.#cache = cache;
+    this.#cluster = new CachedPolicyCluster(cache);
+    this.#resolver = new PolicyResolver(this.#cluster);
+  }
+
+  concerns(change: ObjectChange): boolean {
+    const { resource } = change;
+    if (resource !== networkPolicies.resource && this.#cluster.policies().length === 0) return false;
+    if (resource === pods.resource) return this.#podChanged(change);
+    if (!changesAllSections(change)) return false;
+    this.#cluster = new CachedPolicyCluster(this.#cache);
+    this.#resolver = new PolicyResolver(this.#cluster);
+    this.#sections.clear();
+    return true;
+  }
+
+  /** A node that knows of no enforced policy starts pods at once, so it must learn of the first one before them. */
+  isUrgent({ resource }: ObjectChange): boolean {
+    return !this.#podsWait && (resource === networkPolicies.resource || resource === configMaps.resource);
+  }
+
+  build(): (nodeName: string) => PolicySection {
+    const hasPolicies = this.#cluster.policies().length > 0;
+    this.#podsWait = hasPolicies && this.#cluster.mode() === 'enforce';
+    if (!hasPolicies) return () => noEntries;
+    return (nodeName) => {
+      const section = this.#sections.get(nodeName) ?? this.#resolver.sectionOf(nodeName);
+      this.#sections.set(nodeName, section);
+      return section;
+    };
+  }
+
+  #podChanged(change: ObjectChange): boolean {
+    const [before, after] = [change.before, change.after].map((pod) => pod && this.#cluster.podOf(pod as unknown as Pod));
+    if (isDeepStrictEqual(before, after)) return false;
+    const states = [before, after].filter((state) => state !== undefined);
+    for (const nodeName of this.#resolver.podChanged(states)) this.#sections.delete(nodeName);
+    return true;
+  }
+}
+
+function changesAllSections({ resource, key, before, after }: ObjectChange): boolean {
+  switch (resource) {
+    case networkPolicies.resource:
+      return true;
+    case configMaps.resource:
+      return key === networkSettingsKey;
+    case namespaces.resource:
+      return !isDeepStrictEqual(before?.metadata.labels, after?.metadata.labels);
+    case nodes.resource: {
+      const [old, now] = [before, after].map((node) => [
+        (node as Node | undefined)?.spec.podCIDR,
+        node?.metadata.annotations?.[proxyStatusAnnotation] !== undefined,
+      ]);
+      return !isDeepStrictEqual(old, now);
+    }
+    default:
+      return false;
+  }
+}
