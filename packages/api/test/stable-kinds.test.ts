@@ -126,8 +126,8 @@ test('a Job without a selector finds its pods by its own uid', () => {
 });
 
 test('creating an object that nothing acts on yet causes a warning', () => {
-  const kind = kindNamed('netpol');
-  expect(objectWarnings(kind, createdObject(kind, bodyOf('netpol')))).toEqual([
-    'NetworkPolicy objects are stored, but network policies are not enforced yet',
+  const kind = kindNamed('deviceclasses');
+  expect(objectWarnings(kind, createdObject(kind, bodyOf('deviceclasses')))).toEqual([
+    'DeviceClass objects are stored, but dynamic resource allocation is not supported yet',
   ]);
 });

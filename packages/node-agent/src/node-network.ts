@@ -67,7 +67,15 @@ export class NodeNetwork implements AsyncDisposable {
     const { podCidr, serviceCidr, clusterDomain } = identity.settings;
     this.#zone = new ClusterZone(clusterDomain, { services: [] }, nodeIp);
     const hostPortIps = () => (this.cluster.isShared ? [nodeIp] : []);
-    const policies = new PolicyEnforcer({ commands, nft, scope, runtimeDir: options.runtimeDir, containers, world, log });
+    const policies = new PolicyEnforcer({
+      commands,
+      nft,
+      scope,
+      runtimeDir: options.runtimeDir,
+      containers,
+      world,
+      log,
+    });
     this.policies = policies;
     this.pods = new HostPodNetwork({ commands, nft, world, log, scope, hostPortIps, containers, events, policies });
     this.cluster = new ClusterNetwork({

@@ -23,6 +23,8 @@ export function policyCommands(network: Command, { terminal, withClient }: Objec
     .option('-n, --namespace <name>', 'show only this namespace (default: all that you may read)')
     .addOption(output())
     .action(async (flags: { namespace?: string; output?: string }) =>
-      withClient(async (client) => (await import('../policy/policy-status.ts')).showPolicyStatus(client, terminal, flags)),
+      withClient(async (client) =>
+        (await import('../policy/policy-status.ts')).showPolicyStatus(client, terminal, flags),
+      ),
     );
 }

@@ -41,7 +41,9 @@ export async function canReach(
     report = await ask(`service/${serviceNamespace}/${service}`).catch(async (error: unknown) => {
       if (type !== undefined || !isNotFound(error)) throw error;
       // A bare name may also be a pod. If it is neither, the first error is the more useful one.
-      return ask(await pod(toNamespace, target)).catch((next: unknown) => Promise.reject(isNotFound(next) ? error : next));
+      return ask(await pod(toNamespace, target)).catch((next: unknown) =>
+        Promise.reject(isNotFound(next) ? error : next),
+      );
     });
   const lines = options.output === 'json' ? [JSON.stringify(report, null, 2)] : reachLines(report);
   for (const line of lines) terminal.line(line);

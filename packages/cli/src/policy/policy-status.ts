@@ -22,7 +22,9 @@ function statusLines({ denied, mode, nodes, policyCount }: PolicyStatusReport): 
       ? 'Mode:      enforce'
       : 'Mode:      audit (denied traffic is counted but not dropped; to drop it: berth network set policies=enforce)',
     `Policies:  ${policyCount}, applied on ${applied.length} of ${nodes.length} nodes`,
-    ...nodes.filter(({ problem, state }) => state !== 'applied' || problem).map((node) => `Warning:   ${nodeText(node)}`),
+    ...nodes
+      .filter(({ problem, state }) => state !== 'applied' || problem)
+      .map((node) => `Warning:   ${nodeText(node)}`),
     '',
   ];
   if (denied.length === 0) return [...summary, 'No traffic was denied in the last hour.'];

@@ -1,4 +1,11 @@
-import type { AttemptOutcome, PolicyDirection, ReachReport, ReportedEnd, ReportedNode, ReportedVerdict } from '@berth/api';
+import type {
+  AttemptOutcome,
+  PolicyDirection,
+  ReachReport,
+  ReportedEnd,
+  ReportedNode,
+  ReportedVerdict,
+} from '@berth/api';
 
 type Target = ReachReport['targets'][number];
 
@@ -42,20 +49,28 @@ export function reachLines(report: ReachReport): readonly string[] {
   const rows: (readonly [label: string, text: string])[] = [['Source', endText(source)]];
   if (service !== undefined) {
     const endpoints = `${targets.length} ready endpoint${targets.length === 1 ? '' : 's'}`;
-    rows.push(['Service', `${service.name} (${service.address || 'headless'}), port ${service.port}/${protocol}, ${endpoints}`]);
+    rows.push([
+      'Service',
+      `${service.name} (${service.address || 'headless'}), port ${service.port}/${protocol}, ${endpoints}`,
+    ]);
   }
   const ordered = targets.toSorted((left, right) => Number(isDenied(right)) - Number(isDenied(left)));
   for (const { destination, egress, ingress, port } of ordered.slice(0, targetsMax)) {
     rows.push(['Destination', `${endText(destination)}, port ${port}/${protocol}`]);
     rows.push(...verdictRows('egress', egress), ...verdictRows('ingress', ingress));
     const [from, to] = [source.nodeName, destination.nodeName];
-    if (from !== undefined && to !== undefined) rows.push(['  Path', from === to ? `within ${from}` : `from ${from} to ${to}`]);
+    if (from !== undefined && to !== undefined)
+      rows.push(['  Path', from === to ? `within ${from}` : `from ${from} to ${to}`]);
   }
-  if (targets.length > targetsMax) rows.push(['', `and ${targets.length - targetsMax} more endpoints; -o json lists all`]);
+  if (targets.length > targetsMax)
+    rows.push(['', `and ${targets.length - targetsMax} more endpoints; -o json lists all`]);
   for (const node of nodes) rows.push(['Node', nodeText(node)]);
   for (const { destination, direction, packets, secondsAgo } of denied.slice(0, targetsMax)) {
     const count = `${packets} packet${packets === 1 ? '' : 's'} to ${destination}`;
-    rows.push([report.mode === 'audit' ? 'Counted' : 'Dropped', `${count} by ${direction} rules, the last ${secondsAgo} s ago`]);
+    rows.push([
+      report.mode === 'audit' ? 'Counted' : 'Dropped',
+      `${count} by ${direction} rules, the last ${secondsAgo} s ago`,
+    ]);
   }
   if (attempt !== undefined) rows.push(['Tried', `${attempt.address}:${attempt.port}: ${outcomes[attempt.outcome]}`]);
   rows.push(['Result', resultText(report)]);

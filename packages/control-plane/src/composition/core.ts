@@ -1,4 +1,3 @@
-import { PolicyWarnings } from '../policy/policy-warnings.ts';
 import { type ApiObject, bindingResource, componentStatus, type Kind, nodeMetrics, podMetrics } from '@berth/api';
 import { createRegistry, type ObjectCache, openObjectCache, type Registry } from '@berth/registry';
 import type { MemberAddress, Store } from '@berth/store';
@@ -31,6 +30,7 @@ import { type Outbound, refusingOutbound } from '../http/outbound-port.ts';
 import type { ClusterSettings } from '../join/join-messages.ts';
 import { createEventRecorder, type EventRecorder } from '../loops/event-recorder.ts';
 import { loopMetrics as createLoopMetrics, type LoopMetrics } from '../loops/loop-metrics.ts';
+import { PolicyWarnings } from '../policy/policy-warnings.ts';
 import { reviewKinds } from '../rest/objects/review-handlers.ts';
 import { nodeCapacity } from '../scheduling/binding-reservations.ts';
 import { deviceTaints } from '../scheduling/device-taints.ts';

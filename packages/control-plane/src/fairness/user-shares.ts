@@ -113,8 +113,7 @@ export class UserShares {
   takeExplanation({ isExempt, name }: ShareHolder): Disposable | undefined {
     if (isExempt) return undefined;
     const taken = this.#explanations.take(name);
-    if (taken === undefined)
-      throw this.#rejection('explanations', `${name} has too many pending explanations`);
+    if (taken === undefined) throw this.#rejection('explanations', `${name} has too many pending explanations`);
     return taken;
   }
 

@@ -46,7 +46,10 @@ export class CachedPolicyCluster implements PolicyCluster {
 
   podsIn(namespace: string, labels: Labels): readonly PolicyPod[] {
     const found = this.#cache.of(pods).labelled(namespace, labels);
-    return [...found.flatMap((pod) => this.podOf(pod) ?? []), ...(namespace === proxyPeer.namespace ? this.proxies() : [])];
+    return [
+      ...found.flatMap((pod) => this.podOf(pod) ?? []),
+      ...(namespace === proxyPeer.namespace ? this.proxies() : []),
+    ];
   }
 
   podsOn(nodeName: string): readonly PolicyPod[] {

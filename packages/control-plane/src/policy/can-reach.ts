@@ -67,7 +67,10 @@ export async function canReach(request: PolicyRequest, question: ReachQuestion):
   };
 }
 
-async function sourceOf({ ends, viewer }: PolicyRequest, from: string): Promise<{ source: ConnectionEnd; sourcePod?: Pod }> {
+async function sourceOf(
+  { ends, viewer }: PolicyRequest,
+  from: string,
+): Promise<{ source: ConnectionEnd; sourcePod?: Pod }> {
   if (from === 'proxy') return { source: ends.ofProxy() };
   if (isIpv4(from)) return { source: ends.ofAddress(from) };
   const [, namespace, name = ''] = /^pod\/([^/]+)\/([^/]+)$/.exec(from) ?? [];
@@ -93,7 +96,10 @@ async function destinationOf(
   };
   const single = (end: ConnectionEnd, { isReadable }: { isReadable: boolean }) => {
     const named = end.kind === 'pod' && isReadable ? end.pod.namedPorts : [];
-    const port = typeof wanted === 'number' ? wanted : named.find((each) => each.name === wanted && each.protocol === protocol)?.port;
+    const port =
+      typeof wanted === 'number'
+        ? wanted
+        : named.find((each) => each.name === wanted && each.protocol === protocol)?.port;
     if (port === undefined) throw badRequest(`port: ${to} has no ${protocol} port named ${JSON.stringify(wanted)}`);
     return { targets: [{ end, port }] };
   };
@@ -105,8 +111,11 @@ async function destinationOf(
   }
   const [, kind, namespace = '', name = ''] = /^(pod|service)\/([^/]+)\/([^/]+)$/.exec(to) ?? [];
   if (kind === 'service') return behind(await viewer.read(resources.services, namespace, name));
-  if (kind === 'pod') return single(ends.ofPod(await viewer.read(resources.pods, namespace, name)), { isReadable: true });
-  throw badRequest(`to: expected pod/NAMESPACE/NAME, service/NAMESPACE/NAME or an IPv4 address, got ${JSON.stringify(to)}`);
+  if (kind === 'pod')
+    return single(ends.ofPod(await viewer.read(resources.pods, namespace, name)), { isReadable: true });
+  throw badRequest(
+    `to: expected pod/NAMESPACE/NAME, service/NAMESPACE/NAME or an IPv4 address, got ${JSON.stringify(to)}`,
+  );
 }
 
 async function tryConnection(
@@ -121,7 +130,11 @@ async function tryConnection(
   await viewer.requireExec(namespace, name);
   if (target === undefined) return undefined;
   const { address, port } = target;
-  return { address, port, outcome: await agents.attempt({ uid, nodeName: pod.spec.nodeName ?? '' }, { address, port, protocol }) };
+  return {
+    address,
+    port,
+    outcome: await agents.attempt({ uid, nodeName: pod.spec.nodeName ?? '' }, { address, port, protocol }),
+  };
 }
 
 /** The state of the nodes of the pods whose policies the user may see, and what they have recently denied. */
@@ -135,7 +148,8 @@ async function observed(
   for (const target of targets)
     for (const direction of policyDirections.toReversed()) {
       const own = direction === 'egress' ? source : target.end;
-      if (own.kind === 'pod' && own.pod.uid !== '' && (await viewer.seesPoliciesOf(own))) sides.push({ pod: own.pod, direction, target });
+      if (own.kind === 'pod' && own.pod.uid !== '' && (await viewer.seesPoliciesOf(own)))
+        sides.push({ pod: own.pod, direction, target });
     }
   const names = [...new Set(sides.map(({ pod }) => pod.nodeName))].slice(0, nodesMax);
   const answers = await Promise.all(names.map((name) => agents.stateOf(name)));

@@ -38,7 +38,9 @@ export class ConnectionEnds {
       return { kind: 'node', nodeName: spec.nodeName, address: status.podIP };
     const found = this.cluster.podOf(pod);
     if (found === undefined || found.address === '')
-      throw badRequest(`pod ${metadata.namespace}/${metadata.name} has no address: it is ${status?.phase ?? 'Pending'}`);
+      throw badRequest(
+        `pod ${metadata.namespace}/${metadata.name} has no address: it is ${status?.phase ?? 'Pending'}`,
+      );
     return this.#podEnd(found);
   }
 
@@ -62,16 +64,23 @@ export class ConnectionEnds {
   }
 
   /** The Service's port and the endpoints that receive its new connections. */
-  behind({ metadata, spec }: Service, wanted: { port: number | string; protocol: string; source: ConnectionEnd }): {
+  behind(
+    { metadata, spec }: Service,
+    wanted: { port: number | string; protocol: string; source: ConnectionEnd },
+  ): {
     readonly port: number;
     readonly targets: readonly Target[];
   } {
     const { namespace = '', name = '' } = metadata;
     const { protocol, source } = wanted;
     if (spec.type === 'ExternalName')
-      throw badRequest(`service ${namespace}/${name} is an alias of ${spec.externalName}: specify an address of that host`);
+      throw badRequest(
+        `service ${namespace}/${name} is an alias of ${spec.externalName}: specify an address of that host`,
+      );
     const { ports = [] } = spec;
-    const declared = ports.find((each) => (each.protocol ?? 'TCP') === protocol && [each.port, each.name].includes(wanted.port));
+    const declared = ports.find(
+      (each) => (each.protocol ?? 'TCP') === protocol && [each.port, each.name].includes(wanted.port),
+    );
     // The name of a headless Service resolves to its pods, so the client chooses the port.
     const isHeadless = spec.clusterIP === 'None';
     const port = isHeadless && typeof wanted.port === 'number' ? wanted.port : declared?.port;

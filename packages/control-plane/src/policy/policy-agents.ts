@@ -37,7 +37,9 @@ export class PolicyAgents {
 
   /** Never rejects. */
   async stateOf(name: string): Promise<NodeAnswer> {
-    const wanted = createHash('sha256').update(policySectionText(this.#resolver.sectionOf(name))).digest('hex');
+    const wanted = createHash('sha256')
+      .update(policySectionText(this.#resolver.sectionOf(name)))
+      .digest('hex');
     try {
       const answer = await this.#ask<NodePolicyState>(name, 'GET', '');
       if (answer === undefined) return { node: { name, state: 'outdated' }, deniedIn: () => [] };
@@ -58,9 +60,11 @@ export class PolicyAgents {
     { address, port, protocol }: { readonly address: string; readonly port: number; readonly protocol: string },
   ): Promise<AttemptOutcome> {
     const query = new URLSearchParams({ uid, address, port: String(port), protocol });
-    const answer = await this.#ask<{ outcome: AttemptOutcome }>(nodeName, 'POST', `/try?${query}`).catch((error: unknown) => {
-      throw serviceUnavailable(`cannot try the connection on ${nodeName}: ${messageOf(error)}`);
-    });
+    const answer = await this.#ask<{ outcome: AttemptOutcome }>(nodeName, 'POST', `/try?${query}`).catch(
+      (error: unknown) => {
+        throw serviceUnavailable(`cannot try the connection on ${nodeName}: ${messageOf(error)}`);
+      },
+    );
     if (answer === undefined) throw serviceUnavailable(`the agent of ${nodeName} is too old to try a connection`);
     return answer.outcome;
   }
@@ -69,7 +73,9 @@ export class PolicyAgents {
   async #ask<T>(nodeName: string, method: string, path: string): Promise<T | undefined> {
     const { openStream, world } = this.#server;
     const stop = new AbortController();
-    using _limit = world.timers.after(timeoutMs, () => stop.abort(new Error(`no response within ${timeoutMs / 1000} s`)));
+    using _limit = world.timers.after(timeoutMs, () =>
+      stop.abort(new Error(`no response within ${timeoutMs / 1000} s`)),
+    );
     const route = { kind: 'node', nodeName, podUid: '' } as const;
     const connection = await connectToTarget(openStream, { port: 0, route }, stop.signal);
     stop.signal.addEventListener('abort', () => connection.destroy());

@@ -61,7 +61,9 @@ export class PolicyProvider implements SectionProvider<PolicySectionEntry> {
   }
 
   #podChanged(change: ObjectChange): boolean {
-    const [before, after] = [change.before, change.after].map((pod) => pod && this.#cluster.podOf(pod as unknown as Pod));
+    const [before, after] = [change.before, change.after].map(
+      (pod) => pod && this.#cluster.podOf(pod as unknown as Pod),
+    );
     if (isDeepStrictEqual(before, after)) return false;
     const states = [before, after].filter((state) => state !== undefined);
     for (const nodeName of this.#resolver.podChanged(states)) this.#sections.delete(nodeName);

@@ -41,7 +41,9 @@ export function policyRoutes(app: FastifyInstance, server: HandlerDependencies):
     );
   app.get(canReachPath, reach);
   app.post(canReachPath, reach);
-  app.get(policyStatusPath, (request) => answer(request, (parts, parameter) => policyStatus(parts, parameter('namespace'))));
+  app.get(policyStatusPath, (request) =>
+    answer(request, (parts, parameter) => policyStatus(parts, parameter('namespace'))),
+  );
 }
 
 /** `wanted` is empty for all namespaces that the user may read. */
@@ -56,7 +58,9 @@ async function policyStatus({ agents, ends, viewer }: PolicyRequest, wanted: str
   const nodeNames = [...new Set(running.map(({ nodeName }) => nodeName))].sort();
   const answers: NodeAnswer[] = [];
   for (let start = 0; start < nodeNames.length; start += nodesAtOnce)
-    answers.push(...(await Promise.all(nodeNames.slice(start, start + nodesAtOnce).map((name) => agents.stateOf(name)))));
+    answers.push(
+      ...(await Promise.all(nodeNames.slice(start, start + nodesAtOnce).map((name) => agents.stateOf(name)))),
+    );
   const flows = answers
     .flatMap(({ deniedIn }) => namespaces.flatMap(deniedIn))
     .sort((left, right) => left.secondsAgo - right.secondsAgo)

@@ -1,4 +1,12 @@
-import { ApiError, type ApiObject, type ConnectionEnd, type Kind, notFound, type ReportedEnd, resources } from '@berth/api';
+import {
+  ApiError,
+  type ApiObject,
+  type ConnectionEnd,
+  type Kind,
+  notFound,
+  type ReportedEnd,
+  resources,
+} from '@berth/api';
 import type { Requester } from '@berth/registry';
 import type { HandlerDependencies } from '../rest/handler-dependencies.ts';
 import { Visibility } from '../rest/visibility.ts';
@@ -25,7 +33,7 @@ export class PolicyViewer {
     if (!(await this.mayGet(kind, { namespace, name }))) throw this.#forbidden(`get ${kind.plural}`, namespace);
     const object = this.#server.cache.of(kind).get(`${namespace}/${name}`);
     if (object === undefined) throw notFound({ group: kind.group, resource: kind.plural }, name);
-    return object;
+    return object as ApiObject as T;
   }
 
   async mayGet({ resource }: Pick<Kind, 'resource'>, place: { namespace?: string; name?: string }): Promise<boolean> {
@@ -58,13 +66,15 @@ export class PolicyViewer {
     const nodeName = nodeNameOf(end) ?? '';
     if (end.kind === 'address') return { address };
     if (end.kind === 'node')
-      return (await this.mayGet(nodes, { name: nodeName })) ? { address, name: `node ${nodeName}`, nodeName } : { address };
+      return (await this.mayGet(nodes, { name: nodeName }))
+        ? { address, name: `node ${nodeName}`, nodeName }
+        : { address };
     if (end.pod.uid === '') return { address, name: 'the ingress proxy' };
     const name = `pod ${end.pod.namespace}/${end.pod.name}`;
     return (await this.mayGet(pods, end.pod)) ? { address, name, nodeName } : { address };
   }
 
   #forbidden(action: string, namespace: string): ApiError {
-    return new ApiError('Forbidden', `User "${this.#requester.name}" cannot ${action} in the namespace "${namespace}"`);
+    return new ApiError('Forbidden', `User "${this.#requester.user}" cannot ${action} in the namespace "${namespace}"`);
   }
 }

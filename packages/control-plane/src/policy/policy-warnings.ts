@@ -44,7 +44,9 @@ export class PolicyWarnings implements AdmissionStep {
     return this.#cache
       .of(resources.nodes)
       .list()
-      .filter(({ status }) => status?.conditions?.some(({ reason, type }) => type === 'Ready' && reason === 'AgentReady'))
+      .filter(({ status }) =>
+        status?.conditions?.some(({ reason, type }) => type === 'Ready' && reason === 'AgentReady'),
+      )
       .map(({ metadata }) => metadata.name)
       .filter((name) => !reports.has(name));
   }

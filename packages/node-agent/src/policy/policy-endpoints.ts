@@ -35,7 +35,9 @@ async function attempt({ commands, containersOf }: PolicyEndpointsOptions, query
     (name) => query.get(name) ?? '',
   );
   if (!isIpv4(address) || !/^\d{1,5}$/.test(port) || !['TCP', 'UDP'].includes(protocol))
-    throw new Error(`expected an IPv4 address, a port, and TCP or UDP, got ${JSON.stringify([address, port, protocol])}`);
+    throw new Error(
+      `expected an IPv4 address, a port, and TCP or UDP, got ${JSON.stringify([address, port, protocol])}`,
+    );
   const state = containersOf(uid).find((found) => isSandbox(found) && found.state.kind === 'running')?.state;
   if (state?.kind !== 'running') throw new Error('the pod is not running on this node');
   const enter = ['--target', String(state.pid), '--net', '--'];
