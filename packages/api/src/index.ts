@@ -500,7 +500,6 @@ export { formatAge, formatDuration } from './text/age.ts';
 export { parseDurationMs } from './text/duration.ts';
 export { checkEndpointAddress } from './text/endpoint-address.ts';
 export { checkCidr, isIpAddress, isIpv4 } from './text/ip-address.ts';
-export { isIpAddress, isIpv4 } from './text/ip-address.ts';
 export { parseNetwork } from './text/ip-number.ts';
 export {
   type Cidr,
