@@ -6,6 +6,7 @@ import { berthCommand } from './local-cluster/berth-command.ts';
 import { npmRunDown } from './local-cluster/down.ts';
 import { joining } from './local-cluster/joining.ts';
 import { logs } from './local-cluster/logs.ts';
+import { networkPolicies } from './local-cluster/network-policies.ts';
 import { nodeLoss } from './local-cluster/node-loss.ts';
 import { podFeatures } from './local-cluster/pods.ts';
 import { removal } from './local-cluster/removal.ts';
@@ -42,6 +43,7 @@ describe('self-healing', () => selfHealing(cluster));
 describe('scheduling', () => scheduling(cluster));
 concurrently('applications', {
   rollouts: () => rollouts(cluster),
+  'network policies': () => networkPolicies(cluster),
   services: () => services(cluster),
   team: () => team(cluster),
   workloads: () => workloads(cluster),
