@@ -222,7 +222,7 @@ export class PolicyLab implements Disposable {
   }
 }
 
-export function bridgeOf(nodeName: string): string {
+function bridgeOf(nodeName: string): string {
   return bridgeName({ clusterId: 'lab', nodeName });
 }
 
