@@ -1,3 +1,4 @@
+import { enableCompileCache } from 'node:module';
 import { parseArgs } from 'node:util';
 import { runHours } from './commands/hours-command.ts';
 import { print, printProgress } from './commands/output.ts';
@@ -12,6 +13,16 @@ const usage = `usage: npm run sim -- OPTION
   --shrink SEED     minimize the plan of a failing seed; the plan goes to standard output
   --directed        run the directed plans
   --search SEEDS    run this many seeds in one thread, up to the first failure (--from N)
+
+usage: npm run sim -- --cluster [OPTION]
+  --search SEEDS    run this many seeds of the whole cluster, up to the first failure (default 100; --from N: first seed)
+  --minutes M       search for this long instead
+  --keep-going      continue the search after a failure
+  --hashes          print the hash of every seed
+  --seed N          run one seed twice, and check that both hashes are equal
+  --shrink SEED     minimize the scenario of a failing seed; the scenario goes to standard output
+  --replay FILE     run a scenario file; may be given several times
+  --trace           with --seed or --replay, print every fault, write, container start and log entry
 
 usage: npm run sim:mutants -- [OPTION]
   --only M5,M7      run only these mutants
@@ -35,12 +46,33 @@ async function main(): Promise<number> {
   }
   if (positionals[0] === 'mutants') return runMutants({ only: values.only?.split(','), hours: hours ?? 24, print });
   if (positionals.length > 0) throw new UsageError(`unknown command ${positionals[0]}`);
+  if (values.cluster === true) return runCluster(values, from);
   if (values.seed !== undefined) return runSeed(wholeNumber('--seed', values.seed), safetyMs);
   if (hours !== undefined) return runHours(hours, from);
   if (values.shrink !== undefined) return runShrink(wholeNumber('--shrink', values.shrink), safetyMs);
   if (values.directed === true) return runDirected();
   if (values.search !== undefined) return runSearch(wholeNumber('--search', values.search), from, safetyMs);
   throw new UsageError('no option was given');
+}
+
+async function runCluster(values: ReturnType<typeof parse>['values'], from: number): Promise<number> {
+  // It imports the whole product, which takes seconds without the compile cache.
+  enableCompileCache();
+  const commands = await import('./commands/cluster-command.ts');
+  const traces = values.trace === true;
+  if (values.hours !== undefined || values.directed === true)
+    throw new UsageError('--hours and --directed cannot be used with --cluster');
+  if (values.seed !== undefined) return commands.runClusterSeed(wholeNumber('--seed', values.seed), { traces });
+  if (values.shrink !== undefined) return commands.shrinkClusterSeed(wholeNumber('--shrink', values.shrink));
+  if (values.replay !== undefined) return commands.replayScenarios(values.replay, { traces });
+  const isTimed = values.minutes !== undefined;
+  return commands.searchCluster({
+    from,
+    seeds: wholeNumber('--search', values.search ?? (isTimed ? '1000000000' : '100')),
+    minutes: positive('--minutes', values.minutes ?? '1000000'),
+    keepsGoing: values['keep-going'] === true,
+    printsHashes: values.hashes === true,
+  });
 }
 
 function parse() {
@@ -56,6 +88,12 @@ function parse() {
         directed: { type: 'boolean' },
         search: { type: 'string' },
         only: { type: 'string' },
+        cluster: { type: 'boolean' },
+        minutes: { type: 'string' },
+        'keep-going': { type: 'boolean' },
+        hashes: { type: 'boolean' },
+        replay: { type: 'string', multiple: true },
+        trace: { type: 'boolean' },
       },
     });
   } catch (error) {

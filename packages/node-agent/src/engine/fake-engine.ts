@@ -130,6 +130,11 @@ export class FakeEngine implements Engine {
     if (!isUsed) this.#images.delete(reference);
   }
 
+  /** All containers, without the latency of a call. */
+  get records(): readonly ContainerRecord[] {
+    return [...this.#containers.values()].map(({ record }) => record);
+  }
+
   specOf(containerId: string): ContainerSpec | undefined {
     return this.#containers.get(containerId)?.spec;
   }
@@ -158,9 +163,7 @@ export class FakeEngine implements Engine {
   async list(labels: Readonly<Record<string, string>>): Promise<readonly ContainerRecord[]> {
     await this.#begin('list');
     const wanted = Object.entries(labels);
-    return [...this.#containers.values()]
-      .map(({ record }) => record)
-      .filter((record) => wanted.every(([key, value]) => record.labels[key] === value));
+    return this.records.filter((record) => wanted.every(([key, value]) => record.labels[key] === value));
   }
 
   async inspect(containerId: string): Promise<ContainerRecord> {

@@ -1,0 +1,253 @@
+import {
+  assignCaller,
+  type GatewayCoreOptions,
+  openCore,
+  openGatewayCore,
+  placeholderSigner,
+  ServerClients,
+  startCoreLoops,
+} from '@berth/control-plane';
+import { defaultTimings } from '@berth/controllers';
+import {
+  dataDirectoryId,
+  type EmbeddedStore,
+  type EmbeddedStoreOptions,
+  type OpenCoreLink,
+  openEmbeddedStore,
+  PeerCredentials,
+  runCore,
+  type Store,
+  StoreError,
+  type WatchSink,
+} from '@berth/store';
+import type { RpcNetwork } from '@berth/wire';
+import { SeededRandom } from '@berth/world';
+import { credentials, ServerCredentials, status } from '@grpc/grpc-js';
+import { SimDisk } from '../machine/disk.ts';
+import { type Host, orderedDelivery, SimProcess } from '../machine/host.ts';
+import { simulatedRpc } from '../machine/rpc-client.ts';
+import type { ServerCall } from '../machine/rpc-server.ts';
+import { gatewayPort, peerPort } from '../scenario/scenario.ts';
+import { type ClusterHost, clusterSettings, type Environment, logOf } from './environment.ts';
+
+const dataDirectory = '/data';
+const tls = { ca: '', cert: '', key: '' };
+const caBundle = 'simulated CA';
+const threadDelayMs = 0.05;
+const shortLog = {
+  log: { checkpointEntries: 20, trailingEntries: 5, snapshotChunkBytes: 32 * 1024 },
+  retention: { historyMs: 20_000 },
+  maintenanceEveryMs: 5_000,
+};
+
+export interface RunningServer {
+  readonly store: EmbeddedStore;
+  readonly core: ReturnType<typeof openCore>;
+}
+
+/** A server: the product's store, core, gateway and loops on a simulated machine. */
+export class ServerHost implements ClusterHost {
+  readonly host: Host;
+  readonly disk: SimDisk;
+  readonly addresses: EmbeddedStoreOptions['member'];
+  readonly #environment: Environment;
+  readonly #random: SeededRandom;
+  #starts = 0;
+  process: SimProcess | undefined;
+  /** Undefined while the server is down or starting. */
+  running: RunningServer | undefined;
+  /** How an empty disk is initialized. */
+  found: NonNullable<EmbeddedStoreOptions['found']> = { kind: 'bootstrap' };
+  /** The delay of watch events, as with a remote store. */
+  watchDelayMs = 0;
+  /** Some writes that were applied are answered with a timeout. */
+  losesAnswers = false;
+
+  constructor(environment: Environment, host: Host) {
+    const { seed, settings } = environment.scenario;
+    const { ip, name } = host;
+    this.host = host;
+    this.#environment = environment;
+    this.#random = new SeededRandom(seed, name);
+    this.disk = new SimDisk(this.#random, settings.syncMs);
+    this.addresses = {
+      name,
+      apiAddress: `${ip}:6443`,
+      gatewayAddress: `${ip}:${gatewayPort}`,
+      peerAddress: `${ip}:${peerPort}`,
+    };
+  }
+
+  /** The ID that this server presents when it asks to join. */
+  directoryId(): Promise<string> {
+    const process = this.#newProcess();
+    return dataDirectoryId(dataDirectory, process.world.random, this.disk.openedBy(process));
+  }
+
+  start(): void {
+    const process = this.#newProcess();
+    this.process = process;
+    this.#open(process).catch((error: unknown) => this.#environment.observer.crashed(this.host.name, error));
+  }
+
+  kill(): void {
+    this.process?.kill();
+    this.process = undefined;
+    this.running = undefined;
+  }
+
+  losePower(): void {
+    this.disk.losePower();
+  }
+
+  #newProcess(): SimProcess {
+    const { virtual } = this.#environment;
+    return new SimProcess(virtual, this.host, virtual.randomOf(`${this.host.name} ${this.#starts++}`));
+  }
+
+  async #open(process: SimProcess): Promise<void> {
+    const { network, observer, scenario } = this.#environment;
+    const { world } = process;
+    const rpc = simulatedRpc(network, process);
+    const embedded = await this.#openStore(process, rpc);
+    observer.storeOpened(this.host.name, embedded);
+    const store = this.#withFaults(embedded, process);
+    const self = { memberId: embedded.memberId, ...this.addresses };
+    const log = logOf(self.name, observer) as unknown as GatewayCoreOptions['log'];
+    const core = openCore(store, world, { self, settings: clusterSettings, signer: placeholderSigner(caBundle), log });
+    const { directory, usage } = await openGatewayCore(
+      {
+        ...core,
+        recordEvent: core.events.record,
+        clusterDomain: clusterSettings.clusterDomain,
+        authorities: () => caBundle,
+        removal: () => undefined,
+        clients: new ServerClients(credentials.createInsecure(), rpc),
+        listener: listenerOf(self.gatewayAddress, rpc),
+      },
+      new AsyncDisposableStack(),
+    );
+    startCoreLoops(core, {
+      sessions: directory,
+      usage,
+      timings: { lostPodLifetimeMs: scenario.settings.lostPodLifetimeMs },
+      agentsExpectedFromMs: world.clock.monotonicMs() + 2 * defaultTimings.newLeaderGraceMs,
+    });
+    if (process.isAlive) this.running = { store: embedded, core };
+  }
+
+  #openStore(process: SimProcess, rpc: RpcNetwork): Promise<EmbeddedStore> {
+    const { observer, scenario, virtual } = this.#environment;
+    const { hasShortLog, tickMs } = scenario.settings;
+    const { world } = process;
+    const disk = this.disk.openedBy(process);
+    const openCoreLink: OpenCoreLink = (options, receive) => {
+      const toMain = orderedDelivery(virtual, (run) => process.deliver(run));
+      const toCore = orderedDelivery(virtual, (run) => process.deliver(run));
+      const ended = Promise.withResolvers<void>();
+      const take = runCore(
+        world,
+        options,
+        { post: (message) => toMain(threadDelayMs, () => receive(message)), end: ended.resolve },
+        { disk, rpc, credentials: new TrustingCredentials(tls) },
+      );
+      const post = (message: Parameters<typeof take>[0]): void => toCore(threadDelayMs, () => take(message));
+      const stop = (): Promise<void> => {
+        post({ kind: 'stop' });
+        return ended.promise;
+      };
+      return { post, stop, waitForFailedStart: () => ended.promise };
+    };
+    const fail = (reason: string): void => observer.crashed(this.host.name, reason);
+    return openEmbeddedStore({
+      world,
+      ports: { disk, openCoreLink },
+      dataDirectory,
+      member: this.addresses,
+      tls,
+      found: this.found,
+      timings: { tickMs, heartbeatMs: 2 * tickMs },
+      ...(hasShortLog ? shortLog : {}),
+      onFatal: fail,
+      onDamage: fail,
+    });
+  }
+
+  #withFaults(store: Store, process: SimProcess): Store {
+    const { observer, virtual } = this.#environment;
+    const txn: Store['txn'] = async (request) => {
+      const response = await store.txn(request);
+      observer.acknowledged(request, response);
+      if (!this.losesAnswers || this.#random.chance(0.7)) return response;
+      throw new StoreError('timeout', 'request timed out: the write may have been applied, or may still be applied');
+    };
+    const watch: Store['watch'] = (request, sink) => {
+      const send = orderedDelivery(virtual, (run) => process.deliver(run));
+      let waiting = 0;
+      let isOpen = true;
+      const pass = (run: () => boolean): boolean => {
+        if (waiting === 0 && this.watchDelayMs === 0) return run();
+        waiting++;
+        send(this.watchDelayMs, () => {
+          waiting--;
+          if (isOpen) run();
+        });
+        return true;
+      };
+      const delayed: WatchSink = {
+        events: (events, revision) => pass(() => sink.events(events, revision)),
+        bookmark: (revision) => pass(() => sink.bookmark?.(revision) ?? true),
+        end: (reason) => void pass(() => sink.end(reason) === undefined),
+      };
+      const watching = store.watch(request, delayed);
+      return {
+        [Symbol.dispose]() {
+          isOpen = false;
+          watching[Symbol.dispose]();
+        },
+      };
+    };
+    return {
+      clusterId: store.clusterId,
+      txn,
+      watch,
+      range: (request) => store.range(request),
+      compact: (revision) => store.compact(revision),
+      status: () => store.status(),
+      onLeadership: (listener) => store.onLeadership(listener),
+      revisionAt: (wallMs) => store.revisionAt(wallMs),
+      history: (request) => store.history(request),
+      [Symbol.asyncDispose]: () => store[Symbol.asyncDispose](),
+    };
+  }
+}
+
+/** The simulated network has no certificates to verify. */
+class TrustingCredentials extends PeerCredentials {
+  override errorOf(): undefined {
+    return undefined;
+  }
+}
+
+function listenerOf(address: string, rpc: RpcNetwork): GatewayCoreOptions['listener'] {
+  const identify =
+    <Call extends object, Rest extends unknown[]>(handler: (call: Call, ...rest: Rest) => void) =>
+    (call: Call, ...rest: Rest): void => {
+      const { name, role } = (call as unknown as ServerCall).caller;
+      assignCaller(call, { identity: { kind: role, name }, keyHash: '', issuedMs: 0, certificate: Buffer.alloc(0) });
+      handler(call, ...rest);
+    };
+  const refuse = (_call: unknown, respond: (error: { code: status; details: string }) => void): void =>
+    respond({ code: status.UNIMPLEMENTED, details: 'this call is not simulated' });
+  return {
+    address,
+    rpc,
+    credentials: ServerCredentials.createInsecure(),
+    authenticator: { stream: identify, unary: identify },
+    issuePodToken: refuse,
+    requestPodCertificate: refuse,
+    issueServingCertificate: refuse,
+    reviewKubeletRequest: refuse,
+    checkHealth: refuse,
+  };
+}

@@ -1,0 +1,261 @@
+import {
+  type ApiObject,
+  type Deployment,
+  type Node,
+  type ReplicaSet,
+  resources,
+  type StatefulSet,
+  type Stored,
+} from '@berth/api';
+import type { ObjectChange } from '@berth/registry';
+import { userFinalizer } from '../scenario/manifests.ts';
+import type { Settings } from '../scenario/scenario.ts';
+import { obstacleOf } from './placement.ts';
+import {
+  appOf,
+  conditionOf,
+  isActive,
+  isDeleting,
+  isDisconnected,
+  isFinished,
+  isReady,
+  type StoredPod,
+  type StoredState,
+} from './stored-state.ts';
+import type { Fail } from './violation.ts';
+
+/** A controller may act on a cache that lacks a disturbance of this age. */
+const disturbanceMs = 15_000;
+const flapWindowMs = 10_000;
+const writesPerWindowMax = 120;
+const readinessChangesPerWindowMax = 12;
+/** After an outage of all nodes, the others have 30 s to follow the first. The rest is tolerance. */
+const outageRecoveryMs = 25_000;
+
+/** A period in which no agent had a session. */
+export interface Outage {
+  /** The last time at which it was seen. */
+  readonly untilMs: number;
+  /** The nodes whose agents have had a session since. */
+  readonly returned: Set<string>;
+}
+
+/** The invariants that every change of an object must keep. */
+export class ObjectChecks {
+  readonly #state: StoredState;
+  readonly #settings: Settings;
+  readonly #fail: Fail;
+  readonly #nowMs: () => number;
+  readonly #writeTimes = new Map<string, number[]>();
+  /** The fewest and most replicas that each Deployment ever had, by UID. */
+  readonly #replicas = new Map<string, { readonly least: number; readonly most: number }>();
+  /** When a pod of each workload last lost its readiness for a reason other than a rollout or an eviction. */
+  readonly #disturbedMs = new Map<string, number>();
+  /** The last state of each StatefulSet that was deleted and not created again. */
+  readonly #deletedSets = new Map<string, Stored<StatefulSet>>();
+  /** The UIDs of the pods that the user deletes. */
+  readonly deletedByUser: Set<string> = new Set();
+  /** The UIDs of the pods that were deleted while their node was lost. Their containers may still run. */
+  readonly abandoned: Set<string> = new Set();
+  outage: Outage | undefined;
+  /** The user deletes everything, so owners and finalizers no longer protect anything. */
+  isTearingDown = false;
+
+  constructor(state: StoredState, settings: Settings, fail: Fail, nowMs: () => number) {
+    this.#state = state;
+    this.#settings = settings;
+    this.#fail = fail;
+    this.#nowMs = nowMs;
+  }
+
+  /** Call after the state contains the whole transaction. */
+  check({ after, before, key, resource }: ObjectChange): void {
+    this.#countWrite(`${resource} ${key} is written`, writesPerWindowMax);
+    const beginsDeletion = before !== undefined && !isDeleting(before) && (after === undefined || isDeleting(after));
+    if (!this.isTearingDown) {
+      if (after === undefined && before?.metadata.finalizers?.includes(userFinalizer))
+        this.#fail(7, `${resource} ${key} was removed in spite of its finalizer`);
+      if (beginsDeletion) this.#checkDeletion(resource, key, before);
+    }
+    const pair = <T>(): [T | undefined, T | undefined] => [before as T | undefined, after as T | undefined];
+    if (resource === resources.pods.resource) this.#checkPod(key, ...pair<StoredPod>());
+    if (resource === resources.nodes.resource) this.#checkNode(key, ...pair<Stored<Node>>());
+    if (resource === resources.services.resource) this.#checkServices();
+    if (resource === resources.replicaSets.resource) this.#checkSurge(...pair<Stored<ReplicaSet>>());
+    if (resource === resources.deployments.resource && after !== undefined)
+      this.#noteReplicas(after as unknown as Stored<Deployment>);
+    if (resource === resources.statefulSets.resource) {
+      if (after === undefined) this.#deletedSets.set(key, before as unknown as Stored<StatefulSet>);
+      else this.#deletedSets.delete(key);
+    }
+  }
+
+  #countWrite(what: string, max: number): void {
+    const nowMs = this.#nowMs();
+    const times = [...(this.#writeTimes.get(what) ?? []).filter((atMs) => atMs > nowMs - flapWindowMs), nowMs];
+    this.#writeTimes.set(what, times);
+    if (times.length > max) this.#fail(10, `${what} more than ${max} times in ${flapWindowMs / 1000} s`);
+  }
+
+  #checkDeletion(resource: string, key: string, object: Stored<ApiObject>): void {
+    const owner = object.metadata.ownerReferences?.find(({ controller }) => controller);
+    const living = [...this.#state.indexes.values()].flatMap((index) => index.list(object.metadata.namespace ?? ''));
+    if (resource === resources.persistentVolumeClaims.resource && owner !== undefined) {
+      const set = this.#deletedSets.get(`${object.metadata.namespace}/${owner.name}`);
+      const policy = set?.spec.persistentVolumeClaimRetentionPolicy?.whenDeleted;
+      const wasObserved = set?.status?.observedGeneration === set?.metadata.generation;
+      if (set?.metadata.uid === owner.uid && policy === 'Retain' && wasObserved)
+        this.#fail(7, `claim ${key} was deleted with its StatefulSet, whose policy was Retain`);
+    }
+    // Owners delete their pods and their old revisions, but neither claims nor ReplicaSets that have replicas.
+    const isNeeded =
+      resource === resources.persistentVolumeClaims.resource ||
+      (resource === resources.replicaSets.resource && (object as unknown as ReplicaSet).spec.replicas !== 0);
+    if (isNeeded && living.some((other) => other.metadata.uid === owner?.uid && !isDeleting(other)))
+      this.#fail(7, `${resource} ${key} was deleted, although its owner ${owner?.name} exists`);
+  }
+
+  #checkNode(name: string, before: Stored<Node> | undefined, after: Stored<Node> | undefined): void {
+    if (conditionOf(before, 'Ready')?.status !== conditionOf(after, 'Ready')?.status)
+      this.#countWrite(`the readiness of ${name} changes`, readinessChangesPerWindowMax);
+    const nodes = this.#state.of(resources.nodes).list();
+    this.#checkUnique(
+      'pod CIDR',
+      nodes.map(({ spec }) => spec.podCIDR),
+    );
+  }
+
+  #checkServices(): void {
+    const specs = this.#state
+      .of(resources.services)
+      .list()
+      .map(({ spec }) => spec);
+    this.#checkUnique(
+      'cluster IP',
+      specs.map(({ clusterIP }) => (clusterIP === 'None' ? undefined : clusterIP)),
+    );
+    this.#checkUnique(
+      'node port',
+      specs.map(({ ports }) => ports?.[0]?.nodePort),
+    );
+  }
+
+  #checkUnique(what: string, values: readonly (string | number | undefined)[]): void {
+    const twice = values.find((value, at) => value !== undefined && values.indexOf(value) !== at);
+    if (twice !== undefined) this.#fail(4, `the ${what} ${twice} is given twice`);
+  }
+
+  #checkPod(key: string, before: StoredPod | undefined, after: StoredPod | undefined): void {
+    if (before === undefined && after !== undefined) this.#checkNewPod(key, after);
+    if (after?.spec.nodeName !== undefined && before?.spec.nodeName === undefined) this.#checkBinding(key, after);
+    if (before === undefined) return;
+    const { uid } = before.metadata;
+    if (after === undefined && isDisconnected(before)) this.abandoned.add(uid);
+    if (after !== undefined && before.spec.nodeName !== undefined && after.spec.nodeName !== before.spec.nodeName)
+      this.#fail(3, `pod ${key} moved from ${before.spec.nodeName} to ${after.spec.nodeName}`);
+    if (after !== undefined && isFinished(before) && after.status?.phase !== before.status?.phase)
+      this.#fail(7, `pod ${key} went from ${before.status?.phase} to ${after.status?.phase}`);
+    if (isDisconnected(after) && !isDisconnected(before))
+      this.#checkOutage(`pod ${key} was marked as lost`, before, outageRecoveryMs);
+    if (isDeleting(before)) return;
+    const reason = conditionOf(after, 'DisruptionTarget')?.reason;
+    if (after !== undefined && isDeleting(after) && reason === 'DeletionByTaintManager') {
+      const toleratedMs = 1000 * Number(before.spec.tolerations?.[0]?.tolerationSeconds ?? 0);
+      this.#checkOutage(`pod ${key} was evicted`, before, toleratedMs);
+    }
+    if (!isReady(before)) return;
+    const isStopped = after === undefined || isDeleting(after);
+    const isOrderly =
+      isStopped && !this.deletedByUser.has(uid) && (reason ?? 'EvictionByEvictionAPI') === 'EvictionByEvictionAPI';
+    if (isOrderly) this.#checkAvailability(key, before, reason !== undefined);
+    if (isStopped ? !isOrderly : !isReady(after)) this.#disturbedMs.set(appOf(before), this.#nowMs());
+    // A rollout may not have seen the eviction yet.
+    if (isStopped && reason !== undefined) this.#disturbedMs.set(`rollout ${appOf(before)}`, this.#nowMs());
+    else if (isStopped) this.#disturbedMs.set(`budget ${appOf(before)}`, this.#nowMs());
+  }
+
+  /** The time in which no node had contact with the servers does not count against a node. */
+  #checkOutage(what: string, pod: StoredPod, graceMs: number): void {
+    const { outage } = this;
+    if (outage === undefined || outage.returned.has(pod.spec.nodeName ?? '')) return;
+    const sinceMs = this.#nowMs() - outage.untilMs;
+    if (sinceMs < graceMs)
+      this.#fail(
+        13,
+        `${what} ${(sinceMs / 1000).toFixed(1)} s after an outage of all nodes, instead of ${graceMs / 1000} s or more`,
+      );
+  }
+
+  #checkNewPod(key: string, pod: StoredPod): void {
+    const { namespace, ownerReferences } = pod.metadata;
+    const count = this.#state.of(resources.pods).list(namespace).filter(isActive).length;
+    if (namespace === 'limited' && count > this.#settings.podQuota)
+      this.#fail(4, `pod ${key} is number ${count} in a namespace with a quota of ${this.#settings.podQuota}`);
+    const deployment = this.#deploymentOf(pod);
+    if (deployment?.spec.strategy?.type !== 'Recreate') return;
+    const ownerOf = (uid: string | undefined) =>
+      this.#state
+        .of(resources.replicaSets)
+        .ownedBy(deployment.metadata.uid)
+        .find((set) => set.metadata.uid === uid);
+    const own = ownerOf(ownerReferences?.[0]?.uid);
+    const old = this.#state.podsOf(deployment.metadata).find((other) => {
+      const set = ownerOf(other.metadata.ownerReferences?.[0]?.uid);
+      return set !== undefined && set !== own && isReady(other) && !isDeleting(other);
+    });
+    if (own !== undefined && old !== undefined && this.#isCalm(appOf(pod)))
+      this.#fail(6, `pod ${key} was created beside ${old.metadata.name} in spite of the strategy Recreate`);
+  }
+
+  #checkBinding(key: string, pod: StoredPod): void {
+    const node = this.#state.of(resources.nodes).get(pod.spec.nodeName ?? '');
+    const limits = { cpuMillis: this.#settings.nodeCpuMillis, strict: false };
+    const obstacle = node === undefined ? 'it does not exist' : obstacleOf(this.#state, pod, node, limits);
+    if (obstacle !== undefined) this.#fail(3, `pod ${key} was bound to ${pod.spec.nodeName}, although ${obstacle}`);
+  }
+
+  #noteReplicas({ metadata: { uid }, spec: { replicas = 1 } }: Stored<Deployment>): void {
+    const { least = replicas, most = replicas } = this.#replicas.get(uid) ?? {};
+    this.#replicas.set(uid, { least: Math.min(least, replicas), most: Math.max(most, replicas) });
+  }
+
+  #checkSurge(before: Stored<ReplicaSet> | undefined, after: Stored<ReplicaSet> | undefined): void {
+    const deployment = after && this.#deploymentOf(after);
+    if (deployment === undefined || (after?.spec.replicas ?? 0) <= (before?.spec.replicas ?? 0)) return;
+    const { metadata, spec } = deployment;
+    const sets = this.#state.of(resources.replicaSets).ownedBy(metadata.uid);
+    const total = sets.reduce((sum, set) => sum + (set.spec.replicas ?? 0), 0);
+    const max = (this.#replicas.get(metadata.uid)?.most ?? 0) + Number(spec.strategy?.rollingUpdate?.maxSurge ?? 0);
+    if (total > max)
+      this.#fail(6, `the ReplicaSets of ${metadata.name} have ${total} replicas, and at most ${max} are allowed`);
+  }
+
+  #checkAvailability(key: string, pod: StoredPod, isEviction: boolean): void {
+    const name = { namespace: pod.metadata.namespace ?? '', name: appOf(pod) };
+    const ready = this.#state.podsOf(name).filter((other) => isReady(other) && !isDeleting(other)).length;
+    if (this.isTearingDown || !this.#isCalm(name.name)) return;
+    if (isEviction) {
+      const budget = this.#state.of(resources.podDisruptionBudgets).get(`${name.namespace}/${name.name}`);
+      const min = Number(budget?.spec?.minAvailable ?? 0);
+      if (ready < min && this.#isCalm(`budget ${name.name}`))
+        this.#fail(6, `the eviction of pod ${key} left ${ready} ready pods, and its budget demands ${min}`);
+      return;
+    }
+    const deployment = this.#deploymentOf(pod);
+    const bounds = deployment?.spec.strategy?.rollingUpdate;
+    if (deployment === undefined || bounds === undefined || !this.#isCalm(`rollout ${name.name}`)) return;
+    const sets = this.#state.of(resources.replicaSets).ownedBy(deployment.metadata.uid);
+    if (!sets.some(({ metadata }) => metadata.uid === pod.metadata.ownerReferences?.[0]?.uid)) return;
+    const min = (this.#replicas.get(deployment.metadata.uid)?.least ?? 0) - Number(bounds.maxUnavailable);
+    if (ready < min) this.#fail(6, `the deletion of pod ${key} left ${ready} ready pods, and its rollout needs ${min}`);
+  }
+
+  #isCalm(name: string): boolean {
+    return this.#nowMs() - (this.#disturbedMs.get(name) ?? Number.NEGATIVE_INFINITY) > disturbanceMs;
+  }
+
+  #deploymentOf(object: ApiObject): Stored<Deployment> | undefined {
+    const deployment = this.#state.of(resources.deployments).get(`${object.metadata.namespace}/${appOf(object)}`);
+    return deployment === undefined || isDeleting(deployment) ? undefined : deployment;
+  }
+}

@@ -1,0 +1,180 @@
+import { inspect } from 'node:util';
+import { resources } from '@berth/api';
+import { agentParts } from '@berth/node-agent';
+import type { ObjectChange } from '@berth/registry';
+import type { Revision, Store, StoreEvent, TxnRequest, TxnResponse } from '@berth/store';
+import type { VirtualWorld } from '@berth/world';
+import { TraceHash } from '../../world/trace-hash.ts';
+import type { Cluster } from '../hosts/cluster.ts';
+import type { HostObserver } from '../hosts/environment.ts';
+import type { Settings } from '../scenario/scenario.ts';
+import { ObjectChecks } from './object-checks.ts';
+import { claimKeyOf } from './placement.ts';
+import { StoreChecks } from './store-checks.ts';
+import { conditionOf, isActive, type StoredPod, StoredState } from './stored-state.ts';
+import type { Fail, Violation } from './violation.ts';
+
+const sampleMs = 250;
+/** Agents that move to another server are without a session for less than this. */
+const outageMs = 1_000;
+
+/** Watches a run from outside, checks the invariants that must always hold, and keeps the first violation. */
+export class Observer implements HostObserver {
+  readonly state: StoredState = new StoredState();
+  readonly objects: ObjectChecks;
+  readonly hash: TraceHash = new TraceHash();
+  readonly #virtual: VirtualWorld;
+  readonly #store: StoreChecks;
+  readonly #listeners = new Set<(changes: readonly ObjectChange[]) => void>();
+  /** The last state of every pod that was ever bound, by UID. */
+  readonly #boundPods = new Map<string, StoredPod>();
+  /** Lines are rendered at the end, when the causes of the writes are known. */
+  readonly #trace: { readonly atMs: number; readonly line: () => string }[] | undefined;
+  #cluster: Cluster | undefined;
+  /** The virtual time of the first step. */
+  startMs = 0;
+  violation: Violation | undefined;
+
+  constructor(virtual: VirtualWorld, settings: Settings, { traces }: { readonly traces: boolean }) {
+    this.#virtual = virtual;
+    this.#trace = traces ? [] : undefined;
+    this.objects = new ObjectChecks(this.state, settings, this.fail, () => virtual.nowMs);
+    this.#store = new StoreChecks(this.state, this.fail, (...commit) => this.#committed(...commit));
+  }
+
+  readonly fail: Fail = (invariant, message) => {
+    this.violation ??= { invariant, message, atMs: Math.round(this.#virtual.nowMs - this.startMs) };
+  };
+
+  get trace(): readonly string[] {
+    return (this.#trace ?? []).map(
+      ({ atMs, line }) => `${((atMs - this.startMs) / 1000).toFixed(3).padStart(8)} ${line()}`,
+    );
+  }
+
+  note(line: () => string): void {
+    this.#trace?.push({ atMs: this.#virtual.nowMs, line });
+  }
+
+  /** The listener is called for each transaction, with its changes of objects other than events. */
+  onCommit(listener: (changes: readonly ObjectChange[]) => void): Disposable {
+    this.#listeners.add(listener);
+    return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
+  }
+
+  /** Starts the periodic checks. */
+  watch(cluster: Cluster): void {
+    this.#cluster = cluster;
+    let connectedMs: number | undefined;
+    this.#virtual.timers.every(sampleMs, () => {
+      const { nowMs } = this.#virtual;
+      this.#store.checkAcknowledged();
+      for (const { host, running } of cluster.servers)
+        if (running !== undefined) this.#store.checkCache(host.name, running.core.cache);
+      const connected = cluster.nodes.filter(({ host, running }) => host.isUp && running?.session.connected);
+      if (connected.length > 0) connectedMs = nowMs;
+      else if (nowMs - (connectedMs ?? nowMs) >= outageMs)
+        this.objects.outage = { untilMs: nowMs, returned: new Set() };
+      for (const { host } of connected) this.objects.outage?.returned.add(host.name);
+    });
+  }
+
+  storeOpened(server: string, store: Store): void {
+    this.#store.follow(server, store);
+  }
+
+  acknowledged(request: TxnRequest, response: TxnResponse): void {
+    this.#store.acknowledged(request, response);
+  }
+
+  containerStarted(node: string, container: agentParts.ContainerRecord): void {
+    this.hash.add(this.#virtual.nowMs * 1000);
+    this.note(() => `${node} starts ${container.name}`);
+    const identity = agentParts.parseIdentity(container.labels);
+    const pod = this.#boundPods.get(identity?.uid ?? '');
+    if (identity === undefined || pod?.spec.nodeName !== node)
+      return this.fail(12, `${node} started ${container.name}, whose pod is not bound to it`);
+    const { abandoned } = this.objects;
+    for (const other of this.#cluster?.nodes.flatMap(({ engine }) => engine.containers) ?? []) {
+      const rival =
+        other.state.kind === 'running' && other !== container ? agentParts.parseIdentity(other.labels) : undefined;
+      if (rival === undefined) continue;
+      if (rival.role === 'sandbox' && identity.role === 'sandbox' && rival.podIp === identity.podIp)
+        this.fail(4, `the pods ${rival.pod} and ${identity.pod} both have the address ${rival.podIp}`);
+      if (rival.role === 'sandbox' || identity.role === 'sandbox') continue;
+      if (rival.uid === identity.uid) {
+        if (rival.container === identity.container)
+          this.fail(5, `container ${rival.container} of pod ${rival.pod} runs twice`);
+        continue;
+      }
+      const rivalPod = this.#boundPods.get(rival.uid);
+      const claim = claimKeyOf(pod);
+      if (claim !== undefined && rivalPod !== undefined && claimKeyOf(rivalPod) === claim)
+        this.fail(5, `the pods ${rival.pod} and ${identity.pod} both write to claim ${claim}`);
+      if (rival.pod === identity.pod && !abandoned.has(rival.uid) && !abandoned.has(identity.uid))
+        this.fail(5, `pod ${identity.pod} runs twice`);
+    }
+  }
+
+  containerStopping(node: string, container: agentParts.ContainerRecord): void {
+    this.note(() => `${node} stops ${container.name}`);
+    const identity = agentParts.parseIdentity(container.labels);
+    const pod = identity?.role === 'container' ? this.state.podWithUid(identity.uid) : undefined;
+    if (pod !== undefined && isActive(pod))
+      this.fail(8, `${node} stopped ${container.name}, although its pod should run`);
+  }
+
+  configReceived(node: string, key: string): void {
+    if (!key.startsWith('Secret/')) return;
+    const usesSecret = ({ metadata, spec }: StoredPod): boolean =>
+      spec.nodeName === node &&
+      (spec.volumes ?? []).some(({ secret }) => key === `Secret/${metadata.namespace}/${secret?.secretName}`);
+    if (![...this.#boundPods.values()].some(usesSecret))
+      this.fail(9, `${node} got ${key}, which none of its pods uses`);
+  }
+
+  crashed(host: string, error: unknown): void {
+    this.fail(10, `${host} crashed: ${error instanceof Error ? error.stack : String(error)}`);
+  }
+
+  logged(host: string, level: 'info' | 'warn' | 'error', fields: object, message: string): void {
+    const details = (): string =>
+      JSON.stringify(fields, (_key, value: unknown) => (value instanceof Error ? value.message : value));
+    this.note(() => `${host} ${level}: ${message} ${details()}`);
+    // The product logs the errors that it expects as warnings, and never expects an error of the language itself.
+    const bug = Object.values(fields).find((value) => value instanceof TypeError || value instanceof RangeError);
+    if (level === 'error' || bug !== undefined)
+      this.fail(10, `${host} logged "${message}": ${bug === undefined ? details() : inspect(bug)}`);
+  }
+
+  #committed(events: readonly StoreEvent[], revision: Revision, checksum: number): void {
+    this.hash.add(checksum);
+    this.hash.add(this.#virtual.nowMs * 1000);
+    const changes = this.state.apply(events, revision);
+    for (const change of changes) {
+      const pod =
+        change.resource === resources.pods.resource ? (change.after as unknown as StoredPod | undefined) : undefined;
+      if (pod?.spec.nodeName !== undefined) this.#boundPods.set(pod.metadata.uid, pod);
+      this.note(
+        () =>
+          `revision ${revision} ${describeChange(change)} (${this.#store.causes.get(revision) ?? 'not acknowledged'})`,
+      );
+      this.objects.check(change);
+    }
+    for (const listener of this.#listeners) listener(changes);
+  }
+}
+
+export function describeChange({ after, before, key, resource }: ObjectChange): string {
+  if (after === undefined) return `removes ${resource} ${key}`;
+  const { metadata, spec, status } = after as unknown as StoredPod & { readonly spec?: { readonly replicas?: number } };
+  const facts = [
+    spec?.nodeName,
+    spec?.replicas === undefined ? undefined : `replicas=${spec.replicas}`,
+    status?.phase,
+    status?.reason,
+    conditionOf({ ...(status && { status }) }, 'Ready')?.status.replace(/^/, 'Ready='),
+    metadata.deletionTimestamp && 'terminating',
+  ];
+  return [before === undefined ? 'creates' : 'updates', resource, key, ...facts].filter(Boolean).join(' ');
+}

@@ -1,0 +1,47 @@
+import { localVolumeLocation, type Node, podClaims, resources, type Stored } from '@berth/api';
+import { appOf, cpuMillisOf, isDeleting, isFinished, type StoredPod, type StoredState } from './stored-state.ts';
+
+/**
+ * Why the hard constraints of the simulated workloads keep a pod from a node; undefined if they do not. Terminating
+ * pods hold their resources, and `strict` decides whether they also count for anti-affinity.
+ */
+export function obstacleOf(
+  state: StoredState,
+  pod: StoredPod,
+  node: Stored<Node>,
+  { cpuMillis, strict }: { readonly cpuMillis: number; readonly strict: boolean },
+): string | undefined {
+  const { labels, name } = node.metadata;
+  const others = state
+    .of(resources.pods)
+    .by('node', name)
+    .filter((other) => other.metadata.uid !== pod.metadata.uid && !isFinished(other));
+  const usedMillis = others.reduce((sum, other) => sum + cpuMillisOf(other), 0);
+  if (cpuMillisOf(pod) > 0 && usedMillis + cpuMillisOf(pod) > cpuMillis)
+    return `${usedMillis}m of its ${cpuMillis}m CPU are in use`;
+  const port = hostPortOf(pod);
+  if (port !== undefined && others.some((other) => hostPortOf(other) === port)) return `host port ${port} is in use`;
+  if (Object.entries(pod.spec.nodeSelector ?? {}).some(([key, value]) => labels?.[key] !== value))
+    return 'it does not match the node selector';
+  const isSibling = (other: StoredPod): boolean => appOf(other) === appOf(pod) && (strict || !isDeleting(other));
+  if (pod.spec.affinity?.podAntiAffinity !== undefined && others.some(isSibling))
+    return 'the anti-affinity forbids another replica';
+  const volumeNode = volumeNodeOf(state, pod);
+  return volumeNode !== undefined && volumeNode !== name ? `the volume is on ${volumeNode}` : undefined;
+}
+
+function hostPortOf({ spec }: StoredPod): number | undefined {
+  return spec.containers[0]?.ports?.[0]?.hostPort;
+}
+
+/** The namespace and name of the pod's claim, if it has one. */
+export function claimKeyOf(pod: StoredPod): string | undefined {
+  const [claim] = podClaims(pod);
+  return claim === undefined ? undefined : `${pod.metadata.namespace}/${claim.name}`;
+}
+
+function volumeNodeOf(state: StoredState, pod: StoredPod): string | undefined {
+  const claim = state.of(resources.persistentVolumeClaims).get(claimKeyOf(pod) ?? '');
+  const volume = state.of(resources.persistentVolumes).get(claim?.spec?.volumeName ?? '');
+  return volume === undefined ? undefined : localVolumeLocation(volume)?.nodeName;
+}

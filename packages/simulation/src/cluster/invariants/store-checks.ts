@@ -1,0 +1,113 @@
+import { crc32 } from 'node:zlib';
+import type { ObjectCache } from '@berth/registry';
+import {
+  prefixRange,
+  type Revision,
+  type Store,
+  type StoreEvent,
+  type TxnRequest,
+  type TxnResponse,
+} from '@berth/store';
+import type { StoredState } from './stored-state.ts';
+import type { Fail } from './violation.ts';
+
+/** The checksum of each value that a revision wrote, by key; -1 for a deletion. */
+type Written = ReadonlyMap<string, number>;
+
+/** Invariants 1 and 2: one history for all servers, which contains every acknowledged write. */
+export class StoreChecks {
+  readonly #state: StoredState;
+  readonly #fail: Fail;
+  readonly #committed: (events: readonly StoreEvent[], revision: Revision, checksum: number) => void;
+  readonly #history = new Map<number, Written>();
+  /** The first and last revision that was written with the fence of each term. */
+  readonly #terms = new Map<number, { first: number; last: number }>();
+  /** Acknowledged writes whose revision no watch has delivered yet. */
+  #acknowledged: { readonly revision: number; readonly puts: readonly (readonly [string, number])[] }[] = [];
+  /** The cause of each acknowledged revision, for traces. */
+  readonly causes: Map<number, string> = new Map();
+
+  /** `committed` is called once for each revision, in order, when the first server applies it. */
+  constructor(
+    state: StoredState,
+    fail: Fail,
+    committed: (events: readonly StoreEvent[], revision: Revision, checksum: number) => void,
+  ) {
+    this.#state = state;
+    this.#fail = fail;
+    this.#committed = committed;
+  }
+
+  follow(server: string, store: Store): void {
+    const { compactRevision, revision } = store.status();
+    // A restarted server may have applied entries that no server had applied before.
+    let next = Math.max(compactRevision, Math.min(revision, this.#state.revision) + 1, 2);
+    store.watch(
+      { ...prefixRange('/'), startRevision: next as Revision },
+      {
+        events: (events, at) => {
+          if (at !== next) this.#fail(2, `a watch on ${server} got revision ${at} instead of ${next}`);
+          next = at + 1;
+          this.#compare(server, events, at);
+          return true;
+        },
+        end: ({ kind }) =>
+          kind === 'compacted' ? this.follow(server, store) : this.#fail(2, `a watch on ${server} ended: ${kind}`),
+      },
+    );
+  }
+
+  acknowledged({ cause = '', fence, success }: TxnRequest, { revision, succeeded }: TxnResponse): void {
+    const puts = success.filter((operation) => operation.kind === 'put');
+    if (!succeeded || puts.length === 0) return;
+    this.causes.set(revision, cause);
+    this.#acknowledged.push({ revision, puts: puts.map(({ key, value }) => [key, crc32(value)]) });
+    if (fence === undefined) return;
+    const term = Number(fence.token);
+    for (const [other, { first, last }] of this.#terms) {
+      if ((other > term && first < revision) || (other < term && last > revision))
+        this.#fail(1, `the writes of the leaders of terms ${term} and ${other} overlap at revision ${revision}`);
+    }
+    const { first = revision, last = revision } = this.#terms.get(term) ?? {};
+    this.#terms.set(term, { first: Math.min(first, revision), last: Math.max(last, revision) });
+  }
+
+  /** Call periodically. */
+  checkAcknowledged(): void {
+    this.#acknowledged = this.#acknowledged.filter(({ puts, revision }) => {
+      const written = this.#history.get(revision);
+      const lost = written && puts.find(([key, checksum]) => written.get(key) !== checksum);
+      if (lost !== undefined) this.#fail(1, `the acknowledged write of ${lost[0]} is not in revision ${revision}`);
+      return written === undefined;
+    });
+  }
+
+  /** A cache can be compared only while it is at the latest revision. */
+  checkCache(server: string, cache: ObjectCache): void {
+    if (!cache.synced || cache.revision !== this.#state.revision) return;
+    for (const [resource, index] of this.#state.indexes) {
+      const [cached, stored] = [cache.of(resource).list(), index.list()];
+      const isEqual = stored.every(
+        ({ metadata }, at) => cached[at]?.metadata.resourceVersion === metadata.resourceVersion,
+      );
+      if (!isEqual || cached.length !== stored.length)
+        this.#fail(2, `the cached ${resource} of ${server} differ from the store at revision ${cache.revision}`);
+    }
+  }
+
+  #compare(server: string, events: readonly StoreEvent[], revision: Revision): void {
+    const written: Written = new Map(
+      events.map((event) => (event.kind === 'put' ? [event.kv.key, crc32(event.kv.value)] : [event.key, -1])),
+    );
+    const known = this.#history.get(revision);
+    if (known === undefined) {
+      if (revision > Math.max(this.#state.revision, 1) + 1) this.#fail(2, `${server} skipped to revision ${revision}`);
+      this.#history.set(revision, written);
+      this.#committed(events, revision, crc32([...written].join()));
+    } else if ([...known].join() !== [...written].join())
+      this.#fail(
+        1,
+        `revision ${revision} on ${server} changes ${[...written.keys()]}, but it changed ${[...known.keys()]} before, or to other values`,
+      );
+  }
+}

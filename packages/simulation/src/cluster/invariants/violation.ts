@@ -1,0 +1,34 @@
+/** The invariants, by their numbers in the manual. */
+export const invariantNames = {
+  0: 'no escape from the simulation',
+  1: 'durable writes',
+  2: 'gap-free watches',
+  3: 'valid bindings',
+  4: 'unique addresses and quotas',
+  5: 'at most one writer',
+  6: 'rollout bounds and budgets',
+  7: 'no wrong deletion',
+  8: 'no needless restart',
+  9: 'Secrets only for own pods',
+  10: 'no flapping and no unhandled error',
+  11: 'workloads converge',
+  12: 'containers and endpoints match pods',
+  13: 'only unreachable nodes are lost',
+  14: 'no write at rest',
+  15: 'same result as without faults',
+  16: 'nothing remains after deletion',
+} as const;
+
+export type Invariant = keyof typeof invariantNames;
+
+export interface Problem {
+  readonly invariant: Invariant;
+  readonly message: string;
+}
+
+export interface Violation extends Problem {
+  /** Since the first step of the scenario. */
+  readonly atMs: number;
+}
+
+export type Fail = (invariant: Invariant, message: string) => void;

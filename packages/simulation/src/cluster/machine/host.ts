@@ -1,0 +1,127 @@
+import { type Random, type Timers, timersOver, type VirtualWorld, type World } from '@berth/world';
+
+/** A simulated machine. */
+export interface Host {
+  readonly name: string;
+  readonly role: 'server' | 'node';
+  readonly ip: string;
+  readonly zone: string;
+  isUp: boolean;
+  /** How far its wall clock is ahead. */
+  skewMs: number;
+}
+
+/** The time that one turn of the event loop takes. */
+const turnMs = 0.02;
+
+/**
+ * A process on a simulated machine. Promises cannot be killed, so every event enters a process through `deliver`: a dead
+ * process gets no more timers and its I/O never settles.
+ */
+export class SimProcess {
+  readonly host: Host;
+  readonly world: World;
+  /** Aborted when the process dies. */
+  readonly died: AbortSignal;
+  readonly #death = new AbortController();
+  readonly #virtual: VirtualWorld;
+  /** The events that arrived during a pause, oldest first. */
+  readonly #held: (() => void)[] = [];
+  #pauses = 0;
+  #isDraining = false;
+  #pendingTimers = 0;
+  isAlive = true;
+
+  constructor(virtual: VirtualWorld, host: Host, random: Random) {
+    this.host = host;
+    this.died = this.#death.signal;
+    this.#virtual = virtual;
+    const startMs = virtual.nowMs;
+    const timers: Timers = {
+      ...timersOver((delayMs, run) => this.schedule(Math.max(1, delayMs), run)),
+      soon: (run) => void this.schedule(turnMs, run),
+    };
+    const clock = {
+      monotonicMs: () => virtual.clock.monotonicMs() - startMs,
+      wallMs: () => virtual.clock.wallMs() + host.skewMs,
+    };
+    this.world = { clock, timers, random };
+  }
+
+  get pendingTimers(): number {
+    return this.#pendingTimers;
+  }
+
+  /** Like `timers.after`, but without its minimum of one millisecond. */
+  schedule(delayMs: number, run: () => void): Disposable {
+    let isPending = true;
+    const end = (): void => {
+      if (isPending) this.#pendingTimers--;
+      isPending = false;
+    };
+    const fire = (): void => {
+      if (!isPending) return;
+      end();
+      run();
+    };
+    this.#pendingTimers++;
+    const timer = this.#virtual.timers.after(delayMs, () => this.deliver(fire));
+    return {
+      [Symbol.dispose]() {
+        end();
+        timer[Symbol.dispose]();
+      },
+    };
+  }
+
+  /** Runs an event now, after the pause if the process is paused, or never if it is dead. */
+  deliver(run: () => void): void {
+    if (!this.isAlive) return;
+    if (this.#pauses > 0 || this.#held.length > 0) this.#held.push(run);
+    else run();
+  }
+
+  /** Settles like the result of `work`, which runs inside the process after `delayMs`. */
+  later<T>(delayMs: number, work: () => T | PromiseLike<T>): Promise<T> {
+    return new Promise<void>((resolve) => this.schedule(delayMs, resolve)).then(work);
+  }
+
+  /** Stops the process until the result is disposed of, like SIGSTOP. */
+  pause(): Disposable {
+    this.#pauses++;
+    return {
+      [Symbol.dispose]: () => {
+        this.#pauses--;
+        if (!this.#isDraining) this.#drain();
+      },
+    };
+  }
+
+  kill(): void {
+    this.isAlive = false;
+    this.#held.length = 0;
+    this.#death.abort();
+  }
+
+  #drain(): void {
+    this.#isDraining = this.#pauses === 0 && this.#held.length > 0;
+    if (!this.#isDraining) return;
+    this.#virtual.timers.after(0, () => {
+      if (this.#pauses === 0) this.#held.shift()?.();
+      this.#drain();
+    });
+  }
+}
+
+/** Delivers events to a process in the order in which they were sent, although their delays differ. */
+export function orderedDelivery(
+  virtual: VirtualWorld,
+  deliver: (run: () => void) => void,
+): (delayMs: number, run: () => void) => void {
+  let lastMs = 0;
+  return (delayMs, run) => {
+    // Virtual time is rounded to microseconds.
+    lastMs = Math.max(lastMs + 0.002, virtual.nowMs + delayMs);
+    virtual.timers.after(lastMs - virtual.nowMs, () => deliver(run));
+  };
+}

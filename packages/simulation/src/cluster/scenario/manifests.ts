@@ -1,0 +1,117 @@
+import { hostnameLabel, type Kind, resources, zoneLabel } from '@berth/api';
+import type { Workload } from './scenario.ts';
+
+export interface Manifest {
+  readonly kind: Kind;
+  readonly namespace?: string;
+  readonly name: string;
+  readonly value: object;
+}
+
+export const userFinalizer = 'example.com/hold';
+
+const workloadKinds = {
+  Deployment: resources.deployments,
+  StatefulSet: resources.statefulSets,
+  DaemonSet: resources.daemonSets,
+  Job: resources.jobs,
+} as const;
+
+/** The name of an image says how its program behaves in the simulated engine. */
+export function imageOf({ ignoresSigterm, kind, version }: Workload): string {
+  if (kind === 'Job') return `job:${version}`;
+  return `${ignoresSigterm ? 'slow' : 'app'}:${version}`;
+}
+
+export function manifest(
+  kind: Kind,
+  namespace: string | undefined,
+  name: string,
+  body: object,
+  metadata: object = {},
+): Manifest {
+  const place = namespace === undefined ? { name } : { namespace, name };
+  const value = { apiVersion: kind.apiVersion, kind: kind.kind, metadata: { ...place, ...metadata }, ...body };
+  // The round trip drops the fields that are undefined.
+  return { kind, ...place, value: JSON.parse(JSON.stringify(value)) as object };
+}
+
+/** The objects of a workload, with the workload itself first, so that its pods may have to wait for the others. */
+export function manifestsOf(workload: Workload): readonly Manifest[] {
+  const { claim, finalizer, kind, minAvailable, name, namespace, secret, service, version } = workload;
+  const manifests: Manifest[] = [];
+  const add = (of: unknown, body: object, metadata?: object): void =>
+    void manifests.push(manifest(of as Kind, namespace, name, body, metadata));
+  const labels = { app: name };
+  add(workloadKinds[kind], { spec: specOf(workload) });
+  if (secret)
+    add(resources.secrets, { data: { version: btoa(String(version)) } }, finalizer && { finalizers: [userFinalizer] });
+  if (claim !== undefined && kind === 'Deployment') add(resources.persistentVolumeClaims, { spec: claimSpec(claim) });
+  if (minAvailable !== undefined)
+    add(resources.podDisruptionBudgets, { spec: { minAvailable, selector: { matchLabels: labels } } });
+  if (service !== undefined) {
+    const type = service === 'Headless' ? { clusterIP: 'None' } : { type: service };
+    add(resources.services, { spec: { ...type, selector: labels, ports: [{ port: 80 }] } });
+  }
+  return manifests;
+}
+
+function claimSpec(accessMode: string): object {
+  return { accessModes: [accessMode], resources: { requests: { storage: '1Gi' } } };
+}
+
+function specOf(workload: Workload): object {
+  const { bounds, claim, deletesClaims, deletesScaledClaims, name, parallel, recreate, replicas } = workload;
+  const template = { metadata: { labels: { app: name } }, spec: podSpec(workload) };
+  const selected = { selector: { matchLabels: { app: name } }, template };
+  const policy = (deletes: true | undefined): string => (deletes ? 'Delete' : 'Retain');
+  const specs: Record<Workload['kind'], object> = {
+    Deployment: { ...selected, replicas, strategy: recreate ? { type: 'Recreate' } : { rollingUpdate: bounds } },
+    StatefulSet: {
+      ...selected,
+      replicas,
+      serviceName: name,
+      podManagementPolicy: parallel ? 'Parallel' : 'OrderedReady',
+      volumeClaimTemplates: claim && [{ metadata: { name: 'data' }, spec: claimSpec(claim) }],
+      persistentVolumeClaimRetentionPolicy: {
+        whenDeleted: policy(deletesClaims),
+        whenScaled: policy(deletesScaledClaims),
+      },
+    },
+    DaemonSet: selected,
+    Job: { template, completions: replicas, parallelism: 2, backoffLimit: 100 },
+  };
+  return specs[workload.kind];
+}
+
+function podSpec(workload: Workload): object {
+  const { claim, cpuMillis, hostPort, kind, name, secret, tolerationSeconds, zone } = workload;
+  const volumes = [
+    ...(secret ? [{ name: 'secret', secret: { secretName: name } }] : []),
+    ...(claim !== undefined && kind === 'Deployment'
+      ? [{ name: 'data', persistentVolumeClaim: { claimName: name } }]
+      : []),
+  ];
+  const main = {
+    name: 'main',
+    image: imageOf(workload),
+    resources: { requests: { cpu: `${cpuMillis}m` } },
+    ports: [{ containerPort: 80, hostPort }],
+    readinessProbe: workload.probe && { exec: { command: ['check'] }, periodSeconds: 1, failureThreshold: 1 },
+    volumeMounts: claim && [{ name: 'data', mountPath: '/data' }],
+  };
+  const apart = { topologyKey: hostnameLabel, labelSelector: { matchLabels: { app: name } } };
+  return {
+    restartPolicy: kind === 'Job' ? 'Never' : 'Always',
+    terminationGracePeriodSeconds: 2,
+    automountServiceAccountToken: false,
+    initContainers: workload.initContainer && [{ name: 'init', image: 'init:1' }],
+    containers: [main, ...(workload.secondContainer ? [{ name: 'second', image: 'app:1' }] : [])],
+    volumes,
+    nodeSelector: zone && { [zoneLabel]: zone },
+    affinity: workload.onePerNode && { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [apart] } },
+    tolerations: tolerationSeconds && [
+      { key: 'node.kubernetes.io/unreachable', operator: 'Exists', effect: 'NoExecute', tolerationSeconds },
+    ],
+  };
+}

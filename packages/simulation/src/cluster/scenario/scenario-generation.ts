@@ -1,0 +1,123 @@
+import { SeededRandom } from '@berth/world';
+import {
+  type Fault,
+  gatewayPort,
+  hostNames,
+  peerPort,
+  type Scenario,
+  type Settings,
+  type Step,
+  zoneOf,
+} from './scenario.ts';
+import { drawChanges } from './workload-generation.ts';
+
+/** Draws a topology, timings, workloads and a subset of the kinds of faults. */
+export function generateScenario(seed: number): Scenario {
+  const random = new SeededRandom(seed, 'cluster scenario');
+  const settings = drawSettings(random);
+  const durationMs = random.pick([12_000, 18_000, 24_000]);
+  const steps = [...drawChanges(random, settings, durationMs), ...drawFaults(random, settings, durationMs)];
+  return { seed, settings, steps: steps.sort((a, b) => a.atMs - b.atMs) };
+}
+
+function drawSettings(random: SeededRandom): Settings {
+  return {
+    servers: random.pick([1, 1, 3, 3, 3, 3, 3, 3, 3, 5]),
+    nodes: random.between(2, 5),
+    zones: random.between(1, 3),
+    nodeCpuMillis: random.pick([1_000, 2_000, 4_000]),
+    podQuota: random.pick([3, 6, 100, 100]),
+    zoneDelayMs: random.pick([1, 5, 20]),
+    loss: random.pick([0, 0, 0, 0.002]),
+    windowBytes: random.pick([1_024, 65_536]),
+    syncMs: random.pick([1, 5, 15]),
+    engineMs: random.pick([2, 20, 80]),
+    tickMs: random.pick([50, 100, 100]),
+    hasShortLog: random.chance(0.4),
+    lostPodLifetimeMs: random.pick([15_000, 600_000, 600_000]),
+    isCompared: random.chance(0.2),
+  };
+}
+
+function drawFaults(random: SeededRandom, settings: Settings, durationMs: number): Step[] {
+  const servers = hostNames('server', settings.servers);
+  const nodes = hostNames('node', settings.nodes);
+  const server = (): string[] => [random.chance(0.5) ? 'leader' : random.pick(servers)];
+  const node = (): string[] => [random.pick(nodes)];
+  const group = (): string[] => {
+    const inZone = (_: string, index: number): boolean => zoneOf(index, settings) === 'zone-1';
+    return random.pick([
+      server(),
+      server(),
+      node(),
+      node(),
+      servers,
+      [...servers.filter(inZone), ...nodes.filter(inZone)],
+    ]);
+  };
+  const direction = () => random.pick([{}, {}, { only: 'incoming' }, { only: 'outgoing' }] as const);
+  const serverCut = (hosts: string[]): Fault => ({
+    kind: 'cut',
+    hosts,
+    from: random.pick(['servers', 'servers', 'all']),
+    ...direction(),
+    ...random.pick([{}, {}, { port: gatewayPort }, { port: peerPort }]),
+  });
+  const all: (() => Fault)[] = [
+    () => ({ kind: 'kill', hosts: group() }),
+    () => ({ kind: 'power-loss', hosts: group() }),
+    () => ({ kind: 'pause', hosts: random.pick([server(), node()]) }),
+    () => ({
+      kind: 'skew',
+      hosts: random.pick([server(), node()]),
+      skewMs: random.pick([-20_000, -2_000, 2_000, 20_000]),
+    }),
+    () => serverCut(server()),
+    () => ({ kind: 'cut', hosts: server(), from: 'nodes', ...direction() }),
+    () => ({ kind: 'cut', hosts: node(), from: 'all', ...direction() }),
+    () => ({ kind: 'slow-disk', hosts: server(), delayMs: random.pick([50, 400, 2_000]) }),
+    () => ({ kind: 'full-disk', hosts: random.pick([server(), servers]) }),
+    () => ({ kind: 'lagging-cache', hosts: server(), delayMs: random.pick([50, 400, 2_000]) }),
+    () => ({ kind: 'lost-answers', hosts: servers }),
+    () => ({ kind: 'engine-down', hosts: node() }),
+    () => ({ kind: 'kill-after-writes', writes: random.between(1, 12) }),
+    () => ({ kind: 'kill-container', pick: random.between(0, 99) }),
+    () => ({ kind: 'fail-probe', pick: random.between(0, 99) }),
+    () => ({ kind: 'transfer-leadership' }),
+  ];
+  // With few kinds per run, each of them occurs often enough to meet itself.
+  const enabled = random.shuffled(all).slice(0, random.between(2, 6));
+  const atMs = (): number => random.between(0, durationMs);
+  const steps: Step[] = Array.from({ length: random.between(2, 8) }, () => ({
+    atMs: atMs(),
+    fault: random.pick(enabled)(),
+    forMs: Math.round(random.logUniform(200, 10_000)),
+  }));
+  // A majority of the servers and at least one node stay free of lasting faults.
+  if (servers.length > 1 && random.chance(0.4)) {
+    const hosts = server();
+    steps.push({ atMs: atMs(), fault: random.chance(0.3) ? { kind: 'power-loss', hosts } : serverCut(hosts) });
+  }
+  if (random.chance(0.45)) {
+    const hosts = node();
+    const faults: Fault[] = [
+      { kind: 'power-loss', hosts },
+      { kind: 'kill', hosts },
+      { kind: 'cut', hosts, from: 'all' },
+    ];
+    steps.push({ atMs: random.between(2_000, durationMs / 2), fault: random.pick(faults) });
+  }
+  if (random.chance(0.15)) steps.push(...switchFailure(random, nodes));
+  return steps;
+}
+
+/** All nodes lose the servers at once, and return one by one. */
+function switchFailure(random: SeededRandom, nodes: readonly string[]): Step[] {
+  const atMs = random.between(3_000, 8_000);
+  const outageMs = random.between(8_000, 20_000);
+  return random.shuffled(nodes).map((name, index) => ({
+    atMs,
+    fault: { kind: 'cut', hosts: [name], from: 'all' },
+    forMs: outageMs + (index === 0 ? 0 : random.between(2_000, 12_000)),
+  }));
+}

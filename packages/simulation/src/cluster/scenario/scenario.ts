@@ -1,0 +1,138 @@
+/** Everything that decides a run. It is stored as JSON, and any steps can be left out. */
+export interface Scenario {
+  /** Decides the delays, and the random choices of the product. */
+  readonly seed: number;
+  readonly settings: Settings;
+  /** Ordered by time. */
+  readonly steps: readonly Step[];
+}
+
+export interface Settings {
+  readonly servers: number;
+  readonly nodes: number;
+  readonly zones: number;
+  readonly nodeCpuMillis: number;
+  /** The pods that the namespace `limited` may have. */
+  readonly podQuota: number;
+  readonly zoneDelayMs: number;
+  readonly loss: number;
+  readonly windowBytes: number;
+  readonly syncMs: number;
+  readonly engineMs: number;
+  readonly tickMs: number;
+  /** The store keeps few log entries and little history, so that lagging servers need snapshots and watches expire. */
+  readonly hasShortLog: boolean;
+  readonly lostPodLifetimeMs: number;
+  /** Whether the result is compared with that of a second run without faults. */
+  readonly isCompared: boolean;
+}
+
+export const plainSettings: Settings = {
+  servers: 1,
+  nodes: 3,
+  zones: 1,
+  nodeCpuMillis: 4_000,
+  podQuota: 100,
+  zoneDelayMs: 1,
+  loss: 0,
+  windowBytes: 65_536,
+  syncMs: 2,
+  engineMs: 10,
+  tickMs: 100,
+  hasShortLog: false,
+  lostPodLifetimeMs: 600_000,
+  isCompared: false,
+};
+
+export const namespaces = ['open', 'limited'] as const;
+
+/** A workload and the objects around it. */
+export interface Workload {
+  readonly kind: 'Deployment' | 'StatefulSet' | 'DaemonSet' | 'Job';
+  readonly namespace: (typeof namespaces)[number];
+  readonly name: string;
+  /** For a Job, its completions. */
+  readonly replicas: number;
+  /** The tag of its image. */
+  readonly version: number;
+  readonly cpuMillis: number;
+  readonly recreate?: true;
+  readonly bounds?: { readonly maxSurge: number; readonly maxUnavailable: number };
+  readonly parallel?: true;
+  readonly claim?: 'ReadWriteOnce' | 'ReadWriteOncePod';
+  readonly deletesClaims?: true;
+  readonly deletesScaledClaims?: true;
+  readonly service?: 'ClusterIP' | 'NodePort' | 'Headless';
+  readonly minAvailable?: number;
+  readonly secret?: true;
+  readonly probe?: true;
+  readonly initContainer?: true;
+  readonly secondContainer?: true;
+  readonly ignoresSigterm?: true;
+  readonly tolerationSeconds?: number;
+  readonly onePerNode?: true;
+  readonly hostPort?: number;
+  readonly zone?: string;
+  /** Its Secret has a finalizer, which the user removes at the end. */
+  readonly finalizer?: true;
+}
+
+/** What the user does. The user retries until a server acknowledges it, and keeps the order. */
+export type Change =
+  | { readonly kind: 'apply'; readonly workload: Workload }
+  | { readonly kind: 'delete'; readonly workload: Workload; readonly foreground?: true }
+  /** `pick` selects one of the pods that exist at that time. */
+  | { readonly kind: 'delete-pod' | 'evict-pod'; readonly pick: number };
+
+/** A host is `server-N` or `node-N`. `leader` is the server that leads when the fault begins. */
+export type Fault =
+  | { readonly kind: 'kill' | 'power-loss' | 'pause'; readonly hosts: readonly string[] }
+  | { readonly kind: 'skew'; readonly hosts: readonly string[]; readonly skewMs: number }
+  | {
+      readonly kind: 'cut';
+      readonly hosts: readonly string[];
+      /** The other hosts that they lose. */
+      readonly from: 'servers' | 'nodes' | 'all';
+      readonly only?: 'incoming' | 'outgoing';
+      readonly port?: number;
+    }
+  | { readonly kind: 'slow-disk' | 'lagging-cache'; readonly hosts: readonly string[]; readonly delayMs: number }
+  | { readonly kind: 'full-disk' | 'lost-answers' | 'engine-down'; readonly hosts: readonly string[] }
+  /** Kills the leader after so many more writes, which is often between two writes of one plan. */
+  | { readonly kind: 'kill-after-writes'; readonly writes: number }
+  | { readonly kind: 'kill-container' | 'fail-probe'; readonly pick: number }
+  | { readonly kind: 'transfer-leadership' };
+
+export type Step =
+  | { readonly atMs: number; readonly change: Change }
+  /** Without `forMs`, the fault lasts until the cluster has shown progress in spite of it. */
+  | { readonly atMs: number; readonly fault: Fault; readonly forMs?: number };
+
+export const gatewayPort = 6444;
+export const peerPort = 6445;
+
+export function hostNames(role: 'server' | 'node', count: number): string[] {
+  return Array.from({ length: count }, (_, index) => `${role}-${index + 1}`);
+}
+
+export function zoneOf(hostIndex: number, { zones }: Pick<Settings, 'zones'>): string {
+  return `zone-${(hostIndex % zones) + 1}`;
+}
+
+/** One step per line, so that a scenario is easy to read and to edit. */
+export function formatScenario({ seed, settings, steps }: Scenario): string {
+  const lines = steps.map((step) => `    ${JSON.stringify(step)}`).join(',\n');
+  return `{\n  "seed": ${seed},\n  "settings": ${JSON.stringify(settings)},\n  "steps": [\n${lines}\n  ]\n}`;
+}
+
+/** Settings that the text leaves out get their plain values. */
+export function parseScenario(text: string): Scenario {
+  const { seed, settings, steps } = JSON.parse(text) as Partial<Scenario>;
+  if (!Number.isSafeInteger(seed) || seed === undefined) throw new Error(`seed must be an integer, got ${seed}`);
+  if (!Array.isArray(steps)) throw new Error(`steps must be a list, got ${JSON.stringify(steps)}`);
+  for (const [index, step] of (steps as readonly Partial<Step>[]).entries()) {
+    if (typeof step.atMs !== 'number' || 'change' in step === 'fault' in step)
+      throw new Error(`steps[${index}] must have atMs and either change or fault, got ${JSON.stringify(step)}`);
+  }
+  return { seed, settings: { ...plainSettings, ...settings }, steps };
+}

@@ -1,0 +1,106 @@
+import type { SeededRandom } from '@berth/world';
+import { type Change, namespaces, type Settings, type Step, type Workload, zoneOf } from './scenario.ts';
+
+const kinds = ['Deployment', 'Deployment', 'Deployment', 'StatefulSet', 'StatefulSet', 'DaemonSet', 'Job'] as const;
+
+/** Draws workloads, and edits of them throughout `durationMs`. */
+export function drawChanges(random: SeededRandom, settings: Settings, durationMs: number): Step[] {
+  const steps: Step[] = [];
+  const count = random.between(2, 4);
+  let kind = random.pick(kinds);
+  for (let index = 1; index <= count; index++) {
+    // Two workloads of one kind find the bugs that mix them up.
+    if (random.chance(0.7)) kind = random.pick(kinds);
+    let workload = drawWorkload(random, settings, kind, index);
+    let atMs = random.chance(0.8) ? random.between(0, 500) : random.between(0, durationMs / 2);
+    let change: Change = { kind: 'apply', workload };
+    for (let edits = random.between(0, 4); atMs < durationMs && edits >= 0; edits--) {
+      steps.push({ atMs, change });
+      if (change.kind === 'delete' && change.foreground) break;
+      atMs += Math.round(random.chance(0.2) ? random.logUniform(5, 500) : random.between(2_000, durationMs / 3));
+      const isDeleted: boolean = change.kind !== 'delete' && random.chance(kind === 'Job' ? 1 : 0.12);
+      if (!isDeleted && kind !== 'Job') workload = edited(random, workload);
+      change = isDeleted
+        ? { kind: 'delete', workload, ...(random.chance(0.4) ? { foreground: true } : {}) }
+        : { kind: 'apply', workload };
+    }
+    if (kind === 'StatefulSet' && workload.claim !== undefined && random.chance(0.5))
+      steps.push(...retirement(random, steps, workload));
+  }
+  for (let left = random.between(0, 3); left > 0; left--) {
+    const change = { kind: random.pick(['delete-pod', 'evict-pod'] as const), pick: random.between(0, 99) };
+    const atMs = random.between(2_000, durationMs);
+    steps.push({ atMs, change });
+    if (random.chance(0.5)) steps.push({ atMs, change: { ...change, pick: change.pick + 1 } });
+  }
+  return steps;
+}
+
+/** A StatefulSet is often scaled down and given another retention policy before it is deleted. */
+function retirement(random: SeededRandom, steps: readonly Step[], workload: Workload): Step[] {
+  const last = steps.at(-1);
+  if (last === undefined || !('change' in last) || last.change.kind !== 'apply') return [];
+  const scaled = { ...workload, replicas: random.between(0, 1) };
+  const changes: Change[] = [
+    { kind: 'apply', workload: scaled },
+    { kind: 'apply', workload: withOtherRetention(scaled) },
+    { kind: 'delete', workload: scaled },
+  ];
+  return changes.map((change, index) => ({ atMs: last.atMs + 3_000 * (index + 1), change }));
+}
+
+function withOtherRetention({ deletesClaims, ...rest }: Workload): Workload {
+  return deletesClaims ? rest : { ...rest, deletesClaims: true };
+}
+
+function edited(random: SeededRandom, workload: Workload): Workload {
+  const { claim, kind, version } = workload;
+  const replicas = random.between(0, kind === 'Deployment' && claim !== undefined ? 1 : 4);
+  const edits = [
+    { ...workload, version: version + 1 },
+    { ...workload, version: version + 1 },
+    { ...workload, version: Math.max(1, version - 1) },
+    { ...workload, replicas },
+    { ...workload, replicas, version: version + 1 },
+    ...(kind === 'StatefulSet' && claim !== undefined ? [withOtherRetention(workload)] : []),
+  ];
+  return random.pick(edits);
+}
+
+function drawWorkload(random: SeededRandom, settings: Settings, kind: Workload['kind'], index: number): Workload {
+  const maybe = <T extends Partial<Workload>>(probability: number, part: T): T | object =>
+    random.chance(probability) ? part : {};
+  const isService = kind !== 'Job';
+  const common: Workload = {
+    kind,
+    namespace: random.pick(namespaces),
+    name: `${kind.toLowerCase()}-${index}`,
+    replicas: random.between(1, 4),
+    version: 1,
+    cpuMillis: random.pick([0, 100, 250, 500]),
+    ...maybe(isService ? 0.7 : 0, { service: random.pick(['ClusterIP', 'NodePort', 'Headless'] as const) }),
+    ...maybe(isService ? 0.4 : 0, { probe: true }),
+    ...maybe(isService ? 0.15 : 0, { secondContainer: true }),
+    ...maybe(0.4, { secret: true, ...maybe(0.3, { finalizer: true }) }),
+    ...maybe(0.2, { initContainer: true }),
+    ...maybe(0.2, { ignoresSigterm: true }),
+    ...maybe(0.1, { hostPort: random.between(8080, 8081) }),
+    ...maybe(0.1, { zone: zoneOf(random.between(0, settings.nodes - 1), settings) }),
+  };
+  if (kind === 'DaemonSet' || kind === 'Job') return common;
+  const replicated: Workload = {
+    ...common,
+    ...maybe(0.35, { tolerationSeconds: random.between(8, 12) }),
+    ...maybe(0.15, { onePerNode: true }),
+    ...maybe(0.3, { minAvailable: random.between(1, 2) }),
+  };
+  if (kind === 'StatefulSet') {
+    const retention = { ...maybe(0.5, { deletesClaims: true }), ...maybe(0.3, { deletesScaledClaims: true }) };
+    const claim = random.pick(['ReadWriteOnce', 'ReadWriteOncePod'] as const);
+    return { ...replicated, ...maybe(0.4, { parallel: true }), ...maybe(0.7, { claim, ...retention }) };
+  }
+  if (random.chance(0.35))
+    return { ...replicated, recreate: true, ...maybe(0.25, { claim: 'ReadWriteOncePod', replicas: 1 }) };
+  const maxSurge = random.between(0, 2);
+  return { ...replicated, bounds: { maxSurge, maxUnavailable: random.between(maxSurge === 0 ? 1 : 0, 2) } };
+}

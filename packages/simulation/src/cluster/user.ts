@@ -1,0 +1,121 @@
+import { ApiError, type Kind, resources } from '@berth/api';
+import type { Registry, WriteContext } from '@berth/registry';
+import { SeededRandom } from '@berth/world';
+import type { Cluster } from './hosts/cluster.ts';
+import type { Observer } from './invariants/observer.ts';
+import { isActive } from './invariants/stored-state.ts';
+import { type Manifest, manifest, manifestsOf, userFinalizer } from './scenario/manifests.ts';
+import { type Change, namespaces, type Workload } from './scenario/scenario.ts';
+
+const context: WriteContext = { requester: { user: 'admin', groups: ['system:masters'] }, cause: 'user:admin' };
+const timeoutMs = 3_000;
+const retryMs = 200;
+
+/** Makes changes one after the other, each through any server that acknowledges it. */
+export class User {
+  readonly #cluster: Cluster;
+  readonly #observer: Observer;
+  readonly #random: SeededRandom;
+  readonly #workloads = new Map<string, Workload>();
+  #queue: Promise<void> = Promise.resolve();
+  /** The changes that are not acknowledged yet. */
+  pending = 0;
+
+  constructor(cluster: Cluster, observer: Observer) {
+    this.#cluster = cluster;
+    this.#observer = observer;
+    this.#random = new SeededRandom(cluster.environment.scenario.seed, 'user');
+  }
+
+  /** The workloads that should exist. */
+  get workloads(): readonly Workload[] {
+    return [...this.#workloads.values()];
+  }
+
+  createNamespaces(): void {
+    const hard = { pods: String(this.#cluster.environment.scenario.settings.podQuota) };
+    this.#enqueue(async () => {
+      for (const name of namespaces) await this.#apply(manifest(resources.namespaces as Kind, undefined, name, {}));
+      await this.#apply(manifest(resources.resourceQuotas as Kind, 'limited', 'pods', { spec: { hard } }));
+    });
+  }
+
+  deleteNamespaces(): void {
+    this.#workloads.clear();
+    this.#enqueue(async () => {
+      for (const name of namespaces)
+        await this.#request((registry) => registry.delete(resources.namespaces, { name }, {}, context), 404);
+      const patch = { type: 'merge', value: { metadata: { finalizers: null } } } as const;
+      for (const { metadata } of this.#observer.state.of(resources.secrets).list())
+        if (metadata.finalizers?.includes(userFinalizer))
+          await this.#request((registry) => registry.patch(resources.secrets, metadata, 'object', patch, context), 404);
+    });
+  }
+
+  make(change: Change): void {
+    this.#enqueue(async () => {
+      this.#observer.note(() => `USER ${JSON.stringify(change)}`);
+      if (change.kind === 'apply') await this.#applyWorkload(change.workload);
+      else if (change.kind === 'delete')
+        await this.#deleteWorkload(change.workload, change.foreground ? 'Foreground' : 'Background');
+      else await this.#disrupt(change.kind, change.pick);
+    });
+  }
+
+  #enqueue(work: () => Promise<void>): void {
+    this.pending++;
+    this.#queue = this.#queue
+      .then(work)
+      .catch((error: unknown) => this.#observer.fail(10, `a valid request failed: ${String(error)}`))
+      .then(() => void this.pending--);
+  }
+
+  async #applyWorkload(workload: Workload): Promise<void> {
+    for (const each of manifestsOf(workload)) await this.#apply(each);
+    this.#workloads.set(workload.name, workload);
+  }
+
+  async #deleteWorkload(workload: Workload, propagation: 'Foreground' | 'Background'): Promise<void> {
+    for (const { kind, name } of manifestsOf(workload)) {
+      const request = { propagation };
+      await this.#request(
+        (registry) => registry.delete(kind, { namespace: workload.namespace, name }, request, context),
+        404,
+      );
+    }
+    this.#workloads.delete(workload.name);
+  }
+
+  async #disrupt(kind: 'delete-pod' | 'evict-pod', pick: number): Promise<void> {
+    const pods = this.#observer.state.pods.filter(isActive);
+    const metadata = pods[pick % pods.length]?.metadata;
+    if (metadata === undefined) return;
+    const options = { preconditions: { uid: metadata.uid } };
+    if (kind === 'delete-pod') this.#observer.objects.deletedByUser.add(metadata.uid);
+    const send = (registry: Registry): Promise<unknown> =>
+      kind === 'delete-pod'
+        ? registry.delete(resources.pods, metadata, options, context)
+        : registry.evict(metadata, { deleteOptions: options }, context);
+    await this.#request(send, 404, 409, 429);
+  }
+
+  #apply({ kind, value, ...name }: Manifest): Promise<void> {
+    return this.#request((registry) =>
+      registry.apply(kind, name, 'object', { value, manager: 'user', force: true }, context),
+    );
+  }
+
+  /** Retries until the request succeeds or fails with one of the accepted HTTP codes. Rejects if it is invalid. */
+  async #request(send: (registry: Registry) => Promise<unknown>, ...accepted: readonly number[]): Promise<void> {
+    const { timers } = this.#cluster.environment.virtual;
+    for (; ; await timers.sleep(retryMs)) {
+      const { process, running } = this.#random.pick(this.#cluster.servers);
+      if (process === undefined || running?.core.cache.synced !== true) continue;
+      const response = process.later(1, () => send(running.core.registry)).then(() => 'done');
+      const outcome: unknown = await Promise.race([response, timers.sleep(timeoutMs)]).catch((error: unknown) => error);
+      if (outcome === 'done' || (outcome instanceof ApiError && accepted.includes(outcome.code))) return;
+      if (outcome === undefined) continue;
+      if (!(outcome instanceof ApiError && (outcome.code >= 500 || [409, 429].includes(outcome.code)))) throw outcome;
+    }
+  }
+}
