@@ -5,7 +5,7 @@ import { print, printProgress } from './commands/output.ts';
 import { runDirected, runSearch } from './commands/scripted-command.ts';
 import { runSeed } from './commands/seed-command.ts';
 import { runShrink } from './commands/shrink-command.ts';
-import { runMutants } from './mutants/mutant-run.ts';
+import { runClusterMutants, runMutants } from './mutants/mutant-run.ts';
 
 const usage = `usage: npm run sim -- OPTION
   --seed N          run one seed twice, print what happened, and check that both trace hashes are equal
@@ -27,6 +27,7 @@ usage: npm run sim -- --cluster [OPTION]
 usage: npm run sim:mutants -- [OPTION]
   --only M5,M7      run only these mutants
   --hours H         simulated hours that the search may take per mutant (default 24)
+  --cluster         run the mutants of the whole cluster instead (--search SEEDS: per mutant, default 200)
 
 Exit codes: 0 success (all mutants were caught), 1 failure (a mutant was not caught), 2 usage error.`;
 
@@ -44,6 +45,12 @@ async function main(): Promise<number> {
     print(usage);
     return 0;
   }
+  if (positionals[0] === 'mutants' && values.cluster === true)
+    return runClusterMutants({
+      only: values.only?.split(','),
+      seeds: wholeNumber('--search', values.search ?? '200'),
+      print,
+    });
   if (positionals[0] === 'mutants') return runMutants({ only: values.only?.split(','), hours: hours ?? 24, print });
   if (positionals.length > 0) throw new UsageError(`unknown command ${positionals[0]}`);
   if (values.cluster === true) return runCluster(values, from);

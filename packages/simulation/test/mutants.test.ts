@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
+import { clusterMutants } from '../src/mutants/cluster-mutants.ts';
 import { mutants } from '../src/mutants/mutant-table.ts';
 
 const packages = join(import.meta.dirname, '../..');
@@ -12,7 +13,7 @@ test('there are 32 mutants, numbered', () => {
   expect(mutants.map(({ id }) => id)).toEqual(Array.from({ length: 32 }, (_, i) => `M${i + 1}`));
 });
 
-test.each(mutants.map((mutant) => [mutant.id, mutant] as const))(
+test.each([...mutants, ...clusterMutants].map((mutant) => [mutant.id, mutant] as const))(
   '%s still matches the source that it patches',
   (_id, { patches }) => {
     for (const { file, find, replace } of patches) {

@@ -1,8 +1,9 @@
 import { registerHooks } from 'node:module';
+import { clusterMutants } from './cluster-mutants.ts';
 import { mutants } from './mutant-table.ts';
 
 // Loaded with `node --import` before a test program. Patches the sources with the mutant named by BERTH_MUTANT.
-const mutant = mutants.find(({ id }) => id === process.env['BERTH_MUTANT']);
+const mutant = [...mutants, ...clusterMutants].find(({ id }) => id === process.env['BERTH_MUTANT']);
 if (mutant === undefined) throw new Error(`BERTH_MUTANT names no mutant: ${process.env['BERTH_MUTANT']}`);
 
 registerHooks({

@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
+import { clusterMutants } from './cluster-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { mutants } from './mutant-table.ts';
 
@@ -50,6 +51,29 @@ export async function runMutants({ only, hours, print }: MutantRunOptions): Prom
   };
   await Promise.all(Array.from({ length: availableParallelism() }, work));
   const caught = [...rows.values()].filter((row) => row.caught).length;
+  print('');
+  print(`${caught} of ${chosen.length} caught`);
+  return caught === chosen.length ? 0 : 1;
+}
+
+/** Searches the whole cluster with each mutant, one after the other. Returns 0 if all are found within `seeds`. */
+export async function runClusterMutants({
+  only,
+  seeds,
+  print,
+}: Omit<MutantRunOptions, 'hours'> & { readonly seeds: number }): Promise<number> {
+  const chosen = clusterMutants.filter(({ id }) => only === undefined || only.includes(id));
+  print('| # | injected bug | seeds | violated invariant |');
+  print('| --- | --- | --- | --- |');
+  let caught = 0;
+  for (const mutant of chosen) {
+    const { failed, lines } = await run(mutant, simulation, ['--cluster', '--search', String(seeds)]);
+    const [, seed, invariant] = /^seed (\d+) violates invariant (.+?) at /.exec(lines[0] ?? '') ?? [];
+    if (seed !== undefined) caught++;
+    print(
+      `| ${mutant.id} | ${mutant.bug} | ${seed ?? (failed ? 'does not start' : `over ${seeds}`)} | ${invariant ?? '-'} |`,
+    );
+  }
   print('');
   print(`${caught} of ${chosen.length} caught`);
   return caught === chosen.length ? 0 : 1;

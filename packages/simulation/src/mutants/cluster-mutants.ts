@@ -1,0 +1,98 @@
+import type { Mutant } from './mutant.ts';
+
+type Replacement = readonly [file: string, find: string, replace: string];
+
+function mutant(id: string, bug: string, ...replacements: readonly Replacement[]): Mutant {
+  const patches = replacements.map(([file, find, replace]) => ({ file, find, replace }));
+  return { id, bug, expected: 'search', patches };
+}
+
+const gateway = 'control-plane/src/gateway';
+const lifecycle = 'controllers/src/node-lifecycle';
+
+/** Bugs that released versions had. Each mutant takes the fix out again. */
+const formerBugs: readonly Mutant[] = [
+  mutant('C1', 'a server that is cut off from the other servers keeps its agents', [
+    'control-plane/src/composition/gateway-core.ts',
+    'impairment: () => contact.impairment,',
+    '',
+  ]),
+  mutant('C2', 'tolerations keep running during an outage of all nodes', [
+    `${lifecycle}/node-lifecycle-controller.ts`,
+    'heldMs || outageDelayMs(view, now, settings.newLeaderGraceMs) || evictionDelayMs(name, toleratedMs, view, now)',
+    'outageDelayMs(view, now, settings.newLeaderGraceMs)',
+  ]),
+  mutant(
+    'C3',
+    'running pods leave their Services when their nodes lose the servers',
+    ['controllers/src/endpoints/service-pods.ts', 'pods.some(isReady) ? isReady : wasReadyWhenDisconnected', 'isReady'],
+    [`${lifecycle}/pod-marking.ts`, 'isCommonOutage ? outageDelayMs(view, now, outageRecoveryMs) : 0', '0'],
+  ),
+  mutant('C4', 'a changed retention policy misses the claims that have no pod', [
+    'controllers/src/stateful-set/stateful-claims.ts',
+    'if (ordinal === undefined || isDeleting(claim)) return [];',
+    'if (ordinal === undefined || isDeleting(claim) || useOf(ordinal).pod === undefined) return [];',
+  ]),
+  mutant('C5', 'a Recreate rollout waits for the pods of a lost node', [
+    'controllers/src/deployment/recreation.ts',
+    "presences.every(({ kind }) => kind === 'lost')",
+    'presences.length === 0',
+  ]),
+];
+
+/** Bugs that were written together with the simulation. */
+const plantedBugs: readonly Mutant[] = [
+  mutant('P1', 'an agent does not report its pods again in a new session', [
+    'node-agent/src/session/report-queue.ts',
+    'for (const uid of this.#pods.keys()) this.#waiting.add(uid);',
+    '',
+  ]),
+  mutant('P2', 'an agent keeps the pods that were deleted while it had no session', [
+    'node-agent/src/pod/pod-manager.ts',
+    'for (const uid of present) if (!assigned.has(uid)) this.unassign(uid);',
+    '',
+  ]),
+  mutant('P3', 'the gateway does not send a changed Secret', [
+    `${gateway}/node-assignment.ts`,
+    'if (object === config.sent) return [];',
+    'if (object === config.sent || (object !== undefined && config.sent !== undefined)) return [];',
+  ]),
+  mutant('P4', 'the gateway does not tell an agent to drop a Secret that its pods no longer use', [
+    `${gateway}/node-assignment.ts`,
+    'if (config.sent === undefined) return messages;',
+    'return messages;',
+  ]),
+  mutant('P5', 'the leader keeps the sessions of a server that it has lost', [
+    'control-plane/src/cluster/server-service.ts',
+    'directory.lose(serverName);',
+    '',
+  ]),
+  mutant('P6', 'a follower does not report its existing sessions to a new leader', [
+    'control-plane/src/cluster/session-reporter.ts',
+    'this.#send(true, gateway.sessions());',
+    'this.#send(true, []);',
+  ]),
+  mutant('P7', 'a new leader gives the nodes no time to report', [
+    `${lifecycle}/node-liveness.ts`,
+    'now.observingSinceMonotonicMs + settings.newLeaderGraceMs;',
+    'now.observingSinceMonotonicMs;',
+  ]),
+  mutant('P8', 'the log acknowledges entries without a sync', [
+    'store/src/consensus/log-database.ts',
+    'write({ sync: true })',
+    'write({ sync: false })',
+  ]),
+  mutant('P9', 'the gateway does not retry a failed write of a pod status', [
+    `${gateway}/pod-status-writer.ts`,
+    'if (!mayRetry(error)) break;',
+    'break;',
+  ]),
+  mutant('P10', 'a deleted Service keeps its addresses allocated', [
+    'registry/src/transaction/allocation-pool.ts',
+    "return { kind: 'delete', from: this.#prefix + item };",
+    "return { kind: 'delete', from: item };",
+  ]),
+];
+
+/** The bugs that the simulation of the whole cluster must find. */
+export const clusterMutants: readonly Mutant[] = [...formerBugs, ...plantedBugs];
