@@ -213,6 +213,20 @@ test('a rejected creation is reported as ReplicaFailure until the count is right
   expect(condition(cluster.at('replicasets.apps', key), 'ReplicaFailure')).toBeUndefined();
 });
 
+test('a repeated rejection that names another pod writes no status, which would cancel the back-off', () => {
+  const { cluster } = clusterWith(1);
+  const [write] = controller.reconcile(cluster, key, cluster.now).writes;
+  if (write === undefined) throw new Error('a creation was expected');
+  const planFor = (pod: string) =>
+    controller.rejected?.(cluster, key, cluster.now, {
+      write,
+      reason: 'Forbidden',
+      message: `pods "${pod}" is forbidden`,
+    }) ?? { writes: [] };
+  cluster.apply(planFor('web-2htg8'));
+  expect(planFor('web-4rbkc').writes.map(({ kind }) => kind)).toEqual(['event']);
+});
+
 test('a ReplicaSet that is being deleted creates and deletes no pods', () => {
   const { cluster, loops } = clusterWith(2);
   cluster.delete('replicasets.apps', key, { propagation: 'Foreground' });

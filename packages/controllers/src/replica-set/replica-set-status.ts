@@ -1,5 +1,5 @@
 import { formatTime, type ReplicaSet, type ReplicaSetCondition, type ReplicaSetStatus, type Stored } from '@berth/api';
-import { withCondition, withoutCondition } from '../conditions.ts';
+import { findCondition, withCondition, withoutCondition } from '../conditions.ts';
 import type { Now, Write, WriteRejection } from '../controller.ts';
 import { sameValue } from '../semantic-equality.ts';
 import type { PodCounts } from './pod-counts.ts';
@@ -48,10 +48,14 @@ export function withFailure(
   rejection: WriteRejection,
   now: Now,
 ): readonly ReplicaSetCondition[] {
-  return withCondition<ReplicaSetCondition>(replicaSet.status?.conditions, {
+  const conditions = replicaSet.status?.conditions ?? [];
+  const reason = rejection.write.kind === 'delete' ? 'FailedDelete' : 'FailedCreate';
+  // Each rejection may name a different pod, and each status write would trigger an immediate retry.
+  if (findCondition(conditions, failureCondition)?.reason === reason) return conditions;
+  return withCondition<ReplicaSetCondition>(conditions, {
     type: failureCondition,
     status: 'True',
-    reason: rejection.write.kind === 'delete' ? 'FailedDelete' : 'FailedCreate',
+    reason,
     message: rejection.message,
     lastTransitionTime: formatTime(now.wallMs),
   });
