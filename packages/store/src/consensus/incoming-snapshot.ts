@@ -30,10 +30,11 @@ export class IncomingSnapshot {
 
   /** Returns the partial snapshot that an earlier process received, or undefined if there is no usable one. */
   async resume(): Promise<StoredState['partialSnapshot']> {
-    const meta = await this.#disk.readFile(this.#metaPath).then(
-      (bytes) => JSON.parse(bytes.toString()) as PartialSnapshotMeta,
-      () => undefined,
-    );
+    // The file is not synced, so a power loss can leave it empty or cut off.
+    const meta = await this.#disk
+      .readFile(this.#metaPath)
+      .then((bytes) => JSON.parse(bytes.toString()) as PartialSnapshotMeta)
+      .catch(() => undefined);
     const base = meta === undefined ? undefined : decodeBase(Buffer.from(meta.base, 'base64'));
     if (meta === undefined || base === undefined) {
       await this.#clear();
