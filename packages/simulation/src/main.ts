@@ -18,6 +18,7 @@ usage: npm run sim -- --cluster [OPTION]
   --search SEEDS    run this many seeds of the whole cluster, up to the first failure (default 100; --from N: first seed)
   --minutes M       search for this long instead
   --keep-going      continue the search after a failure
+  --short           draw short scenarios, as the tests do
   --hashes          print the hash of every seed
   --seed N          run one seed twice, and check that both hashes are equal
   --shrink SEED     minimize the scenario of a failing seed; the scenario goes to standard output
@@ -66,14 +67,15 @@ async function runCluster(values: ReturnType<typeof parse>['values'], from: numb
   // It imports the whole product, which takes seconds without the compile cache.
   enableCompileCache();
   const commands = await import('./commands/cluster-command.ts');
-  const traces = values.trace === true;
+  const options = { traces: values.trace === true, isShort: values.short === true };
   if (values.hours !== undefined || values.directed === true)
     throw new UsageError('--hours and --directed cannot be used with --cluster');
-  if (values.seed !== undefined) return commands.runClusterSeed(wholeNumber('--seed', values.seed), { traces });
-  if (values.shrink !== undefined) return commands.shrinkClusterSeed(wholeNumber('--shrink', values.shrink));
-  if (values.replay !== undefined) return commands.replayScenarios(values.replay, { traces });
+  if (values.seed !== undefined) return commands.runClusterSeed(wholeNumber('--seed', values.seed), options);
+  if (values.shrink !== undefined) return commands.shrinkClusterSeed(wholeNumber('--shrink', values.shrink), options);
+  if (values.replay !== undefined) return commands.replayScenarios(values.replay, options);
   const isTimed = values.minutes !== undefined;
   return commands.searchCluster({
+    ...options,
     from,
     seeds: wholeNumber('--search', values.search ?? (isTimed ? '1000000000' : '100')),
     minutes: positive('--minutes', values.minutes ?? '1000000'),
@@ -100,6 +102,7 @@ function parse() {
         'keep-going': { type: 'boolean' },
         hashes: { type: 'boolean' },
         replay: { type: 'string', multiple: true },
+        short: { type: 'boolean' },
         trace: { type: 'boolean' },
       },
     });

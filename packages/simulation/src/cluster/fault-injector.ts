@@ -74,30 +74,36 @@ export class FaultInjector {
         for (const { process } of hosts) undo.use(process?.pause());
         return;
       case 'skew':
-        return add(hosts, fault.skewMs, ({ host }, by) => Object.assign(host, { skewMs: host.skewMs + by }));
+        add(hosts, fault.skewMs, ({ host }, by) => Object.assign(host, { skewMs: host.skewMs + by }));
+        return;
       case 'cut':
-        return this.#cut(fault, names, undo);
+        this.#cut(fault, names, undo);
+        return;
       case 'slow-disk':
-        return add(servers, fault.delayMs, ({ disk }, by) =>
-          Object.assign(disk, { extraSyncMs: disk.extraSyncMs + by }),
-        );
+        add(servers, fault.delayMs, ({ disk }, by) => Object.assign(disk, { extraSyncMs: disk.extraSyncMs + by }));
+        return;
       case 'lagging-cache':
-        return add(servers, fault.delayMs, (server, by) =>
-          Object.assign(server, { watchDelayMs: server.watchDelayMs + by }),
-        );
+        add(servers, fault.delayMs, (server, by) => Object.assign(server, { watchDelayMs: server.watchDelayMs + by }));
+        return;
       case 'full-disk':
-        return hold(servers, ({ disk }, isFull) => Object.assign(disk, { isFull }));
+        hold(servers, ({ disk }, isFull) => Object.assign(disk, { isFull }));
+        return;
       case 'lost-answers':
-        return hold(servers, (server, losesAnswers) => Object.assign(server, { losesAnswers }));
+        hold(servers, (server, losesAnswers) => Object.assign(server, { losesAnswers }));
+        return;
       case 'engine-down':
-        return hold(nodes, ({ engine }, isDown) => engine.setResponding(!isDown));
+        hold(nodes, ({ engine }, isDown) => engine.setResponding(!isDown));
+        return;
       case 'kill-after-writes':
-        return this.#killAfterWrites(fault.writes, undo);
+        this.#killAfterWrites(fault.writes, undo);
+        return;
       case 'kill-container':
       case 'fail-probe':
-        return this.#breakContainer(fault, undo);
+        this.#breakContainer(fault, undo);
+        return;
       case 'transfer-leadership':
-        return cluster.transferLeadership();
+        cluster.transferLeadership();
+        return;
       default:
         unreachable(fault);
     }

@@ -10,7 +10,12 @@ import { counted, print, printProgress } from './output.ts';
 const shrinkRunsMax = 150;
 const progressSeeds = 25;
 
-export interface ClusterSearch {
+export interface ClusterOptions {
+  readonly traces: boolean;
+  readonly isShort: boolean;
+}
+
+export interface ClusterSearch extends ClusterOptions {
   readonly from: number;
   readonly seeds: number;
   /** Real minutes after which no further seed is started. */
@@ -33,6 +38,7 @@ function cpuSeconds(): number {
 /** Runs seeds in one thread. Returns the exit code. */
 export async function searchCluster({
   from,
+  isShort,
   keepsGoing,
   minutes,
   printsHashes,
@@ -44,13 +50,15 @@ export async function searchCluster({
     `${counted(count, 'seed')} from ${from}, ${counted(failures, 'failure')}: ${Math.round(simulatedMs / 1000)} simulated seconds in ${Math.round(cpuSeconds())} CPU seconds`;
   while (count < seeds && performance.now() < endMs && (failures === 0 || keepsGoing)) {
     const seed = from + count++;
-    const result = await runScenario(generateScenario(seed));
+    const result = await runScenario(generateScenario(seed, { isShort }));
     simulatedMs += result.simulatedMs;
     if (printsHashes) print(`seed ${seed} has the hash ${result.hash}`);
     if (result.violation !== undefined) {
       failures++;
       print(`seed ${seed} violates ${describe(result.violation)}`);
-      printProgress(`To minimize it: npm run -s sim -- --cluster --shrink ${seed} > scenario.json`);
+      printProgress(
+        `To minimize it: npm run -s sim -- --cluster ${isShort ? '--short ' : ''}--shrink ${seed} > scenario.json`,
+      );
     }
     if (count % progressSeeds === 0) printProgress(summary());
   }
@@ -59,8 +67,8 @@ export async function searchCluster({
 }
 
 /** Runs a seed twice, and compares the hashes. */
-export async function runClusterSeed(seed: number, { traces }: { readonly traces: boolean }): Promise<number> {
-  const scenario = generateScenario(seed);
+export async function runClusterSeed(seed: number, { isShort, traces }: ClusterOptions): Promise<number> {
+  const scenario = generateScenario(seed, { isShort });
   print(formatScenario(scenario));
   const first = await runScenario(scenario, { traces });
   const code = report(`seed ${seed}`, first);
@@ -70,10 +78,7 @@ export async function runClusterSeed(seed: number, { traces }: { readonly traces
   return 1;
 }
 
-export async function replayScenarios(
-  files: readonly string[],
-  { traces }: { readonly traces: boolean },
-): Promise<number> {
+export async function replayScenarios(files: readonly string[], { traces }: ClusterOptions): Promise<number> {
   let code = 0;
   for (const file of files) {
     let scenario: Scenario;
@@ -89,8 +94,8 @@ export async function replayScenarios(
 }
 
 /** Prints the shrunk scenario to standard output. */
-export async function shrinkClusterSeed(seed: number): Promise<number> {
-  const original = generateScenario(seed);
+export async function shrinkClusterSeed(seed: number, options: ClusterOptions): Promise<number> {
+  const original = generateScenario(seed, options);
   let { violation } = await runScenario(original);
   if (violation === undefined) {
     printProgress(`seed ${seed} does not fail`);

@@ -92,8 +92,10 @@ export class Observer implements HostObserver {
     this.note(() => `${node} starts ${container.name}`);
     const identity = agentParts.parseIdentity(container.labels);
     const pod = this.#boundPods.get(identity?.uid ?? '');
-    if (identity === undefined || pod?.spec.nodeName !== node)
-      return this.fail(12, `${node} started ${container.name}, whose pod is not bound to it`);
+    if (identity === undefined || pod?.spec.nodeName !== node) {
+      this.fail(12, `${node} started ${container.name}, whose pod is not bound to it`);
+      return;
+    }
     const { abandoned } = this.objects;
     for (const other of this.#cluster?.nodes.flatMap(({ engine }) => engine.containers) ?? []) {
       const rival =

@@ -84,7 +84,10 @@ export class Network {
     client.transmit({
       arrive: () => {
         const listener = this.#listeners.get(address);
-        if (listener?.process.isAlive !== true) return server.close();
+        if (listener?.process.isAlive !== true) {
+          server.close();
+          return;
+        }
         server.attach(listener.process);
         listener.process.deliver(() => {
           listener.accept(server);
@@ -127,9 +130,9 @@ export class Socket {
     this.#process = process;
     const died = (): void => {
       // After a power loss, the peer learns nothing until one of its packets reaches the restarted host.
-      if (this.local.isUp) return this.close();
+      if (this.local.isUp) this.close();
+      else this.#queue = [];
       this.#isClosed = true;
-      this.#queue = [];
     };
     process.died.addEventListener('abort', died);
     this.#resources.defer(() => process.died.removeEventListener('abort', died));

@@ -11,11 +11,14 @@ import {
 } from './scenario.ts';
 import { drawChanges } from './workload-generation.ts';
 
-/** Draws a topology, timings, workloads and a subset of the kinds of faults. */
-export function generateScenario(seed: number): Scenario {
+/** Draws a topology, timings, workloads and a subset of the kinds of faults. A short scenario has 6 s of steps on at most three servers and three nodes. */
+export function generateScenario(seed: number, { isShort = false }: { readonly isShort?: boolean } = {}): Scenario {
   const random = new SeededRandom(seed, 'cluster scenario');
-  const settings = drawSettings(random);
-  const durationMs = random.pick([12_000, 18_000, 24_000]);
+  const drawn = drawSettings(random);
+  const settings = isShort
+    ? { ...drawn, servers: Math.min(drawn.servers, 3), nodes: Math.min(drawn.nodes, 3), isCompared: false }
+    : drawn;
+  const durationMs = isShort ? 6_000 : random.pick([12_000, 18_000, 24_000]);
   const steps = [...drawChanges(random, settings, durationMs), ...drawFaults(random, settings, durationMs)];
   return { seed, settings, steps: steps.sort((a, b) => a.atMs - b.atMs) };
 }
