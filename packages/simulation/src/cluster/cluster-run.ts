@@ -169,7 +169,7 @@ class ClusterRun {
 
   async #until(when: string, problems: () => Iterable<Problem>): Promise<void> {
     const { observer, virtual } = this;
-    observer.note(() => `PHASE ${when}`);
+    if (observer.violation === undefined) observer.note(() => `PHASE ${when}`);
     for (const endMs = virtual.nowMs + convergenceMs; observer.violation === undefined; await this.#runFor(pollMs)) {
       const [problem] = problems();
       if (problem === undefined) return;
@@ -190,6 +190,7 @@ class ClusterRun {
   /** A new leader reconciles every key, and must find nothing to do. */
   async #rest(): Promise<void> {
     const { observer } = this;
+    if (observer.violation !== undefined) return;
     observer.note(() => 'PHASE at rest');
     const isWaiting = this.#user.workloads.some((workload) => isBlocked(this.#expectation, workload));
     using _watching = observer.onCommit((changes) => {

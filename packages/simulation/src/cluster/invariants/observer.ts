@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import { resources } from '@berth/api';
+import { type Node, resources } from '@berth/api';
 import { agentParts } from '@berth/node-agent';
 import type { ObjectChange } from '@berth/registry';
 import type { Revision, Store, StoreEvent, TxnRequest, TxnResponse } from '@berth/store';
@@ -15,8 +15,6 @@ import { conditionOf, isActive, type StoredPod, StoredState } from './stored-sta
 import type { Fail, Violation } from './violation.ts';
 
 const sampleMs = 250;
-/** Agents that move to another server are without a session for less than this. */
-const outageMs = 1_000;
 
 /** Watches a run from outside, checks the invariants that must always hold, and keeps the first violation. */
 export class Observer implements HostObserver {
@@ -31,6 +29,7 @@ export class Observer implements HostObserver {
   /** Lines are rendered at the end, when the causes of the writes are known. */
   readonly #trace: { readonly atMs: number; readonly line: () => string }[] | undefined;
   #cluster: Cluster | undefined;
+  #termBeforeOutage: string | undefined;
   /** The virtual time of the first step. */
   startMs = 0;
   violation: Violation | undefined;
@@ -65,17 +64,11 @@ export class Observer implements HostObserver {
   /** Starts the periodic checks. */
   watch(cluster: Cluster): void {
     this.#cluster = cluster;
-    let connectedMs: number | undefined;
     this.#virtual.timers.every(sampleMs, () => {
-      const { nowMs } = this.#virtual;
       this.#store.checkAcknowledged();
       for (const { host, running } of cluster.servers)
         if (running !== undefined) this.#store.checkCache(host.name, running.core.cache);
-      const connected = cluster.nodes.filter(({ host, running }) => host.isUp && running?.session.connected);
-      if (connected.length > 0) connectedMs = nowMs;
-      else if (nowMs - (connectedMs ?? nowMs) >= outageMs)
-        this.objects.outage = { untilMs: nowMs, returned: new Set() };
-      for (const { host } of connected) this.objects.outage?.returned.add(host.name);
+      this.#noteOutage(cluster);
     });
   }
 
@@ -147,6 +140,23 @@ export class Observer implements HostObserver {
     const bug = Object.values(fields).find((value) => value instanceof TypeError || value instanceof RangeError);
     if (level === 'error' || bug !== undefined)
       this.fail(10, `${host} logged "${message}": ${bug === undefined ? details() : inspect(bug)}`);
+  }
+
+  /** Only a leader that has declared all nodes lost, and has run without a break since, knows of an outage. */
+  #noteOutage({ leader, nodes }: Cluster): void {
+    const { objects, state } = this;
+    const leadership = leader?.process?.isPaused === false ? leader.running?.store.status().leadership : undefined;
+    const term = leadership?.kind === 'leader' ? leadership.fence.token : undefined;
+    const connected = nodes.filter(({ running }) => running?.session.connected);
+    const isLost = (node: Node): boolean => conditionOf(node, 'Ready')?.status === 'Unknown';
+    if (!state.of(resources.nodes).list().every(isLost)) this.#termBeforeOutage ??= term;
+    else if (term !== undefined && term === this.#termBeforeOutage && connected.length === 0)
+      objects.outage = { untilMs: this.#virtual.nowMs, returned: new Set() };
+    if (term !== this.#termBeforeOutage) {
+      this.#termBeforeOutage = undefined;
+      objects.outage = undefined;
+    }
+    for (const { host } of connected) objects.outage?.returned.add(host.name);
   }
 
   #committed(events: readonly StoreEvent[], revision: Revision, checksum: number): void {

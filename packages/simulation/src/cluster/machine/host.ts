@@ -48,6 +48,10 @@ export class SimProcess {
     this.world = { clock, timers, random };
   }
 
+  get isPaused(): boolean {
+    return this.#pauses > 0;
+  }
+
   get pendingTimers(): number {
     return this.#pendingTimers;
   }
