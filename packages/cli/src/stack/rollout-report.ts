@@ -1,4 +1,4 @@
-import { resources, type Service } from '@berth/api';
+import { type Ingress, resources, type Service } from '@berth/api';
 import type { RolloutResult } from './rollout.ts';
 import { objectsOf, type StackContext, type StackObject, selectorOf } from './stack-objects.ts';
 
@@ -54,5 +54,20 @@ async function showAddresses(context: StackContext): Promise<boolean> {
     const ports = (spec.ports ?? []).map(({ port }) => `${address}:${port}`);
     context.terminal.line(`${metadata.name.replace(/-published$/, '')} is available at ${ports.join(', ')}`);
   }
+  await showHosts(context);
   return isOpen;
+}
+
+/** Prints the URLs of host names, and the problems that the built-in ingress has recorded. */
+async function showHosts(context: StackContext): Promise<void> {
+  const ingresses = await objectsOf<StackObject & Ingress>(context, resources.ingresses, selectorOf(context.stack));
+  for (const { metadata, spec } of ingresses) {
+    const name = metadata.name.replace(/-ingress$/, '');
+    const [state, ...problems] = metadata.annotations?.['berth.dev/ingress-status']?.split('\n') ?? [];
+    // HTTP is redirected once a host has a certificate.
+    const urls = (spec?.rules ?? []).map(({ host, http }) => `http://${host}${http?.paths[0]?.path ?? ''}`);
+    if (state !== undefined && state !== 'NotServed')
+      context.terminal.line(`${name} is available at ${urls.join(', ')}`);
+    for (const problem of problems) context.terminal.error(`berth: warning: ${name}: ${problem}`);
+  }
 }

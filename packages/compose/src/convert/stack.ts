@@ -23,6 +23,7 @@ import {
   orderAnnotations,
   podDependencies,
 } from './start-order.ts';
+import { webObjects } from './web-hosts.ts';
 import { isServer, type Workload, withPodAnnotations, workloadOf } from './workloads.ts';
 
 /** The image of one container of a service. */
@@ -79,6 +80,7 @@ export function stackOf(given: Conversion): Stack {
     ...storage.claims.values(),
     ...nameServices(services, selectorOf, conversion),
     ...services.flatMap((service) => publishingServices(service, selectorOf(service), conversion)),
+    ...services.flatMap((service) => webObjects(service, services, selectorOf(service), conversion)),
   ];
   if (problems.errors.length === 0)
     checkObjects(conversion, services, [...shared, ...converted.map(({ workload }) => workload)]);
