@@ -8,6 +8,9 @@ import { until } from '../support/waiting.ts';
 
 const withinMs = 60_000;
 
+/** The timeout option of BusyBox's wget crashes in Debian's build. */
+const connect = (host: string, port: number): string => `busybox nc -w 1 ${host} ${port} </dev/null 2>&1 && echo connected`;
+
 function policy(name: string, spec: object): object {
   const metadata = { name };
   return {
@@ -34,7 +37,7 @@ export async function expectPoliciesEnforced(kubectl: Kubectl, namespace: string
   };
   await kubectl.apply(singlePod('client', server, { nodeName: second }));
   const client = await ready('client');
-  const firstRequest = `wget -T 1 -q -O - http://${client?.status?.podIP}:8080 || echo blocked; sleep 3600 & wait`;
+  const firstRequest = `${connect(client?.status?.podIP ?? '', 8080)}; sleep 3600 & wait`;
   await kubectl.apply(
     policy('db', {
       ingress: [{ from: [{ podSelector: { matchLabels: { app: 'client' } } }], ports: [{ port: 'http' }] }],
@@ -55,15 +58,15 @@ export async function expectPoliciesEnforced(kubectl: Kubectl, namespace: string
     what: 'jailed has made its first request',
     withinMs,
     poll: () => kubectl.run('logs', 'jailed'),
-    condition: (log) => /blocked|version/.test(log),
+    condition: (log) => log !== '',
   });
-  expect(firstOutput).toMatch(/timed out\s+blocked|blocked\s.*timed out/);
-  const request = () => kubectl.attempt(['exec', 'client', '--', 'wget', '-T', '1', '-q', '-O', '-', 'http://db']);
+  expect(firstOutput).toContain('timed out');
+  const request = () => kubectl.attempt(['exec', 'client', '--', 'sh', '-c', connect('db', 80)]);
   await until({
     what: 'client reaches db',
     withinMs,
     poll: request,
-    condition: ({ stdout }) => stdout.startsWith('db '),
+    condition: ({ stdout }) => stdout.includes('connected'),
   });
   expect(await kubectl.run('exec', 'jailed', '--', 'nslookup', '-type=a', `db.${namespace}.svc.cluster.local`)).toMatch(
     /Name:\s+db\./,
@@ -73,6 +76,6 @@ export async function expectPoliciesEnforced(kubectl: Kubectl, namespace: string
     what: 'a relabeled client no longer reaches db',
     withinMs,
     poll: request,
-    condition: ({ stderr }) => stderr.includes('timed out'),
+    condition: ({ stdout }) => stdout.includes('timed out'),
   });
 }

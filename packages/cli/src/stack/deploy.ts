@@ -18,6 +18,7 @@ import { knownNodes } from './image-inspection.ts';
 import { inStartOrder, rollOut } from './rollout.ts';
 import { exitCodes, reportRollout, type WaitOptions } from './rollout-report.ts';
 import { serviceState } from './service-state.ts';
+import { isPolicy, managedKinds } from './stack-kinds.ts';
 import {
   applyObject,
   created,
@@ -27,7 +28,6 @@ import {
   nameOf,
   objectsOf,
   removeObject,
-  replaceableKinds,
   resourceOf,
   type StackContext,
   targetOfObject,
@@ -148,7 +148,7 @@ async function rejectForeignObjects(context: StackContext, stack: Stack): Promis
     ...objectsIn(stack).map((object) => nameOf(object, context)),
     `secret/${context.stack}-registry-auth`,
   ]);
-  for (const kind of replaceableKinds) {
+  for (const kind of await managedKinds(context)) {
     for (const object of await objectsOf(context, kind)) {
       const owner = object.metadata.labels?.[stackLabel];
       if (owner === context.stack || !wanted.has(nameOf(object, context))) continue;
@@ -162,9 +162,8 @@ async function rejectForeignObjects(context: StackContext, stack: Stack): Promis
 
 async function remove(context: StackContext, objects: readonly ApiObject[]): Promise<void> {
   // Delete concurrently: a pod keeps running until the pods that depend on it are gone.
-  await Promise.all(
-    objects.map((object) => removeObject(context, targetOfObject(manifestOf(object), context.namespace))),
-  );
+  for (const group of [objects.filter((object) => !isPolicy(object)), objects.filter(isPolicy)])
+    await Promise.all(group.map((object) => removeObject(context, targetOfObject(manifestOf(object), context.namespace))));
   for (const object of objects)
     if (!isVersion(object)) context.terminal.line(`${nameOf(object, context)} deleted: it is no longer in the file`);
 }

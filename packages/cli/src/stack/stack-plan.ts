@@ -5,6 +5,7 @@ import { type Content, isContent, withContentVersions } from './content-versions
 import type { BuiltImage } from './image-builds.ts';
 import { type ImageInspections, inspectImages } from './image-inspection.ts';
 import { accountPullSecrets, registryAuth } from './registry-auth.ts';
+import { isPolicy, mayWritePolicies } from './stack-kinds.ts';
 import { objectsOf, type StackContext, type StackObject } from './stack-objects.ts';
 import type { ReadStack } from './stack-project.ts';
 import { type LiveService, liveServices } from './stack-view.ts';
@@ -80,7 +81,11 @@ export async function planStack(
     );
     return { ...service, workload };
   });
-  const shared: readonly ApiObject[] = [...(auth === undefined ? [] : [auth.secret]), ...stack.shared, ...versions];
+  const isIsolated = await mayWritePolicies(context);
+  if (!isIsolated)
+    context.terminal.error("Warning: you may not create NetworkPolicies, so the stack's networks do not isolate its services");
+  const own = stack.shared.filter((object) => isIsolated || !isPolicy(object));
+  const shared: readonly ApiObject[] = [...(auth === undefined ? [] : [auth.secret]), ...own, ...versions];
   return { ...stack, shared, services, live };
 }
 

@@ -2,11 +2,11 @@ import { type ApiObject, kindOfName, type PodTemplateSpec, resources } from '@be
 import { type Stack, serviceLabel, stackLabel } from '@berth/compose';
 import { pathOf } from '../client/resources.ts';
 import { contentKey, contentsOf, isContent, isVersion } from './content-versions.ts';
+import { managedKinds } from './stack-kinds.ts';
 import {
   found,
   nameOf,
   objectsOf,
-  replaceableKinds,
   resourceOf,
   type StackContext,
   type StackObject,
@@ -18,7 +18,7 @@ import { objectsIn } from './stack-plan.ts';
 export async function surplusObjects(context: StackContext, stack: Stack): Promise<readonly StackObject[]> {
   const wanted = new Set(objectsIn(stack).map((object) => nameOf(object, context)));
   const present = await Promise.all(
-    replaceableKinds.map((kind) => objectsOf(context, kind, selectorOf(context.stack))),
+    (await managedKinds(context)).map((kind) => objectsOf(context, kind, selectorOf(context.stack))),
   );
   return present.flat().filter((object) => {
     const { labels, name } = object.metadata;

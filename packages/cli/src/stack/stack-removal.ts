@@ -1,3 +1,4 @@
+import { isPolicy, managedKinds } from './stack-kinds.ts';
 import { resources } from '@berth/api';
 import { stackLabel } from '@berth/compose';
 import { ApiFailure } from '../client/api-client.ts';
@@ -10,7 +11,6 @@ import {
   nameOf,
   objectsOf,
   removeObject,
-  replaceableKinds,
   type StackContext,
   type StackObject,
   selectorOf,
@@ -25,7 +25,7 @@ export async function removeStack(given: StackContext, { volumes }: { readonly v
   const { namespace, stack, terminal, world } = given;
   const client = given.client.withRetries(world);
   const context = { ...given, client };
-  const kinds = volumes ? [...replaceableKinds, resources.persistentVolumeClaims] : replaceableKinds;
+  const kinds = [...(await managedKinds(context)), ...(volumes ? [resources.persistentVolumeClaims] : [])];
   const objects = (await Promise.all(kinds.map((kind) => objectsOf(context, kind, selectorOf(stack))))).flat();
   const own = await found<StackObject>(client, `/api/v1/namespaces/${namespace}`);
   const isOurs = own?.metadata.labels?.[stackLabel] === stack;
@@ -35,9 +35,9 @@ export async function removeStack(given: StackContext, { volumes }: { readonly v
     if (!isVersion(object)) terminal.line(`${nameOf(object, context)} deleted`);
   };
   // Claims are held by the pods that use them.
-  const isClaim = ({ kind }: StackObject): boolean => kind === 'PersistentVolumeClaim';
-  await Promise.all(objects.filter((object) => !isClaim(object)).map(remove));
-  await Promise.all(objects.filter(isClaim).map(remove));
+  const isLast = (object: StackObject): boolean => object.kind === 'PersistentVolumeClaim' || isPolicy(object);
+  await Promise.all(objects.filter((object) => !isLast(object)).map(remove));
+  await Promise.all(objects.filter(isLast).map(remove));
   const claims = (await objectsOf(context, resources.persistentVolumeClaims, selectorOf(stack))).filter(
     (claim) => !isTerminating(claim),
   );

@@ -8,6 +8,7 @@ import { engineAnnotations } from './engine-settings.ts';
 import { probesOf } from './health.ts';
 import { mountsOf } from './mounts.ts';
 import { extraHosts, hostGateway } from './names.ts';
+import { networkLabels } from './networks.ts';
 import {
   annotationsOf,
   type ComposeService,
@@ -104,7 +105,7 @@ export function podTemplate({ main, members }: PodGroup, context: PodContext): P
     os: containers.some(({ lifecycle }) => lifecycle?.stopSignal !== undefined) ? { name: 'linux' } : undefined,
   });
   const metadata = {
-    labels: labelsOf(conversion, main.name),
+    labels: { ...labelsOf(conversion, main.name), ...networkLabels(main, conversion) },
     ...(Object.keys(annotations).length > 0 && { annotations }),
   };
   return { metadata, spec };

@@ -110,6 +110,11 @@ function exposedPorts(fields: Fields): readonly { readonly target: number; reado
   });
 }
 
+/** The container ports that `ports` opens to the outside. */
+export function publishedTargets({ fields }: ComposeService): readonly Pick<PublishedPort, 'protocol' | 'target'>[] {
+  return publishedPorts(fields);
+}
+
 /** The ports that the service declares in `ports` and `expose`. */
 export function knownPorts(service: ComposeService): readonly ServicePort[] {
   const ports = [...exposedPorts(service.fields), ...publishedPorts(service.fields)];

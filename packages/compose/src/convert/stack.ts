@@ -9,6 +9,7 @@ import { imageFactsAnnotation } from './cluster-facts.ts';
 import { contentObjects } from './contents.ts';
 import { checkDistinctNames, type ExternalObjects, externalObjects } from './expected-objects.ts';
 import { nameServices } from './names.ts';
+import { networkPolicies } from './networks.ts';
 import { placeWithData } from './node-groups.ts';
 import { objectErrors } from './object-check.ts';
 import { type ComposeService, type Conversion, imageName, labelsOf, objectName } from './object-parts.ts';
@@ -47,7 +48,7 @@ export interface StackService {
 
 /** A project as objects of the API. */
 export interface Stack extends ExternalObjects {
-  /** The configs, secrets, claims and Services that must exist before the workloads start. */
+  /** The policies, configs, secrets, claims and Services that must exist before the workloads start. */
   readonly shared: readonly ApiObject[];
   readonly services: readonly StackService[];
   /** In the order in which they have to run. */
@@ -75,6 +76,7 @@ export function stackOf(given: Conversion): Stack {
   const converted = convertServices(groups, storage, new Set(builds.map(({ image }) => image)));
   const selectorOf = ({ name }: ComposeService) => labelsOf(conversion, storage.mainOf(name)?.name ?? name);
   const shared = [
+    ...networkPolicies(groups, conversion),
     ...contentObjects(services, conversion),
     ...storage.configMaps.values(),
     ...storage.claims.values(),

@@ -2,19 +2,20 @@ import { asSpecified, ignored, type KeyTable, supported, unsupported } from './k
 
 const labels = supported('annotations of the object');
 const external = supported('must already exist; it is neither created nor deleted');
+const oneInterface = 'all networks use the pod network';
 const driver = 'Docker Engine plugins';
 
 export const networkKeys: KeyTable = {
-  attachable: ignored('all pods can reach each other'),
-  driver: ignored('there is one network'),
-  driver_opts: ignored('there is one network'),
+  attachable: supported('other stacks may join it as `STACK_NETWORK`'),
+  driver: ignored(oneInterface),
+  driver_opts: ignored(oneInterface),
   enable_ipv4: ignored('pods always have an IPv4 address'),
   enable_ipv6: ignored('pods have no IPv6 address'),
-  external: supported('its services find each other as NAME.STACK'),
-  internal: ignored('pods can reach external networks'),
+  external: supported('shared with other stacks, whose services are found as NAME.STACK'),
+  internal: supported('a service with only internal networks reaches nothing outside them, except DNS'),
   ipam: ignored("addresses come from the cluster's pod network"),
-  labels: ignored('there is one network'),
-  name: ignored('there is one network'),
+  labels: ignored('a network is not an object of the cluster'),
+  name: supported('other stacks may join it under this name'),
 };
 
 export const volumeKeys: KeyTable = {
@@ -54,7 +55,7 @@ export const projectKeys: KeyTable = {
   include: asSpecified,
   models: unsupported('language models'),
   name: supported('the name on the command line takes precedence'),
-  networks: supported('names only; there is one network'),
+  networks: supported('NetworkPolicies'),
   secrets: supported('Secrets'),
   services: asSpecified,
   version: asSpecified,

@@ -54,14 +54,14 @@ const contentKeys: KeyTable = {
 
 const networkKeys: KeyTable = {
   aliases: asSpecified,
-  driver_opts: ignored('there is one network'),
-  gw_priority: ignored('there is one network'),
+  driver_opts: ignored('a pod has one interface for all its networks'),
+  gw_priority: ignored('a pod has one interface for all its networks'),
   interface_name: ignored('the interface is eth0'),
   ipv4_address: ignored("pods get an address from their node's range; use the service name"),
   ipv6_address: ignored('pods have no IPv6 address'),
   link_local_ips: ignored("pods get an address from their node's range"),
   mac_address: ignored('pods get a generated MAC address'),
-  priority: ignored('there is one network'),
+  priority: ignored('a pod has one interface for all its networks'),
 };
 
 const portKeys: KeyTable = {
@@ -137,7 +137,7 @@ export const serviceKeys: KeyTable = {
   models: unsupported('language models'),
   network_mode: supported('`host`, `bridge` or `service:NAME`, which puts both into one pod'),
   networks: supported(
-    'aliases only; there is one network, in which all pods can reach each other',
+    'only services with a common network reach each other; names resolve in the whole stack',
     networkKeysByName(),
   ),
   oom_kill_disable: ignored('the OOM score depends on requests and limits'),

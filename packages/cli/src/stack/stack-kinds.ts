@@ -1,0 +1,25 @@
+import { type Kind, resources } from '@berth/api';
+import { replaceableKinds, type StackContext } from './stack-objects.ts';
+
+const { networkPolicies } = resources;
+
+/** An administrator may reserve NetworkPolicies for themselves. The user's stacks then have none. */
+export async function mayWritePolicies({ client, namespace }: Pick<StackContext, 'client' | 'namespace'>): Promise<boolean> {
+  const resourceAttributes = { verb: 'create', group: networkPolicies.group, resource: networkPolicies.plural, namespace };
+  const { status } = await client.json<{ readonly status: { readonly allowed: boolean } }>({
+    method: 'POST',
+    path: '/apis/authorization.k8s.io/v1/selfsubjectaccessreviews',
+    body: { apiVersion: 'authorization.k8s.io/v1', kind: 'SelfSubjectAccessReview', spec: { resourceAttributes } },
+  });
+  return status.allowed;
+}
+
+/** The kinds that this user's deploys create and delete, except volumes. */
+export async function managedKinds(context: StackContext): Promise<readonly Kind[]> {
+  return (await mayWritePolicies(context)) ? [...replaceableKinds, networkPolicies] : replaceableKinds;
+}
+
+/** Policies are deleted after the workloads, so that terminating pods stay isolated. */
+export function isPolicy({ kind }: { readonly kind?: string }): boolean {
+  return kind === networkPolicies.kind;
+}

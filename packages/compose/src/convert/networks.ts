@@ -1,0 +1,115 @@
+import { type NetworkPolicy, type NetworkPolicyPeer, type NetworkPolicyPort, proxyPeer } from '@berth/api';
+import {
+  type ComposeService,
+  type Conversion,
+  givenName,
+  isExternal,
+  labelsOf,
+  metadataOf,
+  objectName,
+  serviceLabel,
+} from './object-parts.ts';
+import { publishedTargets } from './ports.ts';
+
+interface Network {
+  /** Its key in the file. */
+  readonly key: string;
+  /** The label of its pods, if other stacks may join it. */
+  readonly label: string | undefined;
+  readonly isInternal: boolean;
+}
+
+/** Stands for Docker's default bridge. No key of a network has a colon. */
+const bridgeKey = ':bridge';
+
+function networksOf({ fields }: ComposeService, { project, stack }: Conversion): readonly Network[] {
+  const mode = fields.text('network_mode') ?? '';
+  if (mode === 'bridge') return [{ key: bridgeKey, label: undefined, isInternal: false }];
+  if (mode !== '' && mode !== 'default') return [];
+  const named = fields.fields('networks')?.names ?? [];
+  return (named.length === 0 ? ['default'] : named).map((key) => {
+    const definition = project.top.fields('networks')?.fields(key);
+    if (definition === undefined) return { key, label: undefined, isInternal: false };
+    const external = isExternal(definition);
+    // Any pod can carry a label, so a network admits other stacks only if its file says so.
+    const isShared = external || definition.has('name') || definition.flag('attachable') === true;
+    const name = givenName(external ? key : `${stack}_${key}`, definition);
+    const label = isShared ? `network.berth.dev/${objectName(name)}` : undefined;
+    return { key, label, isInternal: definition.flag('internal') === true };
+  });
+}
+
+/** The pod labels by which the policies of other stacks recognize the members of shared networks. */
+export function networkLabels(service: ComposeService, conversion: Conversion): Readonly<Record<string, string>> {
+  return Object.fromEntries(networksOf(service, conversion).flatMap(({ label }) => (label ? [[label, 'true']] : [])));
+}
+
+/**
+ * One policy for each service with a network of its own. It admits the services that share a network with it, the
+ * ingress proxy, and everybody on its published ports. If all its networks are internal, it also restricts egress.
+ */
+export function networkPolicies(
+  groups: readonly { readonly main: ComposeService; readonly members: readonly ComposeService[] }[],
+  conversion: Conversion,
+): readonly NetworkPolicy[] {
+  warnOfPrivateNetworks(conversion);
+  // Services of other profiles may be running.
+  const inactive = [...conversion.project.inactive].map(([name, fields]) => ({ name, fields }));
+  const attached = [...groups.map(({ main }) => main), ...inactive]
+    .map((service) => ({ name: objectName(service.name), keys: networksOf(service, conversion).map(({ key }) => key) }))
+    .filter(({ keys }) => keys.length > 0);
+  return groups.flatMap(({ main, members }) => {
+    const networks = networksOf(main, conversion);
+    if (networks.length === 0) return [];
+    const neighbors = attached.filter(({ keys }) => networks.some(({ key }) => keys.includes(key))).map(({ name }) => name);
+    const only = { matchExpressions: [{ key: serviceLabel, operator: 'In', values: neighbors.toSorted() }] };
+    const peers: readonly NetworkPolicyPeer[] = [
+      { podSelector: { matchLabels: labelsOf(conversion), ...(neighbors.length < attached.length && only) } },
+      ...Object.keys(networkLabels(main, conversion)).map((label) => ({
+        namespaceSelector: {},
+        podSelector: { matchLabels: { [label]: 'true' } },
+      })),
+    ];
+    const ports = portRanges([main, ...members].flatMap(publishedTargets));
+    const isInternal = networks.every((network) => network.isInternal);
+    const spec = {
+      podSelector: { matchLabels: labelsOf(conversion, main.name) },
+      policyTypes: isInternal ? ['Ingress', 'Egress'] : ['Ingress'],
+      ingress: [{ from: [...peers, proxy] }, ...(ports.length > 0 ? [{ ports }] : [])],
+      ...(isInternal && { egress: [{ to: peers }] }),
+    };
+    const metadata = metadataOf(conversion, `${objectName(main.name)}-networks`, { service: main.name });
+    return [{ apiVersion: 'networking.k8s.io/v1', kind: 'NetworkPolicy', metadata, spec }];
+  });
+}
+
+const proxy: NetworkPolicyPeer = {
+  namespaceSelector: { matchLabels: { 'kubernetes.io/metadata.name': proxyPeer.namespace } },
+  podSelector: { matchLabels: proxyPeer.labels },
+};
+
+/** Joins consecutive ports, because a file may publish thousands. */
+function portRanges(ports: readonly { readonly protocol: string; readonly target: number }[]): readonly NetworkPolicyPort[] {
+  return [...Map.groupBy(ports, ({ protocol }) => protocol)].flatMap(([protocol, own]) => {
+    const targets = new Set(own.map(({ target }) => target));
+    return [...targets]
+      .filter((port) => !targets.has(port - 1))
+      .map((port) => {
+        let endPort = port;
+        while (targets.has(endPort + 1)) endPort += 1;
+        return { protocol, port, ...(endPort > port && { endPort }) };
+      });
+  });
+}
+
+/** In Docker, a project can join the default network of another one without that project's consent. */
+function warnOfPrivateNetworks({ problems, project }: Conversion): void {
+  const networks = project.top.fields('networks');
+  for (const key of networks?.names ?? []) {
+    const definition = networks?.fields(key);
+    if (definition === undefined || !isExternal(definition)) continue;
+    const owner = /^(.+)_default$/.exec(givenName(key, definition))?.[1];
+    if (owner !== undefined)
+      problems.warn(definition.value.at, `the stack ${owner} admits other stacks only if it sets networks.default.attachable: true`);
+  }
+}
