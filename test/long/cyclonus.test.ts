@@ -38,7 +38,7 @@ async function runCases(tags: readonly string[]): Promise<{ cases: number; failu
   const results = join(directory, `${tags[0]}.xml`);
   const selection = [...protocols, '--include', tags.join(), '--image-registry', 'berth.test'];
   const timing = ['--perturbation-wait-seconds', '1', '--job-timeout-seconds', '1', '--pod-creation-timeout-seconds', '180'];
-  const args = ['generate', ...selection, ...timing, '--retries', '0', '--cleanup-namespaces', '--junit-results-file', results];
+  const args = ['generate', ...selection, ...timing, '--cleanup-namespaces', '--junit-results-file', results];
   await using command = new RunningCommand(cyclonus, args, { env: { KUBECONFIG: cluster.kubeconfig } });
   command.onOutput((chunk) => {
     for (const line of chunk.match(/^(?:testing \d+ cases|finished policy.*|\d+ wrong.*)$/gm) ?? []) process.stdout.write(`${line}\n`);

@@ -226,6 +226,8 @@ test('a dry run changes nothing', async () => {
   const { code, out } = await deployed('late', 'services: {web: {image: b}, other: {image: c}}', { dryRun: true });
   expect(code).toBe(0);
   expect(out).toEqual([
+    'networkpolicy.networking.k8s.io/web-networks unchanged (dry run)',
+    'networkpolicy.networking.k8s.io/other-networks created (dry run)',
     'service/web unchanged (dry run)',
     'service/other created (dry run)',
     'deployment.apps/web configured (dry run)',
