@@ -37,11 +37,19 @@ afterAll(async () => {
 async function runCases(tags: readonly string[]): Promise<{ cases: number; failures: number }> {
   const results = join(directory, `${tags[0]}.xml`);
   const selection = [...protocols, '--include', tags.join(), '--image-registry', 'berth.test'];
-  const timing = ['--perturbation-wait-seconds', '1', '--job-timeout-seconds', '1', '--pod-creation-timeout-seconds', '180'];
+  const timing = [
+    '--perturbation-wait-seconds',
+    '1',
+    '--job-timeout-seconds',
+    '1',
+    '--pod-creation-timeout-seconds',
+    '180',
+  ];
   const args = ['generate', ...selection, ...timing, '--cleanup-namespaces', '--junit-results-file', results];
   await using command = new RunningCommand(cyclonus, args, { env: { KUBECONFIG: cluster.kubeconfig } });
   command.onOutput((chunk) => {
-    for (const line of chunk.match(/^(?:testing \d+ cases|finished policy.*|\d+ wrong.*)$/gm) ?? []) process.stdout.write(`${line}\n`);
+    for (const line of chunk.match(/^(?:testing \d+ cases|finished policy.*|\d+ wrong.*)$/gm) ?? [])
+      process.stdout.write(`${line}\n`);
   });
   expect(await command.ended(), command.stderr.slice(-4000)).toBe(0);
   await expect.poll(() => cluster.kubectl.run('get', 'namespaces', '-l', 'ns', '-o', 'name')).toBe('');

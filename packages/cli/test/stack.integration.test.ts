@@ -286,7 +286,11 @@ test('an invalid file is reported with positions, and a file can be converted wi
   expect((await deployed('wrong', 'services: {web: {imag: a}}')).code).toBe('rejected');
   const good = await cluster.file('good.yaml', 'services: {web: {image: a}}');
   expect(await convertStack('good', { composeFile: [good] }, terminal)).toBe(0);
-  expect(terminal.take().out.filter((line) => line.startsWith('kind:'))).toEqual(['kind: NetworkPolicy', 'kind: Service', 'kind: Deployment']);
+  expect(terminal.take().out.filter((line) => line.startsWith('kind:'))).toEqual([
+    'kind: NetworkPolicy',
+    'kind: Service',
+    'kind: Deployment',
+  ]);
 });
 
 test("a container start failure is reported with the engine's message", async () => {

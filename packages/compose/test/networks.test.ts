@@ -6,16 +6,34 @@ import { convert } from './converted.ts';
 const internet: ConnectionEnd = { kind: 'address', address: '192.0.2.1' };
 
 function podEnd(namespace: string, name: string, labels: Readonly<Record<string, string>> = {}): ConnectionEnd {
-  const pod = { uid: `${namespace}/${name}`, namespace, name, labels, nodeName: 'n1', address: '10.244.0.2', namedPorts: [] };
+  const pod = {
+    uid: `${namespace}/${name}`,
+    namespace,
+    name,
+    labels,
+    nodeName: 'n1',
+    address: '10.244.0.2',
+    namedPorts: [],
+  };
   return { kind: 'pod', address: pod.address, pod, namespaceLabels: { 'kubernetes.io/metadata.name': namespace } };
 }
 
 /** A pod of the service, as if the stack were deployed in that namespace. */
 function podOf({ services }: Stack, name: string, namespace = 'shop'): ConnectionEnd {
-  return podEnd(namespace, name, services.find((service) => service.name === name)?.workload.spec.template.metadata?.labels);
+  return podEnd(
+    namespace,
+    name,
+    services.find((service) => service.name === name)?.workload.spec.template.metadata?.labels,
+  );
 }
 
-function reaches(stack: Stack, from: string | ConnectionEnd, to: string | ConnectionEnd, port = 80, protocol = 'TCP'): boolean {
+function reaches(
+  stack: Stack,
+  from: string | ConnectionEnd,
+  to: string | ConnectionEnd,
+  port = 80,
+  protocol = 'TCP',
+): boolean {
   const policies = stack.shared.filter((object): object is NetworkPolicy => object.kind === 'NetworkPolicy');
   const endOf = (end: string | ConnectionEnd) => (typeof end === 'string' ? podOf(stack, end) : end);
   const connection = { source: endOf(from), destination: endOf(to), port, protocol };
@@ -37,18 +55,24 @@ networks: {front: , back: {internal: true}}
 test('services reach each other only if they share a network', () => {
   expect([tiers.errors, tiers.warnings]).toEqual([[], []]);
   const names = ['edge', 'app', 'my_db', 'other'];
-  const pairs = names.flatMap((from) => names.filter((to) => to !== from && reaches(tiers.stack, from, to)).map((to) => `${from}>${to}`));
+  const pairs = names.flatMap((from) =>
+    names.filter((to) => to !== from && reaches(tiers.stack, from, to)).map((to) => `${from}>${to}`),
+  );
   expect(pairs).toEqual(['edge>app', 'app>edge', 'app>my_db', 'my_db>app']);
 });
 
 test('a service of another profile keeps its access', () => {
-  expect(reaches(tiers.stack, podEnd('shop', 'tool', { 'berth.dev/stack': 'shop', 'berth.dev/service': 'tool' }), 'my_db')).toBe(true);
+  expect(
+    reaches(tiers.stack, podEnd('shop', 'tool', { 'berth.dev/stack': 'shop', 'berth.dev/service': 'tool' }), 'my_db'),
+  ).toBe(true);
 });
 
 test('published ports are open to everybody, and all ports to the ingress proxy', () => {
   const open = [80, 81, 443, 8443].filter((port) => reaches(tiers.stack, internet, 'edge', port));
   expect(open).toEqual([81, 8443]);
-  expect([4999, 5000, 5002, 5003].filter((port) => reaches(tiers.stack, internet, 'edge', port, 'UDP'))).toEqual([5000, 5002]);
+  expect([4999, 5000, 5002, 5003].filter((port) => reaches(tiers.stack, internet, 'edge', port, 'UDP'))).toEqual([
+    5000, 5002,
+  ]);
   expect(reaches(tiers.stack, podEnd(proxyPeer.namespace, 'proxy', proxyPeer.labels), 'app')).toBe(true);
   expect(reaches(tiers.stack, podEnd('other', 'proxy', proxyPeer.labels), 'app')).toBe(false);
 });
@@ -60,10 +84,14 @@ test('a service with only internal networks reaches nothing outside them', () =>
 
 test('the default network excludes other stacks, even if they name it', () => {
   const { stack } = convert('services: {web: {image: a}, db: {image: a}}');
-  const guest = convert('services: {web: {image: a, networks: [n]}}\nnetworks: {n: {external: true, name: shop_default}}');
+  const guest = convert(
+    'services: {web: {image: a, networks: [n]}}\nnetworks: {n: {external: true, name: shop_default}}',
+  );
   expect(reaches(stack, 'web', 'db')).toBe(true);
   expect(reaches(stack, podOf(guest.stack, 'web', 'guest'), 'db')).toBe(false);
-  expect(guest.warnings).toEqual([expect.stringContaining('the stack shop admits other stacks only if it sets networks.default.attachable')]);
+  expect(guest.warnings).toEqual([
+    expect.stringContaining('the stack shop admits other stacks only if it sets networks.default.attachable'),
+  ]);
 });
 
 test.each([
@@ -72,7 +100,8 @@ test.each([
   ['{external: true}', '{external: true}'],
   ['{attachable: true}', '{external: true, name: shop_shared}'],
 ])('a network with %s admits a stack that has it with %s', (own, theirs) => {
-  const file = (network: string) => `services: {a: {image: a, networks: [shared]}, b: {image: a}}\nnetworks: {shared: ${network}}`;
+  const file = (network: string) =>
+    `services: {a: {image: a, networks: [shared]}, b: {image: a}}\nnetworks: {shared: ${network}}`;
   const [{ stack }, guest] = [convert(file(own)), convert(file(theirs))];
   expect(reaches(stack, podOf(guest.stack, 'a', 'guest'), 'a')).toBe(true);
   expect(reaches(stack, podOf(guest.stack, 'a', 'guest'), 'b')).toBe(false);

@@ -9,7 +9,8 @@ import { until } from '../support/waiting.ts';
 const withinMs = 60_000;
 
 /** The timeout option of BusyBox's wget crashes in Debian's build. */
-const connect = (host: string, port: number): string => `busybox nc -w 1 ${host} ${port} </dev/null 2>&1 && echo connected`;
+const connect = (host: string, port: number): string =>
+  `busybox nc -w 1 ${host} ${port} </dev/null 2>&1 && echo connected`;
 
 function policy(name: string, spec: object): object {
   const metadata = { name };

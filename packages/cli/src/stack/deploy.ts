@@ -163,7 +163,9 @@ async function rejectForeignObjects(context: StackContext, stack: Stack): Promis
 async function remove(context: StackContext, objects: readonly ApiObject[]): Promise<void> {
   // Delete concurrently: a pod keeps running until the pods that depend on it are gone.
   for (const group of [objects.filter((object) => !isPolicy(object)), objects.filter(isPolicy)])
-    await Promise.all(group.map((object) => removeObject(context, targetOfObject(manifestOf(object), context.namespace))));
+    await Promise.all(
+      group.map((object) => removeObject(context, targetOfObject(manifestOf(object), context.namespace))),
+    );
   for (const object of objects)
     if (!isVersion(object)) context.terminal.line(`${nameOf(object, context)} deleted: it is no longer in the file`);
 }

@@ -4,8 +4,16 @@ import { replaceableKinds, type StackContext } from './stack-objects.ts';
 const { networkPolicies } = resources;
 
 /** An administrator may reserve NetworkPolicies for themselves. The user's stacks then have none. */
-export async function mayWritePolicies({ client, namespace }: Pick<StackContext, 'client' | 'namespace'>): Promise<boolean> {
-  const resourceAttributes = { verb: 'create', group: networkPolicies.group, resource: networkPolicies.plural, namespace };
+export async function mayWritePolicies({
+  client,
+  namespace,
+}: Pick<StackContext, 'client' | 'namespace'>): Promise<boolean> {
+  const resourceAttributes = {
+    verb: 'create',
+    group: networkPolicies.group,
+    resource: networkPolicies.plural,
+    namespace,
+  };
   const { status } = await client.json<{ readonly status: { readonly allowed: boolean } }>({
     method: 'POST',
     path: '/apis/authorization.k8s.io/v1/selfsubjectaccessreviews',

@@ -83,7 +83,9 @@ export async function planStack(
   });
   const isIsolated = await mayWritePolicies(context);
   if (!isIsolated)
-    context.terminal.error("Warning: you may not create NetworkPolicies, so the stack's networks do not isolate its services");
+    context.terminal.error(
+      "Warning: you may not create NetworkPolicies, so the stack's networks do not isolate its services",
+    );
   const own = stack.shared.filter((object) => isIsolated || !isPolicy(object));
   const shared: readonly ApiObject[] = [...(auth === undefined ? [] : [auth.secret]), ...own, ...versions];
   return { ...stack, shared, services, live };

@@ -1,10 +1,10 @@
-import { isPolicy, managedKinds } from './stack-kinds.ts';
 import { resources } from '@berth/api';
 import { stackLabel } from '@berth/compose';
 import { ApiFailure } from '../client/api-client.ts';
 import { discover, pathOf, qualifiedName } from '../client/resources.ts';
 import { isForbidden } from '../image/node-images.ts';
 import { isVersion } from './content-versions.ts';
+import { isPolicy, managedKinds } from './stack-kinds.ts';
 import {
   beginRemoval,
   found,

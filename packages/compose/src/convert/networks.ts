@@ -61,7 +61,9 @@ export function networkPolicies(
   return groups.flatMap(({ main, members }) => {
     const networks = networksOf(main, conversion);
     if (networks.length === 0) return [];
-    const neighbors = attached.filter(({ keys }) => networks.some(({ key }) => keys.includes(key))).map(({ name }) => name);
+    const neighbors = attached
+      .filter(({ keys }) => networks.some(({ key }) => keys.includes(key)))
+      .map(({ name }) => name);
     const only = { matchExpressions: [{ key: serviceLabel, operator: 'In', values: neighbors.toSorted() }] };
     const peers: readonly NetworkPolicyPeer[] = [
       { podSelector: { matchLabels: labelsOf(conversion), ...(neighbors.length < attached.length && only) } },
@@ -89,7 +91,9 @@ const proxy: NetworkPolicyPeer = {
 };
 
 /** Joins consecutive ports, because a file may publish thousands. */
-function portRanges(ports: readonly { readonly protocol: string; readonly target: number }[]): readonly NetworkPolicyPort[] {
+function portRanges(
+  ports: readonly { readonly protocol: string; readonly target: number }[],
+): readonly NetworkPolicyPort[] {
   return [...Map.groupBy(ports, ({ protocol }) => protocol)].flatMap(([protocol, own]) => {
     const targets = new Set(own.map(({ target }) => target));
     return [...targets]
@@ -110,6 +114,9 @@ function warnOfPrivateNetworks({ problems, project }: Conversion): void {
     if (definition === undefined || !isExternal(definition)) continue;
     const owner = /^(.+)_default$/.exec(givenName(key, definition))?.[1];
     if (owner !== undefined)
-      problems.warn(definition.value.at, `the stack ${owner} admits other stacks only if it sets networks.default.attachable: true`);
+      problems.warn(
+        definition.value.at,
+        `the stack ${owner} admits other stacks only if it sets networks.default.attachable: true`,
+      );
   }
 }

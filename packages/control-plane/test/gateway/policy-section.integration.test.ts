@@ -25,9 +25,15 @@ function putPod(fixture: GatewayFixture, name: string, nodeName: string, status:
   return fixture.registry.put({ resource: 'pods', namespace: 'default', name }, object);
 }
 
-function isolateDb(fixture: GatewayFixture, peer: object = { podSelector: { matchLabels: { app: 'web' } } }): Promise<unknown> {
+function isolateDb(
+  fixture: GatewayFixture,
+  peer: object = { podSelector: { matchLabels: { app: 'web' } } },
+): Promise<unknown> {
   const spec = { podSelector: { matchLabels: { app: 'db' } }, policyTypes: ['Ingress'], ingress: [{ from: [peer] }] };
-  return fixture.registry.put({ resource: resources.networkPolicies.resource, namespace: 'default', name: 'db' }, { spec });
+  return fixture.registry.put(
+    { resource: resources.networkPolicies.resource, namespace: 'default', name: 'db' },
+    { spec },
+  );
 }
 
 async function connect(fixture: GatewayFixture, nodeName: string): Promise<ScriptedAgent> {
@@ -48,7 +54,8 @@ function entriesOf({ received }: ScriptedAgent): readonly PolicySectionEntry[] {
   return [...entries.values()];
 }
 
-const peersOf = (agent: ScriptedAgent) => entriesOf(agent).flatMap((entry) => (entry.kind === 'peers' ? entry.addresses : []));
+const peersOf = (agent: ScriptedAgent) =>
+  entriesOf(agent).flatMap((entry) => (entry.kind === 'peers' ? entry.addresses : []));
 
 test('pods cause no updates without policies, and the first policy arrives before a later pod', async () => {
   await using fixture = await openFixture('enforce');
@@ -59,7 +66,9 @@ test('pods cause no updates without policies, and the first policy arrives befor
   const before = agent.received.length;
   await Promise.all([isolateDb(fixture), putPod(fixture, 'db', 'n1')]);
   await agent.next('pod');
-  expect(agent.received.slice(before).find(({ $case }) => $case === 'section' || $case === 'pod')?.$case).toBe('section');
+  expect(agent.received.slice(before).find(({ $case }) => $case === 'section' || $case === 'pod')?.$case).toBe(
+    'section',
+  );
 });
 
 test('only nodes with isolated pods receive rules and peers, which follow the pods', async () => {
@@ -104,5 +113,8 @@ test('the author of a policy is warned of audit mode and of agents that do not e
   };
   await expect
     .poll(warnings)
-    .toEqual([expect.stringContaining('audit mode'), 'network policies are not enforced for pods on n2: upgrade the agent there']);
+    .toEqual([
+      expect.stringContaining('audit mode'),
+      'network policies are not enforced for pods on n2: upgrade the agent there',
+    ]);
 });

@@ -21,9 +21,18 @@ beforeAll(async () => {
   await createPod('team', 'db', '10.244.9.3');
   await createPod('others', 'secret-pod', '10.244.9.4');
   const ingress = [{ from: [{ podSelector: { matchLabels: { app: 'web' } } }], ports: [{ port: 'sql' }] }];
-  for (const [namespace, name] of [['team', 'closed'], ['others', 'secret-policy']])
-    await cluster.create(`/apis/networking.k8s.io/v1/namespaces/${namespace}/networkpolicies`, { metadata: { name }, spec: { ingress } });
-  await cluster.create('/api/v1/namespaces/team/services', { metadata: { name: 'db' }, spec: { ports: [{ port: 80 }] } });
+  for (const [namespace, name] of [
+    ['team', 'closed'],
+    ['others', 'secret-policy'],
+  ])
+    await cluster.create(`/apis/networking.k8s.io/v1/namespaces/${namespace}/networkpolicies`, {
+      metadata: { name },
+      spec: { ingress },
+    });
+  await cluster.create('/api/v1/namespaces/team/services', {
+    metadata: { name: 'db' },
+    spec: { ports: [{ port: 80 }] },
+  });
   await cluster.create('/apis/discovery.k8s.io/v1/namespaces/team/endpointslices', {
     metadata: { name: 'db', labels: { 'kubernetes.io/service-name': 'db' } },
     addressType: 'IPv4',
@@ -35,7 +44,8 @@ beforeAll(async () => {
 });
 afterAll(() => cluster[Symbol.asyncDispose]());
 
-const question = (from: string, to: string, port: number | string) => `${canReachPath}?from=${from}&to=${to}&port=${port}`;
+const question = (from: string, to: string, port: number | string) =>
+  `${canReachPath}?from=${from}&to=${to}&port=${port}`;
 
 test("a Service's port is judged as the port of its endpoint", async () => {
   const { body } = await viewer.get(question('pod/team/web', 'service/team/db', 80));

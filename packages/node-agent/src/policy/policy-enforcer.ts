@@ -68,6 +68,8 @@ export class PolicyEnforcer implements AsyncDisposable {
   #applied: { readonly section: PolicySection; readonly admitted: ReadonlySet<string> } | undefined;
   #updates = 0;
   #appliedUpdates = 0;
+  /** An earlier agent left rules. If not, and no server has ever sent a section, there are no policies to wait for. */
+  #foundRules = true;
   #failure: string | undefined;
   #progress = Promise.withResolvers<void>();
   #isDirty = false;
@@ -95,6 +97,7 @@ export class PolicyEnforcer implements AsyncDisposable {
 
   async open(range: Cidr): Promise<void> {
     await this.#holds.load();
+    this.#foundRules = (await this.#options.nft.tables()).has(policyTableName(this.#options.scope));
     this.#range = range;
     this.#schedule();
   }
@@ -117,7 +120,9 @@ export class PolicyEnforcer implements AsyncDisposable {
   async admit(sandboxId: string): Promise<void> {
     const { commands, world } = this.#options;
     const isAdmitted = () =>
-      this.#section !== undefined && (this.mode !== 'enforce' || this.#applied?.admitted.has(sandboxId) === true);
+      this.#section === undefined
+        ? !this.#foundRules
+        : this.mode !== 'enforce' || this.#applied?.admitted.has(sandboxId) === true;
     if (!isAdmitted()) {
       this.containersChanged();
       let isLate = false;

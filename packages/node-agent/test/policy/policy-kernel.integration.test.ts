@@ -249,6 +249,12 @@ describe.skipIf(process.getuid?.() !== 0)('network policies in the kernel', () =
     expect(await outcome).toContain("the pod's network policies are not applied: no server has sent them");
   });
 
+  test('an agent that finds no rules and has no server admits sandboxes', async () => {
+    await n1[Symbol.asyncDispose]();
+    n1 = await lab.enforcer('n1');
+    await expect(n1.admit('b')).resolves.toBeUndefined();
+  });
+
   test('a pod that is force-deleted stays isolated while it still runs', async () => {
     await apply(only('b', 'a'));
     cluster.pods = cluster.pods.filter(({ uid }) => uid !== 'b' && uid !== 'c');
