@@ -10,7 +10,8 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   world: [],
   wire: [],
   scheduler: ['api'],
-  controllers: ['api'],
+  proxy: ['api'],
+  controllers: ['api', 'proxy'],
   compose: ['api'],
   flags: ['api'],
   store: ['raft', 'wire', 'world'],
@@ -21,6 +22,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'controllers',
     'dashboard',
     'flags',
+    'proxy',
     'raft',
     'registry',
     'scheduler',
@@ -28,7 +30,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'wire',
     'world',
   ],
-  'node-agent': ['api', 'flags', 'wire', 'world'],
+  'node-agent': ['api', 'flags', 'proxy', 'wire', 'world'],
   simulation: [
     'api',
     'control-plane',
@@ -36,6 +38,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'dashboard',
     'flags',
     'node-agent',
+    'proxy',
     'raft',
     'registry',
     'scheduler',
@@ -85,7 +88,7 @@ test.each(Object.entries(mayImport))('%s imports only what lies below it', (name
 const calculating: Readonly<Record<string, readonly string[]>> = { api: ['re2js'] };
 
 /** They calculate: everything else comes to them as an argument. */
-const pure = ['api', 'raft', 'scheduler', 'controllers', 'compose'];
+const pure = ['api', 'raft', 'scheduler', 'proxy', 'controllers', 'compose'];
 
 test.each(pure)('%s is pure: no input, output, clock or randomness', (name) => {
   const forbidden =

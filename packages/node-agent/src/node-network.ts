@@ -50,6 +50,7 @@ export class NodeNetwork implements AsyncDisposable {
   readonly #options: NodeNetworkOptions;
   readonly #stop = new AbortController();
   readonly #checkTimer: Disposable;
+  readonly #podCidr = Promise.withResolvers<Cidr>();
   #checks = 0;
   #isChecking = false;
   #zone: ClusterZone;
@@ -111,6 +112,11 @@ export class NodeNetwork implements AsyncDisposable {
     return this.#dns !== undefined;
   }
 
+  /** Resolves when the node's bridge is set up. */
+  get podCidr(): Promise<Cidr> {
+    return this.#podCidr.promise;
+  }
+
   /** The DNS server address and cluster domain for pods. */
   resolver(): { readonly address: string; readonly clusterDomain: string } {
     return { address: this.pods.gateway, clusterDomain: this.#options.identity.settings.clusterDomain };
@@ -128,6 +134,7 @@ export class NodeNetwork implements AsyncDisposable {
       try {
         await this.policies.open(range);
         await this.pods.open(range);
+        this.#podCidr.resolve(range);
         await this.#openHealthChecks();
         await this.#openDns();
         return;

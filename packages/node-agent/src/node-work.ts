@@ -15,6 +15,7 @@ import { diskSpace } from './node/host-facts.ts';
 import { nodeStatus } from './node/node-status.ts';
 import type { NodeWatch } from './node/node-watch.ts';
 import { openNodeWatch } from './node-health.ts';
+import { openNodeIngress } from './node-ingress.ts';
 import { NodeNetwork, type NodeNetworkOptions } from './node-network.ts';
 import { createNodeStorage, type NodeStorage } from './node-storage.ts';
 import type { Host } from './open-host.ts';
@@ -97,6 +98,7 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
   );
   // Not awaited: a slow nft must not hold back the next section, which may make new pods wait.
   stack.use(sections.subscribe(policySection, (entries) => void network.policies.update(entries)));
+  stack.use(openNodeIngress(context, { sections, containers, podCidr: network.podCidr }));
   const tokens = new TokenManager({ ask: context.requestToken, world, onDue });
   const certificates = new PodCertificateManager({
     ask: context.requestCertificate,

@@ -326,6 +326,8 @@ const clusterRules: readonly AnnotationRule[] = [
     ['Namespace'],
     'On `kube-system`: the default StorageClass has been created once.',
   ),
+  state('berth.dev/ingress-proxy', ['Node'], "The state and the ports of the node's ingress proxy."),
+  state('berth.dev/gateway', ['Service'], 'The Gateway that a Service of the ingress proxy belongs to.'),
   state('berth.dev/labels-of-agent', ['Node'], "The labels that came from the agent's flags."),
   state('berth.dev/lost', ['Secret'], 'The key with which the Secret was encrypted is lost.'),
   state('endpoints.kubernetes.io/over-capacity', ['Endpoints'], 'The list of addresses is truncated.'),

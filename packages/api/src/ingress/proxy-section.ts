@@ -1,7 +1,35 @@
+import type { Section } from '../section/section.ts';
+import type { ProxyStatus } from './proxy-status.ts';
 import type { RouteTableEntry, ServicePortReference } from './route-table.ts';
 
-/** The name of the section that carries the routes to the agents. */
-export const proxySectionName = 'ingress';
+/** Carries the routes to the agents, and the proxies' state and traffic back. */
+export const proxySection: Section<ProxySectionEntry, ProxyReport> = { name: 'ingress' };
+
+export interface ProxyReport {
+  /** Absent if the node needs no proxy. */
+  readonly status?: ProxyStatus | undefined;
+  readonly traffic: readonly RouteTraffic[];
+}
+
+/** The requests of one route to one pod through one proxy, in about the last 30 seconds. */
+export interface RouteTraffic {
+  /** The Ingress or route. */
+  readonly kind: string;
+  readonly namespace: string;
+  readonly route: string;
+  /** The Service, whose namespace is also that of the pod. Empty if the route has none. */
+  readonly serviceNamespace: string;
+  readonly service: string;
+  /** Empty for the responses that the proxy made without a pod. */
+  readonly pod: string;
+  readonly revision: string;
+  readonly requests: number;
+  /** Responses with status 5xx, failed connections and timeouts. */
+  readonly errors: number;
+  /** The time until the response headers, summed over the requests. */
+  readonly responseMs: number;
+  readonly windowMs: number;
+}
 
 /** The route table, and the entries that the server adds to it. */
 export type ProxySectionEntry = RouteTableEntry | ProxyBinding | ProxyEndpoints;

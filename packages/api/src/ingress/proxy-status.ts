@@ -47,6 +47,15 @@ export function servingProxyOf(node: Node): Extract<ProxyStatus, { state: 'ready
 
 /** Whether there is a proxy that receives traffic, and every such proxy serves the ACME token. */
 export function isChallengeServed(nodes: readonly Node[], token: string): boolean {
-  const proxies = nodes.flatMap((node) => servingProxyOf(node) ?? []);
+  const proxies = proxyNodes(nodes).flatMap((node) => servingProxyOf(node) ?? []);
   return proxies.length > 0 && proxies.every(({ challenges }) => challenges.includes(token));
+}
+
+/** `false` excludes a node. If any node has `true`, only such nodes run a proxy. */
+export const proxyNodeLabel = 'berth.dev/ingress';
+
+/** The nodes that run a proxy while there are routes. Only they receive the routes and private keys. */
+export function proxyNodes<T extends Node>(nodes: readonly T[]): readonly T[] {
+  const labelled = nodes.filter(({ metadata }) => metadata.labels?.[proxyNodeLabel] === 'true');
+  return labelled.length > 0 ? labelled : nodes.filter(({ metadata }) => metadata.labels?.[proxyNodeLabel] !== 'false');
 }

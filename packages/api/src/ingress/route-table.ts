@@ -183,9 +183,11 @@ export interface ProxyCertificate {
   readonly keyPem: string;
 }
 
-/** An ACME HTTP-01 response. Port 80 of every `http` frontend serves it, before any rule. */
+/** An ACME HTTP-01 response. It is served before any rule. */
 export interface ProxyChallenge {
   readonly kind: 'challenge';
+  /** Default: every `http` frontend on port 80. */
+  readonly frontend?: string;
   readonly token: string;
   readonly keyAuthorization: string;
 }

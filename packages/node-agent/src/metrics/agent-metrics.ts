@@ -1,4 +1,5 @@
 import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom-client';
+import { type TrafficInstruments, trafficInstruments } from '../ingress/traffic-meter.ts';
 import { type PolicyMetricSource, registerPolicyMetrics } from '../policy/policy-metrics.ts';
 import { ProbeMetrics } from '../probe/probe-metrics.ts';
 
@@ -13,7 +14,7 @@ export interface AgentGauges {
 }
 
 /** Metrics that the agent's components update. */
-export interface AgentInstruments {
+export interface AgentInstruments extends TrafficInstruments {
   readonly podStartSeconds: Histogram;
   /** The same times under the kubelet's name. */
   readonly kubeletPodStartSeconds: Histogram;
@@ -60,6 +61,7 @@ export function agentMetrics(gauges: AgentGauges, instruments: AgentInstruments 
 export function agentInstruments(): AgentInstruments {
   const registers: Registry[] = [];
   return {
+    ...trafficInstruments(),
     podStartSeconds: new Histogram({
       name: 'berth_agent_pod_start_seconds',
       help: 'Time from when the agent first sees a pod until all its containers run.',

@@ -23,12 +23,12 @@ export class AddressPool {
 
   /**
    * Allocates round-robin, so that a released address is reused as late as possible. Returns undefined if the range is
-   * exhausted. The network, gateway and broadcast addresses are never allocated.
+   * exhausted. The network, gateway and broadcast addresses and that of the ingress proxy are never allocated.
    */
   reserve(): string | undefined {
     const taken = new Set([...this.#inUse()].filter((text) => text !== '').map(parseIpv4));
     const first = this.#range.base + 2;
-    const count = cidrSize(this.#range) - 3;
+    const count = cidrSize(this.#range) - 4;
     for (let step = 1; step <= count; step += 1) {
       const candidate = first + ((this.#last - first + step + count) % count);
       if (taken.has(candidate) || this.#reserved.has(candidate)) continue;

@@ -27,6 +27,11 @@ export async function createPodInterface(commands: HostCommands, world: World, v
     throw new Error(`process ${veth.pid} is not the sandbox: the agent must run in the host's PID namespace`);
   }
   await leftHostNetwork(world, veth.pid);
+  await connectNamespace(commands, veth);
+}
+
+/** Connects the network namespace of the process, which must not be that of the host. */
+export async function connectNamespace(commands: HostCommands, veth: PodInterface): Promise<void> {
   const outer = vethName(veth.sandboxId);
   const { pid, podIp, gateway, bridge, mtu } = veth;
   // Delete a half-configured veth that a crashed agent may have left.

@@ -1,0 +1,304 @@
+import { access, readFile } from 'node:fs/promises';
+import { availableParallelism } from 'node:os';
+import { backoffDelay, type ProxyReport, type ProxyStatus } from '@berth/api';
+import {
+  deletionCommands,
+  type ProxyEntries,
+  type ProxyPlan,
+  type ProxySettings,
+  parseBuild,
+  proxyPlan,
+  rejectedEntries,
+  type StatRow,
+  serverCommands,
+  TrafficCounter,
+} from '@berth/proxy';
+import { messageOf, type World } from '@berth/world';
+import type { Log } from '../logging/log.ts';
+import { type HaproxyOptions, HaproxyProcess, structureId, type Worker } from './haproxy-process.ts';
+import type { ProxyNetwork } from './proxy-network.ts';
+import { type TrafficInstruments, TrafficMeter } from './traffic-meter.ts';
+
+export interface IngressProxyOptions extends HaproxyOptions {
+  /** Resolves when the node's network is set up. */
+  readonly network: Promise<ProxyNetwork>;
+  readonly clusterDomain: string;
+  readonly metrics: TrafficInstruments;
+  readonly world: World;
+  readonly log: Log;
+  /** Called when the status or the recent traffic has changed. */
+  readonly onReport: (report: ProxyReport) => void;
+}
+
+/** Changes of routes within this time after a reload share the next one. */
+const reloadGapMs = 500;
+const livenessIntervalMs = 1000;
+/** Every so many liveness checks also read the traffic counters. */
+const measureEvery = 5;
+/** Every so many also verify the worker and its network interface. */
+const fullCheckEvery = 30;
+/** HAProxy's threads wait for each other by spinning, which wastes much CPU time when pods compete for the CPUs. */
+const cpusPerThread = 4;
+const threadsMax = 8;
+/** Further connections wait in the kernel's queue. */
+const connectionsMax = 20_000;
+/** The user `nobody`. */
+const workerUid = 65_534;
+const caBundles = ['/etc/ssl/certs/ca-certificates.crt', '/etc/pki/tls/certs/ca-bundle.crt'];
+
+interface Running {
+  readonly plan: ProxyPlan;
+  readonly workerPid: number;
+  readonly counter: TrafficCounter;
+}
+
+/** Runs HAProxy while there are frontends, and keeps it in step with the entries. */
+export class IngressProxy implements AsyncDisposable {
+  readonly #options: IngressProxyOptions;
+  readonly #haproxy: HaproxyProcess;
+  readonly #meter: TrafficMeter;
+  readonly #stop = new AbortController();
+  readonly #timer: Disposable;
+  #settings: ProxySettings | undefined;
+  #entries: ProxyEntries = {};
+  #status: ProxyStatus | undefined;
+  #running: Running | undefined;
+  /** The entries that HAProxy refused. Each is tried again when it, or a rule that names it, changes. */
+  readonly #rejected = new Map<string, { readonly content: string; readonly reason: string }>();
+  /** Runs one operation on HAProxy at a time. */
+  #queue: Promise<unknown> = Promise.resolve();
+  #isScheduled = false;
+  #isChecking = false;
+  #retry: Disposable | undefined;
+  #failures = 0;
+  #checks = 0;
+  #needsConnecting = true;
+  #reloadedMs = Number.NEGATIVE_INFINITY;
+  #reported: string | undefined;
+
+  constructor(options: IngressProxyOptions) {
+    this.#options = options;
+    this.#haproxy = new HaproxyProcess(options);
+    this.#meter = new TrafficMeter(options.metrics, options.world.clock);
+    this.#timer = options.world.timers.every(livenessIntervalMs, () => void this.#check());
+  }
+
+  /** Leaves HAProxy running. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#stop.abort();
+    this.#timer[Symbol.dispose]();
+    this.#retry?.[Symbol.dispose]();
+    await this.#queue;
+  }
+
+  /** Resolves when no new request can be routed by earlier entries, which is also true if HAProxy cannot start. */
+  async apply(entries: ProxyEntries): Promise<void> {
+    if (isNeeded(entries)) await this.#options.network;
+    this.#entries = entries;
+    await this.#enqueue(() => this.#sync());
+    this.#stop.signal.throwIfAborted();
+  }
+
+  /** Reads the proxy's counters and reports the recent traffic. Never rejects. */
+  measure(): Promise<void> {
+    return this.#enqueue(async () => {
+      const running = this.#running;
+      if (running === undefined) return;
+      const rows = await this.#count(running);
+      this.#report();
+      await this.#haproxy.execute(deletionCommands(running.plan, rows));
+    }).catch(() => this.#schedule());
+  }
+
+  #enqueue(operation: () => Promise<void>): Promise<void> {
+    const done = this.#queue.then(() => (this.#stop.signal.aborted ? undefined : operation()));
+    this.#queue = done.catch(() => undefined);
+    return done;
+  }
+
+  async #check(): Promise<void> {
+    if (this.#running === undefined || this.#isChecking) return;
+    this.#isChecking = true;
+    this.#checks += 1;
+    if (this.#checks % measureEvery === 0) await this.measure();
+    if (this.#checks % fullCheckEvery === 0 || (await this.#haproxy.masterPid()) === undefined) {
+      this.#needsConnecting = true;
+      this.#schedule();
+    }
+    this.#isChecking = false;
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    // A failure is logged and retried by `#sync`.
+    this.#enqueue(() => {
+      this.#isScheduled = false;
+      return this.#sync();
+    }).catch(() => undefined);
+  }
+
+  /** Rejects if the proxy may still route requests by earlier entries. */
+  async #sync(): Promise<void> {
+    const { log, world } = this.#options;
+    this.#retry?.[Symbol.dispose]();
+    try {
+      this.#status = await this.#update(this.#entries);
+      this.#failures = 0;
+    } catch (error) {
+      if (this.#stop.signal.aborted) throw error;
+      const message = messageOf(error).slice(0, 500);
+      if (this.#failures === 0) log.error({ error: message }, 'cannot apply the routes to the ingress proxy; retrying');
+      this.#retry = world.timers.after(backoffDelay(this.#failures, 250, 10_000), () => this.#schedule());
+      this.#failures += 1;
+      const isRunning = (await this.#haproxy.masterPid()) !== undefined;
+      // It stays in service: the same fault may affect every node, and earlier routes are better than none.
+      if (isRunning && !this.#needsConnecting) throw error;
+      this.#running = undefined;
+      this.#meter.clear();
+      this.#status = { state: 'failed', message };
+    }
+    this.#report();
+  }
+
+  #report(): void {
+    const report = { status: this.#status, traffic: this.#meter.recent() };
+    const text = JSON.stringify(report);
+    if (text !== this.#reported) this.#options.onReport(report);
+    this.#reported = text;
+  }
+
+  async #update(entries: ProxyEntries): Promise<ProxyStatus | undefined> {
+    if (!isNeeded(entries)) {
+      this.#running = undefined;
+      this.#meter.clear();
+      await this.#haproxy.remove();
+      return undefined;
+    }
+    const network = await this.#options.network;
+    let masterPid = await this.#haproxy.masterPid();
+    if (masterPid === undefined) {
+      if (this.#running !== undefined) this.#options.log.warn({}, 'the ingress proxy has exited; starting it again');
+      // The program may have been installed or upgraded.
+      this.#settings = undefined;
+    }
+    this.#settings ??= await this.#inspect(network);
+    const settings = this.#settings;
+    let plan = this.#plan(entries, settings);
+    if (masterPid === undefined) {
+      plan = await this.#install(entries, settings, plan);
+      this.#needsConnecting = true;
+      masterPid = await this.#haproxy.start(network.launcher);
+      await this.#adopt(plan, await this.#haproxy.worker());
+    }
+    if (this.#needsConnecting) await network.connect(masterPid);
+    this.#needsConnecting = false;
+    const worker = await this.#haproxy.worker().catch((error: unknown) => this.#replaceHung(error));
+    if (worker.structureId !== structureId(plan) || !(await this.#updateServers(plan, worker))) {
+      plan = await this.#install(entries, settings, plan);
+      await this.#reload(masterPid, plan, worker);
+    }
+    return { state: 'ready', ports: plan.ports, challenges: plan.challenges };
+  }
+
+  async #replaceHung(error: unknown): Promise<never> {
+    if (this.#failures >= 2) await this.#haproxy.remove();
+    throw error;
+  }
+
+  #plan(entries: ProxyEntries, settings: ProxySettings): ProxyPlan {
+    for (const [key, { content }] of this.#rejected)
+      if (content !== contentOf(entries, key)) this.#rejected.delete(key);
+    return proxyPlan(entries, settings, new Map([...this.#rejected].map(([key, { reason }]) => [key, reason])));
+  }
+
+  /** Leaves out the entries that HAProxy refuses, and returns the plan that it accepted. */
+  async #install(entries: ProxyEntries, settings: ProxySettings, first: ProxyPlan): Promise<ProxyPlan> {
+    for (let plan = first; ; plan = this.#plan(entries, settings)) {
+      const output = await this.#haproxy.install(plan);
+      if (output === undefined) return plan;
+      const found = [...rejectedEntries(plan, output)].filter(([key, why]) => this.#rejected.get(key)?.reason !== why);
+      if (found.length === 0) throw new Error(`haproxy rejects its configuration: ${output}`);
+      for (const [key, reason] of found) this.#rejected.set(key, { content: contentOf(entries, key), reason });
+    }
+  }
+
+  /** Resolves with false if runtime commands cannot make the change, as with TLS endpoints in version 2.4. */
+  async #updateServers(plan: ProxyPlan, worker: Worker): Promise<boolean> {
+    const before = this.#running;
+    const { counter } = before?.workerPid === worker.pid ? before : await this.#adopt(plan, worker);
+    const commands = serverCommands(plan, await this.#haproxy.stats());
+    this.#running = { plan, workerPid: worker.pid, counter };
+    if (commands.length === 0) return true;
+    const output = await this.#haproxy.execute(commands);
+    if (serverCommands(plan, await this.#count(this.#running)).length === 0) return true;
+    this.#options.log.warn({ output: output.trim().slice(0, 500) }, 'haproxy needs a reload to change its endpoints');
+    return false;
+  }
+
+  async #reload(masterPid: number, plan: ProxyPlan, worker: Worker): Promise<void> {
+    const { metrics, world } = this.#options;
+    const waitMs = this.#reloadedMs + reloadGapMs - world.clock.monotonicMs();
+    if (waitMs > 0) await world.timers.sleep(waitMs, this.#stop.signal);
+    if (this.#running?.workerPid === worker.pid) await this.#count(this.#running);
+    await this.#haproxy.reload(masterPid, structureId(plan), worker);
+    this.#reloadedMs = world.clock.monotonicMs();
+    metrics.ingressReloads.inc();
+    this.#begin(plan, await this.#haproxy.worker());
+  }
+
+  /** Skips what the worker has counted so far, which an earlier agent may have reported. */
+  async #adopt(plan: ProxyPlan, worker: Worker): Promise<Running> {
+    const running = this.#begin(plan, worker);
+    running.counter.read(plan, await this.#haproxy.stats());
+    this.#meter.record([]);
+    return running;
+  }
+
+  #begin(plan: ProxyPlan, worker: Worker): Running {
+    for (const [entry, fault] of plan.faults)
+      if (this.#running?.plan.faults.get(entry) !== fault)
+        this.#options.log.warn({ entry, fault }, 'the ingress proxy cannot serve an entry of the route table');
+    this.#running = { plan, workerPid: worker.pid, counter: new TrafficCounter() };
+    return this.#running;
+  }
+
+  async #count({ plan, counter }: Running): Promise<readonly StatRow[]> {
+    const rows = await this.#haproxy.stats();
+    this.#meter.record(counter.read(plan, rows));
+    return rows;
+  }
+
+  async #inspect({ listenAddress, nameServer }: ProxyNetwork): Promise<ProxySettings> {
+    const { clusterDomain, commands } = this.#options;
+    const build = await commands.run('haproxy', ['-vv']).catch((cause: unknown) => {
+      if (!messageOf(cause).includes('ENOENT')) throw cause;
+      const advice = '`apt-get install haproxy` or `dnf install haproxy`';
+      throw new Error(`the ingress proxy needs the program haproxy: install it with ${advice}`, { cause });
+    });
+    const [, filesMax = 2 ** 20] =
+      /^Max open files +\S+ +(\d+)/m.exec(await readFile('/proc/self/limits', 'utf8')) ?? [];
+    const { socketPath, emptyDirectory } = this.#haproxy;
+    return {
+      ...parseBuild(build),
+      ...(process.getuid?.() === 0 ? { confinement: { uid: workerUid, emptyDirectory } } : {}),
+      threads: Math.min(Math.ceil(availableParallelism() / cpusPerThread), threadsMax),
+      // Each connection needs two file descriptors.
+      connectionsMax: Math.min(connectionsMax, Math.floor(Number(filesMax) * 0.45)),
+      systemCaFile: await Promise.any(caBundles.map((path) => access(path).then(() => path))).catch(() => undefined),
+      socketPath,
+      listenAddress,
+      nameServer,
+      clusterDomain,
+    };
+  }
+}
+
+function isNeeded(entries: ProxyEntries): boolean {
+  return Object.values(entries).some(({ kind }) => kind === 'binding');
+}
+
+function contentOf(entries: ProxyEntries, key: string): string {
+  const rules = Object.values(entries).flatMap((entry) => (entry.kind === 'host' ? entry.rules : []));
+  return JSON.stringify([entries[key], rules.filter(({ route }) => route === key)]);
+}

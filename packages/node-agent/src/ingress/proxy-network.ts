@@ -1,0 +1,55 @@
+import { type Cidr, proxyAddressOf } from '@berth/api';
+import type { HostCommands } from '../host/host-commands.ts';
+import { gatewayOf } from '../network/address-pool.ts';
+import { attachedVeths } from '../network/bridge-veths.ts';
+import { hostMtu } from '../network/host-mtu.ts';
+import { bridgeName, vethName } from '../network/interface-names.ts';
+import { connectNamespace } from '../network/pod-interface.ts';
+import type { NodeScope } from '../pod-model/container-identity.ts';
+
+/** The network in which the proxy runs. */
+export interface ProxyNetwork {
+  /** The command that executes HAProxy there. */
+  readonly launcher: readonly string[];
+  readonly listenAddress: string;
+  /** `ADDRESS:PORT`. */
+  readonly nameServer: string;
+  /** Connects the process, unless it is connected. Rejects if it cannot. */
+  connect(pid: number): Promise<void>;
+}
+
+/** The path is short, because it contains a socket. It is cleared on reboot. */
+export function proxyDirectory({ filePrefix }: HostCommands, scope: NodeScope): string {
+  return `${filePrefix}/run/berth/ingress-${bridgeName(scope)}`;
+}
+
+export interface BridgedNetworkOptions {
+  readonly commands: HostCommands;
+  readonly scope: NodeScope;
+  readonly podCidr: Cidr;
+  /** The addresses of this node's pods. */
+  readonly podAddresses: () => readonly string[];
+}
+
+/** A network namespace of its own, which is connected to the node's bridge as that of a pod is. */
+export function bridgedNetwork({ commands, scope, podCidr, podAddresses }: BridgedNetworkOptions): ProxyNetwork {
+  const bridge = bridgeName(scope);
+  const sandboxId = `ingress-${bridge}`;
+  const [podIp, gateway] = [proxyAddressOf(podCidr), gatewayOf(podCidr)];
+  let connectedPid: number | undefined;
+  return {
+    launcher: ['unshare', '--net', '--'],
+    listenAddress: '0.0.0.0',
+    nameServer: `${gateway}:53`,
+    async connect(pid) {
+      // The veth pair of a dead proxy may linger, but a new agent finds that of the running one.
+      const isSameProcess = (connectedPid ?? pid) === pid;
+      if (!isSameProcess || !(await attachedVeths(commands, bridge)).has(vethName(sandboxId))) {
+        if (podAddresses().includes(podIp))
+          throw new Error(`a pod of an earlier release has the proxy's address ${podIp}: delete that pod`);
+        await connectNamespace(commands, { sandboxId, pid, podIp, gateway, bridge, mtu: await hostMtu(), sysctls: {} });
+      }
+      connectedPid = pid;
+    },
+  };
+}

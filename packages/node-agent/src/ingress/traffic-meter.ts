@@ -1,0 +1,116 @@
+import { type RouteTraffic, sectionReportBytesMax } from '@berth/api';
+import type { TrafficDelta } from '@berth/proxy';
+import type { World } from '@berth/world';
+import { Counter } from 'prom-client';
+
+/** The servers get the sums of this period. */
+const windowMs = 30_000;
+/** Beyond this, the rows with the fewest requests are not reported. */
+const reportBytesMax = sectionReportBytesMax / 2;
+/** A series is deleted this long after its route or revision has gone, so that Prometheus sees its last value. */
+const seriesLifetimeMs = 300_000;
+
+const labelNames = ['namespace', 'kind', 'route', 'service', 'revision'] as const;
+type Labels = Record<(typeof labelNames)[number], string>;
+
+export interface TrafficInstruments {
+  readonly ingressRequests: Counter<keyof Labels | 'code'>;
+  readonly ingressResponseSeconds: Counter<keyof Labels>;
+  readonly ingressReloads: Counter;
+}
+
+export function trafficInstruments(): TrafficInstruments {
+  return {
+    ingressRequests: new Counter({
+      name: 'berth_ingress_requests_total',
+      help: "Requests to this node's ingress proxy, by route, revision and status class.",
+      labelNames: [...labelNames, 'code'],
+      registers: [],
+    }),
+    ingressResponseSeconds: new Counter({
+      name: 'berth_ingress_response_seconds_total',
+      help: 'Time until pods sent their response headers, summed over the requests.',
+      labelNames,
+      registers: [],
+    }),
+    ingressReloads: new Counter({
+      name: 'berth_ingress_reloads_total',
+      help: 'Reloads of the ingress proxy. Changes of endpoints need none.',
+      registers: [],
+    }),
+  };
+}
+
+/** Passes the proxy's traffic to Prometheus, and sums it up for the servers. */
+export class TrafficMeter {
+  readonly #metrics: TrafficInstruments;
+  readonly #clock: World['clock'];
+  readonly #series = new Map<string, { readonly labels: Labels; readonly seenMs: number }>();
+  #readings: { readonly fromMs: number; readonly deltas: readonly TrafficDelta[] }[] = [];
+  #lastReadingMs: number | undefined;
+
+  constructor(metrics: TrafficInstruments, clock: World['clock']) {
+    this.#metrics = metrics;
+    this.#clock = clock;
+  }
+
+  record(deltas: readonly TrafficDelta[]): void {
+    const nowMs = this.#clock.monotonicMs();
+    const fromMs = this.#lastReadingMs ?? nowMs;
+    this.#lastReadingMs = nowMs;
+    this.#readings = [
+      ...this.#readings.filter((reading) => reading.fromMs >= nowMs - windowMs),
+      { fromMs, deltas: deltas.filter(({ responses }) => responses.some((count) => count > 0)) },
+    ];
+    for (const delta of deltas) this.#count(delta, nowMs);
+    for (const [key, { labels, seenMs }] of this.#series) {
+      if (nowMs - seenMs < seriesLifetimeMs) continue;
+      this.#series.delete(key);
+      this.#metrics.ingressResponseSeconds.remove(labels);
+      for (const digit of [1, 2, 3, 4, 5]) this.#metrics.ingressRequests.remove({ ...labels, code: `${digit}xx` });
+    }
+  }
+
+  /** Forgets the recent traffic of a proxy that has stopped. */
+  clear(): void {
+    this.#readings = [];
+    this.#lastReadingMs = undefined;
+  }
+
+  /** The routes and pods that had requests recently. */
+  recent(): RouteTraffic[] {
+    const nowMs = this.#clock.monotonicMs();
+    const readings = this.#readings.filter(({ fromMs }) => fromMs >= nowMs - windowMs);
+    const spanMs = Math.round(Math.max(1000, (this.#lastReadingMs ?? 0) - (readings[0]?.fromMs ?? 0)));
+    const rows = new Map<string, RouteTraffic>();
+    for (const { source, responses, responseMs, ...target } of readings.flatMap(({ deltas }) => deltas)) {
+      const names = { ...target, kind: source.kind, namespace: source.namespace, route: source.name };
+      const key = JSON.stringify(names);
+      const { requests = 0, errors = 0, responseMs: earlierMs = 0 } = rows.get(key) ?? {};
+      rows.set(key, {
+        ...names,
+        requests: responses.reduce((sum, count) => sum + count, requests),
+        errors: errors + (responses[4] ?? 0),
+        responseMs: earlierMs + responseMs,
+        windowMs: spanMs,
+      });
+    }
+    let bytes = 0;
+    return [...rows.values()]
+      .sort((a, b) => b.requests - a.requests)
+      .filter((row) => {
+        bytes += JSON.stringify(row).length;
+        return bytes < reportBytesMax;
+      });
+  }
+
+  #count({ source, service, revision, responses, responseMs }: TrafficDelta, nowMs: number): void {
+    const labels = { namespace: source.namespace, kind: source.kind, route: source.name, service, revision };
+    this.#series.set(JSON.stringify(labels), { labels, seenMs: nowMs });
+    for (const [index, count] of responses.entries()) {
+      // The series for errors begins at 0, so that `rate` sees the first ones.
+      if (count > 0 || index === 4) this.#metrics.ingressRequests.inc({ ...labels, code: `${index + 1}xx` }, count);
+    }
+    if (responseMs > 0) this.#metrics.ingressResponseSeconds.inc(labels, responseMs / 1000);
+  }
+}

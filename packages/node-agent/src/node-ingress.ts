@@ -1,0 +1,33 @@
+import { type Cidr, proxySection } from '@berth/api';
+import type { NodeContext } from './host-pod-ports.ts';
+import { IngressProxy } from './ingress/ingress-proxy.ts';
+import { bridgedNetwork, proxyDirectory } from './ingress/proxy-network.ts';
+import type { ContainerTable } from './pod-model/container-table.ts';
+import type { NodeSections } from './session/node-sections.ts';
+
+/** Runs the node's ingress proxy by the routes that the servers send. `podCidr` resolves when the bridge is set up. */
+export function openNodeIngress(
+  { host: { commands }, identity, scope, metrics, world, log }: NodeContext,
+  parts: { readonly sections: NodeSections; readonly containers: ContainerTable; readonly podCidr: Promise<Cidr> },
+): AsyncDisposable {
+  const { sections, containers } = parts;
+  const podAddresses = () =>
+    containers
+      .existing()
+      .flatMap((container) => (container.identity.role === 'sandbox' ? [container.identity.podIp] : []));
+  const stack = new AsyncDisposableStack();
+  const proxy = stack.use(
+    new IngressProxy({
+      commands,
+      directory: proxyDirectory(commands, scope),
+      network: parts.podCidr.then((podCidr) => bridgedNetwork({ commands, scope, podCidr, podAddresses })),
+      clusterDomain: identity.settings.clusterDomain,
+      metrics,
+      world,
+      log,
+      onReport: (report) => sections.report(proxySection, report),
+    }),
+  );
+  stack.use(sections.subscribe(proxySection, (entries) => proxy.apply(Object.fromEntries(entries))));
+  return stack;
+}

@@ -1,0 +1,127 @@
+import { existsSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+import { Agent, createServer } from 'node:http';
+import { eventually } from '@berth/testing';
+import { expect, test } from 'vitest';
+import { HostCommands } from '../../src/host/host-commands.ts';
+import { echoing, endpoints, ProxyLab, route, site } from './proxy-lab.ts';
+
+const web = site('web.test', route('web'));
+
+test('endpoints change without a reload, and their connections are reused', async () => {
+  await using lab = await ProxyLab.open();
+  let connections = 0;
+  const first = await lab.listen(createServer(echoing('first')));
+  const second = await lab.listen(createServer(echoing('second')).on('connection', () => connections++));
+  await lab.serve({ ...web, web: endpoints('web', [first]) });
+  const worker = await lab.haproxy.worker();
+  await lab.serve({ ...web, web: endpoints('web', [second]) });
+  const agent = new Agent({ keepAlive: true });
+  for (let count = 0; count < 20; count += 1) expect((await lab.echo('web.test', '/', { agent })).name).toBe('second');
+  agent.destroy();
+  expect(connections).toBeLessThan(10);
+  await lab.proxy.measure();
+  expect((await lab.haproxy.stats()).map(({ server }) => server).join()).not.toContain(`web-${first}`);
+  await lab.serve({ ...web, web: endpoints('web', [first]) });
+  expect((await lab.echo('web.test', '/')).name).toBe('first');
+  expect(await lab.haproxy.worker()).toEqual(worker);
+});
+
+test('a connection that was idle during a reload is routed by the new endpoints', async () => {
+  await using lab = await ProxyLab.open();
+  const [first, second] = [
+    await lab.listen(createServer(echoing('first'))),
+    await lab.listen(createServer(echoing('second'))),
+  ];
+  await lab.serve({ ...web, web: endpoints('web', [first]) });
+  const agent = new Agent({ keepAlive: true });
+  await lab.echo('web.test', '/', { agent });
+  const [idle] = Object.values(agent.freeSockets).flat();
+  const readBefore = idle?.bytesRead ?? 0;
+  await lab.serve({ ...web, ...site('more.test', route('web')), web: endpoints('web', [second]) });
+  expect(await lab.echo('web.test', '/', { agent })).toMatchObject({
+    name: 'second',
+    headers: { 'x-forwarded-for': '127.0.0.1' },
+  });
+  expect(idle?.bytesRead).toBeGreaterThan(readBefore);
+  agent.destroy();
+});
+
+test('no request fails while pods are replaced and routes change', async () => {
+  await using lab = await ProxyLab.open();
+  const startPod = async () => {
+    const server = createServer(echoing('web'));
+    return { server, port: await lab.listen(server) };
+  };
+  let pod = await startPod();
+  await lab.serve({ ...web, web: endpoints('web', [pod.port]) });
+  const agent = new Agent({ keepAlive: true });
+  const outcomes = new Set<unknown>();
+  let isDone = false;
+  const clients = Array.from({ length: 4 }, async () => {
+    while (!isDone)
+      outcomes.add(await lab.get('web.test', '/', { agent, method: 'POST' }).then(({ status }) => status, String));
+  });
+  for (let step = 0; step < 8; step += 1) {
+    const stopped = pod;
+    pod = await startPod();
+    await lab.serve({ ...web, ...site(`more-${step >> 1}.test`, route('web')), web: endpoints('web', [pod.port]) });
+    // The pod takes no new connection, and finishes the requests that it has.
+    await lab.get('web.test', '/');
+    stopped.server.unref();
+    stopped.server.prependListener('connection', () => outcomes.add('a connection to a removed pod'));
+  }
+  isDone = true;
+  await Promise.all(clients);
+  agent.destroy();
+  expect(outcomes).toEqual(new Set([200]));
+});
+
+test('the proxy outlives its agent, is started again when it dies, and stops with its last route', async () => {
+  await using lab = await ProxyLab.open();
+  const entries = { ...web, ...(await lab.service('web')) };
+  await lab.serve(entries);
+  const worker = await lab.haproxy.worker();
+  expect(await readFile(`/proc/${worker.pid}/status`, 'utf8')).not.toMatch(/^Uid:\s+0\s/m);
+  await lab.restartAgent();
+  await lab.serve(entries);
+  expect(await lab.haproxy.worker()).toEqual(worker);
+  process.kill(worker.pid, 'SIGKILL');
+  await eventually(async () => expect((await lab.haproxy.worker()).pid).not.toBe(worker.pid));
+  expect((await lab.echo('web.test', '/')).name).toBe('web');
+  await lab.proxy.apply({});
+  expect([lab.report?.status, existsSync(lab.haproxy.emptyDirectory)]).toEqual([undefined, false]);
+  await expect(lab.get('web.test', '/')).rejects.toThrow(/ECONNREFUSED|ECONNRESET|hang up/);
+});
+
+test('a missing haproxy is reported with the remedy, and the proxy starts once it is installed', async () => {
+  const commands = new HostCommands(undefined);
+  let suffix = '-missing';
+  await using lab = await ProxyLab.open({ run: (program, args) => commands.run(program + suffix, args) });
+  await expect(lab.serve(web)).rejects.toThrow('install it with `apt-get install haproxy`');
+  suffix = '';
+  await expect.poll(() => lab.report?.status?.state).toBe('ready');
+});
+
+test('requests and errors are counted by pod and revision, across a reload', async () => {
+  await using lab = await ProxyLab.open();
+  const good = await lab.listen(createServer(echoing('web')));
+  const bad = await lab.listen(createServer((_request, response) => response.writeHead(500).end()));
+  const entries = { ...web, web: endpoints('web', [good, bad]), ...site('none.test', route('none')) };
+  for (const more of [{}, site('more.test', route('web'))]) {
+    await lab.serve({ ...entries, ...more });
+    for (let count = 0; count < 6; count += 1) await lab.get('web.test', '/');
+  }
+  await lab.get('none.test', '/');
+  const counted = async () => {
+    await lab.proxy.measure();
+    return Object.fromEntries(
+      (lab.report?.traffic ?? []).map(({ pod, requests, errors }) => [pod, [requests, errors]]),
+    );
+  };
+  await expect.poll(counted).toEqual({ [`web-${good}`]: [6, 0], [`web-${bad}`]: [6, 6], '': [1, 1] });
+  expect((await lab.metrics.ingressRequests.get()).values).toContainEqual({
+    labels: { namespace: 'shop', kind: 'Ingress', route: 'web', service: 'web', revision: `r${bad}`, code: '5xx' },
+    value: 6,
+  });
+});

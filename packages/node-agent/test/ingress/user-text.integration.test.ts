@@ -1,0 +1,142 @@
+import type { ProxyRule } from '@berth/api';
+import { routeFaults } from '@berth/proxy';
+import fc from 'fast-check';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { type Entries, host, ProxyLab, prefix, route, site } from './proxy-lab.ts';
+
+let lab: ProxyLab;
+let good: Entries;
+
+beforeAll(async () => {
+  lab = await ProxyLab.open();
+  good = { ...(await lab.service('a')), ...site('good.test', route('a')) };
+});
+
+afterAll(() => lab[Symbol.asyncDispose]());
+
+const syntax = [
+  ...' "\'\\#$%{}[](),;&|!*?=:-.ä€😀',
+  '%[src]',
+  '$' + '{HOME}',
+  '%%',
+  '%41',
+  '\\x41',
+  '\\1',
+  ' if ',
+  '-i',
+  'a',
+  'B',
+];
+const textOf = (units: readonly string[]) =>
+  fc.string({ unit: fc.constantFrom(...units), minLength: 1, maxLength: 10 });
+const printable = textOf(syntax).filter((text) => text.trim() === text);
+const anything = textOf([...syntax, '\n', '\r', '\0', '\t', '/', '\nbackend x\n', '\ud800']);
+const token = textOf([..."!#$%&'*+.^_`|~-aZ9"]);
+/** Node reads and writes each byte of a header as one character. */
+const asBytes = (text: string) => Buffer.from(text).toString('latin1');
+/** Only the characters that a request line cannot contain are encoded. */
+const asPath = (text: string) => text.replaceAll(/[^!-~]|[?#\\]|%(?![0-9A-F]{2})/giu, encodeURIComponent);
+
+test('random text in matches, headers and paths arrives as that text', async () => {
+  const samples = fc.sample(fc.record({ name: token, value: printable, segment: printable }), 200);
+  const entries = samples.map(({ name, value, segment }, index): Entries => {
+    const quoted = value.replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&');
+    const rule: ProxyRule = prefix(`/p${segment}`, `r${index}`, {
+      headers: [
+        { name, type: 'exact', value },
+        { name: 'pattern', type: 'regex', value: quoted },
+      ],
+      query: [{ name: name.replaceAll(/[&#]/g, 'q'), type: 'exact', value }],
+    });
+    const changes = { set: [{ name: `${name}-set`, value }] };
+    const rewrite = { path: { type: 'prefix', from: `/p${segment}`, value: `/q${segment}` } } as const;
+    return {
+      ...host(`h${index}.test`, [rule]),
+      [`r${index}`]: route('a', { requestHeaders: changes, responseHeaders: changes, rewrite }),
+    };
+  });
+  await lab.serve(Object.assign({}, good, ...entries));
+  expect(lab.warnings).toEqual([]);
+  for (const [index, sample] of samples.entries()) {
+    const { name, value, segment } = sample;
+    const query = `?${name.replaceAll(/[&#]/g, 'q')}=${encodeURIComponent(value)}`;
+    const send = (sent: string) =>
+      lab.get(`h${index}.test`, `/p${asPath(segment)}/end${query}`, {
+        headers: { [name]: asBytes(sent), pattern: asBytes(value) },
+      });
+    const { status, headers, body } = await send(value);
+    expect(status, JSON.stringify(sample)).toBe(200);
+    const echo = JSON.parse(body);
+    const set = `${name}-set`.toLowerCase();
+    expect([headers[set], echo.headers[set], echo.url.split('?')[0]]).toEqual([
+      asBytes(value),
+      asBytes(value),
+      `/q${asPath(segment)}/end`,
+    ]);
+    expect((await send(`${value}x`)).status).toBe(404);
+  }
+});
+
+test('random text in every other field breaks no other route', async () => {
+  const entries = fc.sample(anything, 25).flatMap((text, sample) => {
+    const routes = [
+      route('a', { requestHeaders: { add: [{ name: text, value: 'v' }] } }),
+      route('a', { responseHeaders: { set: [{ name: 'n', value: text }], remove: [text] } }),
+      route('a', { rewrite: { host: text } }),
+      route('a', { rewrite: { path: { type: 'regex', pattern: text, value: text } } }),
+      route('a', { allowSources: [text] }),
+      route('a', { cors: { allowOrigins: [`https://${text}`] } }),
+      route('a', { auth: { url: `http://auth.test/${text}`, signInUrl: text } }),
+      route([{ weight: 1, service: { namespace: text, name: text, port: 80 }, tls: { serverName: text } }]),
+      route([], { action: { type: 'redirect', status: 301, path: { type: 'full', value: `/${text}` } } }),
+    ];
+    return [
+      ...routes.map((each, index) => site(`s${sample}-${index}.test`, each)),
+      site(`${text}.test`, route('a')),
+      host(`m${sample}.test`, [
+        { route: text, path: { type: 'regex', value: text }, method: text },
+        prefix(`/${text}`, text),
+      ]),
+      { [`c${text}`]: { kind: 'challenge', token: text, keyAuthorization: text } },
+    ];
+  });
+  await lab.serve(Object.assign({}, ...entries, good));
+  expect((await lab.echo('good.test', '/')).name).toBe('a');
+  expect((await lab.get('unknown.test', '/')).status).toBe(404);
+});
+
+test('entries that only HAProxy rejects are left out, and their routes respond with 500', async () => {
+  const [one, other] = [await lab.certificate('one.test'), await lab.certificate('other.test')];
+  const bad: Entries = {
+    ...site('range.test', route('a', { allowSources: ['10.0.0.0/99'] })),
+    // RE2 accepts this code point, but PCRE without UTF mode does not.
+    ...host('pattern.test', [
+      { route: 'pattern', path: { type: 'regex', value: '/\\x{1000}' } },
+      prefix('/', 'pattern'),
+    ]),
+    pattern: route('a'),
+    mismatched: { ...one, keyPem: other.keyPem },
+    'tls-one': { kind: 'tlsHost', frontend: 'tls', host: 'one.test', certificate: 'mismatched' },
+  };
+  expect(routeFaults(bad).size).toBe(0);
+  lab.warnings.length = 0;
+  await lab.serve({ ...good, ...bad });
+  const statuses = await Promise.all(
+    ['good', 'range', 'pattern'].map(async (name) => (await lab.get(`${name}.test`, '/')).status),
+  );
+  expect(statuses).toEqual([200, 500, 500]);
+  expect(lab.warnings.map((each) => (each as { entry: string }).entry).sort()).toEqual([
+    'mismatched',
+    'pattern',
+    'route-range.test',
+  ]);
+  await lab.serve({ ...good, ...site('range.test', route('a', { allowSources: ['127.0.0.0/8'] })) });
+  expect((await lab.get('range.test', '/')).status).toBe(200);
+});
+
+test('a fault names the field, the value and what is expected', () => {
+  const faulty = route('a', { requestHeaders: { set: [{ name: 'X-A', value: 'a\r\nb' }] } });
+  expect(routeFaults({ faulty }).get('faulty')).toBe(
+    'the value of header X-A is "a\\r\\nb", but must be text without control characters',
+  );
+});

@@ -1,0 +1,204 @@
+import type { ProxyChallenge, ProxyFrontend, ProxyHost, ProxyTlsHost } from '@berth/api';
+import type { Backends } from './backends.ts';
+import type { ConfigWriter } from './config-writer.ts';
+import type { ProxySettings } from './proxy-settings.ts';
+import { type HostValue, hostLookup, RouteSelection } from './route-selection.ts';
+
+/** A frontend with its valid entries. */
+export interface FrontendInput {
+  readonly frontend: ProxyFrontend;
+  readonly listenPort: number;
+  readonly hosts: readonly ProxyHost[];
+  readonly tlsHosts: readonly CertifiedHost[];
+  readonly challenges: readonly ProxyChallenge[];
+}
+
+export interface CertifiedHost extends ProxyTlsHost {
+  readonly certificateFile?: string | undefined;
+}
+
+interface Context {
+  readonly out: ConfigWriter;
+  readonly backends: Backends;
+  readonly settings: ProxySettings;
+}
+
+const sniHeader = 'x-berth-server-name';
+
+export function writeFrontend(context: Context, input: FrontendInput): void {
+  const { out, settings } = context;
+  const { frontend, listenPort, tlsHosts } = input;
+  const outside = `${settings.listenAddress}:${listenPort}`;
+  if (frontend.protocol === 'http') return writeHttp(context, input, outside);
+  const https = tlsHosts.filter(({ certificateFile, route }) => certificateFile !== undefined && route === undefined);
+  const httpsOptions = () => `${tlsOptions(out, https, input)} alpn h2,http/1.1`;
+  if (https.length > 0 && https.length === tlsHosts.length)
+    return writeHttp(context, input, `${outside} ${httpsOptions()}`);
+  // The server name is read first, and connections that end here go on to an internal socket.
+  const decrypted = tlsHosts.filter(
+    ({ certificateFile, route }) => certificateFile !== undefined && route !== undefined,
+  );
+  const internal = (name: string): string => {
+    const socket = `abns@berth-${name}-${listenPort}`;
+    out.section(`backend to-${name}-${listenPort}`, ['mode tcp', `server internal ${socket} send-proxy-v2`]);
+    return `${socket} accept-proxy`;
+  };
+  if (https.length > 0) writeHttp(context, input, `${internal('https')} ${httpsOptions()}`);
+  if (decrypted.length > 0) {
+    const bind = `${internal('tls')} ${tlsOptions(out, decrypted, input)}`;
+    writeStream(context, `tls-${listenPort}`, [`bind ${bind}`], 'ssl_fc_sni', decrypted, () => undefined);
+  }
+  const inspect = ['tcp-request inspect-delay 10s', 'tcp-request content reject unless { req.ssl_hello_type 1 }'];
+  writeStream(context, `sni-${listenPort}`, [`bind ${outside}`, ...inspect], 'req.ssl_sni', tlsHosts, (host) =>
+    host.certificateFile === undefined ? undefined : `to-${host.route === undefined ? 'https' : 'tls'}-${listenPort}`,
+  );
+}
+
+/**
+ * Each certificate serves only the name of its entry, whatever other names it has. HAProxy's wildcards cover one label,
+ * so deeper hosts with rules are listed by name. The first certificate serves all other names, if it is a catch-all.
+ */
+function tlsOptions(
+  out: ConfigWriter,
+  certified: readonly CertifiedHost[],
+  { frontend, hosts }: FrontendInput,
+): string {
+  const wildcards = certified.filter(({ host }) => host.startsWith('*')).sort((a, b) => a.host.length - b.host.length);
+  const names = new Map([...wildcards, ...certified].map(({ host, certificateFile }) => [host, certificateFile]));
+  for (const { host } of hosts) {
+    const covering = wildcards.findLast((each) => each.host !== '*' && host.endsWith(each.host.slice(1)));
+    if (covering !== undefined && !names.has(host)) names.set(host, covering.certificateFile);
+  }
+  const lines = [...names].map(([host, file]) => `${file} ${host === '*' ? 'default.invalid' : host}\n`);
+  // All Ingresses share a frontend, where one tenant's wildcard certificate must not become the default.
+  const hasDefault = names.has('*') || (frontend.gateway !== undefined && wildcards.length > 0);
+  return `ssl crt-list ${out.file('list', lines.join(''))}${hasDefault ? '' : ' strict-sni'}`;
+}
+
+function writeStream(
+  { out, backends }: Context,
+  name: string,
+  head: readonly string[],
+  sample: string,
+  hosts: readonly CertifiedHost[],
+  internalBackend: (host: CertifiedHost) => string | undefined,
+): void {
+  const selection = new RouteSelection(out, 'tcp-request content', (route) => backends.of(route, 'tcp'));
+  const values = hosts.map((host) => ({
+    host: host.host,
+    value: internalBackend(host) ?? (host.route === undefined ? 'closed' : selection.destination(host.route)),
+  }));
+  const lookup = hostLookup(out, 'txn.route', `${sample},lower`, values);
+  out.section(`frontend ${name}`, ['mode tcp', ...head, ...lookup.map((action) => `tcp-request content ${action}`)]);
+  selection.writeChoices();
+}
+
+function writeHttp({ out, backends }: Context, input: FrontendInput, bind: string): void {
+  const { frontend, listenPort, hosts } = input;
+  const selection = new RouteSelection(out, 'http-request', (route) => backends.of(route, 'http'));
+  const ids = hosts.map(({ host, singleLabel, rules }) => {
+    const value = out.name('host');
+    selection.addHost(value, rules);
+    return { host, singleLabel, value };
+  });
+  const successor = `abns@berth-http-${listenPort}`;
+  for (const [version, options] of [
+    ['1', ''],
+    ['2', ' proto h2'],
+  ])
+    out.section(`backend successor-${listenPort}-h${version}`, [
+      'timeout server 1h',
+      'http-reuse never',
+      `server successor ${successor} send-proxy-v2${options}`,
+    ]);
+  out.section(`frontend http-${listenPort}`, [
+    `bind ${bind} id 1`,
+    `bind ${successor} accept-proxy id 2`,
+    ...handoverRules(listenPort),
+    ...normalizationRules,
+    'http-request set-var(txn.host) req.fhdr(host),lower,field(1,:),rtrim(.)',
+    'http-request set-var(txn.path) path',
+    ...challengeRules(out, input),
+    ...hostLookup(out, 'txn.vhost', 'var(txn.host)', ids).map((action) => `http-request ${action}`),
+    ...misdirectionRules(out, input),
+    ...forwardedRules(frontend),
+  ]);
+  selection.writePathLookup();
+  selection.writeChoices();
+  out.add(['default_backend unmatched']);
+}
+
+/**
+ * After a reload, the old worker still has client connections, but its routes and endpoints are no longer updated. So
+ * it passes their requests to the new worker.
+ */
+function handoverRules(listenPort: number): string[] {
+  return [
+    `set-var(txn.route) str(successor-${listenPort}-h1) if { stopping }`,
+    'acl handed_over var(txn.route) -m found',
+    `set-var(txn.route) str(successor-${listenPort}-h2) if handed_over { fc_http_major 2 }`,
+    `set-header ${sniHeader} %[ssl_fc_sni] if handed_over { so_id 1 }`,
+    'allow if handed_over',
+  ].map((line) => (line.startsWith('acl') ? line : `http-request ${line}`));
+}
+
+/** Routes and pods must see the same path, or a client could pass a route's access rules with `/public/../admin`. */
+const normalizationRules: readonly string[] = [
+  "http-request set-var(txn.unusual) bool(1) if { path -m reg '[%\\\\]|/[/.]' }",
+  'acl unusual var(txn.unusual) -m found',
+  // The normalizers would change the query too.
+  'http-request set-var(txn.query) query if unusual',
+  'http-request set-pathq %[path] if unusual',
+  ...[
+    'percent-decode-unreserved strict',
+    'percent-to-uppercase strict',
+    'path-merge-slashes',
+    'path-strip-dot',
+    'path-strip-dotdot full',
+  ].map((normalizer) => `http-request normalize-uri ${normalizer} if unusual`),
+  'http-request set-pathq %[path]?%[var(txn.query)] if unusual { var(txn.query) -m found }',
+  // Some servers read these as dot segments too.
+  "http-request deny deny_status 400 if unusual { path -m reg '(/|%2F|%5C|\\\\)\\.\\.(/|%2F|%5C|\\\\|;|$)' }",
+];
+
+function challengeRules(out: ConfigWriter, { challenges }: FrontendInput): string[] {
+  if (challenges.length === 0) return [];
+  const map = out.map(challenges.map((each) => [`/.well-known/acme-challenge/${each.token}`, each.keyAuthorization]));
+  return [
+    `http-request set-var(txn.challenge) path,map_str(${map})`,
+    'http-request return status 200 content-type text/plain lf-string %[var(txn.challenge)] if { var(txn.challenge) -m found }',
+  ];
+}
+
+/** A client may reuse a TLS connection for a host of another listener. 421 makes it open a new one. */
+function misdirectionRules(out: ConfigWriter, { hosts, tlsHosts }: FrontendInput): string[] {
+  const listeners = [...new Set([...hosts, ...tlsHosts].flatMap(({ listener }) => listener ?? []))];
+  if (tlsHosts.length === 0 || listeners.length < 2) return [];
+  const numbered = (list: readonly (ProxyHost | ProxyTlsHost)[]): HostValue[] =>
+    list.map((each) => ({
+      ...each,
+      value: each.listener === undefined ? 'any' : `l${listeners.indexOf(each.listener)}`,
+    }));
+  return [
+    'set-var(txn.sni) ssl_fc_sni,lower if { so_id 1 }',
+    `set-var(txn.sni) req.fhdr(${sniHeader}),lower if { so_id 2 }`,
+    ...hostLookup(out, 'txn.sni_listener', 'var(txn.sni)', numbered(tlsHosts)),
+    ...hostLookup(out, 'txn.listener', 'var(txn.host)', numbered(hosts)),
+    'return status 421 if { var(txn.listener) -m beg l } { var(txn.sni_listener) -m beg l } !{ var(txn.listener),strcmp(txn.sni_listener) eq 0 }',
+  ].map((action) => `http-request ${action}`);
+}
+
+/** What a client claims about earlier proxies is dropped. */
+function forwardedRules({ protocol, port }: ProxyFrontend): string[] {
+  return [
+    'del-header x-forwarded- -m beg',
+    'del-header forwarded',
+    'del-header proxy',
+    `del-header ${sniHeader}`,
+    'add-header x-forwarded-for %[src]',
+    `add-header x-forwarded-proto ${protocol === 'tls' ? 'https' : 'http'}`,
+    `add-header x-forwarded-port ${port}`,
+    'add-header x-forwarded-host %[req.fhdr(host)]',
+    'set-header x-real-ip %[src]',
+  ].map((action) => `http-request ${action}`);
+}

@@ -1,0 +1,31 @@
+/** What the configuration needs to know about the machine and its HAProxy. */
+export interface ProxySettings {
+  /** For example `2.6`. */
+  readonly version: { readonly major: number; readonly minor: number };
+  readonly hasLua: boolean;
+  readonly listenAddress: string;
+  /** The path of the socket for runtime commands. */
+  readonly socketPath: string;
+  readonly threads: number;
+  readonly connectionsMax: number;
+  /** The workers change to this user and root directory. Absent if HAProxy does not start as root. */
+  readonly confinement?: { readonly uid: number; readonly emptyDirectory: string };
+  /** `ADDRESS:PORT` of the DNS server for authentication URLs. */
+  readonly nameServer: string;
+  readonly clusterDomain: string;
+  /** The path of the machine's CA bundle, if it has one. */
+  readonly systemCaFile?: string | undefined;
+}
+
+export function isAtLeast({ version }: Pick<ProxySettings, 'version'>, major: number, minor: number): boolean {
+  return version.major > major || (version.major === major && version.minor >= minor);
+}
+
+/** Reads the output of `haproxy -vv`. Throws if that version is too old. */
+export function parseBuild(output: string): Pick<ProxySettings, 'version' | 'hasLua'> {
+  const [, major = '0', minor = '0'] = /HA-?Proxy version (\d+)\.(\d+)/.exec(output) ?? [];
+  const version = { major: Number(major), minor: Number(minor) };
+  if (!isAtLeast({ version }, 2, 4))
+    throw new Error(`haproxy has version ${major}.${minor}, but the ingress proxy needs 2.4 or newer`);
+  return { version, hasLua: /\+LUA\b/.test(output) };
+}

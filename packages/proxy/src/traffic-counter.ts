@@ -1,0 +1,60 @@
+import type { ProxyEndpoint, RouteSource } from '@berth/api';
+import type { ProxyPlan } from './proxy-plan.ts';
+import type { StatRow } from './server-stats.ts';
+
+/** The responses of one route and pod between two readings. */
+export interface TrafficDelta {
+  readonly source: RouteSource;
+  /** The namespace and name of the Service. Empty if the route has none. */
+  readonly serviceNamespace: string;
+  readonly service: string;
+  /** Empty for the responses that the proxy made without a pod. */
+  readonly pod: string;
+  readonly revision: string;
+  /** By status class, 1xx to 5xx. */
+  readonly responses: readonly number[];
+  /** The sum of the response times, estimated from HAProxy's moving average. */
+  readonly responseMs: number;
+}
+
+const none: readonly number[] = [0, 0, 0, 0, 0];
+
+/** Turns the counters of one worker process into differences. */
+export class TrafficCounter {
+  readonly #counted = new Map<string, readonly number[]>();
+  /** The responses that were attributed so far, by backend. */
+  readonly #attributed = new Map<string, readonly number[]>();
+  /** A removed endpoint still finishes its requests. */
+  readonly #endpoints = new Map<string, ProxyEndpoint>();
+
+  read({ backends }: ProxyPlan, rows: readonly StatRow[]): TrafficDelta[] {
+    const present = new Set<string>();
+    // HAProxy lists the servers of a backend before its totals.
+    const deltas = rows.flatMap(({ backend, server, responses: totals, responseMs }): TrafficDelta[] => {
+      const planned = backends.get(backend);
+      if (planned === undefined) return [];
+      const id = `${backend}/${server}`;
+      const attributed = this.#attributed.get(backend) ?? none;
+      const before = server === undefined ? attributed : (this.#counted.get(id) ?? none);
+      const responses = totals.map((total, index) => Math.max(0, total - (before[index] ?? 0)));
+      const endpoint = planned.servers.get(server ?? '') ?? this.#endpoints.get(id);
+      present.add(id);
+      if (endpoint !== undefined) this.#endpoints.set(id, endpoint);
+      this.#counted.set(id, totals);
+      this.#attributed.set(
+        backend,
+        attributed.map((count, index) => count + (responses[index] ?? 0)),
+      );
+      const count = responses.reduce((sum, each) => sum + each, 0);
+      const { source, service } = planned;
+      const names = { serviceNamespace: service?.namespace ?? '', service: service?.name ?? '' };
+      const { pod = '', revision = '' } = endpoint ?? {};
+      return [
+        { source, ...names, pod, revision, responses, responseMs: server === undefined ? 0 : count * responseMs },
+      ];
+    });
+    for (const map of [this.#counted, this.#endpoints])
+      for (const id of map.keys()) if (!present.has(id)) map.delete(id);
+    return deltas;
+  }
+}
