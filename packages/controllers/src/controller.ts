@@ -119,6 +119,16 @@ export interface PodUsage {
   readonly windowMs: number;
   /** Every container that runs. */
   readonly containers: readonly ContainerUsage[];
+  /** Absent if the ingress proxies sent the pod no request recently. */
+  readonly traffic?: PodTraffic;
+}
+
+/** The requests of all ingress proxies to a pod, in about the last 30 seconds. */
+export interface PodTraffic {
+  readonly requests: number;
+  readonly errors: number;
+  /** Summed over the requests. */
+  readonly responseMs: number;
 }
 
 export interface ContainerUsage {

@@ -3,6 +3,8 @@ export type * from './controller.ts';
 export { everyKind } from './controller.ts';
 export { blocksOwnerDeletion, isOwnerGone } from './garbage-collector/assumptions.ts';
 export { wasReadyWhenDisconnected } from './pod-disconnection.ts';
+export type { RouteCompiler } from './proxy/proxy-service-controller.ts';
+export { listenPortOf, proxyServices } from './proxy/proxy-services.ts';
 export { routeTable } from './routes/route-compiler.ts';
 export { routeInputs } from './routes/route-inputs.ts';
 export { type ControllerSettings, defaultTimings, type NodeLossSettings } from './settings.ts';

@@ -6,7 +6,15 @@ import { disconnection } from './pod-disconnection.ts';
 import { availableInMs, isActive, readyCondition } from './pod-state.ts';
 
 /** The kinds of replica failure that can fail a rollout. */
-export type Signal = 'ImagePull' | 'Configuration' | 'Crash' | 'LostReadiness' | 'NeverReady' | 'ProbeLatency';
+export type Signal =
+  | 'ImagePull'
+  | 'Configuration'
+  | 'Crash'
+  | 'LostReadiness'
+  | 'NeverReady'
+  | 'ProbeLatency'
+  | 'RequestErrors'
+  | 'RequestLatency';
 
 export interface ReplicaProblem {
   readonly signal: Signal;

@@ -1,5 +1,5 @@
 import { formatTime } from '@berth/api';
-import type { ProbeTimes } from '../src/controller.ts';
+import type { PodTraffic, ProbeTimes } from '../src/controller.ts';
 import { targetNode } from '../src/daemon-set/daemon-nodes.ts';
 import { daemonSetController } from '../src/daemon-set/daemon-set-controller.ts';
 import { deploymentController } from '../src/deployment/deployment-controller.ts';
@@ -31,6 +31,8 @@ export class RunningWorkloads {
   readonly resource: string;
   /** The probe latencies that a pod's agent reports. */
   probes: (pod: Loose) => ProbeTimes | undefined = () => undefined;
+  /** The requests that the ingress proxies report for a pod. */
+  traffic: (pod: Loose) => PodTraffic | undefined = () => undefined;
   /** The node for a pod that is not pinned. */
   nodeOf: (pod: Loose) => string = () => 'n1';
   readonly #kind: RolledKind;
@@ -117,7 +119,13 @@ export class RunningWorkloads {
     const key = `default/${name}`;
     const probe = this.probes(pod);
     const containers = [{ name: 'c', cpuNanocores: 0, memoryBytes: 0, ...(probe && { probe }) }];
-    cluster.usage.set(name, { takenAtMs: cluster.now.wallMs, windowMs: 5_000, containers });
+    const traffic = this.traffic(pod);
+    cluster.usage.set(name, {
+      takenAtMs: cluster.now.wallMs,
+      windowMs: 5_000,
+      containers,
+      ...(traffic && { traffic }),
+    });
     if (deletionTimestamp !== undefined) cluster.finishDeletion(key);
     else if (pod.spec.nodeName === undefined && (pod.spec.schedulingGates ?? []).length === 0) {
       const nodeName = targetNode({ spec: { containers: [], ...pod.spec } }) || this.nodeOf(pod);

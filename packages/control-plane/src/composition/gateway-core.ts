@@ -15,6 +15,7 @@ import { SessionDirectory } from '../cluster/session-directory.ts';
 import { startSessionReporter } from '../cluster/session-reporter.ts';
 import { UsageSharing } from '../cluster/usage-sharing.ts';
 import { AgentGateway } from '../gateway/agent-gateway.ts';
+import { startProxyStatusWriter } from '../ingress/proxy-status-writer.ts';
 import type { RecordEvent } from '../loops/event-recorder.ts';
 import { UsageDirectory } from '../usage/usage-directory.ts';
 import { sectionProviders } from './node-sections.ts';
@@ -62,7 +63,9 @@ export async function openGatewayCore(
   const otherGateways = () => others().map(({ gatewayAddress }) => gatewayAddress);
   const peers = () => others().map((peer) => peerQueries(clients, world, peer));
   const clocks = starting.use(new ServerClocks({ store, world, log, metrics, peers }));
-  const usage = starting.use(new UsageDirectory(world));
+  const usage: UsageDirectory = starting.use(
+    new UsageDirectory(world, { all: (section) => gateway.feeds.reports.all(section) }),
+  );
   const sharing = starting.use(new UsageSharing({ clients, world, otherGateways }));
   const contact = starting.use(new LeaderContact({ store, cache, world }));
   const gateway = new AgentGateway({
@@ -87,6 +90,8 @@ export async function openGatewayCore(
       sharing.offer(nodeName, used);
     },
   });
+  const hasSession = (nodeName: string) => gateway.hasSession(nodeName);
+  starting.use(startProxyStatusWriter({ cache, registry, reports: gateway.feeds.reports, hasSession, world, log }));
   const directory = new SessionDirectory(world.clock);
   const servers = starting.use(new ServerService({ store, gateway, directory, usage, world }));
   starting.use(await openRpcListener({ ...options.listener, gateway, servers, world }));

@@ -6,12 +6,14 @@ import {
   type MetricIdentifier,
   matchesLabels,
   type Pod,
+  type RouteTraffic,
   resources,
   type Service,
   type Stored,
 } from '@berth/api';
 import type { MetricReadings } from '@berth/controllers';
 import type { agentV1 } from '@berth/wire';
+import { trafficLabels, trafficMetricNames, trafficValue } from './traffic-series.ts';
 import type { UsageDirectory } from './usage-directory.ts';
 
 /** Selects series by name and labels. */
@@ -35,12 +37,12 @@ interface ObjectSource {
   };
 }
 
-/** The metrics that pods expose, for autoscalers and clients of the metrics APIs. */
+/** The metrics that pods expose and the traffic of the ingress proxies, for autoscalers and clients of the metrics APIs. */
 export class CustomMetrics implements MetricReadings {
   readonly #cache: ObjectSource;
-  readonly #directory: Pick<UsageDirectory, 'get'>;
+  readonly #directory: Pick<UsageDirectory, 'get' | 'traffic'>;
 
-  constructor(cache: ObjectSource, directory: Pick<UsageDirectory, 'get'>) {
+  constructor(cache: ObjectSource, directory: Pick<UsageDirectory, 'get' | 'traffic'>) {
     this.#cache = cache;
     this.#directory = directory;
   }
@@ -59,6 +61,7 @@ export class CustomMetrics implements MetricReadings {
 
   /** The sum of the pod's matching series. */
   podValue(pod: Stored<Pod>, query: SeriesQuery): MetricValue | undefined {
+    if (trafficMetricNames.includes(query.name)) return this.#traffic(this.#directory.traffic.rowsOfPod(pod), query);
     return sum(this.#seriesOf(pod, query));
   }
 
@@ -72,6 +75,11 @@ export class CustomMetrics implements MetricReadings {
     query: SeriesQuery,
   ): MetricValue | undefined {
     const label = kind.toLowerCase();
+    if (trafficMetricNames.includes(query.name)) {
+      const isAbout = (row: RouteTraffic) =>
+        trafficLabels(row)[label] === name && (kind === 'Service' ? row.serviceNamespace : row.namespace) === namespace;
+      return this.#traffic(this.#directory.traffic.rows().filter(isAbout), query);
+    }
     const named = this.series(namespace, query).filter(({ labels }) => labels[label] === name);
     if (named.length > 0 || kind !== 'Service') return sum(named);
     const found = this.#cache.of(resources.services.resource).get(`${namespace}/${name}`);
@@ -94,7 +102,14 @@ export class CustomMetrics implements MetricReadings {
       for (const { name } of this.#reported(pod)?.series ?? [])
         names.set(namespace, (names.get(namespace) ?? new Set()).add(name));
     }
+    for (const { namespace } of this.#directory.traffic.rows())
+      names.set(namespace, new Set([...(names.get(namespace) ?? []), ...trafficMetricNames]));
     return names;
+  }
+
+  #traffic(rows: readonly RouteTraffic[], { name, labels }: SeriesQuery): MetricValue {
+    const selected = rows.filter((row) => matchesLabels(labels, trafficLabels(row)));
+    return { value: trafficValue(name, selected), takenAtMs: this.#directory.traffic.indexedAtMs, labels: {} };
   }
 
   #podsIn(namespace: string | undefined): readonly Stored<Pod>[] {

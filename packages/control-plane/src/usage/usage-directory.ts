@@ -1,5 +1,7 @@
 import type { agentV1 } from '@berth/wire';
 import type { World } from '@berth/world';
+import type { NodeReports } from '../sections/node-reports.ts';
+import { TrafficDirectory } from './traffic-directory.ts';
 
 /** The latest usage report of one node. */
 export interface KnownUsage {
@@ -22,11 +24,14 @@ const usageLifetimeMs = 60_000;
 
 /** An in-memory store of all nodes' usage. Each server receives it from its own agents and from the other servers. */
 export class UsageDirectory implements Disposable {
+  readonly traffic: TrafficDirectory;
   readonly #world: World;
   readonly #nodes = new Map<string, ReceivedUsage>();
   readonly #forgetting: Disposable;
 
-  constructor(world: World) {
+  /** `reports` has the traffic of the ingress proxies. Default: there is none. */
+  constructor(world: World, reports: Pick<NodeReports, 'all'> = { all: () => new Map() }) {
+    this.traffic = new TrafficDirectory(reports, world.clock);
     this.#world = world;
     this.#forgetting = world.timers.every(usageLifetimeMs, () => {
       for (const [nodeName, usage] of this.#nodes) if (!this.#isRecent(usage)) this.#nodes.delete(nodeName);

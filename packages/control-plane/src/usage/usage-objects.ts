@@ -12,14 +12,17 @@ import {
 import type { ContainerUsage, PodUsage } from '@berth/controllers';
 import type { UsageDirectory } from './usage-directory.ts';
 
-type Directory = Pick<UsageDirectory, 'get'>;
+type Directory = Pick<UsageDirectory, 'get'> & Partial<Pick<UsageDirectory, 'traffic'>>;
 
 /** Undefined until the pod's node has reported its usage. */
-export function usageOfPod({ metadata, spec }: Stored<Pod>, directory: Directory): PodUsage | undefined {
+export function usageOfPod(pod: Stored<Pod>, directory: Directory): PodUsage | undefined {
+  const { metadata, spec } = pod;
   const known = directory.get(spec.nodeName ?? '');
   const containers = known?.pods.get(metadata.uid) ?? [];
   if (known === undefined || containers.length === 0) return undefined;
+  const traffic = directory.traffic?.ofPod(pod);
   return {
+    ...(traffic === undefined ? {} : { traffic }),
     takenAtMs: known.takenAtMs,
     windowMs: Math.min(...containers.map(({ usage }) => usage?.windowMs ?? 0)),
     containers: containers.map(({ name, probe, usage }) => ({

@@ -70,7 +70,7 @@ export function slownessOf(
   };
 }
 
-function isSlower(freshMs: number, oldMs: number): boolean {
+export function isSlower(freshMs: number, oldMs: number): boolean {
   return freshMs >= Math.max(oldMs * slowFactor, oldMs + slowMarginMs);
 }
 

@@ -2,6 +2,7 @@ import { type Pod, parseTime, type Stored } from '@berth/api';
 import type { Now, View } from '../controller.ts';
 import { type ReplicaLimits, type ReplicaProblem, replicaHealth, type Signal } from '../replica-health.ts';
 import { slownessOf } from './probe-latency.ts';
+import { compareTraffic } from './traffic-comparison.ts';
 
 /** The result of comparing the new replicas of a rollout with the old ones. */
 export type Verdict =
@@ -25,7 +26,7 @@ export interface RolloutSample {
 
 export const notEvaluated: Verdict = { kind: 'open', recheckInMs: undefined };
 
-/** Probe latencies do not pass through the store and trigger no watch, so they are polled. */
+/** Probe latencies and traffic figures do not pass through the store and trigger no watch, so they are polled. */
 const suspectPollMs = 2_000;
 
 interface ReplicaSummary {
@@ -38,7 +39,7 @@ interface ReplicaSummary {
 /**
  * A rollout has failed if at least half of its new replicas are failing and the old ones are healthier. A problem that
  * affects both is not caused by the new revision. After the deadline, one failing replica is enough, because it blocks
- * the rollout. A rollout also fails if most new replicas stay slow.
+ * the rollout. A rollout also fails if most new replicas stay slow, or if their requests fail or are slow.
  */
 export function evaluateRollout(rollout: RolloutSample, view: View, now: Now): Verdict {
   const fresh = summarize(rollout.fresh, rollout.limits, view, now);
@@ -57,8 +58,12 @@ export function evaluateRollout(rollout: RolloutSample, view: View, now: Now): V
     const counts = `${fresh.problems.length} of ${freshCount} new replicas are failing${beside}`;
     return { kind: 'failed', signal: problem.signal, why: `${counts}; ${problem.detail}` };
   }
-  const slowness = slownessOf({ fresh: fresh.evaluated, old: old.evaluated }, rollout.limits.monitorMs, view, now);
-  if (slowness === undefined) return { kind: 'open', recheckInMs: fresh.recheckInMs };
+  const replicas = { fresh: fresh.evaluated, old: old.evaluated };
+  const { failure, hasTraffic } = compareTraffic(replicas, rollout.limits.monitorMs, view, now);
+  if (failure !== undefined) return { kind: 'failed', ...failure };
+  const recheckInMs = hasTraffic ? Math.min(suspectPollMs, fresh.recheckInMs ?? suspectPollMs) : fresh.recheckInMs;
+  const slowness = slownessOf(replicas, rollout.limits.monitorMs, view, now);
+  if (slowness === undefined) return { kind: 'open', recheckInMs };
   return slowness.isSure
     ? { kind: 'failed', signal: 'ProbeLatency', why: slowness.why }
     : { kind: 'suspect', recheckInMs: suspectPollMs };

@@ -1,0 +1,76 @@
+import { type Pod, proxySection, type RouteTraffic, type Stored } from '@berth/api';
+import type { PodTraffic } from '@berth/controllers';
+import type { World } from '@berth/world';
+import type { NodeReports } from '../sections/node-reports.ts';
+
+/** An agent reports every 5 s while its figures change. After this time, they describe only the past. */
+const lifetimeMs = 45_000;
+/** The index is rebuilt at most this often. */
+const indexLifetimeMs = 1000;
+
+const textFields = ['kind', 'namespace', 'route', 'serviceNamespace', 'service', 'pod', 'revision'] as const;
+const countFields = ['requests', 'errors', 'responseMs', 'windowMs'] as const;
+
+interface TrafficIndex {
+  readonly builtMs: number;
+  readonly wallMs: number;
+  readonly rows: readonly RouteTraffic[];
+  readonly byPod: ReadonlyMap<string, readonly RouteTraffic[]>;
+}
+
+/** The recent traffic of all ingress proxies. Every server has it, in memory. */
+export class TrafficDirectory {
+  readonly #reports: Pick<NodeReports, 'all'>;
+  readonly #clock: World['clock'];
+  #index: TrafficIndex | undefined;
+
+  constructor(reports: Pick<NodeReports, 'all'>, clock: World['clock']) {
+    this.#reports = reports;
+    this.#clock = clock;
+  }
+
+  /** When the figures were collected, by this server's wall clock. */
+  get indexedAtMs(): number {
+    return this.#current().wallMs;
+  }
+
+  /** One row for each proxy, route and pod that had requests. */
+  rows(): readonly RouteTraffic[] {
+    return this.#current().rows;
+  }
+
+  rowsOfPod({ metadata }: Stored<Pod>): readonly RouteTraffic[] {
+    // The pod of a StatefulSet has the name of the one that it replaces.
+    const revision = metadata.labels?.['controller-revision-hash'];
+    const rows = this.#current().byPod.get(`${metadata.namespace}/${metadata.name}`) ?? [];
+    return revision === undefined ? rows : rows.filter((row) => row.revision === revision);
+  }
+
+  ofPod(pod: Stored<Pod>): PodTraffic | undefined {
+    const rows = this.rowsOfPod(pod);
+    if (rows.length === 0) return undefined;
+    const sum = (field: keyof PodTraffic) => rows.reduce((total, row) => total + row[field], 0);
+    return { requests: sum('requests'), errors: sum('errors'), responseMs: sum('responseMs') };
+  }
+
+  #current(): TrafficIndex {
+    const nowMs = this.#clock.monotonicMs();
+    if (this.#index !== undefined && nowMs - this.#index.builtMs < indexLifetimeMs) return this.#index;
+    const rows = [...this.#reports.all(proxySection).values()].flatMap(({ report, receivedMs }) =>
+      nowMs - receivedMs < lifetimeMs && Array.isArray(report.traffic) ? report.traffic.filter(isValid) : [],
+    );
+    const byPod = Map.groupBy(rows, ({ serviceNamespace, pod }) => `${serviceNamespace}/${pod}`);
+    this.#index = { builtMs: nowMs, wallMs: this.#clock.wallMs(), rows, byPod };
+    return this.#index;
+  }
+}
+
+function isValid(row: RouteTraffic | null): row is RouteTraffic {
+  return (
+    textFields.every((field) => typeof row?.[field] === 'string') &&
+    countFields.every((field) => Number.isFinite(row?.[field]) && Number(row?.[field]) >= 0) &&
+    row !== null &&
+    row.windowMs > 0 &&
+    row.errors <= row.requests
+  );
+}

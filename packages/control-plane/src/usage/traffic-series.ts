@@ -1,0 +1,28 @@
+import type { RouteTraffic } from '@berth/api';
+import type { agentV1 } from '@berth/wire';
+
+const requestRate = 'berth_ingress_requests_per_second';
+const errorRate = 'berth_ingress_errors_per_second';
+const responseTime = 'berth_ingress_response_seconds';
+
+/** The custom metrics that come from the ingress proxies. Pods cannot report these names. */
+export const trafficMetricNames: readonly string[] = [requestRate, errorRate, responseTime];
+
+/** The value of a traffic metric over these rows. Without requests it is 0, so that an autoscaler can scale down. */
+export function trafficValue(name: string, rows: readonly RouteTraffic[]): number {
+  const sum = (of: (row: RouteTraffic) => number) => rows.reduce((total, row) => total + of(row), 0);
+  if (name === responseTime)
+    return (
+      sum((row) => row.responseMs / 1000) /
+      Math.max(
+        1,
+        sum((row) => row.requests),
+      )
+    );
+  return sum((row) => ((name === errorRate ? row.errors : row.requests) * 1000) / row.windowMs);
+}
+
+/** The labels by which selectors and `Object` metrics choose rows, for example `ingress="web"`. */
+export function trafficLabels({ kind, route, service, revision }: RouteTraffic): agentV1.Series['labels'] {
+  return { [kind.toLowerCase()]: route, service, revision };
+}

@@ -1,0 +1,64 @@
+import { proxySection, type RouteTable } from '@berth/api';
+import { expect, test } from 'vitest';
+import { proxyProvider } from '../../src/ingress/proxy-provider.ts';
+import { type GatewayFixture, openGatewayFixture } from './gateway-fixture.ts';
+import type { ScriptedAgent } from './scripted-agent.ts';
+
+const service = { namespace: 'shop', name: 'web', port: 80 };
+const table: RouteTable = {
+  certificate: { kind: 'certificate', chainPem: 'chain', keyPem: 'secret' },
+  route: {
+    kind: 'route',
+    source: { kind: 'Ingress', namespace: 'shop', name: 'web' },
+    action: { type: 'forward', targets: [{ weight: 1, service }] },
+  },
+};
+const sections = [proxyProvider({ routeTable: () => table, routeInputs: [] })];
+
+async function connect(fixture: GatewayFixture, nodeName: string, labels: object): Promise<ScriptedAgent> {
+  await fixture.registry.put(
+    { resource: 'nodes', name: nodeName },
+    { apiVersion: 'v1', kind: 'Node', metadata: { labels }, spec: {} },
+  );
+  await fixture.cache.waitFor(fixture.store.status().revision);
+  const agent = await fixture.agent(nodeName);
+  agent.hello({ features: { sections: [proxySection.name] } });
+  await agent.next('synced');
+  return agent;
+}
+
+function putSlice(fixture: GatewayFixture, conditions: readonly object[]): Promise<unknown> {
+  const endpoints = conditions.map((each, index) => ({
+    addresses: [`10.244.0.${index + 2}`],
+    conditions: each,
+    targetRef: { kind: 'Pod', name: `web-${index}` },
+  }));
+  const metadata = { labels: { 'kubernetes.io/service-name': 'web' } };
+  const slice = { metadata, addressType: 'IPv4', ports: [{ name: 'http', port: 8080 }], endpoints };
+  return fixture.registry.put({ resource: 'endpointslices.discovery.k8s.io', namespace: 'shop', name: 'web-a' }, slice);
+}
+
+test('only proxy nodes receive the private keys', async () => {
+  await using fixture = await openGatewayFixture({ sections });
+  const sectionsOf = ({ received }: ScriptedAgent) =>
+    JSON.stringify(received.filter(({ $case }) => $case === 'section'));
+  expect(sectionsOf(await connect(fixture, 'edge', { 'berth.dev/ingress': 'true' }))).toContain('secret');
+  expect(sectionsOf(await connect(fixture, 'inner', {}))).not.toContain('secret');
+});
+
+test('a change of endpoints travels alone, and terminating pods serve only if no other is ready', async () => {
+  await using fixture = await openGatewayFixture({ sections });
+  const place = { namespace: 'shop', name: 'web' };
+  await fixture.registry.put({ resource: 'services', ...place }, { spec: { ports: [{ name: 'http', port: 80 }] } });
+  const metadata = { ownerReferences: [{ kind: 'ReplicaSet', name: 'web-abc', controller: true }] };
+  await fixture.registry.put({ resource: 'pods', ...place, name: 'web-1' }, { metadata, spec: { containers: [] } });
+  const agent = await connect(fixture, 'n1', {});
+  const terminating = { ready: false, serving: true, terminating: true };
+  const nextEndpoints = async () => (await agent.next('section')).entries.map(({ json }) => JSON.parse(json).endpoints);
+  await putSlice(fixture, [terminating, { ready: true }]);
+  expect(await nextEndpoints()).toEqual([
+    [{ family: 'IPv4', address: '10.244.0.3', port: 8080, pod: 'web-1', revision: 'web-abc' }],
+  ]);
+  await putSlice(fixture, [terminating, { ready: false }]);
+  expect(await nextEndpoints()).toMatchObject([[{ pod: 'web-0' }]]);
+});
