@@ -9,8 +9,8 @@ COPY packages packages
 RUN npm ci --workspace packages/dashboard --ignore-scripts --no-audit --no-fund && node packages/dashboard/src/build-page.ts
 
 FROM ${BASE_IMAGE}
-RUN command -v nft >/dev/null && command -v ip >/dev/null && command -v conntrack >/dev/null && command -v iptables >/dev/null && command -v nsenter >/dev/null && command -v flock >/dev/null \
-  || (apt-get update && apt-get install -y --no-install-recommends nftables iproute2 conntrack iptables util-linux && rm -rf /var/lib/apt/lists/*)
+RUN command -v nft >/dev/null && command -v ip >/dev/null && command -v conntrack >/dev/null && command -v iptables >/dev/null && command -v nsenter >/dev/null && command -v flock >/dev/null && command -v haproxy >/dev/null \
+  || (apt-get update && apt-get install -y --no-install-recommends nftables iproute2 conntrack iptables util-linux haproxy ca-certificates && rm -rf /var/lib/apt/lists/*)
 WORKDIR /opt/berth
 COPY package.json package-lock.json ./
 COPY packages packages

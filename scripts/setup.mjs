@@ -133,6 +133,7 @@ const packages = {
     conntrack: ['conntrack'],
     iptables: ['iptables'],
     socat: ['socat'],
+    haproxy: ['haproxy'],
     busybox: ['busybox-static'],
     kubectl: ['kubernetes-client'],
     etcd: ['etcd-server'],
@@ -148,6 +149,7 @@ const packages = {
     conntrack: ['conntrack-tools'],
     iptables: ['iptables-nft'],
     socat: ['socat'],
+    haproxy: ['haproxy'],
   },
   zypper: {
     docker: ['docker'],
@@ -156,6 +158,7 @@ const packages = {
     conntrack: ['conntrack-tools'],
     iptables: ['iptables'],
     socat: ['socat'],
+    haproxy: ['haproxy'],
   },
   pacman: {
     docker: ['docker'],
@@ -164,6 +167,7 @@ const packages = {
     conntrack: ['conntrack-tools'],
     iptables: ['iptables-nft'],
     socat: ['socat'],
+    haproxy: ['haproxy'],
   },
 };
 const installCommands = {
@@ -187,6 +191,8 @@ async function installTools(tools) {
     const [program, ...args] = [...elevate, ...command, ...(position === commands.length - 1 ? names : [])];
     await run(program, args, { env: { ...process.env, DEBIAN_FRONTEND: 'noninteractive' } });
   }
+  // Debian starts the package's own service, which agents do not use.
+  if (tools.includes('haproxy')) succeeds(...elevate, 'systemctl', 'disable', '--now', 'haproxy.service');
 }
 
 /** Returns the prefix that runs a command as root: nothing, sudo, or a privileged Docker container. */

@@ -42,6 +42,7 @@ try {
     conntrack: 'conntrack',
     iptables: 'iptables',
     socat: 'socat',
+    haproxy: 'haproxy',
     busybox: 'busybox',
     kubectl: 'kubectl',
     etcd: 'etcd',

@@ -15,7 +15,19 @@ import { dirname, join } from 'node:path';
 import { root, run } from '../system/support/command.ts';
 
 /** The programs that the Dockerfile and the agent need, in addition to Node and a shell. */
-const programs = ['bash', 'nft', 'ip', 'conntrack', 'iptables', 'nsenter', 'flock', 'mount', 'umount'];
+const programs = [
+  'bash',
+  'nft',
+  'ip',
+  'conntrack',
+  'iptables',
+  'nsenter',
+  'flock',
+  'mount',
+  'umount',
+  'unshare',
+  'haproxy',
+];
 const applets = [
   'cat',
   'cp',

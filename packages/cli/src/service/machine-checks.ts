@@ -45,6 +45,15 @@ export async function checkPrograms(): Promise<CheckResult> {
   return { title, state: 'failed', detail, remedy: `${command} ${[...packages].join(' ')}` };
 }
 
+/** A node without HAProxy runs pods, but serves no Ingress. */
+export async function checkIngressProxy(): Promise<CheckResult> {
+  const title = 'ingress proxy';
+  if (isOnPath('haproxy')) return { title, state: 'passed', detail: 'haproxy is installed' };
+  const [, command] = installers.find(([manager]) => isOnPath(manager)) ?? ['', 'install the package'];
+  const detail = 'haproxy is missing, so this node cannot serve Ingresses and Gateways';
+  return { title, state: 'warning', detail, remedy: `${command} haproxy` };
+}
+
 /** Also searches the sbin directories, which a user's PATH may lack. */
 function isOnPath(program: string): boolean {
   const directories = [...(process.env['PATH'] ?? '').split(delimiter), '/usr/local/sbin', '/usr/sbin', '/sbin'];

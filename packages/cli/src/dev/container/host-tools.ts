@@ -5,7 +5,7 @@ import { hostEngineSocket } from '../host-engine.ts';
 import { machinePid } from './own-container.ts';
 
 /** Programs that agents need and that images often lack. */
-const programs = ['nft', 'ip', 'conntrack', 'iptables', 'flock', 'mount', 'umount'];
+const programs = ['nft', 'ip', 'conntrack', 'iptables', 'flock', 'mount', 'umount', 'haproxy'];
 /** Inside the container. It is never removed, because agents keep calling the wrappers in it. */
 const directory = '/run/berth-machine-tools';
 const machinePath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/run/current-system/sw/bin';
