@@ -65,24 +65,29 @@ function checkEntry(entry: ProxySectionEntry): void {
   switch (entry.kind) {
     case 'frontend':
     case 'binding':
-      return checkInteger('the port', entry.port, 1, 65_535);
+      checkInteger('the port', entry.port, 1, 65_535);
+      return;
     case 'host':
     case 'tlsHost': {
       const isValid = entry.host === '*' || hostName.test(entry.host.replace(/^\*\./, ''));
       expect(isValid, 'the host', entry.host, 'a lower-case host name, optionally with a leading "*."');
-      return expect(entry.kind === 'tlsHost' || Array.isArray(entry.rules), 'the rules', undefined, 'a list');
+      expect(entry.kind === 'tlsHost' || Array.isArray(entry.rules), 'the rules', undefined, 'a list');
+      return;
     }
     case 'route':
-      return checkRoute(entry);
+      checkRoute(entry);
+      return;
     case 'certificate':
       if (pemOf(entry.chainPem, 'CERTIFICATE') === '') throw new Error('the chain has no PEM certificate');
       if (pemOf(entry.keyPem, '(?:RSA |EC )?PRIVATE KEY') === '') throw new Error('the key is no unencrypted PEM key');
       return;
     case 'challenge':
       expect(/^[\w-]{1,256}$/.test(entry.token), 'the token', entry.token, 'base64url');
-      return expect(/^[\w.-]{1,512}$/.test(entry.keyAuthorization), 'the response', '…', 'base64url with a dot');
+      expect(/^[\w.-]{1,512}$/.test(entry.keyAuthorization), 'the response', '…', 'base64url with a dot');
+      return;
     case 'endpoints':
-      return expect(Array.isArray(entry.endpoints) && entry.service.name !== '', 'the endpoints', undefined, 'a list');
+      expect(Array.isArray(entry.endpoints) && entry.service.name !== '', 'the endpoints', undefined, 'a list');
+      return;
     default:
       entry satisfies never;
   }

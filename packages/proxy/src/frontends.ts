@@ -26,15 +26,26 @@ interface Context {
 const sniHeader = 'x-berth-server-name';
 
 export function writeFrontend(context: Context, input: FrontendInput): void {
-  const { out, settings } = context;
   const { frontend, listenPort, tlsHosts } = input;
-  const outside = `${settings.listenAddress}:${listenPort}`;
-  if (frontend.protocol === 'http') return writeHttp(context, input, outside);
-  const https = tlsHosts.filter(({ certificateFile, route }) => certificateFile !== undefined && route === undefined);
-  const httpsOptions = () => `${tlsOptions(out, https, input)} alpn h2,http/1.1`;
-  if (https.length > 0 && https.length === tlsHosts.length)
-    return writeHttp(context, input, `${outside} ${httpsOptions()}`);
-  // The server name is read first, and connections that end here go on to an internal socket.
+  const outside = `${context.settings.listenAddress}:${listenPort}`;
+  if (frontend.protocol === 'http') writeHttp(context, input, outside);
+  else if (tlsHosts.length > 0 && tlsHosts.every(isHttps))
+    writeHttp(context, input, `${outside} ${httpsOptions(context.out, input)}`);
+  else writeByServerName(context, input, outside);
+}
+
+function isHttps({ certificateFile, route }: CertifiedHost): boolean {
+  return certificateFile !== undefined && route === undefined;
+}
+
+function httpsOptions(out: ConfigWriter, input: FrontendInput): string {
+  return `${tlsOptions(out, input.tlsHosts.filter(isHttps), input)} alpn h2,http/1.1`;
+}
+
+/** Reads the server name first. Connections whose TLS ends in the proxy go on to an internal socket. */
+function writeByServerName(context: Context, input: FrontendInput, outside: string): void {
+  const { out } = context;
+  const { listenPort, tlsHosts } = input;
   const decrypted = tlsHosts.filter(
     ({ certificateFile, route }) => certificateFile !== undefined && route !== undefined,
   );
@@ -43,7 +54,7 @@ export function writeFrontend(context: Context, input: FrontendInput): void {
     out.section(`backend to-${name}-${listenPort}`, ['mode tcp', `server internal ${socket} send-proxy-v2`]);
     return `${socket} accept-proxy`;
   };
-  if (https.length > 0) writeHttp(context, input, `${internal('https')} ${httpsOptions()}`);
+  if (tlsHosts.some(isHttps)) writeHttp(context, input, `${internal('https')} ${httpsOptions(out, input)}`);
   if (decrypted.length > 0) {
     const bind = `${internal('tls')} ${tlsOptions(out, decrypted, input)}`;
     writeStream(context, `tls-${listenPort}`, [`bind ${bind}`], 'ssl_fc_sni', decrypted, () => undefined);
