@@ -357,13 +357,14 @@ export type {
 } from './kind/kind.ts';
 export { isStored, type KindConversion, storedKind, storedKinds } from './kind/kind-conversion.ts';
 export { type DecodedObject, decodeObject, strictDecodingError } from './kind/object-decode.ts';
-export { encodeObject, encodeOrdered, orderedObject } from './kind/object-encode.ts';
+export { encodeObject, encodeOrdered, frozenObject, orderedObject } from './kind/object-encode.ts';
 export { applyObjectDefaults, prepareForCreate, prepareForUpdate, withStatus } from './kind/object-lifecycle.ts';
 export { columnDefinitions, type IncludeObject, tableRow } from './kind/object-table.ts';
 export {
   creationChecks,
   updateChecks,
   validateCreate,
+  validateMetadataUpdate,
   validateSpecPart,
   validateStatusUpdate,
   validateUpdate,
@@ -477,6 +478,7 @@ export {
   selectsNothing,
 } from './selector/label-requirement.ts';
 export { labelSelectorTerms } from './selector/label-selector-match.ts';
+export { selecting, selectorKeys } from './selector/selector-keys.ts';
 export type * from './storage/v1/csi-driver.ts';
 export type * from './storage/v1/csi-node.ts';
 export type * from './storage/v1/csi-storage-capacity.ts';

@@ -33,8 +33,8 @@ export interface KindView<T extends ApiObject> {
   ownedBy(uid: string): readonly Stored<T>[];
   /** Objects of a namespace that carry all these labels; cheaper than filtering `list`. All of them when `labels` is empty. */
   labelled(namespace: string, labels: Readonly<Record<string, string>>): readonly Stored<T>[];
-  /** Pods by the node they are bound to, by a volume claim that they use (its key), or by their `dependentKeys`. */
-  by(index: 'claim' | 'dependent' | 'node', value: string): readonly Stored<T>[];
+  /** Pods by the node they are bound to, by a volume claim that they use (its key), or by their `dependentKeys`; Services by their `selectorKeys`. */
+  by(index: 'claim' | 'dependent' | 'node' | 'selector', value: string): readonly Stored<T>[];
 }
 
 /**

@@ -14,7 +14,9 @@ import {
   type PodStatus,
   podClaims,
   type ReplicaSetStatus,
+  type Service,
   type Stored,
+  selectorKeys,
 } from '@berth/api';
 import type {
   AnyObject,
@@ -97,6 +99,12 @@ export class FakeCluster implements View {
         ),
       by(index, value) {
         if (index === 'node') return list().filter((pod) => (pod as AnyObject as Loose).spec?.nodeName === value);
+        if (index === 'selector')
+          return list().filter((service) =>
+            selectorKeys(service.metadata.namespace ?? '', (service as AnyObject as Service).spec.selector).includes(
+              value,
+            ),
+          );
         if (index === 'dependent')
           return list().filter((pod) => dependentKeys(pod as AnyObject as Pod).includes(value));
         const [namespace, claim] = value.split('/');

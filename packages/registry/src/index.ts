@@ -16,10 +16,11 @@ export type {
   Registry,
   RepeatedKeys,
   Requester,
+  SiblingGroup,
   WriteContext,
 } from './contract/registry.ts';
 export type { ObjectName, StoredBytes, StoredObject } from './contract/stored-object.ts';
-export { decodeStored, Written } from './contract/stored-object.ts';
+export { decodeStored, parsedObjectCount, Written } from './contract/stored-object.ts';
 export { type Cause, controllerCause, parseCause, type Trigger } from './history/cause.ts';
 export { keyOf } from './history/cause-chain.ts';
 export { foundBytesMax } from './history/change-history.ts';

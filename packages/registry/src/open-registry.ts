@@ -20,11 +20,13 @@ import { podSecurity, podSecurityLabels } from './admission/pod-security.ts';
 import { resourceQuotas } from './admission/resource-quotas.ts';
 import { runtimeClasses } from './admission/runtime-classes.ts';
 import { serviceEndpoints } from './admission/service-endpoints.ts';
+import type { ObjectCache } from './cache/object-cache.ts';
 import { KindDirectory } from './contract/kind-directory.ts';
 import type { ObjectPage } from './contract/list.ts';
 import type { Outcome, Registry } from './contract/registry.ts';
 import { type ObjectName, type StoredBytes, Written } from './contract/stored-object.ts';
 import { openHistory } from './history/object-history.ts';
+import { labelledPage } from './read/labelled-page.ts';
 import { listObjects } from './read/list-objects.ts';
 import { storageKey } from './stored/resource-key.ts';
 import { type StoreOperation, toApiError } from './stored/store-errors.ts';
@@ -44,10 +46,13 @@ import { LargeObjectScheduler } from './write/large-object-scheduler.ts';
 import { applyPatch } from './write/patch-object.ts';
 import { applyScale, changeScale } from './write/scale-object.ts';
 import type { WriteDependencies } from './write/write-dependencies.ts';
+import { WriteWindow } from './write/write-window.ts';
 
 export interface RegistryOptions extends NetworkRanges {
   readonly store: Store;
   readonly world: World;
+  /** Its label index answers lists by label. Without it, they scan the namespace. */
+  readonly cache?: ObjectCache;
   /** Default: every kind of `@berth/api`. More can be added to `Registry.kinds` later. */
   readonly kinds?: readonly Kind[];
   /** Admission steps that need more than the store, e.g. a check of node capacity. They run after the built-in ones. */
@@ -60,15 +65,25 @@ export interface RegistryOptions extends NetworkRanges {
 
 /** The only implementation of `Registry`. */
 export function createRegistry(options: RegistryOptions): Registry {
-  const { store, world } = options;
+  const { cache, store, world } = options;
+  const window = new WriteWindow();
   const admission = new Admission([...builtInSteps(options), ...(options.admission ?? [])]);
   const steps = new LargeObjectScheduler(world);
   const { dynamicAdmission } = options;
-  const dependencies: WriteDependencies = { store, world, admission, dynamicAdmission, steps, locks: new KeyedMutex() };
+  const dependencies: WriteDependencies = {
+    store,
+    world,
+    admission,
+    dynamicAdmission,
+    steps,
+    window,
+    locks: new KeyedMutex(),
+  };
   const kinds = new KindDirectory(options.kinds ?? builtInKinds);
   return {
     kinds,
     steps,
+    isCongested: () => window.isFull,
     history: openHistory(store, world, kinds),
     read: <T extends ApiObject>(kind: Kind<T>, name: ObjectName, freshness: Consistency) =>
       withApiErrors(
@@ -76,9 +91,10 @@ export function createRegistry(options: RegistryOptions): Registry {
         async () => new Written<T>(await convertOne(kind, await readBytes(store, kind, name, freshness))),
       ),
     list: (kind, selection, list, fresh) =>
-      withApiErrors('read', async () =>
-        convertPage(kind, await listObjects(store, selection, list, fresh, world.clock.wallMs())),
-      ),
+      withApiErrors('read', async () => {
+        const indexed = cache && (await labelledPage({ cache, store }, kind, selection, list, fresh));
+        return convertPage(kind, indexed ?? (await listObjects(store, selection, list, fresh, world.clock.wallMs())));
+      }),
     create: (kind, namespace, value, context) =>
       withApiErrors('write', async () =>
         converted(kind, await createObject(dependencies, { kind, namespace, value, context })),

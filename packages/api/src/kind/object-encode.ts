@@ -14,8 +14,20 @@ export function encodeObject<T extends ApiObject>(kind: Kind<T>, object: T): Uin
 
 /** The first half of `encodeObject`: puts the fields into their stored order. */
 export function orderedObject<T extends ApiObject>(kind: Kind<T>, object: T): object {
+  return kind.form.ordered(withoutVersion(kind, object));
+}
+
+/**
+ * Like `orderedObject`, but the result is frozen and equals what parsing its encoding gives, so a writer can hand it to
+ * readers. Frozen parts of `object` must come from stored objects. Undefined if the encoding has to be parsed.
+ */
+export function frozenObject<T extends ApiObject>(kind: Kind<T>, object: T): T | undefined {
+  return kind.form.frozen?.(withoutVersion(kind, object)) as T | undefined;
+}
+
+function withoutVersion(kind: Pick<Kind, 'kind' | 'apiVersion'>, object: ApiObject): object {
   const { resourceVersion: _, ...metadata } = object.metadata;
-  return kind.form.ordered({ ...object, kind: kind.kind, apiVersion: kind.apiVersion, metadata });
+  return { ...object, kind: kind.kind, apiVersion: kind.apiVersion, metadata };
 }
 
 /** The second half of `encodeObject`, for callers that yield between the two. */

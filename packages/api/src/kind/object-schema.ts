@@ -5,6 +5,7 @@ import { canonicalOrder } from '../schema/canonical-order.ts';
 import { applyDefaults } from '../schema/defaulting.ts';
 import { validateFields } from '../schema/field-validation.ts';
 import { collectFieldWarnings, type WarningList } from '../schema/field-warnings.ts';
+import { frozenCopy } from '../schema/frozen-copy.ts';
 import { checkImmutableFields } from '../schema/immutability.ts';
 import type { Message } from '../schema/message.ts';
 import type { OpenApiSchema, SchemaCollection } from '../schema/openapi-schema.ts';
@@ -28,6 +29,8 @@ export interface ObjectSchema {
   warn(object: object, warnings: WarningList): void;
   /** A copy in the order of stored bytes: `kind`, `apiVersion`, `metadata` first. */
   ordered(object: object): object;
+  /** Like `ordered`, but frozen and sharing frozen parts. Undefined if only parsing the stored bytes gives that object. */
+  frozen?(object: object): object | undefined;
   /** The merge type for server-side apply. */
   readonly mergeType: MergeType;
   /** Adds the kind's schema to an OpenAPI document and returns a reference to it. */
@@ -61,6 +64,7 @@ export function builtInSchema(message: Message<object>): ObjectSchema {
     },
     warn: (object, warnings) => collectFieldWarnings(message, object, warnings),
     ordered: (object) => canonicalOrder(message, object),
+    frozen: (object) => frozenCopy(message, object),
     get mergeType() {
       return mergeTypeOf(message);
     },

@@ -103,6 +103,16 @@ function atOnce(steps: ValidationSteps): readonly FieldError[] {
   }
 }
 
+/** Validates an update that leaves everything but the metadata as it is stored. */
+export function validateMetadataUpdate<T extends ApiObject>(kind: Kind<T>, object: T, old: T): readonly FieldError[] {
+  const errors = new FieldErrorList();
+  checkMetadataUpdate(object.metadata, old.metadata, errors);
+  errors.within('metadata', () => checkGenerateName(kind, object.metadata, errors));
+  kind.form.checkStatus(object, old, errors);
+  if (errors.absentCount === 0) kind.message.check?.(object, errors);
+  return errors.errors;
+}
+
 /** Validates a write to a subresource that changes one part of the spec. */
 export function validateSpecPart<T extends ApiObject>(
   kind: Kind<T>,

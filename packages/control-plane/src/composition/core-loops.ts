@@ -26,7 +26,7 @@ export interface CoreLoopPorts {
   readonly schedulers?: readonly SchedulerConfig[];
   readonly timings?: ServerTimings;
   /** Where the scheduler runs. Default: `in-process`. */
-  readonly engine?: 'thread' | 'in-process';
+  readonly engine?: 'on-demand' | 'in-process';
   /** The earliest time at which agents can have found this server, on the monotonic clock. Default: immediately. */
   readonly agentsExpectedFromMs?: number;
   /** The endpoints of the Service `kubernetes`. Default: the members of the store. */

@@ -98,6 +98,7 @@ export function openCore(store: Store, world: World, ports: CorePorts): Core & A
     dynamicAdmission: admissionFailures.observe(admission),
     mayOverrideAnnotation: annotationRights(authorize),
     store,
+    cache,
     world,
     podCidr,
     serviceCidr,

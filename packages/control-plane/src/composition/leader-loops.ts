@@ -26,7 +26,7 @@ export function startLeaderLoops(context: ServerContext, state: ServerState, nod
         usage: nodes.usage,
         schedulers: options.schedulers,
         timings: options.timings,
-        engine: 'thread',
+        engine: 'on-demand',
         agentsExpectedFromMs,
       }),
     );

@@ -124,6 +124,10 @@ export class ControlLoop implements AsyncDisposable {
     this.#reportDepth();
   }
 
+  watches(resource: string): boolean {
+    return this.#watches.has(resource) || this.#watches.has(everyKind);
+  }
+
   nodeSessionChanged(nodeName: string): void {
     this.#wake(this.#controller.nodeSessionKeys?.(nodeName) ?? [], { weight: 2, trigger: { kind: 'node' } });
   }
@@ -186,7 +190,10 @@ export class ControlLoop implements AsyncDisposable {
   /** Dispose of the result when the writes have finished. */
   #trackSlowWrites(): Disposable {
     let isSlow = false;
-    const timer = this.#leadership.world.timers.after(slowWriteMs, () => {
+    const { registry, world } = this.#leadership;
+    const timer = world.timers.every(slowWriteMs, () => {
+      // When the store is behind, all writes are slow, and more keys would only make them slower.
+      if (isSlow || registry.isCongested()) return;
       isSlow = true;
       this.#slowKeys += 1;
       this.#onArrival();

@@ -35,7 +35,8 @@ const { events } = resources;
 
 const pendingMax = 1_000;
 const writtenMax = 4_096;
-const writersMax = 4;
+/** Concurrent writes share one sync of the store's log. */
+const writersMax = 32;
 const attemptsMax = 3;
 const retryMs = 250;
 /** Event names end with a timestamp. The object's name is truncated so that the result stays valid. */

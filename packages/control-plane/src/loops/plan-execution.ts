@@ -1,6 +1,6 @@
-import { ApiError, unreachable } from '@berth/api';
+import { ApiError, deepEqual, unreachable } from '@berth/api';
 import type { AnyObject, Plan, Resource, Write, WriteRejection } from '@berth/controllers';
-import type { ChangedPart, DeleteRequest, ObjectName, WriteContext, Written } from '@berth/registry';
+import type { ChangedPart, DeleteRequest, ObjectName, SiblingGroup, WriteContext, Written } from '@berth/registry';
 import type { DeletedObject, PlanWrites } from './cache-barrier.ts';
 import type { LoopExtensions, LoopRegistry } from './loop-ports.ts';
 import { failureOf, type WriteFailure } from './write-outcome.ts';
@@ -21,7 +21,10 @@ export interface PlanExecutionOptions {
 
 type DeleteWrite = Write & { readonly kind: 'delete' };
 
-const concurrencyMax = 64;
+/** These writes reach the store together, and share one sync of its log. */
+const batchSizeMax = 128;
+/** Each batch is this many times as large as the one before. */
+const batchGrowth = 16;
 
 /** Executes one plan, once. */
 export class PlanExecution {
@@ -30,6 +33,8 @@ export class PlanExecution {
   readonly #versions = new Map<string, string>();
   readonly #deleted: DeletedObject[] = [];
   #revision = 0;
+  /** The object of the latest creation, and its equals. */
+  #siblings: { readonly object: object; readonly group: SiblingGroup } | undefined;
 
   constructor(options: PlanExecutionOptions) {
     this.#options = options;
@@ -42,8 +47,12 @@ export class PlanExecution {
 
   async run({ writes }: Plan): Promise<PlanOutcome> {
     for (const independent of runsOf(writes)) {
-      // Slow start with batches of 1, 2, 4 …: if the first write is rejected, the others probably would be too.
-      for (let at = 0, size = 1; at < independent.length; at += size, size = Math.min(concurrencyMax, size * 2)) {
+      // Slow start with a single write: if the first write is rejected, the others probably would be too.
+      for (
+        let at = 0, size = 1;
+        at < independent.length;
+        at += size, size = Math.min(batchSizeMax, size * batchGrowth)
+      ) {
         const failure = await this.#executeBatch(independent.slice(at, at + size));
         if (failure !== undefined) return failure;
       }
@@ -75,12 +84,10 @@ export class PlanExecution {
     switch (write.kind) {
       case 'create':
         return this.#recordWrite(
-          await registry.create(
-            registry.kinds.of(write.resource),
-            write.object.metadata.namespace,
-            write.object,
-            context,
-          ),
+          await registry.create(registry.kinds.of(write.resource), write.object.metadata.namespace, write.object, {
+            ...context,
+            siblings: this.#siblingsOf(write.object),
+          }),
         );
       case 'update':
         return this.#replace(write.resource, 'object', write.object);
@@ -99,6 +106,12 @@ export class PlanExecution {
       default:
         return unreachable(write);
     }
+  }
+
+  #siblingsOf(object: object): SiblingGroup {
+    if (this.#siblings === undefined || !deepEqual(this.#siblings.object, object))
+      this.#siblings = { object, group: {} };
+    return this.#siblings.group;
   }
 
   async #replace(resource: Resource, part: ChangedPart, object: AnyObject): Promise<string> {

@@ -95,10 +95,13 @@ export function startControllers(options: ControllersOptions): AsyncDisposable {
       if (controller.seesExtensions && extensions !== undefined)
         listening.use(offerExtensions(withExtensions, extensions, loop));
     }
+    const watchers = new Map<string, readonly ControlLoop[]>();
     listening.use(
       cache.onChange((change) => {
         if (isReturnOfNode(change)) sessions.noteReady?.(change.key);
-        offerToAll(loops, change);
+        const watching = watchers.get(change.resource) ?? loops.filter((loop) => loop.watches(change.resource));
+        watchers.set(change.resource, watching);
+        offerToAll(watching, change);
       }),
     );
     listening.use(

@@ -119,11 +119,12 @@ export class ClusterFeed implements Disposable {
   }
 
   #putPod(before: Pod | undefined, after: Pod): void {
-    const pod = schedulingView(after);
-    const { uid } = pod;
+    const { uid = '' } = after.metadata;
     this.#pods.set(uid, after);
     if (isAssigned(after)) this.#listener.onAssigned(uid);
-    if (before !== undefined && deepEqual(schedulingView(before), pod)) return;
+    const pod = schedulingView(after);
+    const isBinding = before?.spec.nodeName !== after.spec.nodeName;
+    if (before !== undefined && !isBinding && deepEqual(schedulingView(before), pod)) return;
     this.#changes.set(`pod ${uid}`, { kind: 'pod', pod });
   }
 

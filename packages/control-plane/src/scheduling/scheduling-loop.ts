@@ -8,6 +8,7 @@ import { type BindingResult, BindingWriter } from './binding-writer.ts';
 import { ClusterFeed, type SchedulingCache } from './cluster-feed.ts';
 import { EvictionWriter } from './eviction-writer.ts';
 import { inProcessEngine } from './in-process-engine.ts';
+import { mainThreadEngine } from './main-thread-engine.ts';
 import type { PlacementEngine, Preempting, SchedulerConfig, StepRequest, StepResult } from './placement-engine.ts';
 import { type SchedulingMetrics, schedulingMetrics } from './scheduling-metrics.ts';
 import { UnschedulableWriter } from './unschedulable-writer.ts';
@@ -32,8 +33,8 @@ export interface SchedulingOptions {
   readonly metrics: MetricsRegistry;
   /** Best effort, never waits. */
   readonly recordEvent: (event: SchedulingEvent) => void;
-  /** Default: a thread of its own. */
-  readonly engine?: 'thread' | 'in-process';
+  /** Default: a thread of its own. `on-demand` starts that thread only for a large cluster or after slow steps. */
+  readonly engine?: 'thread' | 'in-process' | 'on-demand';
   readonly schedulers: readonly SchedulerConfig[];
 }
 
@@ -44,6 +45,8 @@ const decisionsMax = 500;
 /** How often the reasons of unschedulable pods are refreshed, and for how many pods at a time. */
 const reviewMs = 2_000;
 const reviewsMax = 100;
+/** In a larger cluster, a single step could delay the API server. */
+const mainThreadNodesMax = 250;
 /** Pause before a scheduler that failed is started again. */
 const restartMs = 1_000;
 
@@ -66,6 +69,7 @@ class SchedulingLoop {
   #hasWork = false;
   #review: Disposable | undefined;
   #isReviewDue = false;
+  #needsThread = false;
 
   constructor(options: SchedulingOptions) {
     const { registry, cache, world, fence, log, recordEvent } = options;
@@ -135,23 +139,39 @@ class SchedulingLoop {
       } catch (error) {
         log.error({ err: error }, 'the scheduler failed and will be restarted');
         await world.timers.sleep(restartMs);
-        // The new scheduler would not account for bindings that are still in flight.
-        await this.#bindings.idle();
-        this.#feed.restart();
       }
+      if (this.#isStopping) return;
+      // The new scheduler would not account for bindings that are still in flight.
+      await this.#bindings.idle();
+      this.#feed.restart();
     }
   }
 
   #startEngine(): PlacementEngine {
     const { engine = 'thread', schedulers, world } = this.#options;
-    return engine === 'thread' ? workerEngine(schedulers) : inProcessEngine(schedulers, world.clock);
+    if (engine === 'in-process') return inProcessEngine(schedulers, world.clock);
+    if (engine === 'thread' || this.#needsThread) return workerEngine(schedulers);
+    return mainThreadEngine(schedulers, world.clock, () => {
+      this.#needsThread = true;
+    });
+  }
+
+  /** Whether the scheduler must move from the main thread to its own before the next step. */
+  #outgrowsMainThread(): boolean {
+    const { cache, engine } = this.#options;
+    this.#needsThread ||= engine === 'on-demand' && cache.of('nodes').list().length > mainThreadNodesMax;
+    return this.#needsThread;
   }
 
   async #drive(engine: PlacementEngine): Promise<void> {
+    const { engine: kind, world } = this.#options;
+    const isOnMainThread = kind === 'on-demand' && !this.#needsThread;
     this.#hasWork = false;
     while (!this.#isStopping) {
       if (!this.#canStep()) await this.#wakeSignal.wait();
-      if (this.#isStopping) return;
+      // Lets other work run, and collects the changes of this event loop turn into one step.
+      if (isOnMainThread) await new Promise<void>((resolve) => world.timers.soon(resolve));
+      if (this.#isStopping || (isOnMainThread && this.#outgrowsMainThread())) return;
       const answer = await engine.step(this.#nextStep());
       this.#hasWork = answer.hasWork;
       this.#apply(answer);

@@ -152,7 +152,7 @@ test('a node that reports a thousand invalid values affects no others, and is lo
   const service = { metadata: { name: 'web' }, spec: { selector: { app: 'web' }, ports: [{ port: 80 }] } };
   await objects.create('services', 'default', service, admin);
   await fixture.settled('services', 'default/web', () => true);
-  const view = { of: fixture.cache.of.bind(fixture.cache) } as View;
+  const view = { of: fixture.cache.of.bind(fixture.cache) } as Pick<View, 'of'> as View;
   const now = { wallMs: 0, monotonicMs: 0, observingSinceMonotonicMs: 0 };
   const loops = allControllers({
     ...defaultTimings,

@@ -126,6 +126,7 @@ export function plainRegistry(store: Store): PlainRegistry {
     },
     kinds: new KindDirectory(kinds),
     steps: { next: async () => undefined },
+    isCongested: () => false,
     list: unused,
     replace: unused,
     apply: unused,

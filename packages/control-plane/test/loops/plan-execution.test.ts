@@ -183,10 +183,10 @@ test('of many creations that would be rejected, only the first is attempted', as
   expect(tries).toBe(1);
 });
 
-test('the creations of one plan run in batches of 1, 2, 4 …', async () => {
+test('the creations of one plan run in batches of 1, 16 and then at most 128', async () => {
   const atOnce: number[] = [];
   let underWay = 0;
-  const maker = standing(() => ({ writes: Array.from({ length: 12 }, () => creation({ generateName: 'x-' })) }));
+  const maker = standing(() => ({ writes: Array.from({ length: 150 }, () => creation({ generateName: 'x-' })) }));
   await using cluster = await open({
     controllers: [{ ...maker, watches: [] }],
     around: (registry, world) => ({
@@ -202,7 +202,7 @@ test('the creations of one plan run in batches of 1, 2, 4 …', async () => {
   });
   cluster.start();
   await cluster.settle();
-  expect(atOnce).toEqual([1, 2, 4, 5]);
+  expect(atOnce).toEqual([1, 16, 128, 5]);
 });
 
 test('two writes of one plan to one object build on each other, and their events follow the writes', async () => {

@@ -7,6 +7,7 @@ import {
   type Service,
   type ServicePort,
   type Stored,
+  selecting,
 } from '@berth/api';
 import type { AnyObject, ObjectKey, View } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
@@ -40,12 +41,10 @@ function isReachable(ip: string): boolean {
 }
 
 export function servicesOfPod(pod: AnyObject, view: View): readonly ObjectKey[] {
-  const labels = pod.metadata.labels ?? {};
-  return view
-    .of(resources.services)
-    .list(pod.metadata.namespace)
+  const { labels = {}, namespace = '' } = pod.metadata;
+  const services = view.of(resources.services);
+  return selecting(namespace, labels, (key) => services.by('selector', key))
     .filter(hasSelector)
-    .filter(({ spec }) => Object.entries(spec.selector ?? {}).every(([key, value]) => labels[key] === value))
     .map(objectKey);
 }
 

@@ -9,8 +9,8 @@ import { sameValue } from '../semantic-equality.ts';
  */
 const slowFactor = 3;
 const slowMarginMs = 100;
-/** Fewer slow probes may be a coincidence. */
-const answersMin = 3;
+/** Fewer slow probes may be a coincidence, because the first probe of a container is often slow. */
+const answersMin = 5;
 /**
  * A single slow probe of an old replica would hide a slow revision. Wait this long beyond the monitoring period for it
  * to leave the window.

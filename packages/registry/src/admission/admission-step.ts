@@ -32,6 +32,8 @@ export interface AdmissionRequest {
 export interface AdmissionStep {
   /** A readable name in kebab-case, e.g. `namespace-lifecycle`. */
   readonly name: string;
+  /** `admit` allocates nothing and gives all pods of one template the same verdict, so it checks only the first. */
+  readonly admitsTemplate?: true;
   appliesTo(kind: Kind, operation: WriteOperation): boolean;
   /** Checks whether the write is allowed at all, regardless of its content. Runs first. */
   permit?(request: AdmissionRequest): Promise<void> | void;

@@ -19,17 +19,24 @@ export class Admission {
   }
 
   async permit(request: AdmissionRequest): Promise<void> {
-    for (const step of this.#of(request.kind, request.operation)) await step.permit?.(request);
+    for (const step of this.#of(request.kind, request.operation))
+      if (step.permit !== undefined) await step.permit(request);
   }
 
   async complete(draft: ObjectDraft, request: AdmissionRequest): Promise<void> {
-    for (const step of this.#of(request.kind, request.operation)) await step.complete?.(draft, request);
+    for (const step of this.#of(request.kind, request.operation))
+      if (step.complete !== undefined) await step.complete(draft, request);
   }
 
   /** Rejects the write with all field errors that the steps found. */
-  async admit(draft: ObjectDraft, request: AdmissionRequest): Promise<void> {
+  async admit(
+    draft: ObjectDraft,
+    request: AdmissionRequest,
+    { isSibling = false }: { readonly isSibling?: boolean } = {},
+  ): Promise<void> {
     const errors = new FieldErrorList();
-    for (const step of this.#of(request.kind, request.operation)) await step.admit?.(draft, request, errors);
+    for (const step of this.#of(request.kind, request.operation))
+      if (step.admit !== undefined && !(isSibling && step.admitsTemplate)) await step.admit(draft, request, errors);
     rejectIfInvalid(request.kind, draft, errors.errors);
   }
 

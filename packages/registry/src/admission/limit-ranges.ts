@@ -28,6 +28,7 @@ const annotation = 'kubernetes.io/limit-ranger';
 /** Applies the default requests and limits of the namespace's LimitRanges, and enforces their minimums and maximums. */
 export const limitRanges: AdmissionStep = {
   name: 'limit-ranges',
+  admitsTemplate: true,
   appliesTo: ({ resource }, operation) =>
     operation === 'resize' ||
     (operation === 'create' && resource === pods.resource) ||

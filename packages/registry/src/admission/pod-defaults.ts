@@ -106,6 +106,7 @@ function foundClass({ metadata: { name }, preemptionPolicy, value }: Stored<Prio
  */
 export const podServiceAccount: AdmissionStep = {
   name: 'service-account',
+  admitsTemplate: true,
   appliesTo: (kind, operation) =>
     kind.resource === resources.pods.resource && (operation === 'create' || operation === 'update'),
   async complete(draft, { operation, reader }) {

@@ -32,6 +32,7 @@ type Mode = keyof PodSecuritySettings['defaults'];
  */
 export const podSecurity: AdmissionStep = {
   name: 'pod-security',
+  admitsTemplate: true,
   appliesTo: ({ resource }, operation) =>
     resource === resources.pods.resource
       ? operation !== 'delete' && operation !== 'resize'

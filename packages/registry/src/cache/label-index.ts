@@ -20,8 +20,9 @@ export class LabelIndex {
 
   /** `before` is the previous object under the key, `after` the current one. */
   update(key: string, before: StoredObject | undefined, after: StoredObject | undefined): void {
-    const kept = new Set(after === undefined ? [] : groupNames(after));
-    for (const name of before === undefined ? [] : groupNames(before)) {
+    const keepsLabels = after !== undefined && before?.metadata.labels === after.metadata.labels;
+    const kept = new Set(after === undefined || keepsLabels ? [] : groupNames(after));
+    for (const name of before === undefined || keepsLabels ? [] : groupNames(before)) {
       if (kept.has(name)) continue;
       const group = this.#groups.get(name);
       group?.delete(key);

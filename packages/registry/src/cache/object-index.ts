@@ -8,7 +8,9 @@ import {
   podClaims,
   type RoleBinding,
   resources,
+  type Service,
   type Stored,
+  selectorKeys,
 } from '@berth/api';
 import type { StoredObject } from '../contract/stored-object.ts';
 import { LabelIndex } from './label-index.ts';
@@ -17,9 +19,9 @@ import { OrderedObjects } from './ordered-objects.ts';
 /**
  * Indexes besides namespace, owner and label. `node`: pods by node name. `claim`: pods by the claims that they use, as
  * `NAMESPACE/NAME`. `pod`: PodCertificateRequests by pod UID. `dependent`: pods that depend on workloads, by their
- * `dependentKeys`. `subject`: role bindings by subject, as `NAMESPACE/SUBJECT` for namespaced ones.
+ * `dependentKeys`. `selector`: Services by their `selectorKeys`. `subject`: role bindings by subject, as `NAMESPACE/SUBJECT` for namespaced ones.
  */
-export type IndexName = 'claim' | 'dependent' | 'node' | 'pod' | 'subject';
+export type IndexName = 'claim' | 'dependent' | 'node' | 'pod' | 'selector' | 'subject';
 
 /** For each resource, the function that returns an object's index values. */
 type FieldIndex = Readonly<Record<string, (object: ApiObject) => readonly string[]>>;
@@ -38,6 +40,10 @@ const fieldIndexes: Readonly<Record<IndexName, FieldIndex>> = {
   dependent: {
     [resources.pods.resource]: (pod) => dependentKeys(pod as Pod),
   },
+  selector: {
+    [resources.services.resource]: (service) =>
+      selectorKeys(service.metadata.namespace ?? '', (service as Service).spec.selector),
+  },
   subject: {
     [resources.clusterRoleBindings.resource]: (binding) => keysOfSubjects((binding as ClusterRoleBinding).subjects),
     [resources.roleBindings.resource]: (binding) => {
@@ -54,6 +60,7 @@ const fieldIndexes: Readonly<Record<IndexName, FieldIndex>> = {
 export interface KindCache<T extends ApiObject> {
   get(key: string): Stored<T> | undefined;
   list(namespace?: string): readonly Stored<T>[];
+  count(namespace: string): number;
   /** The objects whose controller owner reference has this UID. */
   ownedBy(uid: string): readonly Stored<T>[];
   /** The objects that have all of these labels; the whole namespace if `labels` is empty. */
@@ -97,6 +104,10 @@ export class ObjectIndex implements KindCache<ApiObject> {
 
   list(namespace?: string): readonly StoredObject[] {
     return namespace === undefined ? this.#all.list() : (this.#byNamespace.get(namespace)?.list() ?? nothing);
+  }
+
+  count(namespace: string): number {
+    return this.#byNamespace.get(namespace)?.size ?? 0;
   }
 
   ownedBy(uid: string): readonly StoredObject[] {

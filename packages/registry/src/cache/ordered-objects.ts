@@ -19,8 +19,8 @@ export class OrderedObjects {
   }
 
   set(key: string, object: StoredObject): void {
-    if (!this.#objects.has(key)) this.#keys.splice(this.#position(key), 0, key);
     this.#objects.set(key, object);
+    if (this.#objects.size > this.#keys.length) this.#keys.splice(this.#position(key), 0, key);
     this.#list = undefined;
   }
 

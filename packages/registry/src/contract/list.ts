@@ -28,6 +28,8 @@ export interface Selection {
   readonly range: KeyRange;
   /** Absent if all objects in the range match, in which case none needs to be parsed. */
   readonly selects?: (object: StoredObject) => boolean;
+  /** Labels that every selected object has, if the selection is within one namespace. */
+  readonly labelled?: { readonly namespace: string; readonly labels: Readonly<Record<string, string>> };
   /**
    * Whether the client may read the state at a past revision. If not, the revision is treated as compacted. Default:
    * true.

@@ -35,6 +35,8 @@ export interface WriteContext {
   readonly fieldManager?: { readonly name: string; readonly subresource: string };
   readonly fence?: Fence;
   readonly dryRun?: boolean;
+  /** Shared by the creations of equal pods that differ only in their generated names. */
+  readonly siblings?: SiblingGroup;
   /** How unknown fields are handled. Default `Ignore`, which drops them. */
   readonly fieldValidation?: 'Strict' | 'Warn' | 'Ignore';
   /** Duplicate keys in the request body. They are treated like unknown fields. */
@@ -51,6 +53,15 @@ export interface WriteContext {
   annotate?(key: string, value: string): void;
   /** Called after each wait for an admission webhook, with times of the monotonic clock. */
   onWebhookWait?(fromMs: number, toMs: number): void;
+}
+
+/**
+ * Pods of one template. The first one that is created passes decoding, defaulting, validation and admission, and later
+ * ones are copies of it. A group begins as `{}`, and must not outlive one plan, because admission rules may change.
+ */
+export interface SiblingGroup {
+  /** Set by the registry. */
+  first?: ApiObject;
 }
 
 export interface DeleteRequest {
@@ -109,6 +120,8 @@ export interface Registry {
   readonly history: ObjectHistory;
   /** Await `next` before each expensive step over a request body, including parsing. It yields if the body is large. */
   readonly steps: { next(bytes: number | undefined): Promise<void> };
+  /** Whether writes of controllers and nodes are waiting because the store is behind. */
+  isCongested(): boolean;
   read<T extends ApiObject>(kind: Kind<T>, name: ObjectName, freshness: Consistency): Promise<Written<T>>;
   /** `fresh` is the consistency to use if the options specify none. */
   list<T extends ApiObject>(

@@ -24,11 +24,42 @@ const text = new TextDecoder();
  */
 const decodedByValue = new WeakMap<Uint8Array, StoredObject>();
 
+/** An object that a writer has encoded, frozen and without `resourceVersion`. */
+export interface EncodedObject {
+  readonly value: Uint8Array;
+  readonly object: ApiObject;
+}
+
+/** The objects of the writes in progress, by storage key. The store returns copies of their bytes. */
+const handedOver = new Map<string, EncodedObject>();
+
+/** Until the result is disposed of, reading these bytes under this key gives the writer's object without parsing. */
+export function handOver(key: string, encoded: EncodedObject): Disposable {
+  handedOver.set(key, encoded);
+  return { [Symbol.dispose]: () => void (handedOver.get(key) === encoded && handedOver.delete(key)) };
+}
+
+let parsed = 0;
+
+/** How many stored objects this process has parsed. */
+export function parsedObjectCount(): number {
+  return parsed;
+}
+
 /** Decodes a stored object, adds its `resourceVersion` and freezes it. `T` is the type that was stored. */
-export function decodeStored<T extends ApiObject = ApiObject>(kv: StoredBytes): Stored<T> & StoredObject {
+export function decodeStored<T extends ApiObject = ApiObject>(
+  kv: StoredBytes & { readonly key?: string },
+): Stored<T> & StoredObject {
   const resourceVersion = String(kv.modRevision);
   const known = decodedByValue.get(kv.value);
   if (known?.metadata.resourceVersion === resourceVersion) return known as Stored<T> & StoredObject;
+  const encoded = kv.key === undefined ? undefined : handedOver.get(kv.key);
+  if (encoded !== undefined && Buffer.compare(encoded.value, kv.value) === 0) {
+    const own = atRevision(encoded.object as StoredObject, resourceVersion);
+    decodedByValue.set(kv.value, own);
+    return own as Stored<T> & StoredObject;
+  }
+  parsed += 1;
   const object = parseExactJson(text.decode(kv.value)) as Stored<T> & StoredObject;
   // Revision 0 means a dry run, which stored nothing.
   if (kv.modRevision > 0) (object.metadata as { resourceVersion: string }).resourceVersion = resourceVersion;
@@ -54,14 +85,18 @@ function freezeDeeply(value: unknown): void {
 export class Written<T extends ApiObject = ApiObject> implements StoredBytes {
   readonly value: Uint8Array;
   readonly modRevision: Revision;
+  readonly #encoded: ApiObject | undefined;
 
-  constructor({ value, modRevision }: StoredBytes) {
+  /** `encoded` is the frozen object that `value` was encoded from. */
+  constructor({ value, modRevision }: StoredBytes, encoded?: ApiObject) {
+    this.#encoded = encoded;
     this.value = value;
     this.modRevision = modRevision;
   }
 
   /** The parsed object, frozen and shared between callers. */
   object(): Stored<T> {
-    return decodeStored<T>(this);
+    if (this.#encoded === undefined || this.modRevision === 0) return decodeStored<T>(this);
+    return atRevision(this.#encoded as StoredObject, String(this.modRevision)) as Stored<ApiObject> as Stored<T>;
   }
 }

@@ -39,7 +39,17 @@ export function selectionOf(kind: Kind, request: SelectionRequest): Selection {
   const needsContent = labels.length > 0 || fields.some(({ field }) => Object.hasOwn(kind.selectableFields, field));
   return needsContent && kind.conversion?.callWebhook !== undefined
     ? { range, selects, convertedTo: kind }
-    : { range, selects };
+    : { range, selects, ...labelled(namespace, labels) };
+}
+
+function labelled(namespace: string | undefined, requirements: LabelRequirements): Pick<Selection, 'labelled'> {
+  const exact = requirements.filter(
+    ({ operator, values }) => (operator === '=' || operator === 'in') && values.length === 1,
+  );
+  if (namespace === undefined || exact.length === 0) return {};
+  return {
+    labelled: { namespace, labels: Object.fromEntries(exact.map(({ key, values }) => [key, values[0] ?? ''])) },
+  };
 }
 
 /** Narrows the range to one key if the query has a name. Informers and kubectl often watch single objects. */

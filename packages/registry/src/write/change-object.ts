@@ -11,8 +11,10 @@ import {
   objectModified,
   preconditionFailed,
   prepareForUpdate,
+  resources,
   type Stored,
   updateChecks,
+  validateMetadataUpdate,
   validateSpecPart,
   validateStatusUpdate,
   withStatus,
@@ -63,15 +65,17 @@ export function changeObject<T extends ApiObject>(
     async decide(kv, additionalOps) {
       if (kv === undefined) throw notFound(groupResource(change.kind), name.name);
       // A custom resource may have been stored in an earlier version; the draft is in the current storage version.
-      const before = decodeStored<T>(await convertOne(kind, kv));
-      const converted = decodeStored<T>(await convertOne(change.kind, kv));
+      const before = decodeStored<T>(kind.conversion === undefined ? kv : await convertOne(kind, kv));
+      const converted = change.kind === kind ? before : decodeStored<T>(await convertOne(change.kind, kv));
       const value = change.make(converted);
       if (value === undefined) return { kind: 'keep' };
       const bytes = Math.max(kv.value.length, context.sentBytes ?? 0);
       await dependencies.steps.next(bytes);
       const isStatus = part === 'status' || part === 'status-and-labels';
       const own = isStatus ? ownStatus(change.kind, value, context) : undefined;
-      const draft = own ?? (await draftOf(change.kind, value, context, converted));
+      const keepsSpec = own === undefined && keepsStoredSpec(change, value, before);
+      const draft = own ?? (await draftOf(change.kind, keepsSpec ? withoutSpec(value) : value, context, converted));
+      if (keepsSpec) draft['spec'] = before['spec'];
       rejectOversizedEarly(draft, bytes);
       await dependencies.steps.next(bytes);
       checkPreconditions(kind, name, draft, before, context);
@@ -85,6 +89,20 @@ export function changeObject<T extends ApiObject>(
       return await changeStatus(open, request, part, draft, before);
     },
   });
+}
+
+/**
+ * Whether the request has left the stored spec untouched, as a patch of other fields does. It is then not decoded,
+ * defaulted or validated again. Other kinds than pods have rules that change the spec of an updated object in place.
+ */
+function keepsStoredSpec({ kind, part }: ObjectChange<ApiObject>, value: unknown, before: StoredObject): boolean {
+  if (kind.resource !== resources.pods.resource || part === 'ephemeralcontainers' || part === 'resize') return false;
+  return (value as StoredObject | null)?.['spec'] === before['spec'];
+}
+
+function withoutSpec(value: unknown): object {
+  const { spec: _, ...rest } = value as StoredObject;
+  return rest;
 }
 
 /** The state that the phases of one attempt share. */
@@ -130,7 +148,16 @@ async function changeWhole(
     return await complete(changed);
   });
   await dependencies.steps.next(context.sentBytes);
-  rejectIfInvalid(kind, draft, await dependencies.steps.through(updateChecks(kind, draft, before), context.sentBytes));
+  const isValid =
+    draft['spec'] === before['spec'] &&
+    kind === resources.pods &&
+    validateMetadataUpdate(kind, draft, before).length === 0;
+  if (!isValid)
+    rejectIfInvalid(
+      kind,
+      draft,
+      await dependencies.steps.through(updateChecks(kind, draft, before), context.sentBytes),
+    );
   await dynamic.validate(draft, stored);
   if (isFinished(draft) && kind.deletion?.isHeld?.(draft) !== true) {
     admission.release(kind, before, additionalOps);

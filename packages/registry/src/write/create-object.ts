@@ -20,6 +20,7 @@ import { decodeStored } from '../contract/stored-object.ts';
 import { storageKey } from '../stored/resource-key.ts';
 import { type ObjectDraft, rejectIfInvalid, reportWarnings, writerOf } from '../transaction/object-draft.ts';
 import { draftOf, storage } from '../versions/request-object.ts';
+import { createSibling, mayHaveSiblings } from './create-sibling.ts';
 import { DynamicAdmissionRun } from './dynamic-admission-run.ts';
 import { guardedWrite, putDecisionInSteps } from './guarded-write.ts';
 import { updateManagedFields } from './managed-fields.ts';
@@ -38,6 +39,20 @@ export interface Creation<T extends ApiObject = ApiObject> {
 }
 
 export async function createObject<T extends ApiObject>(
+  dependencies: WriteDependencies,
+  creation: Creation<T>,
+): Promise<Written<T>> {
+  const { siblings } = creation.context;
+  if (siblings === undefined || !mayHaveSiblings(dependencies, creation))
+    return await createAlone(dependencies, creation);
+  const copy = siblings.first && (await createSibling(dependencies, creation, siblings.first));
+  if (copy !== undefined) return copy;
+  const written = await createAlone(dependencies, creation);
+  siblings.first = written.object();
+  return written;
+}
+
+async function createAlone<T extends ApiObject>(
   dependencies: WriteDependencies,
   creation: Creation<T>,
 ): Promise<Written<T>> {

@@ -3,22 +3,25 @@ import {
   type ApiObject,
   encodeObject,
   encodeOrdered,
+  frozenObject,
   type Kind,
   objectModified,
   orderedObject,
 } from '@berth/api';
 import type { Compare, KeyValue, Operation, Revision, Store, TxnRequest } from '@berth/store';
 import type { Outcome, WriteContext } from '../contract/registry.ts';
-import { type ObjectName, Written } from '../contract/stored-object.ts';
+import { decodeStored, handOver, type ObjectName, Written } from '../contract/stored-object.ts';
 import { storageKey } from '../stored/resource-key.ts';
 import { AdditionalOperations } from '../transaction/additional-operations.ts';
 import { waitForEarlierWriter } from '../transaction/keyed-mutex.ts';
 import { StateReader } from '../transaction/state-reader.ts';
+import { largeBytes } from './large-object-scheduler.ts';
 import { rejectOversized } from './object-size.ts';
 import { groupResource, ownerText, type WriteDependencies } from './write-dependencies.ts';
 
 export type Decision =
-  | { readonly kind: 'put'; readonly value: Uint8Array }
+  /** `object` is the frozen object that `value` encodes, if readers can use it instead of parsing. */
+  | { readonly kind: 'put'; readonly value: Uint8Array; readonly object?: ApiObject }
   /** `last` is the result of the update that caused the deletion. It is returned as if it had been stored. */
   | { readonly kind: 'delete'; readonly last?: Uint8Array }
   | { readonly kind: 'keep' };
@@ -77,7 +80,7 @@ export async function guardedWrite<T extends ApiObject>(
         if (state.current?.modRevision !== known || reader.used) continue;
       }
       if (verdict.kind === 'reject') throw verdict.error;
-      const done = await execute<T>(store, write, key, state.current, verdict, additionalOps);
+      const done = await execute<T>(dependencies, write, key, state.current, verdict, additionalOps);
       if (done.kind !== 'conflict') {
         if (write.context.dryRun !== true) at = done.at;
         return done;
@@ -137,7 +140,7 @@ async function settle(
 }
 
 async function execute<T extends ApiObject>(
-  store: Store,
+  { store, window }: WriteDependencies,
   write: AnyWrite,
   key: string,
   current: KeyValue | undefined,
@@ -151,7 +154,9 @@ async function execute<T extends ApiObject>(
   const txn = transaction(write, key, current, decision, additionalOps);
   if (write.context.dryRun === true) return dryRun(store, txn, key, current, decision);
   if (decision.kind === 'put') write.context.beforeStoring?.(decision.value.length);
-  const sent = store.txn(txn);
+  const { object, value } = decision.kind === 'put' ? decision : {};
+  using _handOver = object !== undefined && value !== undefined ? handOver(key, { value, object }) : undefined;
+  const sent = window.run(write.context, () => store.txn(txn));
   additionalOps.send();
   const response = await sent;
   if (response.succeeded) return outcome(decision, current, response.revision);
@@ -188,11 +193,16 @@ function transaction(
  */
 function isDeletionStep({ requester }: WriteContext, current: KeyValue | undefined, decision: Decision): boolean {
   if (decision.kind !== 'put') return true;
-  const { buffer, byteOffset, length } = decision.value;
-  if (current === undefined || !Buffer.from(buffer, byteOffset, length).includes('"deletionTimestamp"')) return false;
-  const before = new Written(current).object().metadata;
-  const after = new Written({ value: decision.value, modRevision: current.modRevision }).object().metadata;
+  if (current === undefined) return false;
+  const { object, value } = decision;
+  if (
+    object === undefined &&
+    !Buffer.from(value.buffer, value.byteOffset, value.length).includes('"deletionTimestamp"')
+  )
+    return false;
+  const after = (object ?? decodeStored({ value, modRevision: current.modRevision })).metadata;
   if (after.deletionTimestamp === undefined) return false;
+  const before = decodeStored(current).metadata;
   const hasFewerFinalizers = (after.finalizers?.length ?? 0) < (before.finalizers?.length ?? 0);
   return before.deletionTimestamp === undefined || hasFewerFinalizers || requester.groups.includes('system:nodes');
 }
@@ -223,7 +233,11 @@ function outcome<T extends ApiObject>(
   revision: Revision,
 ): Attempt<T> {
   if (decision.kind === 'put')
-    return { kind: 'stored', written: new Written({ value: decision.value, modRevision: revision }), at: revision };
+    return {
+      kind: 'stored',
+      written: new Written({ value: decision.value, modRevision: revision }, decision.object),
+      at: revision,
+    };
   if (current === undefined) throw new Error('cannot delete an object that does not exist');
   const { last } = decision;
   const result =
@@ -235,16 +249,19 @@ function outcome<T extends ApiObject>(
 
 /** The decision to store a draft. */
 export function putDecision(kind: Kind, draft: ApiObject): Decision {
-  return { kind: 'put', value: encodeObject(kind, draft) };
+  const object = frozenObject(kind, draft);
+  if (object === undefined) return { kind: 'put', value: encodeObject(kind, draft) };
+  return { kind: 'put', value: encodeOrdered(object), object };
 }
 
-/** Like `storing`, for a client's object that may be large: yields before each half of the work. */
+/** Like `putDecision`, for a client's object that may be large: yields before each half of the work. */
 export async function putDecisionInSteps(
   { steps }: Pick<WriteDependencies, 'steps'>,
   kind: Kind,
   draft: ApiObject,
   { sentBytes }: WriteContext,
 ): Promise<Decision> {
+  if ((sentBytes ?? 0) <= largeBytes) return putDecision(kind, draft);
   await steps.next(sentBytes);
   rejectOversized(draft, sentBytes);
   const ordered = orderedObject(kind, draft);

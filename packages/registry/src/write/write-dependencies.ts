@@ -6,6 +6,7 @@ import type { DynamicAdmission } from '../admission/dynamic-admission.ts';
 import type { ObjectName } from '../contract/stored-object.ts';
 import type { KeyedMutex } from '../transaction/keyed-mutex.ts';
 import type { LargeObjectScheduler } from './large-object-scheduler.ts';
+import type { WriteWindow } from './write-window.ts';
 
 /** The dependencies of every write. */
 export interface WriteDependencies {
@@ -18,6 +19,7 @@ export interface WriteDependencies {
   readonly steps: LargeObjectScheduler;
   /** Serializes writers that conflicted on one key, so that they do not keep invalidating each other's reads. */
   readonly locks: KeyedMutex;
+  readonly window: WriteWindow;
 }
 
 /** The group and resource, as errors name them. */

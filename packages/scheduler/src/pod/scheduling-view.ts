@@ -90,7 +90,7 @@ export function schedulingView(pod: Pod): SchedulingView {
     labels: metadata.labels ?? none,
     owner: metadata.ownerReferences?.find(({ controller }) => controller === true)?.uid ?? '',
     annotations: knownAnnotations(metadata.annotations),
-    placing: placementSpec(pod, pin !== undefined),
+    placing: sharedPlacementSpec(pod, pin !== undefined),
     phase: phaseOf(pod),
     ...given('pin', pin),
     ...given('nodeName', spec.nodeName),
@@ -99,6 +99,18 @@ export function schedulingView(pod: Pod): SchedulingView {
 }
 
 const none: Readonly<Record<string, string>> = {};
+
+/** The versions of a pod, and pods of one template, share their frozen spec. */
+const placementSpecs = new WeakMap<PodSpec, PlacementSpec>();
+
+function sharedPlacementSpec(pod: Pod, isPinned: boolean): PlacementSpec {
+  const { spec } = pod;
+  const hasOwnClaims = spec.volumes?.some(({ ephemeral }) => ephemeral !== undefined) === true;
+  if (!Object.isFrozen(spec) || hasOwnClaims || countedSpec(pod) !== spec) return placementSpec(pod, isPinned);
+  const placing = placementSpecs.get(spec) ?? placementSpec(pod, isPinned);
+  placementSpecs.set(spec, placing);
+  return placing;
+}
 
 function phaseOf({ metadata, spec, status }: Pod): SchedulingView['phase'] {
   if (isFinalPhase(status?.phase)) return 'over';

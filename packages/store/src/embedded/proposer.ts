@@ -211,13 +211,16 @@ export class Proposer {
 
   /**
    * Resends proposals, because a proposal or its rejection may have been lost. The leader appends every proposal it
-   * receives, so each unanswered attempt adds a round of backoff, to avoid appending a slow proposal twice.
+   * receives, so each unanswered attempt adds a round of backoff, to avoid appending a slow proposal twice. On
+   * the leader nothing can be lost, so only rejected proposals are sent again.
    */
   #tryAgain(): void {
     this.#giveUpWithoutLeader();
     this.#round += 1;
+    const isLeader = this.#port.view.role.role === 'leader';
     for (const pending of this.#pending.values()) {
       const { attempts, rejections, sentInRound } = pending;
+      if (isLeader && attempts > rejections) continue;
       if (attempts > 0 && this.#round - sentInRound > attempts - rejections) this.#send(pending);
     }
   }

@@ -18,6 +18,15 @@ test('an unanswered proposal is resent only after a whole round, and then with g
   expect(sentPerRound).toEqual([1, 0, 1, 0, 0, 1, 0, 0]);
 });
 
+test('a leader does not propose a slow write again', async () => {
+  const fixture = await Fixture.withSession();
+  fixture.view.setRole({ role: 'leader', term: 2, leader: 1 });
+  void fixture.propose();
+  expect(await fixture.sent()).toHaveLength(1);
+  for (let round = 0; round < 8; round++) fixture.nextRound();
+  expect(await fixture.sent()).toEqual([]);
+});
+
 test('a proposal with a transient rejection is resent in the next round', async () => {
   const fixture = await Fixture.withSession();
   void fixture.propose();

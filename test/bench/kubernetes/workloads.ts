@@ -1,0 +1,228 @@
+import { randomUUID } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type Deployment, formatTime, type Node, type Pod } from '@berth/api';
+import type { ControlPlane } from './control-planes.ts';
+import { type LoadClient, mergePatch, RequestFailure, strategicPatch } from './load-client.ts';
+
+export interface LoadSize {
+  readonly pods: number;
+  readonly nodes: number;
+  /** Of one Deployment. */
+  readonly replicas: number;
+  /** The number of Deployments that have a Service. */
+  readonly services: number;
+}
+
+export type Report = (row: string, value: number) => void;
+
+const concurrency = 32;
+const timeoutMs = 900_000;
+
+async function inParallel(count: number, width: number, work: (at: number) => Promise<unknown>): Promise<void> {
+  let next = 0;
+  const worker = async (): Promise<void> => {
+    while (next < count) await work(next++);
+  };
+  await Promise.all(Array.from({ length: width }, worker));
+}
+
+async function until(holds: () => boolean | Promise<boolean>, everyMs = 10): Promise<void> {
+  for (const endMs = performance.now() + timeoutMs; !(await holds()); await sleep(everyMs))
+    if (performance.now() > endMs) throw new Error(`timed out waiting for ${holds}`);
+}
+
+function podTemplate(app: string, spec: object) {
+  const resources = { requests: { cpu: '10m', memory: '16Mi' } };
+  const containers = [{ name: 'main', image: 'bench:1', ports: [{ containerPort: 8080 }], resources }];
+  return { metadata: { labels: { app, tier: 'bench' } }, spec: { containers, ...spec } };
+}
+
+function readyStatus({ spec }: Pod, number: number): object {
+  const [now, ip] = [formatTime(Date.now()), `10.200.${(number >> 8) & 255}.${number & 255}`];
+  const running = { ready: true, started: true, restartCount: 0, state: { running: { startedAt: now } } };
+  return {
+    ...{ phase: 'Running', startTime: now, hostIP: '10.199.0.1', podIP: ip, podIPs: [{ ip }] },
+    conditions: ['Initialized', 'ContainersReady', 'Ready'].map((type) => ({
+      type,
+      status: 'True',
+      lastTransitionTime: now,
+    })),
+    containerStatuses: spec.containers.map(({ image, name }) => ({ name, image, imageID: image, ...running })),
+  };
+}
+
+/** The load on one control plane, in a namespace of its own. */
+export class Workloads implements Disposable {
+  readonly #controlPlane: ControlPlane;
+  readonly #client: LoadClient;
+  readonly #size: LoadSize;
+  readonly #report: Report;
+  readonly #namespace = `bench-${randomUUID().slice(0, 6)}`;
+  readonly #root = `/api/v1/namespaces/${this.#namespace}`;
+
+  constructor(controlPlane: ControlPlane, size: LoadSize, report: Report) {
+    this.#controlPlane = controlPlane;
+    this.#client = controlPlane.connect();
+    this.#size = size;
+    this.#report = report;
+  }
+
+  [Symbol.dispose](): void {
+    this.#client[Symbol.dispose]();
+  }
+
+  async run(part: 'life' | 'api'): Promise<void> {
+    const exists = (path: string) => this.#client.get(path).then(Boolean, () => false);
+    await this.#client.send('POST', '/api/v1/namespaces', { metadata: { name: this.#namespace } });
+    await until(() => exists(`${this.#root}/serviceaccounts/default`), 100);
+    await (part === 'life' ? this.#podLife() : this.#requests());
+    await this.#client.send('DELETE', this.#root);
+    await until(async () => !(await exists(this.#root)), 250);
+    await this.#settle();
+  }
+
+  /** Deployments on Node objects. This process reports their pods as ready, and removes terminating ones. */
+  async #podLife(): Promise<void> {
+    const { pods: count, replicas, services } = this.#size;
+    const client = this.#client;
+    const deployments = `/apis/apps/v1/namespaces/${this.#namespace}/deployments`;
+    const nodes = await this.#addNodes();
+    const queued: (() => Promise<unknown>)[] = [];
+    let [bound, freeSlots] = [0, 0];
+    const sendQueued = (): void => {
+      for (; freeSlots > 0 && queued.length > 0; freeSlots--)
+        void queued
+          .shift()?.()
+          .catch((error: unknown) =>
+            error instanceof RequestFailure && error.code === 404 ? undefined : Promise.reject(error),
+          )
+          .then(() => {
+            freeSlots++;
+            sendQueued();
+          });
+    };
+    const pods = await client.follow<Pod>(`${this.#root}/pods`, (pod, before) => {
+      const path = `${this.#root}/pods/${pod.metadata.name}`;
+      if (pod.spec.nodeName !== undefined && before?.spec.nodeName === undefined) {
+        const status = readyStatus(pod, ++bound);
+        queued.push(() => client.send('PATCH', `${path}/status`, { status }, strategicPatch));
+      }
+      if (pod.metadata.deletionGracePeriodSeconds && before?.metadata.deletionTimestamp === undefined)
+        queued.push(() => client.send('DELETE', `${path}?gracePeriodSeconds=0`));
+      sendQueued();
+    });
+    const workloads = await client.follow<Deployment>(deployments);
+    const areComplete = (generation: number): boolean =>
+      workloads
+        .values()
+        .every(
+          ({ status = {} }) =>
+            status.observedGeneration === generation &&
+            [status.replicas, status.updatedReplicas, status.availableReplicas].every((each) => each === replicas),
+        );
+    const forEach = (send: (name: string) => Promise<unknown>) =>
+      inParallel(count / replicas, 8, (at) => send(`d-${at}`));
+    await inParallel(services, 8, (at) => {
+      const spec = { selector: { app: `d-${at}` }, ports: [{ port: 8080 }] };
+      return client.send('POST', `${this.#root}/services`, { metadata: { name: `d-${at}` }, spec });
+    });
+    await this.#settle();
+
+    await this.#measure('pod created and bound', count, async () => {
+      await forEach((name) => {
+        const template = podTemplate(name, { nodeSelector: { bench: this.#namespace } });
+        const spec = { replicas, selector: { matchLabels: { app: name } }, template };
+        return client.send('POST', deployments, { metadata: { name }, spec });
+      });
+      await until(() => bound >= count);
+    });
+    await this.#measure('pod reported Ready', count, async () => {
+      freeSlots = concurrency;
+      sendQueued();
+      await until(() => areComplete(1));
+    });
+    await this.#measure('pod replaced in a rollout', count, async () => {
+      const patch = { spec: { template: { spec: { containers: [{ name: 'main', image: 'bench:2' }] } } } };
+      await forEach((name) => client.send('PATCH', `${deployments}/${name}`, patch, strategicPatch));
+      await until(() => pods.size === count && areComplete(2));
+    });
+    await this.#measure('pod deleted', count, async () => {
+      await forEach((name) => client.send('DELETE', `${deployments}/${name}?propagationPolicy=Background`));
+      await until(() => pods.size === 0);
+    });
+    await client.send('DELETE', nodes);
+  }
+
+  /** Returns the path that selects the nodes. */
+  async #addNodes(): Promise<string> {
+    const { nodes, pods } = this.#size;
+    const capacity = { cpu: '64', memory: '256Gi', pods: String(Math.max(110, Math.ceil((2 * pods) / nodes))) };
+    const status = { capacity, allocatable: capacity, conditions: [{ type: 'Ready', status: 'True' }] };
+    await inParallel(nodes, 8, async (at) => {
+      const name = `${this.#namespace}-${at}`;
+      const labels = { 'kubernetes.io/hostname': name, bench: this.#namespace };
+      await this.#client.send('POST', '/api/v1/nodes', { metadata: { name, labels } });
+      await this.#client.send('PATCH', `/api/v1/nodes/${name}/status`, { status }, mergePatch);
+    });
+    const path = `/api/v1/nodes?labelSelector=bench%3D${this.#namespace}`;
+    const list = () => this.#client.get<{ readonly items: readonly Node[] }>(path);
+    await until(async () => (await list()).items.every(({ spec }) => (spec.taints ?? []).length === 0), 200);
+    return path;
+  }
+
+  /** Requests for pods that no scheduler places. */
+  async #requests(): Promise<void> {
+    const client = this.#client;
+    const [count, pods] = [this.#size.pods, `${this.#root}/pods`];
+    const measure = (row: string, requests: number, width: number, send: (at: number) => Promise<unknown>) =>
+      this.#measure(row, requests, () => inParallel(requests, width, send));
+    const patch = (at: number, value: string) =>
+      client.send('PATCH', `${pods}/p-${at}`, { metadata: { annotations: { value } } }, mergePatch);
+    await measure('create', count, concurrency, (at) => {
+      const { metadata, spec } = podTemplate(`a-${at % 100}`, { schedulerName: 'none' });
+      return client.send('POST', pods, { metadata: { ...metadata, name: `p-${at}` }, spec });
+    });
+    await measure('get', count, concurrency, (at) => client.send('GET', `${pods}/p-${at}`));
+    await measure('patch', count, concurrency, (at) => patch(at, 'patched'));
+    await measure('list of all pods', 10, 1, () => client.send('GET', pods));
+    await measure('list of 1 % by label', 200, 4, (at) =>
+      client.send('GET', `${pods}?labelSelector=app%3Da-${at % 100}`),
+    );
+
+    const [watchers, changes, version] = [200, 200, await client.resourceVersion(pods)];
+    using watches = new DisposableStack();
+    let lines = 0;
+    await inParallel(watchers, 8, async () => {
+      const response = await client.open('GET', `${pods}?watch=1&resourceVersion=${version}`);
+      watches.defer(() => response.destroy());
+      response
+        .on('error', () => undefined)
+        .on('data', (chunk: Buffer) => {
+          for (let at = chunk.indexOf(10); at >= 0; at = chunk.indexOf(10, at + 1)) lines++;
+        });
+    });
+    await this.#settle();
+    await this.#measure(`change sent to ${watchers} watchers`, changes, async () => {
+      await inParallel(changes, 1, (at) => patch(0, `watched-${at}`));
+      await until(() => lines >= watchers * changes);
+    });
+  }
+
+  /** Work that follows the responses, such as writing Events, is included. */
+  async #measure(row: string, count: number, work: () => Promise<void>): Promise<void> {
+    const beforeMs = this.#controlPlane.cpuMs();
+    await work();
+    await this.#settle();
+    this.#report(`${row}, CPU ms`, (this.#controlPlane.cpuMs() - beforeMs) / count);
+  }
+
+  /** Waits until the control plane uses less than a tenth of a core, for at most a minute. */
+  async #settle(): Promise<void> {
+    for (let checks = 0, beforeMs = Number.NEGATIVE_INFINITY; checks < 120; checks++) {
+      const usedMs = this.#controlPlane.cpuMs();
+      if (usedMs - beforeMs < 50) return;
+      beforeMs = usedMs;
+      await sleep(500);
+    }
+  }
+}
