@@ -10,7 +10,7 @@ RUN npm ci --workspace packages/dashboard --ignore-scripts --no-audit --no-fund 
 
 FROM ${BASE_IMAGE}
 RUN command -v nft >/dev/null && command -v ip >/dev/null && command -v conntrack >/dev/null && command -v iptables >/dev/null && command -v nsenter >/dev/null && command -v flock >/dev/null && command -v haproxy >/dev/null \
-  || (apt-get update && apt-get install -y --no-install-recommends nftables iproute2 conntrack iptables util-linux haproxy ca-certificates && rm -rf /var/lib/apt/lists/*)
+  || (apt-get update && apt-get install -y --no-install-recommends nftables iproute2 conntrack iptables util-linux haproxy restic openssh-client ca-certificates && rm -rf /var/lib/apt/lists/*)
 WORKDIR /opt/berth
 COPY package.json package-lock.json ./
 COPY packages packages

@@ -134,12 +134,14 @@ const packages = {
     iptables: ['iptables'],
     socat: ['socat'],
     haproxy: ['haproxy'],
+    restic: ['restic'],
     busybox: ['busybox-static'],
     kubectl: ['kubernetes-client'],
     etcd: ['etcd-server'],
     'docker-compose': ['docker-compose'],
     protoc: ['protobuf-compiler'],
     curl: ['curl'],
+    sqlite3: ['sqlite3'],
     chromium: ['chromium', 'fonts-dejavu-core'],
   },
   dnf: {
@@ -150,6 +152,7 @@ const packages = {
     iptables: ['iptables-nft'],
     socat: ['socat'],
     haproxy: ['haproxy'],
+    restic: ['restic'],
   },
   zypper: {
     docker: ['docker'],
@@ -159,6 +162,7 @@ const packages = {
     iptables: ['iptables'],
     socat: ['socat'],
     haproxy: ['haproxy'],
+    restic: ['restic'],
   },
   pacman: {
     docker: ['docker'],
@@ -168,6 +172,7 @@ const packages = {
     iptables: ['iptables-nft'],
     socat: ['socat'],
     haproxy: ['haproxy'],
+    restic: ['restic'],
   },
 };
 const installCommands = {

@@ -43,6 +43,8 @@ try {
     iptables: 'iptables',
     socat: 'socat',
     haproxy: 'haproxy',
+    sqlite3: 'sqlite3',
+    restic: 'restic',
     busybox: 'busybox',
     kubectl: 'kubectl',
     etcd: 'etcd',

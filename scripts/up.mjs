@@ -7,7 +7,7 @@ try {
   // --help must not start a Docker Engine.
   if (!process.argv.some((word) => word === '--help' || word === '-h')) {
     await ensureDocker();
-    await ensureTools({ nft: 'nft', ip: 'ip', conntrack: 'conntrack', iptables: 'iptables' });
+    await ensureTools({ nft: 'nft', ip: 'ip', conntrack: 'conntrack', iptables: 'iptables', restic: 'restic' });
   }
   process.exitCode = await runHere(node, [
     `${root}packages/cli/src/main.ts`,

@@ -19,6 +19,8 @@ tests:
       - { series: 'berth_raft_sync_milliseconds_bucket{instance="a",le="+Inf"}', values: "0+60x30" }
       - { series: 'berth_raft_notices_total{instance="a",notice="campaign-started timeout"}', values: "0+1x30" }
       - { series: 'berth_snapshot_failures_total{instance="a"}', values: "0 0 1x28" }
+      - { series: 'berth_health_problems{instance="a",code="BackupFailed",severity="Warning"}', values: "1x30" }
+      - { series: 'berth_health_problems{instance="a",code="BackupOverdue",severity="Warning"}', values: "1x30" }
       - { series: 'apiserver_request_total{instance="a",code="200"}', values: "0+60x30" }
       - { series: 'apiserver_request_total{instance="a",code="503"}', values: "0+60x30" }
       - { series: 'berth_loop_queue_depth{instance="a",loop="job"}', values: "501x30" }
@@ -35,6 +37,8 @@ tests:
           - { labels: '{alertname="BerthSlowDisk"}', value: 1 }
           - { labels: '{alertname="BerthElections"}', value: 1 }
           - { labels: '{alertname="BerthNoSnapshots"}', value: 1 }
+          - { labels: '{alertname="BerthBackupFailed"}', value: 1 }
+          - { labels: '{alertname="BerthBackupOverdue"}', value: 1 }
           - { labels: '{alertname="BerthRequestsFail"}', value: 1 }
           - { labels: '{alertname="BerthLoopsLag"}', value: 1 }
           - { labels: '{alertname="BerthPodsFitNowhere"}', value: 1 }

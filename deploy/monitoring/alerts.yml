@@ -10,7 +10,7 @@ groups:
           summary: The cluster has {{ $value }} critical problems of type {{ $labels.code }}
           description: '"berth status" names the objects, the cause and what to do.'
       - alert: BerthProblem
-        expr: max by (code) (berth_health_problems{severity="Warning",code!~"ServerUnreachable|ServerQuarantined|StoreDamaged|ServerDiskLow|PodUnschedulable"}) > 0
+        expr: max by (code) (berth_health_problems{severity="Warning",code!~"ServerUnreachable|ServerQuarantined|StoreDamaged|ServerDiskLow|PodUnschedulable|BackupFailed|BackupOverdue"}) > 0
         for: 10m
         labels: { severity: warning }
         annotations:
@@ -59,6 +59,18 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: The server at {{ $labels.instance }} could not save a snapshot
+      - alert: BerthBackupFailed
+        expr: max(berth_health_problems{code="BackupFailed"}) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: The newest backup of the cluster or of a namespace failed
+          description: '"berth backup list" shows the cause.'
+      - alert: BerthBackupOverdue
+        expr: max(berth_health_problems{code="BackupOverdue"}) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: A backup schedule has had no complete backup at its last two times
+          description: '"berth status" names the schedule.'
       - alert: BerthRequestsFail
         expr: sum(rate(apiserver_request_total{code=~"5.."}[5m])) / sum(rate(apiserver_request_total[5m])) > 0.05
         for: 5m

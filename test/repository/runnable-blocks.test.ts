@@ -24,6 +24,8 @@ test('pages that share a cluster remove it only once, at the end', () => {
 
 test('code fences use only known languages and tags', () => {
   const machines = ['machine-1', 'machine-2', 'machine-3'];
+  // Run by test/long/disaster-recovery.test.ts.
+  machines.push('old-server', 'new-server', 'new-node');
   // Run by test/system/local-cluster/team.ts.
   const users = ['as-administrator', 'as-team-member'];
   const known = new Set(['', 'text', 'sh', 'ts', 'json', 'yaml', 'ini', 'runnable', 'cluster', ...machines, ...users]);

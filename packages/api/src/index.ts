@@ -107,7 +107,22 @@ export type * from './batch/v1/job.ts';
 export type * from './batch/v1/job-spec.ts';
 export type * from './batch/v1/pod-failure-policy.ts';
 export type * from './batch/v1/success-policy.ts';
+export { type Backup, type BackupStatus, isBackupFinished } from './berth/v1/backup.ts';
+export { type BackupRetention, type BackupSchedule, nextBackupTime } from './berth/v1/backup-schedule.ts';
+export {
+  type BackupTarget,
+  clusterBackupNamespace,
+  mayUseTarget,
+  targetLocation,
+  targetUrlError,
+} from './berth/v1/backup-target.ts';
 export { type HealthReport, healthReportExpiryMs } from './berth/v1/health-report.ts';
+export {
+  type BackupContents,
+  type StoredBackup,
+  storedBackups,
+  type VerificationEvent,
+} from './berth/v1/stored-backup.ts';
 export { type CelType, dynType, typeText } from './cel/check/cel-type.ts';
 export { compileExpression, expressionCostMax, type Outcome, type Program, untyped } from './cel/expression-program.ts';
 export { checkRuleDefinitions } from './cel/schema/rule-definition.ts';
@@ -130,6 +145,22 @@ export type { Lease, LeaseSpec } from './coordination/v1/lease.ts';
 export { lease } from './coordination/v1/lease.ts';
 export { summarizerFor } from './core/object-summary.ts';
 export { annotatedAppArmorProfile } from './core/v1/app-armor-annotation.ts';
+export {
+  awaitsRestore,
+  backupExcludeAnnotation,
+  backupHooksOf,
+  lastBackupAnnotation,
+  lastBackupOf,
+  lastBackupTimeAnnotation,
+  type RestoreSource,
+  restoredAnnotation,
+  restoreErrorAnnotation,
+  restoreFromAnnotation,
+  restoreProgressAnnotation,
+  restoreSourceOf,
+  restoringAnnotation,
+  withoutVolumeState,
+} from './core/v1/backup-annotations.ts';
 export type { Binding } from './core/v1/binding.ts';
 export { bindingMessage, bindingResource } from './core/v1/binding.ts';
 export { pendingNodeSize } from './core/v1/claim-expansion.ts';
@@ -334,7 +365,7 @@ export {
   subjectText,
   worstState,
 } from './health/health-problem.ts';
-export { nodeProblems } from './health/node-health.ts';
+export { isNodeReady, nodeProblems } from './health/node-health.ts';
 export { standalonePodProblems } from './health/pod-health.ts';
 export { type ChangeRecord, requestsDeletion } from './history/change-record.ts';
 export { type FieldDifference, type ObjectDifference, objectDifference } from './history/object-difference.ts';

@@ -5,6 +5,7 @@ import { Command, type Option } from 'commander';
 import { ApiClient, ApiFailure, failureLine } from './client/api-client.ts';
 import { findKubeconfig, hasKubeconfig, loadKubeconfig } from './client/kubeconfig.ts';
 import { accountCommands } from './commands/account-commands.ts';
+import { backupCommand } from './commands/backup-command.ts';
 import { caCommand } from './commands/ca-command.ts';
 import type { CleanupFlags } from './commands/cleanup.ts';
 import { wholeNumber } from './commands/flag-values.ts';
@@ -116,6 +117,7 @@ export async function berthCommand(terminal: Terminal): Promise<Command> {
   caCommand(berth.command('ca'), commands);
   secretsCommand(berth.command('secrets'), commands);
   memberCommand(berth.command('member'), commands);
+  backupCommand(berth.command('backup'), commands);
   snapshotCommand(berth.command('snapshot'), commands);
   recoverCommand(berth.command('recover'), commands);
   berth

@@ -1,6 +1,9 @@
 export { type ListenAddress, UsageError } from '@berth/flags';
 export { adminKubeconfigPath } from './authn/admin-kubeconfig.ts';
 export { releaseServerNames } from './authn/identity-records.ts';
+export { contentDirectory, contentFiles, isOfCluster, readManifest } from './backup/backup-catalog.ts';
+export { restoredClusterChanges } from './backup/cluster-restore.ts';
+export { OpenedTarget } from './backup/opened-target.ts';
 export { ServerClients } from './cluster/server-clients.ts';
 export { SessionDirectory } from './cluster/session-directory.ts';
 export { storedSettings } from './cluster/stored-settings.ts';

@@ -2,10 +2,13 @@ import { resolve } from 'node:path';
 import { formatTime } from '@berth/api';
 import type { World } from '@berth/world';
 import { type AdminKubeconfig, manageAdminKubeconfig } from './authn/admin-kubeconfig.ts';
+import { BackupLoop } from './backup/backup-loop.ts';
+import { nodeTasks } from './backup/node-tasks.ts';
 import { announceServer, type ServerRecord } from './cluster/server-records.ts';
 import { openConfiguredStore } from './composition/configured-store.ts';
 import { startLeaderLoops } from './composition/leader-loops.ts';
 import { openApi } from './composition/server-api.ts';
+import { openBackups } from './composition/server-backups.ts';
 import { openServerContext, type ServerContext, type ServerEnvironment } from './composition/server-context.ts';
 import { checkAgainstStore } from './composition/server-data-directory.ts';
 import { writeMarker } from './composition/server-marker.ts';
@@ -13,6 +16,7 @@ import { openNodes } from './composition/server-nodes.ts';
 import type { ServerReadiness } from './composition/server-readiness.ts';
 import { openState, type ServerState } from './composition/server-state.ts';
 import { startSnapshotSchedule } from './composition/snapshot-schedule.ts';
+import { whileLeader } from './loops/while-leader.ts';
 import { openMetricsListener } from './metrics/metrics-listener.ts';
 import { serverVersion } from './rest/server-version.ts';
 import type { ServerOptions } from './server-options.ts';
@@ -41,7 +45,12 @@ export async function startServer(options: ServerOptions, environment: ServerEnv
   await writeMarker(context, state.store.clusterId);
   const metrics = await openMetrics(context, state.readiness, starting);
   const nodes = await openNodes(context, state, starting);
-  const api = await openApi(context, state, nodes, starting);
+  const backups = openBackups(
+    context,
+    state,
+    environment.runOnNode ?? nodeTasks(nodes.openStream, context.world.timers),
+  );
+  const api = await openApi(context, state, nodes, backups, starting);
   await api.listen(options.listen.host, options.listen.port);
   starting.use(
     announceServer({
@@ -53,6 +62,7 @@ export async function startServer(options: ServerOptions, environment: ServerEnv
   );
   starting.use(startSnapshotSchedule(context, state.group, nodes.monitor));
   starting.use(startLeaderLoops(context, state, nodes));
+  starting.use(whileLeader(state.store, (fence) => new BackupLoop(backups, fence)));
   starting.defer(() => state.abdicate());
   const url = `https://${state.self.apiAddress}`;
   const kubeconfig = await openKubeconfig(context, state, url);

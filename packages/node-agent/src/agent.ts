@@ -15,6 +15,7 @@ import { bridgeName } from './network/interface-names.ts';
 import { addNodeAddress } from './network/node-bridge.ts';
 import { addressTowards } from './network/own-address.ts';
 import type { NodeFacts } from './node/node-status.ts';
+import { backupEndpoint } from './node-backups.ts';
 import { nodeEndpoints } from './node-endpoints.ts';
 import { describeNode } from './node-facts.ts';
 import { writeNodeRecord } from './node-record.ts';
@@ -110,7 +111,8 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   const kubelet = nodeEndpoints({ options, work, metrics, identity: () => identityRef.current, world });
   const containersOf = (uid: string) => work.containers.ofPod(uid);
   const policies = { enforcer: work.network.policies, commands: host.commands, containersOf };
-  const endpoints = agentEndpoints({ registry: metrics.registry, kubelet, notReady, policies, images });
+  const backups = backupEndpoint(options, work, world, log);
+  const endpoints = agentEndpoints({ registry: metrics.registry, kubelet, notReady, policies, images, backups });
   const machine = stack.use(openHostLink({ identity: () => identityRef.current, work, endpoints, world, log }));
   stack.use(
     openServerLink({

@@ -23,10 +23,16 @@ export class BareMachines implements AsyncDisposable {
   readonly #directory: string = mkdtempSync(join(tmpdir(), 'berth-machines-'));
   readonly #fleet: Fleet;
 
-  constructor(count: number) {
+  /** The names and addresses are numbered from `first`. */
+  constructor(count: number, first = 1) {
     const { hosts: network, podCidr, serviceCidr } = freeNetworks();
     const hosts = Array.from({ length: count }, (_, index): HostPlan => {
-      return { name: `machine-${index + 1}`, role: 'node', dataCenter: 1, address: `${network}.1.${index + 1}0` };
+      return {
+        name: `machine-${index + first}`,
+        role: 'node',
+        dataCenter: 1,
+        address: `${network}.1.${index + first}0`,
+      };
     });
     this.#plan = { isolated: true, dataCenters: 1, hosts, network, podCidr, serviceCidr };
     this.#fleet = isolatedFleet(this.#plan, devDirectory(join(this.#directory, 'dev')), realWorld);

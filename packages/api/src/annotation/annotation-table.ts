@@ -7,6 +7,7 @@ import { volumePlacementError } from '../core/v1/volume-placement.ts';
 import { engineChecks, engineLimitsText } from '../pod-security/engine-checks.ts';
 import { type AnnotationRule, anyText, integer, matching, nodeLabel, oneOf } from './annotation-rule.ts';
 import { autoRollbackError } from './auto-rollback.ts';
+import { backupRules } from './backup-annotation-rules.ts';
 
 const int32Max = 2 ** 31 - 1;
 const boolean = oneOf('true', 'false');
@@ -342,6 +343,7 @@ export const annotationTable: Readonly<Record<string, readonly AnnotationRule[]>
   Pods: podRules,
   Workloads: workloadRules,
   Storage: storageRules,
+  Backups: backupRules,
   'Other objects': clusterRules,
 };
 

@@ -3,6 +3,7 @@ import type { Pod } from '../core/v1/pod.ts';
 import type { Kind } from '../kind/kind.ts';
 import * as resources from '../resources.ts';
 import { formatTime } from '../text/time.ts';
+import { backupProblems } from './backup-health.ts';
 import {
   type HealthProblem,
   type HealthState,
@@ -61,6 +62,8 @@ export interface HealthResponse extends ClusterHealth {
 /** The kinds that `clusterHealth` reads. */
 export const healthKinds: readonly Kind[] = [
   resources.apiServices,
+  resources.backups,
+  resources.backupSchedules,
   resources.daemonSets,
   resources.deployments,
   resources.events,
@@ -96,6 +99,7 @@ export function clusterHealth(list: ListObjects, controlPlane: ControlPlaneHealt
     ...nodeProblems(list(resources.nodes)),
     ...inspected.problems,
     ...lostClaims(list),
+    ...backupProblems(list, nowMs),
     ...list(resources.healthReports).flatMap((report) => reportProblems(report, nowMs)),
   ]);
   const bySubject = Map.groupBy(problems, ({ subject }) => subjectText(subject));

@@ -67,6 +67,9 @@ export type ProblemCode =
   | 'PodNodeLost'
   | 'PodStuckTerminating'
   | 'ClaimLost'
+  | 'VolumeRestoreFailed'
+  | 'BackupFailed'
+  | 'BackupOverdue'
   | 'Reported'
   | 'ReportExpired';
 
@@ -185,6 +188,18 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
   ClaimLost: critical(
     'The volume of a PersistentVolumeClaim no longer exists.',
     'Restore the volume, or delete the claim and create it again for an empty volume.',
+  ),
+  VolumeRestoreFailed: warning(
+    'The data of a claim could not be restored from a backup.',
+    'Remove the cause, or restore another backup. If the claim kept its data, remove its annotation berth.dev/restore-error.',
+  ),
+  BackupFailed: warning(
+    'The newest backup of the cluster or of a namespace failed, is incomplete, or failed its verification.',
+    'Remove the cause and run "berth backup create". To dismiss the problem, run "berth delete {object}".',
+  ),
+  BackupOverdue: warning(
+    'A BackupSchedule has had no complete backup at its last two times.',
+    'Run "berth backup list" to see why its backups fail or do not finish.',
   ),
   Reported: warning(
     'A HealthReport states a problem. The report chooses the severity.',

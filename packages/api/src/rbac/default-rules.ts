@@ -36,7 +36,8 @@ export const viewRules: readonly PolicyRule[] = [
   on('apps', withSubresources(scaled, ['scale', 'status']), read),
   on('autoscaling', withSubresources(['horizontalpodautoscalers'], ['status']), read),
   on('batch', withSubresources(['cronjobs', 'jobs'], ['status']), read),
-  on('berth.dev', ['healthreports'], read),
+  on('berth.dev', ['backups', 'backupschedules', 'healthreports'], read),
+  on('berth.dev', ['storedbackups'], ['list']),
   on('discovery.k8s.io', ['endpointslices'], read),
   on('events.k8s.io', ['events'], read),
   on(
@@ -64,7 +65,8 @@ export const editRules: readonly PolicyRule[] = [
   on('apps', ['daemonsets', 'deployments/rollback', ...withSubresources(scaled, ['scale'])], write),
   on('autoscaling', ['horizontalpodautoscalers'], write),
   on('batch', ['cronjobs', 'jobs'], write),
-  on('berth.dev', ['healthreports'], write),
+  on('berth.dev', ['backups', 'backupschedules', 'healthreports'], write),
+  on('berth.dev', ['storedbackups/restore', 'storedbackups/verify'], ['create']),
   on('coordination.k8s.io', ['leases'], [...read, ...write]),
   on('events.k8s.io', ['events'], write),
   // No longer served, but a user can only grant what they have, and old charts still grant these.
@@ -82,6 +84,7 @@ export const editRules: readonly PolicyRule[] = [
 /** Managing the roles and role bindings of the namespace. */
 export const adminRules: readonly PolicyRule[] = [
   on('authorization.k8s.io', ['localsubjectaccessreviews'], ['create']),
+  on('berth.dev', ['storedbackups'], ['delete']),
   on('rbac.authorization.k8s.io', ['rolebindings', 'roles'], [...read, ...write]),
 ];
 

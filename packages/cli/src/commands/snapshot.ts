@@ -18,6 +18,7 @@ import {
   verifySnapshot,
 } from '@berth/store';
 import type { World } from '@berth/world';
+import { unknownAddresses } from '../backup/cluster-restore.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';
@@ -120,13 +121,6 @@ export async function restore(terminal: Terminal, world: World, file: string, fl
     );
   return 0;
 }
-
-/** Placeholders until the server starts and publishes its addresses. */
-const unknownAddresses = {
-  apiAddress: '127.0.0.1:6443',
-  gatewayAddress: '127.0.0.1:6444',
-  peerAddress: '127.0.0.1:6445',
-};
 
 async function nameOf(dataDir: string): Promise<string | undefined> {
   try {

@@ -32,7 +32,7 @@ export async function jobRestoration(client: ApiClient, plain: Restoration): Pro
   };
 }
 
-function resultOf(job: ComparedObject): string | undefined {
+export function resultOf(job: ComparedObject): string | undefined {
   const { conditions = [] } = (job['status'] ?? {}) as NonNullable<Job['status']>;
   return conditions.find(({ status, type }) => status === 'True' && (type === 'Complete' || type === 'Failed'))?.type;
 }

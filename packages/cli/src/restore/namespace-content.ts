@@ -50,12 +50,16 @@ export async function contentAt(client: ApiClient, at: string, namespace: string
       if (error.code !== 404 && error.code !== 405) unreadable.push(`${resource.plural}: ${error.message}`);
     }
   }
-  const all = [...found.values()].toSorted((a, b) => rank(a.past) - rank(b.past));
+  return { ...contentOf([...found.values()]), unreadable };
+}
+
+/** Orders the objects of a namespace, and separates those that are not restored. */
+export function contentOf(found: readonly PastObject[]): Omit<NamespaceContent, 'unreadable'> {
+  const all = found.toSorted((a, b) => rank(a.past) - rank(b.past));
   const judged = all.map((object) => ({ ...object, reason: skipReason(object.past, all) }));
   return {
     objects: judged.filter(({ reason }) => reason === undefined),
     skipped: judged.flatMap(({ reason, ...object }) => (reason === undefined ? [] : [{ ...object, reason }])),
-    unreadable,
   };
 }
 
@@ -77,6 +81,7 @@ function skipReason(object: ComparedObject, all: readonly PastObject[]): string 
   if (kind === 'ConfigMap' && name === 'kube-root-ca.crt') return byControlPlane;
   if (controllerOf(object) !== undefined && !dataKinds.has(kind)) return 'its controller creates it again if needed';
   if (kind === 'Lease') return 'its holder acquires it again';
+  if (kind === 'Backup') return 'it would run again';
   if (kind === 'HealthReport') return 'its health check reports again';
   const { phase } = (object['status'] ?? {}) as { readonly phase?: string };
   if (kind === 'Pod' && (phase === 'Succeeded' || phase === 'Failed')) return 'it had finished and would run again';

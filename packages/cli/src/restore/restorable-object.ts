@@ -28,6 +28,7 @@ const stateAnnotations = [
   /^deployment\.kubernetes\.io\//,
   /^kubernetes\.io\/service-account\.uid$/,
   /^berth\.dev\/(?:autoscaler-memory|scaling-decisions|config-seen|config-sources|devices|replaces)$/,
+  /^berth\.dev\/(?:last-backup|restore-)/,
 ];
 
 /** Finalizers that a deletion or a controller adds. */

@@ -127,12 +127,16 @@ function printSkipped(terminal: Terminal, contents: readonly NamespaceContent[])
   }
 }
 
-/** `uids` maps past uids to present ones, and is extended by what is created. Returns what could not be restored. */
-async function writeAll(
+/**
+ * `uids` maps past uids to present ones, and is extended by what is created. Returns what could not be restored. Nothing
+ * more is written after the failure of an object that `isRequired` selects.
+ */
+export async function writeAll(
   client: ApiClient,
   terminal: Terminal,
   restorations: readonly Restoration[],
   uids: Map<unknown, unknown>,
+  isRequired: (restoration: Restoration) => boolean = () => false,
 ): Promise<readonly string[]> {
   const failures: string[] = [];
   const attempt = async ({ target }: Restoration, work: () => Promise<string | undefined>): Promise<void> => {
@@ -142,13 +146,16 @@ async function writeAll(
     });
     if (failure !== undefined) failures.push(`${titleOf(target)}: ${failure}`);
   };
-  for (const restoration of restorations)
+  for (const restoration of restorations) {
     await attempt(restoration, async () => {
       const { outcome, written } = await writeObject(client, restoration);
       uids.set(restoration.past.metadata['uid'], written.metadata['uid']);
       terminal.line(`${titleOf(restoration.target)} ${outcome}`);
       return await restoration.complete?.(written);
     });
+    if (isRequired(restoration) && !uids.has(restoration.past.metadata['uid']))
+      return [...failures, 'the objects after it, which depend on it'];
+  }
   // Owners may be created after their dependents, so the references are set last.
   for (const restoration of restorations) {
     const { past, present, target } = restoration;

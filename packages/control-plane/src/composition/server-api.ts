@@ -4,6 +4,8 @@ import { AuditTrail } from '../audit/audit-trail.ts';
 import { createApiAuthenticator } from '../authn/authentication.ts';
 import { FailureLimiter } from '../authn/failure-limiter.ts';
 import type { Authenticate } from '../authz/access.ts';
+import type { BackupContext } from '../backup/backup-context.ts';
+import { backupRoutes } from '../backup/backup-routes.ts';
 import { memberRoutes } from '../cluster/member-routes.ts';
 import { nodeRemovalRoutes } from '../cluster/node-removal-routes.ts';
 import { snapshotRoutes } from '../cluster/snapshot-routes.ts';
@@ -31,6 +33,7 @@ export async function openApi(
   context: ServerContext,
   state: ServerState,
   nodes: ServerNodes,
+  backups: BackupContext,
   starting: AsyncDisposableStack,
 ): Promise<ApiServer> {
   const { certificate, options, trust, world } = context;
@@ -54,7 +57,7 @@ export async function openApi(
       schedulers: options.schedulers,
       limits: namespaceWriteBytesPerHour === undefined ? {} : { namespaceWriteBytesPerHour },
       ...openAudit(context, state, starting),
-      extend: (authenticate) => serverOnlyRoutes(context, state, nodes, { authenticate, rotation }),
+      extend: (authenticate) => serverOnlyRoutes(context, state, nodes, { authenticate, backups, rotation }),
     }),
   );
   starting.use(certificate.onChange(() => api.replaceCertificate(tls())));
@@ -76,7 +79,11 @@ function serverOnlyRoutes(
   { dataDirectory, trust, world }: ServerContext,
   state: ServerState,
   { exchange }: ServerNodes,
-  { authenticate, rotation }: { readonly authenticate: Authenticate; readonly rotation: CaRotation },
+  {
+    authenticate,
+    backups,
+    rotation,
+  }: { readonly authenticate: Authenticate; readonly backups: BackupContext; readonly rotation: CaRotation },
 ): RouteExtension {
   const { cache, group, identities, registry, secrets, self, store } = state;
   const tokens = joinTokenStore(store, world, () => trust.servingCa.hash);
@@ -116,6 +123,7 @@ function serverOnlyRoutes(
       nodeRemovalRoutes(app, { registry, ...identities });
       memberRoutes(app, { group, self, store, ...identities });
       snapshotRoutes(app, { group });
+      backupRoutes(app, { ...server, context: backups });
     },
   };
 }

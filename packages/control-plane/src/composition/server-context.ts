@@ -2,6 +2,7 @@ import type { MemberAddress } from '@berth/store';
 import { realWorld, type World } from '@berth/world';
 import type { DestinationStream, Logger } from 'pino';
 import type { Registry as MetricsRegistry } from 'prom-client';
+import type { RunOnNode } from '../backup/node-tasks.ts';
 import { hostAndPort } from '../cluster/server-list.ts';
 import { type HostResources, hostResources } from '../health/host-resources.ts';
 import { serverNames } from '../join/join-service.ts';
@@ -22,6 +23,7 @@ export interface ServerEnvironment {
   readonly resources?: HostResources;
   readonly logDestination?: DestinationStream;
   readonly openStore?: OpenServerStore;
+  readonly runOnNode?: RunOnNode;
 }
 
 /** A server's addresses, before it has a member id. */

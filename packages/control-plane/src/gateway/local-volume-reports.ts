@@ -1,4 +1,5 @@
 import {
+  awaitsRestore,
   directoryCreatedAnnotation,
   formatTime,
   localVolumeFinalizer,
@@ -33,7 +34,7 @@ export function nodeVolumes(cache: Pick<ObjectCache, 'of'>, nodeName: string): a
       const { annotations, name, uid } = volume.metadata;
       const { name: claimName = '', namespace: claimNamespace = '' } = volume.spec?.claimRef ?? {};
       const folder = localVolumeLocation(volume)?.directory ?? '';
-      const made = annotations?.[directoryCreatedAnnotation] !== undefined;
+      const made = annotations?.[directoryCreatedAnnotation] !== undefined && !awaitsRestore(volume);
       return { name, uid, folder, claimNamespace, claimName, made, removing: mustRemove(volume, nodeName) };
     });
 }

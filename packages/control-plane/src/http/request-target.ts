@@ -1,4 +1,4 @@
-import { type Access, type AccessedResource, nodeImages, parseFieldQuery } from '@berth/api';
+import { type Access, type AccessedResource, nodeImages, parseFieldQuery, storedBackups } from '@berth/api';
 import { type Query, queryFlag, queryText } from '@berth/registry';
 import type { RequestKind, RequestLabels } from './request-metrics.ts';
 import { parseResourcePath, type ResourcePath } from './resource-path.ts';
@@ -115,7 +115,8 @@ function verbOf(method: string, { name, watched }: ResourcePath, query: Query): 
   return verb === 'delete' ? 'deletecollection' : verb;
 }
 
-function kindOf(method: string, verb: string, { group, subresource }: ResourcePath): RequestTarget['kind'] {
+function kindOf(method: string, verb: string, { group, plural, subresource }: ResourcePath): RequestTarget['kind'] {
+  if (group === storedBackups.group && plural === storedBackups.plural) return 'longRunning';
   // Loading an image, or pulling it for an inspection, takes as long as the image needs.
   const movesImage = group === nodeImages.group && subresource !== undefined;
   if (verb === 'watch' || movesImage || longRunningSubresources.has(subresource ?? '')) return 'longRunning';

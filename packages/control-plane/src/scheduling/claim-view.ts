@@ -1,4 +1,5 @@
 import {
+  awaitsRestore,
   localVolumeDriver,
   localVolumeLocation,
   type NodeSelector,
@@ -98,6 +99,7 @@ function unboundConstraint(cache: VolumeCache, claim: Stored<PersistentVolumeCla
     const reason = localProvisioningError(storageClass, claim);
     return reason === undefined ? localVolumeConstraint(cache, claim, storageClass) : { state: 'pending', reason };
   }
+  if (awaitsRestore(claim)) return { state: 'pending' };
   if (isProvisionedExternally(storageClass)) return { state: 'waiting', ...topologyOf(storageClass) };
   const places = freeVolumes(claim, cache.of(persistentVolumes).list()).map((volume) => nodesOf(volume).nodeAffinity);
   if (places.some((place) => place === undefined)) return { state: 'waiting' };

@@ -1,10 +1,13 @@
 import {
+  directoryCreatedAnnotation,
   hostnameLabel,
   localVolumeDriver,
   localVolumeFinalizer,
   type Node,
   type PersistentVolume,
   type PersistentVolumeClaim,
+  restoreFromAnnotation,
+  restoringAnnotation,
   type StorageClass,
   type Stored,
   volumeFinalizer,
@@ -40,6 +43,12 @@ export function newLocalVolume(
 ): PersistentVolume {
   const name = `pvc-${claim.metadata.uid}`;
   const { accessModes = [], resources, volumeMode = 'Filesystem' } = claim.spec ?? {};
+  const source = claim.metadata.annotations?.[restoreFromAnnotation];
+  // With the first annotation, not even an agent that knows nothing of backups creates an empty directory.
+  const restoring =
+    source === undefined
+      ? {}
+      : { [directoryCreatedAnnotation]: claim.metadata.creationTimestamp, [restoringAnnotation]: source };
   const host = node.labels?.[hostnameLabel];
   // Every node has this label. If it was removed, select the node by name instead.
   const term =
@@ -51,7 +60,7 @@ export function newLocalVolume(
     kind: 'PersistentVolume',
     metadata: {
       name,
-      annotations: { [provisionedBy]: localVolumeDriver },
+      annotations: { [provisionedBy]: localVolumeDriver, ...restoring },
       finalizers: [volumeFinalizer, localVolumeFinalizer],
     },
     spec: {

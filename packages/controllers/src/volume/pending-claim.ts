@@ -1,4 +1,5 @@
 import {
+  awaitsRestore,
   formatTime,
   localVolumeDriver,
   type PersistentVolumeClaim,
@@ -42,6 +43,8 @@ export function pendingReasonOf(
   const { provisioner, volumeBindingMode } = storageClass;
   const error = provisioner === localVolumeDriver ? localProvisioningError(storageClass, claim) : undefined;
   if (error !== undefined) return failed(error);
+  if (provisioner !== localVolumeDriver && awaitsRestore(claim))
+    return failed(`a backup can be restored only into a local volume, but storage class ${name} uses ${provisioner}`);
   if (volumeBindingMode === 'WaitForFirstConsumer') {
     const message = 'waiting for first consumer to be created before binding';
     return { type: 'Normal', reason: 'WaitForFirstConsumer', message };
@@ -93,7 +96,8 @@ export function forProvisioner(
   const { annotations } = metadata;
   const { provisioner, volumeBindingMode } = storageClass;
   const isDelayed = volumeBindingMode === 'WaitForFirstConsumer';
-  if (!isProvisionedExternally(storageClass) || (isDelayed && user === undefined)) return undefined;
+  if (!isProvisionedExternally(storageClass) || awaitsRestore(claim) || (isDelayed && user === undefined))
+    return undefined;
   const required = {
     ...Object.fromEntries(provisionerAnnotations.map((name) => [name, provisioner])),
     ...(isDelayed ? { [nodeAnnotation]: user?.spec.nodeName ?? '' } : {}),

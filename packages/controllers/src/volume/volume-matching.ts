@@ -1,4 +1,5 @@
 import {
+  awaitsRestore,
   compareQuantities,
   labelSelectorTerms,
   matchesLabels,
@@ -62,6 +63,8 @@ export function freeVolumes(
   const terms = selector === undefined ? [] : labelSelectorTerms(selector);
   return volumes.filter((volume) => {
     const { metadata, spec } = volume;
+    // A claim that waits for a backup must not start with other data.
+    if (awaitsRestore(claim) && !awaitsRestore(volume)) return false;
     const isFree = spec?.claimRef === undefined ? matchesLabels(terms, metadata.labels) : isReservedFor(volume, claim);
     return isFree && metadata.deletionTimestamp === undefined && mismatchOf(volume, claim) === undefined;
   });

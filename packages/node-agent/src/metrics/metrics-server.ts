@@ -1,5 +1,6 @@
-import { createServer, type Server } from 'node:http';
+import { createServer, type RequestListener, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { volumeTaskRequest } from '@berth/restic';
 import type { Registry } from 'prom-client';
 import { type ImageEndpointsOptions, serveImages } from '../image/image-endpoints.ts';
 import { type PolicyEndpointsOptions, servePolicies } from '../policy/policy-endpoints.ts';
@@ -12,6 +13,8 @@ export interface AgentEndpointsOptions {
   /** Absent on listeners that clients outside the cluster can reach. */
   readonly images?: ImageEndpointsOptions;
   readonly policies?: PolicyEndpointsOptions;
+  /** Also absent on those listeners. */
+  readonly backups?: RequestListener;
   /** Also absent on those listeners, because these endpoints describe the node's pods. */
   readonly kubelet?: KubeletEndpoints;
 }
@@ -22,7 +25,14 @@ export interface MetricsServerOptions extends AgentEndpointsOptions {
 }
 
 /** Creates the HTTP server for the agent's own endpoints. It is not listening yet. */
-export function agentEndpoints({ images, kubelet, notReady, policies, registry }: AgentEndpointsOptions): Server {
+export function agentEndpoints({
+  backups,
+  images,
+  kubelet,
+  notReady,
+  policies,
+  registry,
+}: AgentEndpointsOptions): Server {
   return createServer((request, response) => {
     if (images !== undefined && /^\/images(?:[/?]|$)/.test(request.url ?? '')) {
       void serveImages(images, request, response);
@@ -30,6 +40,8 @@ export function agentEndpoints({ images, kubelet, notReady, policies, registry }
     }
     if (policies !== undefined && request.url?.startsWith('/network-policies'))
       return void servePolicies(policies, request, response);
+    if (backups !== undefined && request.method === volumeTaskRequest.method && request.url === volumeTaskRequest.path)
+      return backups(request, response);
     const page = kubelet && endpointOf(kubelet, request);
     if (page !== undefined) return void serveEndpoint(page, request, response);
     const respond = (code: number, body: string, type = 'text/plain; charset=utf-8') => {

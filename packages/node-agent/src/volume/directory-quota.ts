@@ -33,6 +33,28 @@ export class DirectoryQuota {
     }
   }
 
+  /** Makes files that were written elsewhere count against the directory's limit. No pod may be using it. */
+  async includeFiles(path: string): Promise<void> {
+    const real = (await this.#commands.runOnHost('readlink', ['-f', path])).trimEnd();
+    if (!(await this.#fileSystemOf(real)).hasQuotas) return;
+    const assign = ['-exec', 'chattr', '-p', String(projectOf(path))];
+    await this.#commands.runOnHost('find', [
+      path,
+      '-type',
+      'd',
+      ...assign,
+      '+P',
+      '{}',
+      '+',
+      '-o',
+      '-type',
+      'f',
+      ...assign,
+      '{}',
+      '+',
+    ]);
+  }
+
   /** A path is on the last mount at the deepest mount point above it (proc(5)). */
   async #fileSystemOf(path: string): Promise<FileSystem> {
     const table = await this.#commands.readMountTable();

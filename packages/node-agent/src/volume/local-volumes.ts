@@ -1,4 +1,5 @@
 import {
+  awaitsRestore,
   checkDnsSubdomain,
   directoryCreatedAnnotation,
   localVolumeLocation,
@@ -65,6 +66,7 @@ export class LocalVolumes implements Disposable {
     const path = this.#pathOf(directory);
     const own = directories.own(path);
     const wasMade = annotations?.[directoryCreatedAnnotation] !== undefined;
+    if (awaitsRestore(volume)) throw new Error(`volume ${name} is being restored from a backup`);
     await disk.require();
     if (!wasMade) await disk.mark();
     // The container's user must be able to write. The parent directory keeps other users out.
@@ -136,6 +138,7 @@ export class LocalVolumes implements Disposable {
     // Renamed first, so that a partly removed volume is never taken for a whole one.
     await volumes?.move(directory, volumes, ending).catch(ignoring('ENOENT'));
     await removeRenamed();
+    await access.run('remove', directories.own(directories.restoreStaging(directory)));
     await disk.forgetClaim(directory);
     this.#sizes.delete(directory);
     log.info({ path }, 'the directory of a persistent volume was removed');

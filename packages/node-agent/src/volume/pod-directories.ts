@@ -85,6 +85,11 @@ export class PodDirectories {
     return join(this.persistent, directory);
   }
 
+  /** Holds the files from a backup until they replace the volume's directory. */
+  restoreStaging(directory: string): string {
+    return join(this.persistent, `.restore-${directory}`);
+  }
+
   volumeInMemory(uid: string, volume: string): string {
     return join(this.podInMemory(uid), 'volumes', volume);
   }

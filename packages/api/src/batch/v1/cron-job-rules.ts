@@ -2,7 +2,10 @@ import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { cronScheduleError } from '../cron-schedule.ts';
 import type { CronJobSpec } from './cron-job.ts';
 
-export function checkCronJob({ schedule, timeZone }: CronJobSpec, errors: FieldErrorList): void {
+export function checkCronJob(
+  { schedule, timeZone }: Pick<CronJobSpec, 'schedule' | 'timeZone'>,
+  errors: FieldErrorList,
+): void {
   if (/(?:^|\s)(?:CRON_)?TZ=/.test(schedule))
     errors.invalid('schedule', schedule, 'cannot use TZ or CRON_TZ in schedule, use timeZone field instead');
   else {

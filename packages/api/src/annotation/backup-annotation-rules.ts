@@ -1,0 +1,59 @@
+import {
+  backupExcludeAnnotation,
+  backupHookError,
+  hookTimeoutAnnotation,
+  hookTimeoutSecondsMax,
+  lastBackupAnnotation,
+  lastBackupTimeAnnotation,
+  postBackupPrefix,
+  preBackupPrefix,
+  restoredAnnotation,
+  restoreErrorAnnotation,
+  restoreFromAnnotation,
+  restoreProgressAnnotation,
+  restoringAnnotation,
+} from '../core/v1/backup-annotations.ts';
+import { type AnnotationRule, anyText, integer, oneOf } from './annotation-rule.ts';
+
+const claim = ['PersistentVolumeClaim'];
+const volume = ['PersistentVolume'];
+const byWriter = { onInvalid: 'refuse', setBy: 'writer' } as const;
+
+/** Immutable, so that the permission to annotate a pod is not a permission to run commands in it. */
+function hook(key: string, effect: string): AnnotationRule {
+  const schema = { description: 'a command as a JSON list', validate: backupHookError };
+  return { key, kinds: ['Pod'], schema, effect, ...byWriter, isImmutable: true };
+}
+
+function state(key: string, kinds: readonly string[], effect: string): AnnotationRule {
+  return { key, kinds, schema: anyText(), effect, onInvalid: 'warn', setBy: 'controller' };
+}
+
+export const backupRules: readonly AnnotationRule[] = [
+  hook(
+    preBackupPrefix,
+    'Runs in the container [before a backup](backup-restore.md#consistent-databases) copies the volumes of the pod.',
+  ),
+  hook(postBackupPrefix, 'Runs in the container after the copy, also if the backup fails or is interrupted.'),
+  {
+    key: hookTimeoutAnnotation,
+    kinds: ['Pod'],
+    schema: integer(1, hookTimeoutSecondsMax),
+    effect: 'Limits the duration of each backup hook. The default is 300.',
+    ...byWriter,
+  },
+  {
+    key: backupExcludeAnnotation,
+    kinds: claim,
+    schema: oneOf('true', 'false'),
+    effect: 'Backups leave out the data of the claim.',
+    ...byWriter,
+  },
+  state(lastBackupAnnotation, claim, 'The name of the newest backup with its data.'),
+  state(lastBackupTimeAnnotation, claim, 'When that backup began.'),
+  state(restoreFromAnnotation, claim, 'The data in a backup that the claim waits for, signed by a server.'),
+  state(restoreProgressAnnotation, claim, 'The progress of that restore.'),
+  state(restoreErrorAnnotation, claim, 'Why the last restore failed.'),
+  state(restoringAnnotation, volume, 'No pod can mount the volume until it is filled from a backup.'),
+  state(restoredAnnotation, volume, 'Identifies the last completed restore.'),
+];

@@ -1,0 +1,131 @@
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
+import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
+import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../../kind/kind.ts';
+import { ageColumn, nameColumn, textColumn } from '../../kind/table-column.ts';
+import { filled, required } from '../../schema/field.ts';
+import { int32, nested, text, time } from '../../schema/field-builder.ts';
+import { type FieldsOf, type Message, message } from '../../schema/message.ts';
+import { checkDnsSubdomain } from '../../text/name-format.ts';
+import { clusterBackupNamespace } from './backup-target.ts';
+
+/** What a Backup and a BackupSchedule have in common. */
+export interface BackupContent {
+  readonly target: string;
+  /** `Namespace` or `Cluster`. */
+  readonly scope: string;
+}
+
+export const backupContentFields: FieldsOf<BackupContent> = {
+  target: filled(text(1, 'The name of the BackupTarget.', { default: 'default', bytesMax: 63 })),
+  scope: filled(
+    text(2, 'Namespace covers the namespace of this object. Cluster covers everything, and requires kube-system.', {
+      values: ['Namespace', 'Cluster'],
+      default: 'Namespace',
+    }),
+  ),
+};
+
+export function checkScope(
+  { metadata, spec }: ApiObject & { readonly spec: BackupContent },
+  errors: FieldErrorList,
+): void {
+  if (spec.scope === 'Cluster' && metadata.namespace !== clusterBackupNamespace)
+    errors.invalid('spec.scope', spec.scope, `is allowed only in the namespace ${clusterBackupNamespace}`);
+}
+
+export interface BackupSpec extends BackupContent {
+  readonly schedule?: string;
+}
+
+export interface BackupStatus {
+  readonly phase?: string;
+  readonly attempts?: number;
+  readonly startedAt?: string;
+  readonly finishedAt?: string;
+  readonly progress?: string;
+  readonly message?: string;
+  readonly verifiedAt?: string;
+  /** A problem of a stored backup. */
+  readonly warning?: string;
+}
+
+export interface Backup extends ApiObject {
+  readonly spec: BackupSpec;
+  readonly status?: BackupStatus;
+}
+
+const spec: Message<BackupSpec> = message({
+  name: 'berth.v1.BackupSpec',
+  description: 'What to back up, and where. It cannot be changed.',
+  fields: {
+    ...backupContentFields,
+    schedule: text(3, 'The BackupSchedule in this namespace whose retention applies.', { bytesMax: 63 }),
+  },
+});
+
+const status: Message<BackupStatus> = message({
+  name: 'berth.v1.BackupStatus',
+  description: 'The progress and the result of a backup.',
+  fields: {
+    phase: text(1, 'Absent while the backup waits. With PartiallyFailed, everything but some volumes is stored.', {
+      values: ['Running', 'Completed', 'PartiallyFailed', 'Failed'],
+    }),
+    attempts: int32(2, 'How often the backup was started. A change of the leader starts it again.'),
+    startedAt: time(3, 'When the last attempt began.'),
+    finishedAt: time(4, 'When the backup ended.'),
+    progress: text(5, 'What a running backup is doing.'),
+    message: text(6, 'What was stored, or why the backup failed.'),
+    verifiedAt: time(7, 'When the backup was last verified successfully.'),
+    warning: text(8, 'Why the verification or the removal of expired backups failed.'),
+  },
+});
+
+const backupMessage: Message<Backup> = message({
+  name: 'berth.v1.Backup',
+  description: 'A request for a backup, and its result. Deleting it cancels a running backup, but deletes no data.',
+  fields: {
+    ...apiObjectFields,
+    spec: required(nested(2, 'What to back up.', spec)),
+    status: nested(3, 'The progress and the result.', status),
+  },
+});
+
+export function isBackupFinished({ status }: Backup): boolean {
+  return status?.phase !== undefined && status.phase !== 'Running';
+}
+
+export const backup: Kind<Backup> = kind({
+  group: 'berth.dev',
+  version: 'v1',
+  kind: 'Backup',
+  plural: 'backups',
+  singular: 'backup',
+  shortNames: [],
+  categories: [],
+  namespaced: true,
+  message: backupMessage,
+  verbs: allVerbs,
+  subresources: [statusSubresource],
+  jsonOnly: true,
+  nameError: checkDnsSubdomain,
+  prepareForCreate: (object) => {
+    object.status = {};
+  },
+  checkCreate(object, errors) {
+    checkScope(object, errors);
+    const { schedule } = object.spec;
+    if (schedule !== undefined) errors.invalidIf('spec.schedule', schedule, checkDnsSubdomain(schedule));
+  },
+  checkUpdate(object, old, errors) {
+    if (specDiffers(object, old)) errors.forbidden('spec', 'cannot be changed: create another Backup');
+  },
+  columns: [
+    nameColumn,
+    textColumn('Scope', 'What the backup covers.', ({ spec }) => spec.scope),
+    textColumn('Target', 'Where it is stored.', ({ spec }) => spec.target),
+    textColumn('Phase', 'Its state.', ({ status }) => status?.phase ?? 'Waiting'),
+    textColumn('Message', 'Its progress or result.', ({ status }) => status?.progress ?? status?.message ?? ''),
+    ageColumn,
+  ],
+  selectableFields: {},
+});

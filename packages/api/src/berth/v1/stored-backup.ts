@@ -1,0 +1,42 @@
+import type { ApiObject } from '../../kind/api-object.ts';
+
+/**
+ * The backups in a target. They are not objects of the store, so that they outlive their namespace and their cluster,
+ * but RBAC treats them as a resource with the subresources `verify` and `restore`.
+ */
+export const storedBackups = { group: 'berth.dev', plural: 'storedbackups' } as const;
+
+export interface StoredBackup {
+  readonly name: string;
+  /** The namespace of the Backup that made it. */
+  readonly namespace: string;
+  readonly scope: string;
+  readonly schedule: string;
+  readonly target: string;
+  /** When it began, in RFC 3339. */
+  readonly time: string;
+  /** False if some volumes failed. */
+  readonly isComplete: boolean;
+  readonly volumes: number;
+  readonly bytes: number;
+  /** The ID of its snapshot in the restic repository `cluster`. */
+  readonly snapshot: string;
+}
+
+/** The response of `storedbackups/restore`. The client creates the objects, so that its own permissions apply. */
+export interface BackupContents {
+  readonly time: string;
+  readonly namespace: ApiObject;
+  readonly objects: readonly ApiObject[];
+  /** For each kind whose objects are left out, the reason. */
+  readonly withheld: readonly string[];
+  /** By claim: the value for `berth.dev/restore-from`. It is empty while the destination namespace does not exist. */
+  readonly sources: Readonly<Record<string, string>>;
+  /** By claim: why its data is not in the backup. */
+  readonly failed: Readonly<Record<string, string>>;
+}
+
+/** One line of the response of `storedbackups/verify`. The last one is `finished`. */
+export type VerificationEvent =
+  | { readonly kind: 'progress' | 'passed' | 'failed'; readonly text: string }
+  | { readonly kind: 'finished' };

@@ -1,0 +1,118 @@
+import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
+import { isFields, isListOf, isText, jsonAnnotation } from './json-annotation.ts';
+import { volumePlacementAnnotation, volumePlacementOf } from './volume-placement.ts';
+
+/** On a pod, followed by a container name. */
+export const preBackupPrefix = 'pre-backup.berth.dev/';
+export const postBackupPrefix = 'post-backup.berth.dev/';
+export const hookTimeoutAnnotation = 'berth.dev/backup-hook-timeout-seconds';
+/** On a claim. */
+export const backupExcludeAnnotation = 'berth.dev/exclude-from-backup';
+export const lastBackupAnnotation = 'berth.dev/last-backup';
+export const lastBackupTimeAnnotation = 'berth.dev/last-backup-time';
+export const restoreFromAnnotation = 'berth.dev/restore-from';
+export const restoreProgressAnnotation = 'berth.dev/restore-progress';
+export const restoreErrorAnnotation = 'berth.dev/restore-error';
+/** On a volume: the `RestoreSource` that it is being filled from. No pod can mount it meanwhile. */
+export const restoringAnnotation = 'berth.dev/restoring';
+/** On a volume: the `id` of the last completed restore. */
+export const restoredAnnotation = 'berth.dev/restored';
+
+export const hookTimeoutSecondsMax = 3_600;
+const hookTimeoutSecondsDefault = 300;
+
+interface Annotated {
+  readonly metadata: ObjectMeta;
+}
+
+/** The newest backup that contains the data of a claim. `time` is RFC 3339. */
+export function lastBackupOf({ metadata }: Annotated): { readonly name: string; readonly time: string } | undefined {
+  const { [lastBackupAnnotation]: name = '', [lastBackupTimeAnnotation]: time } = metadata.annotations ?? {};
+  return time === undefined ? undefined : { name, time };
+}
+
+/** The commands that run in one container before and after its pod's volumes are copied. */
+export interface BackupHook {
+  readonly container: string;
+  readonly pre: readonly string[] | undefined;
+  readonly post: readonly string[] | undefined;
+  readonly timeoutMs: number;
+}
+
+/** Ordered by container name. */
+export function backupHooksOf({ metadata: { annotations = {} } }: Annotated): readonly BackupHook[] {
+  const containers = Object.keys(annotations)
+    .filter((key) => key.startsWith(preBackupPrefix) || key.startsWith(postBackupPrefix))
+    .map((key) => key.slice(key.indexOf('/') + 1));
+  const seconds = Number(annotations[hookTimeoutAnnotation]);
+  const timeoutMs = 1_000 * (seconds >= 1 ? Math.min(seconds, hookTimeoutSecondsMax) : hookTimeoutSecondsDefault);
+  return [...new Set(containers)].toSorted().map((container) => ({
+    container,
+    pre: jsonAnnotation(annotations[preBackupPrefix + container], isCommand),
+    post: jsonAnnotation(annotations[postBackupPrefix + container], isCommand),
+    timeoutMs,
+  }));
+}
+
+export function backupHookError(text: string): string | undefined {
+  return jsonAnnotation(text, isCommand) === undefined
+    ? 'must be a command as a JSON list of strings, such as ["sh", "-c", "sync"]'
+    : undefined;
+}
+
+function isCommand(value: unknown): value is readonly string[] {
+  return isListOf(value, isText) && value.length > 0;
+}
+
+/** The data in a backup that a claim is to be filled with. A server signs it for one claim. */
+export interface RestoreSource {
+  /** Identifies this restore. */
+  readonly id: string;
+  readonly target: string;
+  readonly backup: string;
+  readonly backupUid: string;
+  /** The namespace that was backed up. */
+  readonly namespace: string;
+  /** The ID of the restic snapshot, and the directory in it. */
+  readonly snapshot: string;
+  readonly directory: string;
+  readonly bytes: number;
+  /** The UID of the claim whose present data may be replaced. Empty for a new claim. */
+  readonly replaces: string;
+  readonly signature: string;
+}
+
+export function restoreSourceOf(text: string | undefined): RestoreSource | undefined {
+  return jsonAnnotation(text, (value): value is RestoreSource => {
+    const texts = [
+      'id',
+      'target',
+      'backup',
+      'backupUid',
+      'namespace',
+      'snapshot',
+      'directory',
+      'replaces',
+      'signature',
+    ];
+    return (
+      isFields(value) && typeof value['bytes'] === 'number' && texts.every((key) => typeof value[key] === 'string')
+    );
+  });
+}
+
+/** Whether a claim waits for data from a backup, or a volume is being filled with it. */
+export function awaitsRestore({ metadata: { annotations } }: Annotated): boolean {
+  return (annotations?.[restoreFromAnnotation] ?? annotations?.[restoringAnnotation]) !== undefined;
+}
+
+/** Describes the binding, the node or the backups of a claim's present volume. */
+const volumeState =
+  /^(?:(?:pv|volume(?:\.beta)?)\.kubernetes\.io\/(?!storage-class$)|berth\.dev\/(?:last-backup|restore-|move-|failover-from))/;
+
+/** The annotations for a claim that gets a new volume, possibly on other machines. */
+export function withoutVolumeState(annotations: ObjectMeta['annotations'] = {}): Readonly<Record<string, string>> {
+  const kept = Object.fromEntries(Object.entries(annotations).filter(([key]) => !volumeState.test(key)));
+  const { node, ...placement } = volumePlacementOf({ metadata: { annotations } }) ?? {};
+  return node === undefined ? kept : { ...kept, [volumePlacementAnnotation]: JSON.stringify(placement) };
+}

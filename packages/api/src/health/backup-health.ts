@@ -1,0 +1,56 @@
+import { type Backup, isBackupFinished } from '../berth/v1/backup.ts';
+import { type BackupSchedule, nextBackupTime } from '../berth/v1/backup-schedule.ts';
+import { restoreErrorAnnotation } from '../core/v1/backup-annotations.ts';
+import type { ApiObject } from '../kind/api-object.ts';
+import * as resources from '../resources.ts';
+import { formatAge } from '../text/age.ts';
+import { formatTime, parseTime } from '../text/time.ts';
+import { type HealthProblem, healthProblem, type ListObjects, type ProblemSubject } from './health-problem.ts';
+
+/** A backup takes time of its own, which matters with short intervals. */
+const overdueMarginMs = 10 * 60_000;
+
+export function backupProblems(list: ListObjects, nowMs: number): readonly HealthProblem[] {
+  return [
+    ...failedBackups(list(resources.backups)),
+    ...list(resources.backupSchedules).flatMap((schedule) => overdue(schedule, nowMs)),
+    ...list(resources.persistentVolumeClaims).flatMap((claim) => {
+      const error = claim.metadata.annotations?.[restoreErrorAnnotation];
+      const subject = subjectOf('PersistentVolumeClaim', claim);
+      return error === undefined ? [] : [healthProblem('VolumeRestoreFailed', subject, error)];
+    }),
+  ];
+}
+
+/** Only the newest finished backup of the same content to the same target counts. */
+function failedBackups(backups: readonly Backup[]): readonly HealthProblem[] {
+  const finishedMs = ({ status }: Backup): number => parseTime(status?.finishedAt ?? '') ?? 0;
+  const order = (a: Backup, b: Backup): number =>
+    finishedMs(a) - finishedMs(b) || Number(a.metadata.resourceVersion) - Number(b.metadata.resourceVersion);
+  const series = Map.groupBy(
+    backups.filter(isBackupFinished).toSorted(order),
+    ({ metadata, spec }) => `${metadata.namespace} ${spec.scope} ${spec.target}`,
+  );
+  return [...series.values()].flatMap((alike) =>
+    alike.slice(-1).flatMap((newest) => {
+      const { finishedAt, message, phase, warning } = newest.status ?? {};
+      const text = phase === 'Completed' ? warning : (message ?? phase);
+      return text === undefined ? [] : [healthProblem('BackupFailed', subjectOf('Backup', newest), text, finishedAt)];
+    }),
+  );
+}
+
+function overdue(schedule: BackupSchedule, nowMs: number): readonly HealthProblem[] {
+  if (schedule.spec.suspend === true) return [];
+  const last = schedule.status?.lastSuccessfulTime;
+  const firstMs = nextBackupTime(schedule, parseTime(last ?? schedule.metadata.creationTimestamp ?? '') ?? nowMs);
+  const secondMs = firstMs === undefined ? undefined : nextBackupTime(schedule, firstMs);
+  if (secondMs === undefined || nowMs < secondMs + overdueMarginMs) return [];
+  const message =
+    last === undefined ? 'no backup has completed yet' : `the last complete backup is ${formatAge(last, nowMs)} old`;
+  return [healthProblem('BackupOverdue', subjectOf('BackupSchedule', schedule), message, formatTime(secondMs))];
+}
+
+function subjectOf(kind: string, { metadata: { name = '', namespace = '' } }: ApiObject): ProblemSubject {
+  return { kind, namespace, name };
+}

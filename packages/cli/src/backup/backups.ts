@@ -1,0 +1,230 @@
+import {
+  type Backup,
+  clusterBackupNamespace,
+  formatTime,
+  isBackupFinished,
+  type StoredBackup,
+  storedBackups,
+  type VerificationEvent,
+} from '@berth/api';
+import { byteSize } from '@berth/restic';
+import type { World } from '@berth/world';
+import { type ApiClient, ApiFailure } from '../client/api-client.ts';
+import { lines } from '../client/lines.ts';
+import { confirmed } from '../terminal/confirmation.ts';
+import { formatTable } from '../terminal/table.ts';
+import type { Terminal } from '../terminal/terminal.ts';
+import { backupApi, save } from './targets.ts';
+
+export interface Selection {
+  /** Undefined for the whole cluster. */
+  readonly namespace?: string;
+  readonly target: string;
+}
+
+export interface CreateFlags extends Selection {
+  readonly wait: boolean;
+}
+
+export interface ScheduleFlags extends Selection {
+  readonly cron: string;
+  readonly timeZone?: string;
+  readonly keepLast?: number;
+  readonly keepDaily?: number;
+  readonly keepWeekly?: number;
+  readonly keepMonthly?: number;
+}
+
+export const pollMs = 250;
+
+function pathOf(plural: string, namespace: string | undefined, name?: string): string {
+  const scope = namespace === undefined ? '' : `/namespaces/${encodeURIComponent(namespace)}`;
+  return `${backupApi}${scope}/${plural}${name === undefined ? '' : `/${encodeURIComponent(name)}`}`;
+}
+
+export function storedPath(namespace: string | undefined, name?: string): string {
+  return pathOf(storedBackups.plural, namespace, name);
+}
+
+function contentOf({ namespace, target }: Selection): { readonly target: string; readonly scope: string } {
+  return { target, scope: namespace === undefined ? 'Cluster' : 'Namespace' };
+}
+
+/** Tells the user of a namespace how to avoid the request for the whole cluster. */
+function withHint<T>({ namespace }: Selection, request: Promise<T>): Promise<T> {
+  return request.catch((error: unknown) => {
+    if (!(error instanceof ApiFailure) || error.code !== 403 || namespace !== undefined) throw error;
+    throw new ApiFailure(error.code, error.reason, `${error.message}. For one namespace, pass -n NAMESPACE`);
+  });
+}
+
+/** Exit code 1 unless the backup is complete. The backup continues if this command is interrupted. */
+export async function create(
+  client: ApiClient,
+  terminal: Terminal,
+  world: World,
+  given: string | undefined,
+  flags: CreateFlags,
+): Promise<number> {
+  const time = formatTime(world.clock.wallMs()).replace(/[-:Z]/g, '').replace('T', '-');
+  const name = given ?? `${flags.namespace ?? 'cluster'}-${time}`;
+  const namespace = flags.namespace ?? clusterBackupNamespace;
+  const body = { apiVersion: 'berth.dev/v1', kind: 'Backup', metadata: { name }, spec: contentOf(flags) };
+  let backup = await withHint(flags, client.json<Backup>({ method: 'POST', path: pathOf('backups', namespace), body }));
+  terminal.line(`backup ${name} started`);
+  if (!flags.wait) return 0;
+  const progress = progressLines(terminal, world);
+  while (!isBackupFinished(backup)) {
+    const { attempts = 1, progress: text = 'waiting for other backups' } = backup.status ?? {};
+    progress(attempts > 1 ? `${text} (attempt ${attempts}, after a change of the leader)` : text);
+    await world.timers.sleep(pollMs);
+    backup = await client.withRetries(world).json<Backup>({ path: pathOf('backups', namespace, name) });
+  }
+  const { message, phase, warning } = backup.status ?? {};
+  if (phase === 'Completed') terminal.line(`backup ${name} completed: ${message}`);
+  else terminal.error(`backup ${name} ${phase === 'Failed' ? 'failed' : 'is incomplete'}: ${message}`);
+  if (warning !== undefined) terminal.error(`Warning: ${warning}`);
+  return phase === 'Completed' ? 0 : 1;
+}
+
+const logIntervalMs = 10_000;
+
+/** Shows a status line on a terminal. Other outputs get a line from time to time. */
+export function progressLines(terminal: Terminal, { clock }: Pick<World, 'clock'>): (text: string) => void {
+  let printedMs = clock.monotonicMs();
+  return (text) => {
+    terminal.status(text);
+    if (terminal.isInteractive || clock.monotonicMs() - printedMs < logIntervalMs) return;
+    printedMs = clock.monotonicMs();
+    terminal.line(text);
+  };
+}
+
+export async function schedule(
+  client: ApiClient,
+  terminal: Terminal,
+  name: string,
+  flags: ScheduleFlags,
+): Promise<number> {
+  const { cron, keepDaily: daily, keepLast: last, keepMonthly: monthly, keepWeekly: weekly, timeZone } = flags;
+  const keep =
+    (last ?? daily ?? weekly ?? monthly) === undefined ? { daily: 7, weekly: 4 } : { last, daily, weekly, monthly };
+  const spec = { ...contentOf(flags), schedule: cron, timeZone, keep };
+  const path = pathOf('backupschedules', flags.namespace ?? clusterBackupNamespace, name);
+  await withHint(
+    flags,
+    save(client, path, { apiVersion: 'berth.dev/v1', kind: 'BackupSchedule', metadata: { name }, spec }),
+  );
+  const kept = Object.entries(keep).flatMap(([period, count]) => (count ? [`${count} ${period}`] : []));
+  terminal.line(`schedule ${name} saved: it runs at "${cron}" (${timeZone ?? 'UTC'}) and keeps ${kept.join(', ')}`);
+  return 0;
+}
+
+export async function list(client: ApiClient, terminal: Terminal, flags: Selection): Promise<number> {
+  const { namespace, target } = flags;
+  const objects = await withHint(
+    flags,
+    client.json<{ items: readonly Backup[] }>({ path: pathOf('backups', namespace) }),
+  );
+  const { items } = await client.json<{ items: readonly StoredBackup[] }>({
+    path: storedPath(namespace),
+    query: { target },
+  });
+  printBackups(
+    terminal,
+    items,
+    objects.items.filter(({ spec }) => spec.target === target),
+  );
+  return 0;
+}
+
+/** `objects` add the backups that are not in the target, and the results of verifications. */
+export function printBackups(
+  terminal: Terminal,
+  stored: readonly StoredBackup[],
+  objects: readonly Backup[] = [],
+): void {
+  const covers = (scope: string, namespace = ''): string =>
+    scope === 'Cluster' ? 'cluster' : `namespace/${namespace}`;
+  const objectOf = ({ name, namespace }: StoredBackup) =>
+    objects.find(({ metadata }) => metadata.name === name && metadata.namespace === namespace);
+  const rows = stored.map((entry) => {
+    const { message, verifiedAt, warning } = objectOf(entry)?.status ?? {};
+    const note = warning ?? (entry.isComplete ? verifiedAt && `verified ${verifiedAt}` : message);
+    const sizes = entry.volumes === 0 ? ['-', '-'] : [String(entry.volumes), byteSize(entry.bytes)];
+    return [
+      entry.name,
+      covers(entry.scope, entry.namespace),
+      entry.time,
+      entry.isComplete ? 'Completed' : 'PartiallyFailed',
+      ...sizes,
+      note ?? '',
+    ];
+  });
+  for (const { metadata, spec, status = {} } of objects.filter(
+    (object) => !stored.some((entry) => objectOf(entry) === object),
+  )) {
+    const isGone = status.phase === 'Completed' || status.phase === 'PartiallyFailed';
+    const [phase, note] = isGone
+      ? ['Missing', 'it is not in the target']
+      : [status.phase ?? 'Waiting', status.progress ?? status.message];
+    rows.push([
+      metadata.name ?? '',
+      covers(spec.scope, metadata.namespace),
+      status.startedAt ?? metadata.creationTimestamp ?? '',
+      phase,
+      '-',
+      '-',
+      note ?? '',
+    ]);
+  }
+  const header = ['NAME', 'COVERS', 'STARTED', 'STATE', 'VOLUMES', 'SIZE', 'NOTE'];
+  const table = formatTable([header, ...rows.toSorted((a, b) => (a[2] ?? '').localeCompare(b[2] ?? ''))]);
+  for (const line of rows.length === 0 ? ['There are no backups.'] : table) terminal.line(line);
+}
+
+export async function verify(client: ApiClient, terminal: Terminal, name: string, flags: Selection): Promise<number> {
+  const path = `${storedPath(flags.namespace, name)}/verify`;
+  terminal.status('opening the target');
+  const response = await withHint(flags, client.open({ method: 'POST', path, query: { target: flags.target } }));
+  let failures = 0;
+  for await (const line of lines(response)) {
+    const event = JSON.parse(line) as VerificationEvent;
+    if (event.kind === 'finished') {
+      if (failures === 0)
+        terminal.line(`backup ${name} is valid: everything was restored and matches what was backed up`);
+      else terminal.error(`backup ${name} cannot be restored completely`);
+      return failures === 0 ? 0 : 1;
+    }
+    if (event.kind === 'progress') terminal.status(event.text);
+    else if (event.kind === 'passed') terminal.line(`${terminal.style('green', '✓')} ${event.text}`);
+    else {
+      failures += 1;
+      terminal.error(`✗ ${event.text}`);
+    }
+  }
+  throw new Error('the server stopped before the verification was finished: run the command again');
+}
+
+export async function remove(
+  client: ApiClient,
+  terminal: Terminal,
+  name: string,
+  flags: Selection & { readonly yes?: boolean },
+): Promise<number> {
+  if (
+    !(await confirmed(
+      terminal,
+      `The backup ${name} will be deleted from the target ${flags.target}.`,
+      flags.yes === true,
+    ))
+  )
+    return 1;
+  terminal.status('deleting');
+  await withHint(
+    flags,
+    client.json({ method: 'DELETE', path: storedPath(flags.namespace, name), query: { target: flags.target } }),
+  );
+  terminal.line(`backup ${name} deleted`);
+  return 0;
+}

@@ -1,0 +1,123 @@
+import { existsSync } from 'node:fs';
+import { cp, mkdir, mkdtemp, readdir, rename, rm } from 'node:fs/promises';
+import { hostname, tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import {
+  contentDirectory,
+  contentFiles,
+  isOfCluster,
+  OpenedTarget,
+  readManifest,
+  releaseServerNames,
+  restoredClusterChanges,
+  storeFolder,
+} from '@berth/control-plane';
+import { byteSize } from '@berth/restic';
+import { restoreSnapshot, verifySnapshot } from '@berth/store';
+import type { World } from '@berth/world';
+import { terminalSteps } from '../terminal/steps.ts';
+import type { Terminal } from '../terminal/terminal.ts';
+import { printBackups } from './backups.ts';
+import { type AccessFlags, accessFromFlags } from './targets.ts';
+
+export interface ClusterRestoreFlags extends AccessFlags {
+  readonly from: string;
+  readonly dataDir: string;
+  readonly name?: string;
+  readonly replace?: boolean;
+  readonly keepNodes?: boolean;
+}
+
+/** Placeholders until the server starts and publishes its addresses. */
+export const unknownAddresses = {
+  apiAddress: '127.0.0.1:6443',
+  gatewayAddress: '127.0.0.1:6444',
+  peerAddress: '127.0.0.1:6445',
+};
+
+type SourceFlags = AccessFlags & Pick<ClusterRestoreFlags, 'from'>;
+
+async function withTarget(
+  world: World,
+  flags: SourceFlags,
+  work: (target: OpenedTarget, directory: string) => Promise<void>,
+): Promise<void> {
+  const access = await accessFromFlags(flags.from, flags);
+  const temporaryDirectory = await mkdtemp(join(tmpdir(), 'berth-restore-'));
+  try {
+    await work(
+      new OpenedTarget('', access, { world, temporaryDirectory }, new AbortController().signal),
+      temporaryDirectory,
+    );
+  } finally {
+    await rm(temporaryDirectory, { recursive: true, force: true });
+  }
+}
+
+/** `berth backup list --from URL`. */
+export function listTarget(terminal: Terminal, world: World, flags: SourceFlags): Promise<void> {
+  return withTarget(world, flags, async (target) => printBackups(terminal, await target.entries()));
+}
+
+/** Makes the data directory of a new cluster's first server. It is not touched until the whole backup has been checked. */
+export async function restoreCluster(
+  terminal: Terminal,
+  world: World,
+  backup: string,
+  flags: ClusterRestoreFlags,
+): Promise<void> {
+  const dataDir = resolve(flags.dataDir);
+  const keepsNodes = flags.keepNodes === true;
+  const name = flags.name ?? (hostname().split('.')[0] ?? '').toLowerCase();
+  const existing = (await readdir(dataDir).catch(() => [])).filter(
+    (file) => !/^(?:lost\+found|replaced-.*)$/.test(file),
+  );
+  if (existing.length > 0 && flags.replace !== true)
+    throw new Error(`${dataDir} is not empty: stop its server, and pass --replace to move its content aside`);
+  const steps = terminalSteps(terminal, world.clock);
+  await withTarget(world, flags, async (target, temporary) => {
+    const entries = (await target.entries()).filter(isOfCluster);
+    const entry = entries.findLast((each) => (backup === 'latest' ? each.isComplete : each.name === backup));
+    if (entry === undefined)
+      throw new Error(
+        `${flags.from} has no ${backup === 'latest' ? 'complete backup of the cluster' : `backup of the cluster named ${backup}`}: "berth backup list --from" shows the backups`,
+      );
+    const manifest = await readManifest(target.catalog, entry);
+    const snapshot = join(temporary, contentDirectory, contentFiles.state);
+    await steps.run(`read the state and the keys of ${entry.name} (${entry.time})`, async (progress) => {
+      await target.catalog.restore(entry.snapshot, temporary, (bytes) => progress(byteSize(bytes)));
+      if (!existsSync(snapshot))
+        throw new Error(
+          'the cluster used etcd, so the backup has no state: restore etcd, and then each namespace with "berth backup restore -n"',
+        );
+      await verifySnapshot(snapshot);
+    });
+    for (const [namespace, volumes] of Map.groupBy(keepsNodes ? [] : manifest.volumes, (volume) => volume.namespace))
+      await steps.run(`check the volumes of namespace ${namespace}`, () => target.checkVolumes(namespace, volumes));
+    await mkdir(dataDir, { recursive: true, mode: 0o700 });
+    if (existing.length > 0) {
+      const aside = await mkdtemp(join(dataDir, 'replaced-'));
+      for (const file of existing) await rename(join(dataDir, file), join(aside, file));
+      terminal.line(`the previous content of ${dataDir} was moved to ${aside}`);
+    }
+    await cp(join(temporary, contentDirectory, contentFiles.keys), join(dataDir, 'pki'), { recursive: true });
+    const note = (text: string): void => terminal.error(`Warning: ${text}`);
+    await restoreSnapshot({
+      world,
+      snapshot,
+      dataDirectory: storeFolder(dataDir),
+      member: { ...unknownAddresses, name },
+      amend: (values) => [
+        ...releaseServerNames(name, values),
+        ...restoredClusterChanges({ target, entry, manifest, keepsNodes, world, note }, values),
+      ],
+    });
+    terminal.line(`The cluster is restored in ${dataDir}. Next:`);
+    terminal.line(`  1. Start this server: berth server install --name ${name} --data-dir ${dataDir}`);
+    if (keepsNodes) return terminal.line('  2. Point the agents at it, and add the other servers.');
+    terminal.line(
+      `  2. Join nodes and further servers. The ${manifest.volumes.length} volumes are restored before their pods start.`,
+    );
+    terminal.line('  3. Unless this is a rehearsal, allow backups again: berth backup target enable');
+  });
+}

@@ -1,0 +1,287 @@
+import {
+  type BackupContents,
+  backupExcludeAnnotation,
+  type PersistentVolumeClaim,
+  restoreErrorAnnotation,
+  restoreFromAnnotation,
+  restoreProgressAnnotation,
+  withoutVolumeState,
+} from '@berth/api';
+import type { World } from '@berth/world';
+import type { ComparedObject } from '../apply/object-difference.ts';
+import type { ApiClient } from '../client/api-client.ts';
+import { discover, type ResourceInfo, targetOf } from '../client/resources.ts';
+import { claimRestoration } from '../restore/claim-restoration.ts';
+import { jobRestoration, resultOf } from '../restore/job-restoration.ts';
+import { contentOf, type PastObject } from '../restore/namespace-content.ts';
+import { forCreation, forUpdate, kindOf, withSpec } from '../restore/restorable-object.ts';
+import { findObject, objectPath, type Restoration, titleOf } from '../restore/restoration.ts';
+import { writeAll } from '../restore/restore.ts';
+import { confirmed } from '../terminal/confirmation.ts';
+import type { Terminal } from '../terminal/terminal.ts';
+import { pollMs, progressLines, storedPath } from './backups.ts';
+
+export interface NamespaceRestoreFlags {
+  readonly namespace?: string;
+  readonly target: string;
+  readonly claim?: string;
+  readonly as?: string;
+  readonly into?: string;
+  readonly replace?: boolean;
+  readonly skipMissing?: boolean;
+  readonly yes?: boolean;
+  readonly wait: boolean;
+  /** How long a new claim may be without a pod before the command stops waiting for it. */
+  readonly podWaitMs?: number;
+}
+
+const podWaitMsDefault = 15_000;
+
+/**
+ * Restores a namespace or one of its claims. This command writes the objects as its user, so it can create nothing that
+ * the user could not. The leader then fills the claims.
+ */
+export async function restoreNamespace(
+  client: ApiClient,
+  terminal: Terminal,
+  world: World,
+  backup: string,
+  flags: NamespaceRestoreFlags,
+): Promise<number> {
+  const { as, claim, replace, target } = flags;
+  if (flags.namespace === undefined && claim === undefined)
+    throw new Error('specify what to restore: -n NAMESPACE, --claim NAME, or --from URL for the whole cluster');
+  if (as !== undefined && claim === undefined) throw new Error('--as needs --claim');
+  const namespace = flags.namespace ?? client.namespace;
+  const into = flags.into ?? namespace;
+  const path = `${storedPath(namespace, backup)}/restore`;
+  const read = () => client.json<BackupContents>({ method: 'POST', path, query: { target, into, claim, as, replace } });
+  terminal.status('reading the backup');
+  let contents = await read();
+  checkData(contents, flags);
+  const known = await discover(client);
+  const isNew = (await findObject(client, `/api/v1/namespaces/${encodeURIComponent(into)}`)) === undefined;
+  let planned = await plan(client, known, contents, into, flags);
+  const withheld = claim === undefined ? contents.withheld : [];
+  for (const line of [...planned.lines, ...withheld.map((reason) => `Not restored: ${reason}`)]) terminal.line(line);
+  if (planned.restorations.length === 0 && !isNew) {
+    terminal.line('Nothing was restored, because every object exists. Pass --replace to overwrite them.');
+    return 0;
+  }
+  if (
+    !(await confirmed(
+      terminal,
+      `This restores the state of ${contents.time} in the namespace ${into}.`,
+      flags.yes === true,
+    ))
+  )
+    return 1;
+  if (isNew) {
+    await client.json({ method: 'POST', path: '/api/v1/namespaces', body: renamedNamespace(contents, into) });
+    terminal.line(`namespace/${into} created`);
+    // The sources are signed for the UID that the namespace has now.
+    contents = await read();
+    planned = await plan(client, known, contents, into, flags);
+  }
+  const { filled, restorations, uids } = planned;
+  // A StatefulSet would create an empty claim in place of one that could not be written.
+  const failures = await writeAll(
+    client,
+    terminal,
+    restorations,
+    uids,
+    ({ past }) => kindOf(past) === 'PersistentVolumeClaim',
+  );
+  for (const failure of failures) terminal.error(`Not restored: ${failure}`);
+  if (failures.length > 0) return 1;
+  return !flags.wait || (await awaitData(client, terminal, world, filled, flags.podWaitMs ?? podWaitMsDefault)) ? 0 : 1;
+}
+
+function checkData({ failed, sources }: BackupContents, { claim, skipMissing }: NamespaceRestoreFlags): void {
+  const missing = Object.entries(failed)
+    .map(([name, reason]) => `claim ${name} (${reason})`)
+    .join(', ');
+  if (claim !== undefined && !Object.hasOwn(sources, claim))
+    throw new Error(`the backup has no data of ${missing || `a claim named ${claim}`}`);
+  if (missing !== '' && skipMissing !== true)
+    throw new Error(
+      `nothing was changed, because the backup has no data of ${missing}. Use another backup, or pass --skip-missing to continue without that data`,
+    );
+}
+
+function renamedNamespace({ namespace }: BackupContents, name: string): object {
+  const { annotations, labels } = namespace.metadata;
+  return {
+    apiVersion: 'v1',
+    kind: 'Namespace',
+    metadata: { name, annotations, labels: { ...labels, 'kubernetes.io/metadata.name': name } },
+  };
+}
+
+interface Plan {
+  readonly restorations: Restoration[];
+  /** The claims that get data. */
+  readonly filled: Restoration[];
+  readonly uids: Map<unknown, unknown>;
+  readonly lines: string[];
+}
+
+async function plan(
+  client: ApiClient,
+  known: readonly ResourceInfo[],
+  contents: BackupContents,
+  into: string,
+  flags: NamespaceRestoreFlags,
+): Promise<Plan> {
+  const { claim, replace = false } = flags;
+  const saved = (contents.objects as readonly unknown[] as readonly ComparedObject[]).filter(
+    (object) => claim === undefined || (kindOf(object) === 'PersistentVolumeClaim' && object.metadata.name === claim),
+  );
+  if (claim !== undefined && saved.length === 0)
+    throw new Error(`the claim cannot be read from the backup: ${contents.withheld.join('; ')}`);
+  const objects = saved.map((object): PastObject => {
+    const past = moved(object, into, flags.as ?? object.metadata.name);
+    return { past, target: targetOf(known, past as Parameters<typeof targetOf>[1], { asked: into, usual: into }) };
+  });
+  const result: Plan = { restorations: [], filled: [], uids: new Map(), lines: [] };
+  let kept = 0;
+  for (const { past, target } of contentOf(objects).objects) {
+    const title = titleOf(target);
+    const present = await findObject(client, objectPath(target));
+    const isClaim = kindOf(past) === 'PersistentVolumeClaim';
+    const source =
+      isClaim && Object.hasOwn(contents.sources, claim ?? target.name)
+        ? contents.sources[claim ?? target.name]
+        : undefined;
+    if (present?.metadata['deletionTimestamp'] !== undefined)
+      throw new Error(`nothing was changed, because ${title} is being deleted: try again when it is gone`);
+    if (present !== undefined) result.uids.set(past.metadata['uid'], present.metadata['uid']);
+    if (present !== undefined && !replace) {
+      if (claim !== undefined)
+        throw new Error(
+          `${title} exists: pass --replace to overwrite its data, or --as NAME to restore it under another name`,
+        );
+      if (source === undefined) kept += 1;
+      else result.lines.push(`${title} exists and keeps its present data`);
+      continue;
+    }
+    const restoration = await planned(
+      client,
+      { past, target, present, desired: present === undefined ? forCreation(past) : forUpdate(past, present) },
+      source,
+      Object.hasOwn(contents.failed, target.name),
+    );
+    result.restorations.push(restoration);
+    if (source !== undefined) result.filled.push(restoration);
+    result.lines.push(
+      `${title} will be ${present === undefined ? 'created' : 'overwritten'}${restoration.note === undefined ? '' : `: ${restoration.note}`}`,
+    );
+  }
+  if (kept > 0) result.lines.push(`${kept} other objects exist and stay as they are`);
+  return result;
+}
+
+async function planned(
+  client: ApiClient,
+  plain: Restoration,
+  source: string | undefined,
+  hasFailed: boolean,
+): Promise<Restoration> {
+  const { desired, past, present } = plain;
+  if (kindOf(past) === 'Job') return resultOf(past) === undefined ? plain : await jobRestoration(client, plain);
+  if (kindOf(past) !== 'PersistentVolumeClaim') return plain;
+  const annotationsOf = ({ metadata }: ComparedObject) =>
+    metadata['annotations'] as Readonly<Record<string, string>> | undefined;
+  const { [restoreErrorAnnotation]: _error, ...current } = annotationsOf(present ?? desired) ?? {};
+  const annotations = present === undefined ? withoutVolumeState(current) : current;
+  const annotated = (object: ComparedObject, from: string | undefined): ComparedObject => ({
+    ...object,
+    metadata: {
+      ...object.metadata,
+      annotations: { ...annotations, ...(from === undefined ? {} : { [restoreFromAnnotation]: from }) },
+    },
+  });
+  if (present !== undefined) {
+    const note = 'its present data will be lost, and its pods will be restarted';
+    return { ...plain, desired: annotated(present, source), ...(source === undefined ? {} : { note }) };
+  }
+  // A claim that still waited for an earlier restore must not start empty either.
+  const from = source ?? annotationsOf(past)?.[restoreFromAnnotation];
+  if (from === undefined && (hasFailed || annotations[backupExcludeAnnotation] === 'true')) {
+    const note = 'it starts empty, because its data is not in the backup';
+    return { ...plain, desired: withSpec(annotated(desired, undefined), { volumeName: undefined }), note };
+  }
+  if (from === undefined) return await claimRestoration(client, { ...plain, desired: annotated(desired, undefined) });
+  return {
+    ...plain,
+    desired: withSpec(annotated(desired, from), { volumeName: undefined }),
+    note: 'its data will be restored',
+  };
+}
+
+/** The object as it is written to another namespace, or under another name. */
+function moved(object: ComparedObject, namespace: string, name: string): ComparedObject {
+  const subjects =
+    kindOf(object) === 'RoleBinding'
+      ? (object['subjects'] as readonly { readonly namespace?: string }[] | undefined)
+      : undefined;
+  const isRenamed = name !== object.metadata.name;
+  return {
+    ...object,
+    metadata: {
+      ...object.metadata,
+      namespace,
+      name,
+      ...(isRenamed ? { ownerReferences: undefined, labels: undefined } : {}),
+    },
+    ...(subjects && {
+      subjects: subjects.map((subject) =>
+        subject.namespace === object.metadata['namespace'] ? { ...subject, namespace } : subject,
+      ),
+    }),
+  };
+}
+
+/** Resolves with false if a claim could not be filled. */
+async function awaitData(
+  client: ApiClient,
+  terminal: Terminal,
+  world: World,
+  filled: readonly Restoration[],
+  podWaitMs: number,
+): Promise<boolean> {
+  const progress = progressLines(terminal, world);
+  const waiting = new Set(filled.map(({ target }) => target));
+  let isIntact = true;
+  let activeMs = world.clock.monotonicMs();
+  while (waiting.size > 0 && world.clock.monotonicMs() - activeMs < podWaitMs) {
+    await world.timers.sleep(pollMs);
+    const texts: string[] = [];
+    for (const target of waiting) {
+      const { metadata, spec } = await client
+        .withRetries(world)
+        .json<PersistentVolumeClaim>({ path: objectPath(target) });
+      const {
+        [restoreErrorAnnotation]: error,
+        [restoreFromAnnotation]: source,
+        [restoreProgressAnnotation]: text,
+      } = metadata.annotations ?? {};
+      if (spec?.volumeName !== undefined) activeMs = world.clock.monotonicMs();
+      if (error === undefined && source !== undefined) {
+        texts.push(
+          `${target.name}: ${text ?? (spec?.volumeName === undefined ? 'waiting for its first pod' : 'waiting')}`,
+        );
+        continue;
+      }
+      waiting.delete(target);
+      isIntact &&= error === undefined;
+      if (error === undefined) terminal.line(`the data of claim ${target.name} is restored`);
+      else terminal.error(`claim ${target.name}: ${error}`);
+    }
+    progress(texts.join(' | '));
+  }
+  terminal.status('');
+  for (const { name } of waiting)
+    terminal.line(`claim ${name} has no pod yet: its data is restored before its first pod starts`);
+  return isIntact;
+}

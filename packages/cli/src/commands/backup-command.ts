@@ -1,0 +1,131 @@
+import type { Command } from 'commander';
+import type { CreateFlags, ScheduleFlags, Selection } from '../backup/backups.ts';
+import type { ClusterRestoreFlags } from '../backup/cluster-restore.ts';
+import type { NamespaceRestoreFlags } from '../backup/namespace-restore.ts';
+import type { TargetFlags } from '../backup/targets.ts';
+import { wholeNumber } from './flag-values.ts';
+import type { ObjectCommands } from './object-commands.ts';
+
+const backups = () => import('../backup/backups.ts');
+const targets = () => import('../backup/targets.ts');
+
+/** `berth backup …`. */
+export function backupCommand(backup: Command, commands: ObjectCommands): void {
+  const { terminal, withClient, world } = commands;
+  const selecting = (usage: string, description: string): Command =>
+    backup
+      .command(usage)
+      .description(description)
+      .option('-n, --namespace <name>', 'only this namespace; default: the whole cluster')
+      .option('--target <name>', 'backup target to use', 'default');
+  backup.description('back up and restore the cluster, a namespace or a volume');
+  targetCommand(backup.command('target').description('choose where backups are stored'), commands);
+  selecting('create [name]', 'back up the objects and the data of local volumes')
+    .option('--no-wait', 'return immediately; default: show the progress until the backup ends')
+    .action((name: string | undefined, flags: CreateFlags) =>
+      withClient(async (client) => (await backups()).create(client, terminal, world, name, flags)),
+    );
+  selecting('schedule <name>', 'create or change a schedule, with the backups that it keeps')
+    .requiredOption('--cron <schedule>', 'when to back up, as in a CronJob, e.g. "0 3 * * *"')
+    .option('--time-zone <name>', 'time zone of the schedule; default: UTC')
+    .option('--keep-last <count>', 'keep the newest backups', wholeNumber)
+    .option(
+      '--keep-daily <count>',
+      'keep the newest backup of each day; default without any --keep flag: 7',
+      wholeNumber,
+    )
+    .option(
+      '--keep-weekly <count>',
+      'keep the newest backup of each week; default without any --keep flag: 4',
+      wholeNumber,
+    )
+    .option('--keep-monthly <count>', 'keep the newest backup of each month', wholeNumber)
+    .action((name: string, flags: ScheduleFlags) =>
+      withClient(async (client) => (await backups()).schedule(client, terminal, name, flags)),
+    );
+  accessOptions(selecting('list', 'list the backups in a target, and those that run or have failed'))
+    .option('--from <url>', 'read this target directly, without a cluster')
+    .action(async (flags: Selection & Partial<ClusterRestoreFlags>) => {
+      const { from } = flags;
+      if (from === undefined)
+        return await withClient(async (client) => (await backups()).list(client, terminal, flags));
+      await (await import('../backup/cluster-restore.ts')).listTarget(terminal, world, { ...flags, from });
+    });
+  selecting('verify <name>', 'restore a backup into temporary directories and compare every file').action(
+    (name: string, flags: Selection) =>
+      withClient(async (client) => (await backups()).verify(client, terminal, name, flags)),
+  );
+  selecting('delete <name>', 'delete a backup and its data from the target')
+    .option('--yes', 'do not ask for confirmation')
+    .action((name: string, flags: Selection & { readonly yes?: boolean }) =>
+      withClient(async (client) => (await backups()).remove(client, terminal, name, flags)),
+    );
+  restoreCommand(backup.command('restore <name>'), commands);
+}
+
+function restoreCommand(restore: Command, { terminal, withClient, world }: ObjectCommands): void {
+  const namespaceFlags = ['namespace', 'claim', 'as', 'into', 'skipMissing'];
+  restore
+    .description('restore a namespace (-n), one claim (--claim), or the whole cluster on a new server (--from)')
+    .option('-n, --namespace <name>', 'namespace to restore, or that of the claim')
+    .option('--claim <name>', 'restore only this claim')
+    .option('--as <name>', 'with --claim: restore it under another name')
+    .option('--into <namespace>', 'restore into another namespace')
+    .option(
+      '--replace',
+      'overwrite existing objects and the data of existing claims; with --from, move the existing server data aside',
+    )
+    .option('--skip-missing', 'continue although the data of some claims is not in the backup')
+    .option('--target <name>', 'backup target to use', 'default')
+    .option('--yes', 'do not ask for confirmation')
+    .option('--no-wait', 'do not wait for the data of the claims')
+    .option('--from <url>', 'restore the whole cluster from this target into the data directory of a new first server')
+    .option('--data-dir <dir>', "with --from: the server's data directory", '/var/lib/berth/server')
+    .option('--name <name>', "with --from: the server's name; default: the name of this machine")
+    .option('--keep-nodes', 'with --from: the nodes and their volumes still exist, so restore only the servers');
+  accessOptions(restore).action(async (name: string, flags: NamespaceRestoreFlags & Partial<ClusterRestoreFlags>) => {
+    const { dataDir = '', from } = flags;
+    if (from === undefined)
+      return await withClient(async (client) =>
+        (await import('../backup/namespace-restore.ts')).restoreNamespace(client, terminal, world, name, flags),
+      );
+    if (namespaceFlags.some((flag) => flag in flags))
+      throw new Error(
+        '--from restores the whole cluster. For a namespace or a claim, set the target with "berth backup target set" and omit --from',
+      );
+    await (await import('../backup/cluster-restore.ts')).restoreCluster(terminal, world, name, {
+      ...flags,
+      dataDir,
+      from,
+    });
+  });
+}
+
+function targetCommand(target: Command, { terminal, withClient }: ObjectCommands): void {
+  accessOptions(target.command('set <url>'))
+    .description('test and save a target: /DIRECTORY, sftp:USER@HOST:/DIRECTORY or s3:https://HOST/BUCKET')
+    .option('--name <name>', 'name of the target', 'default')
+    .option('--namespaces <names>', 'namespaces that may use it besides kube-system, separated by commas; default: all')
+    .option('--read-only', 'only restore from it, for example because it belongs to another cluster')
+    .action((url: string, flags: TargetFlags) =>
+      withClient(async (client) => (await targets()).setTarget(client, terminal, url, flags)),
+    );
+  target
+    .command('enable')
+    .description('allow backups to a read-only target, as after the restore of a cluster')
+    .option('--name <name>', 'name of the target', 'default')
+    .action(({ name }: TargetFlags) =>
+      withClient(async (client) => (await targets()).enableTarget(client, terminal, name)),
+    );
+}
+
+function accessOptions(command: Command): Command {
+  return command
+    .option('--password-file <file>', "file with the target's password")
+    .option('--ssh-key <file>', 'SFTP: private key without a passphrase')
+    .option('--ssh-known-hosts <file>', "SFTP: the host's public key, as ssh-keyscan prints it")
+    .option('--s3-key-id <id>', 'S3: access key ID')
+    .option('--s3-secret-file <file>', 'S3: file with the secret access key')
+    .option('--s3-region <name>', 'S3: region, if the service needs one')
+    .option('--s3-ca <file>', "S3: CA certificate, if the service's is not trusted by the machines");
+}

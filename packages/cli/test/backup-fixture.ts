@@ -1,0 +1,110 @@
+import { execFile } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { localVolumeLocation, type PersistentVolume, type PersistentVolumeClaim } from '@berth/api';
+import type { ServerEnvironment } from '@berth/control-plane';
+import { eventually } from '@berth/testing';
+import { realWorld } from '@berth/world';
+import type { RunningPod } from '../../node-agent/src/backup/backup-hooks.ts';
+import { VolumeTasks } from '../../node-agent/src/backup/volume-tasks.ts';
+import { PodDirectories } from '../../node-agent/src/volume/pod-directories.ts';
+import type { ApiClient } from '../src/client/api-client.ts';
+import { mergePatch } from '../src/restore/restoration.ts';
+
+export const run: typeof execFile.__promisify__ = promisify(execFile);
+
+/** Nodes without an engine: the agent's backup code works on directories, and hooks run as local processes. */
+export class BackupNodes {
+  readonly running: RunningPod[] = [];
+  readonly #directory: string;
+  readonly #tasks = new Map<string, VolumeTasks>();
+
+  constructor(directory: string) {
+    this.#directory = directory;
+  }
+
+  readonly runOnNode: NonNullable<ServerEnvironment['runOnNode']> = (node, task, signal, progress = () => undefined) =>
+    this.#tasksOf(node).run(task, { signal, progress });
+
+  /** Creates a pod for the claim on the node, and returns the directory of the claim's volume. */
+  async bind(client: ApiClient, node: string, namespace: string, claim: string): Promise<string> {
+    const root = `/api/v1/namespaces/${namespace}`;
+    const labels = { 'kubernetes.io/hostname': node };
+    await client
+      .json({ method: 'POST', path: '/api/v1/nodes', body: { metadata: { name: node, labels } } })
+      .catch(() => undefined);
+    const spec = {
+      containers: [{ name: 'c', image: 'i' }],
+      volumes: [{ name: 'v', persistentVolumeClaim: { claimName: claim } }],
+    };
+    const pod = { metadata: { name: 'first' }, spec: { ...spec, nodeName: node } };
+    await eventually(() => client.json({ path: `${root}/serviceaccounts/default` }));
+    await client.json({ method: 'POST', path: `${root}/pods`, body: pod });
+    await client.json({ method: 'DELETE', path: `${root}/pods/first`, query: { gracePeriodSeconds: 0 } });
+    const bound = await client.json<PersistentVolumeClaim>({ path: `${root}/persistentvolumeclaims/${claim}` });
+    const volume = await client.json<PersistentVolume>({ path: `/api/v1/persistentvolumes/${bound.spec?.volumeName}` });
+    return join(this.#directory, node, 'volumes', localVolumeLocation(volume)?.directory ?? '');
+  }
+
+  /** A new claim whose volume has one file, `rows`. Returns the volume's directory. */
+  async claimWithData(client: ApiClient, namespace: string, name: string, rows: string): Promise<string> {
+    const spec = {
+      accessModes: ['ReadWriteOnce'],
+      storageClassName: 'standard',
+      resources: { requests: { storage: '1Gi' } },
+    };
+    await client.json({
+      method: 'POST',
+      path: `/api/v1/namespaces/${namespace}/persistentvolumeclaims`,
+      body: { metadata: { name }, spec },
+    });
+    const directory = await this.bind(client, 'old-node', namespace, name);
+    await mkdir(directory, { recursive: true, mode: 0o750 });
+    await writeFile(join(directory, 'rows'), rows);
+    const annotations = { 'folder.berth.dev/made': '2026-01-01T00:00:00Z' };
+    await mergePatch(client, `/api/v1/persistentvolumes/${directory.split('/').at(-1)}`, { metadata: { annotations } });
+    return directory;
+  }
+
+  #tasksOf(node: string): VolumeTasks {
+    const dataDir = join(this.#directory, node);
+    const done = async (): Promise<void> => undefined;
+    const tasks =
+      this.#tasks.get(node) ??
+      new VolumeTasks({
+        dataDir,
+        directories: new PodDirectories({ root: '', dataDir, runtimeDir: dataDir }),
+        disk: { mark: done, require: done },
+        restic: { world: realWorld, temporaryDirectory: join(dataDir, 'temporary') },
+        engine: {
+          exec: (_id, { command: [program = '', ...args] }) =>
+            run(program, args).then(
+              ({ stdout }) => ({ kind: 'exited', exitCode: 0, output: stdout }) as const,
+              ({ code, stderr }) => ({ kind: 'exited', exitCode: code, output: stderr }) as const,
+            ),
+        },
+        runningPods: () => this.running,
+        removeTree: (path) => rm(path, { recursive: true }),
+        sync: done,
+        applyQuota: done,
+        log: { warn: () => undefined },
+      });
+    this.#tasks.set(node, tasks);
+    return tasks;
+  }
+}
+
+/** The hashes of all files below a directory, by path. */
+export async function filesIn(directory: string): Promise<Readonly<Record<string, string>>> {
+  const found = await readdir(directory, { recursive: true, withFileTypes: true });
+  const paths = found.filter((entry) => entry.isFile()).map(({ name, parentPath }) => join(parentPath, name));
+  const hashOf = async (path: string) => [
+    path,
+    createHash('sha256')
+      .update(await readFile(path))
+      .digest('hex'),
+  ];
+  return Object.fromEntries(await Promise.all(paths.map(hashOf)));
+}

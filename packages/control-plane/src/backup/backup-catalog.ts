@@ -1,0 +1,141 @@
+import {
+  type ApiObject,
+  type BackupRetention,
+  clusterBackupNamespace,
+  formatTime,
+  type StoredBackup,
+} from '@berth/api';
+import type { CopiedVolume, Repository, Snapshot } from '@berth/restic';
+
+// A target holds the repository `cluster`, with one snapshot for each backup, and a repository `volumes/NAMESPACE` for
+// the data of each namespace. A backup exists once its snapshot is in `cluster`, which is written last.
+
+/** The directory in each snapshot of `cluster`, and its files. */
+export const contentDirectory = 'backup';
+export const contentFiles = {
+  manifest: 'manifest.json',
+  state: 'cluster.snapshot',
+  keys: 'pki',
+  objects: (namespace: string): string => `namespaces/${namespace}.json`,
+} as const;
+
+/** A backup in a target. */
+export interface CatalogEntry extends StoredBackup {
+  readonly uid: string;
+  /** Distinguishes the namespace from an earlier one with the same name. */
+  readonly namespaceUid: string;
+  readonly timeMs: number;
+}
+
+export interface SavedVolume extends CopiedVolume {
+  readonly namespace: string;
+  readonly claimUid: string;
+  readonly node: string;
+}
+
+/** A local volume whose data is not in the backup. */
+export interface MissingVolume {
+  readonly namespace: string;
+  readonly claim: string;
+  readonly reason: string;
+}
+
+export interface Manifest {
+  readonly version: 1;
+  /** The UIDs of the namespaces, by name. */
+  readonly namespaces: Readonly<Record<string, string>>;
+  readonly volumes: readonly SavedVolume[];
+  readonly failed: readonly MissingVolume[];
+}
+
+/** The content of `contentFiles.objects`. */
+export interface SavedObjects {
+  readonly namespace: ApiObject;
+  readonly objects: readonly ApiObject[];
+}
+
+export function catalogUrl(targetUrl: string): string {
+  return `${targetUrl.replace(/\/+$/, '')}/cluster`;
+}
+
+export function volumesUrl(targetUrl: string, namespace: string): string {
+  return `${targetUrl.replace(/\/+$/, '')}/volumes/${namespace}`;
+}
+
+export function tagsOf(entry: Omit<CatalogEntry, 'snapshot' | 'target' | 'time'>): readonly string[] {
+  return [
+    `backup=${entry.name}`,
+    `uid=${entry.uid}`,
+    `namespace=${entry.namespace}`,
+    `namespace-uid=${entry.namespaceUid}`,
+    `scope=${entry.scope}`,
+    `schedule=${entry.schedule}`,
+    `started=${entry.timeMs}`,
+    `complete=${entry.isComplete}`,
+    `volumes=${entry.volumes}`,
+    `bytes=${entry.bytes}`,
+  ];
+}
+
+/** Oldest first. Snapshots that Berth did not make are left out. */
+export function entriesOf(snapshots: readonly Snapshot[], target: string): readonly CatalogEntry[] {
+  return snapshots.flatMap(({ id, tags }) => {
+    const { backup: name, namespace = '', schedule = '', scope = '', uid } = tags;
+    const timeMs = Number(tags['started']);
+    if (name === undefined || uid === undefined || !Number.isFinite(timeMs)) return [];
+    const sizes = { volumes: Number(tags['volumes']), bytes: Number(tags['bytes']) };
+    const identity = { name, uid, namespace, namespaceUid: tags['namespace-uid'] ?? '', snapshot: id, target };
+    return [
+      {
+        ...identity,
+        ...sizes,
+        scope,
+        schedule,
+        timeMs,
+        time: formatTime(timeMs),
+        isComplete: tags['complete'] === 'true',
+      },
+    ];
+  });
+}
+
+export function isOfCluster({ namespace, scope }: Pick<StoredBackup, 'namespace' | 'scope'>): boolean {
+  return scope === 'Cluster' && namespace === clusterBackupNamespace;
+}
+
+export async function readManifest(catalog: Repository, { name, snapshot }: CatalogEntry): Promise<Manifest> {
+  const manifest = JSON.parse(
+    await catalog.read(snapshot, `/${contentDirectory}/${contentFiles.manifest}`),
+  ) as Manifest;
+  if (manifest.version !== 1)
+    throw new Error(`backup ${name} has format ${manifest.version}: it was made by a newer Berth`);
+  return manifest;
+}
+
+const dayMs = 86_400_000;
+const periods: Readonly<Record<keyof BackupRetention, (timeMs: number, index: number) => unknown>> = {
+  last: (_timeMs, index) => index,
+  daily: (timeMs) => Math.floor(timeMs / dayMs),
+  // Weeks begin on Monday. The epoch was a Thursday.
+  weekly: (timeMs) => Math.floor((timeMs / dayMs + 3) / 7),
+  monthly: (timeMs) => formatTime(timeMs).slice(0, 7),
+};
+
+/**
+ * The backups of one schedule that the retention no longer selects. It is applied once to all backups and once to the
+ * complete ones, so that partial backups never displace a complete one.
+ */
+export function expiredBackups<T extends Pick<CatalogEntry, 'isComplete' | 'timeMs'>>(
+  entries: readonly T[],
+  keep: BackupRetention,
+): readonly T[] {
+  const newestFirst = entries.toReversed().toSorted((a, b) => b.timeMs - a.timeMs);
+  const kept = [newestFirst, newestFirst.filter(({ isComplete }) => isComplete)].flatMap((series) =>
+    Object.entries(periods).flatMap(([name, periodOf]) =>
+      [...Map.groupBy(series, ({ timeMs }, index) => periodOf(timeMs, index)).values()]
+        .slice(0, keep[name as keyof BackupRetention] ?? 0)
+        .map(([newest]) => newest),
+    ),
+  );
+  return entries.filter((entry) => !kept.includes(entry));
+}

@@ -1,0 +1,93 @@
+import { type ApiObject, type BackupContents, type RestoreSource, resources } from '@berth/api';
+import type { Requester } from '@berth/registry';
+import type { Authorize } from '../authz/access.ts';
+import {
+  type CatalogEntry,
+  contentDirectory,
+  contentFiles,
+  type Manifest,
+  type SavedObjects,
+  type SavedVolume,
+} from './backup-catalog.ts';
+import type { BackupContext } from './backup-context.ts';
+import type { OpenedTarget } from './opened-target.ts';
+
+export interface ContentsRequest {
+  readonly context: BackupContext;
+  readonly target: OpenedTarget;
+  readonly entry: CatalogEntry;
+  readonly manifest: Manifest;
+  readonly namespace: string;
+  /** The namespace that the claims are restored into. */
+  readonly into: string;
+  /** Limits the volumes to one claim, and gives it a name in `into`. */
+  readonly claim: { readonly from: string; readonly to: string } | undefined;
+  /** Signs the sources for the claims that exist now. */
+  readonly replaces: boolean;
+  readonly authorize: Authorize;
+  readonly requester: Requester;
+}
+
+/** What a backup holds of one namespace, as far as the user may read such objects there. */
+export async function backupContents(request: ContentsRequest): Promise<BackupContents> {
+  const { claim, context, entry, into, manifest, namespace, target } = request;
+  const { cache, world } = context.dependencies;
+  const file = `/${contentDirectory}/${contentFiles.objects(namespace)}`;
+  const saved = JSON.parse(await target.catalog.read(entry.snapshot, file)) as SavedObjects;
+  const isWanted = (volume: Pick<SavedVolume, 'claim' | 'namespace'>): boolean =>
+    volume.namespace === namespace && (claim?.from ?? volume.claim) === volume.claim;
+  const volumes = manifest.volumes.filter(isWanted);
+  const repository = target.volumes(namespace);
+  if (volumes.length > 0)
+    await context.exclusively(repository.access.url, () => target.checkVolumes(namespace, volumes));
+  const namespaceUid = cache.of(resources.namespaces).get(into)?.metadata.uid;
+  const sources = volumes.map((volume) => {
+    const name = claim?.to ?? volume.claim;
+    const present = request.replaces ? cache.of(resources.persistentVolumeClaims).get(`${into}/${name}`) : undefined;
+    const destination = { id: world.random.uuid(), claim: name, replaces: present?.metadata.uid ?? '' };
+    return [
+      volume.claim,
+      namespaceUid === undefined ? '' : signedSource(target, entry, volume, { ...destination, namespaceUid }),
+    ];
+  });
+  return {
+    time: entry.time,
+    namespace: { ...saved.namespace, apiVersion: 'v1', kind: 'Namespace' },
+    ...(await readableObjects(request, saved.objects)),
+    sources: Object.fromEntries(sources),
+    failed: Object.fromEntries(manifest.failed.filter(isWanted).map((volume) => [volume.claim, volume.reason])),
+  };
+}
+
+/** The value of the annotation `berth.dev/restore-from`. */
+export function signedSource(
+  target: OpenedTarget,
+  { name: backup, uid: backupUid }: CatalogEntry,
+  { bytes, directory, namespace, snapshot }: SavedVolume,
+  { claim, id, namespaceUid, replaces }: Readonly<Record<'claim' | 'id' | 'namespaceUid' | 'replaces', string>>,
+): string {
+  const source = { id, target: target.name, backup, backupUid, namespace, snapshot, directory, bytes, replaces };
+  return JSON.stringify({
+    ...source,
+    signature: target.signature(source, namespaceUid, claim),
+  } satisfies RestoreSource);
+}
+
+async function readableObjects(
+  { authorize, context, namespace, requester }: ContentsRequest,
+  all: readonly ApiObject[],
+): Promise<Pick<BackupContents, 'objects' | 'withheld'>> {
+  const readable: (readonly ApiObject[])[] = [];
+  const withheld: string[] = [];
+  for (const [name, alike] of Map.groupBy(all, ({ apiVersion, kind }) => `${kind} (${apiVersion})`)) {
+    const served = context.dependencies.registry.kinds.all.find(
+      ({ apiVersion, kind }) => `${kind} (${apiVersion})` === name,
+    );
+    const resource = served && { group: served.group, version: served.version, plural: served.plural, namespace };
+    if (resource === undefined)
+      withheld.push(`${name}: the cluster has no such kind; install its CustomResourceDefinition first`);
+    else if ((await authorize(requester, { verb: 'list', path: '', resource })).allowed) readable.push(alike);
+    else withheld.push(`${name}: you may not list ${resource.plural} in ${namespace}`);
+  }
+  return { objects: readable.flat(), withheld };
+}

@@ -1,0 +1,52 @@
+import { isBackupFinished, resources, restoreFromAnnotation, restoreSourceOf } from '@berth/api';
+import type { ObjectCache } from '@berth/registry';
+import { type CatalogEntry, readManifest } from './backup-catalog.ts';
+import type { BackupContext, ObjectWriter } from './backup-context.ts';
+import type { OpenedTarget } from './opened-target.ts';
+
+/** Copies without a backup are left by interruptions. Younger ones may belong to a backup that is still running. */
+const abandonedAfterMs = 7 * 86_400_000;
+
+/** The UIDs of the backups that claims still wait for. */
+export function backupsInUse(cache: Pick<ObjectCache, 'of'>): Set<string> {
+  const claims = cache.of(resources.persistentVolumeClaims).list();
+  return new Set(
+    claims.flatMap(({ metadata }) => restoreSourceOf(metadata.annotations?.[restoreFromAnnotation])?.backupUid ?? []),
+  );
+}
+
+/** Removes backups from the target, with their Backup objects. A backup disappears before its data does. */
+export async function removeBackups(
+  context: BackupContext,
+  writer: ObjectWriter,
+  target: OpenedTarget,
+  removed: readonly CatalogEntry[],
+): Promise<void> {
+  if (removed.length === 0) return;
+  const { cache, world } = context.dependencies;
+  const namespaces = new Set<string>();
+  for (const entry of removed)
+    for (const { namespace } of (await readManifest(target.catalog, entry)).volumes) namespaces.add(namespace);
+  const remaining = await context.exclusively(target.catalog.access.url, async () => {
+    await target.catalog.remove(removed.map(({ snapshot }) => snapshot));
+    return new Set((await target.entries()).map(({ uid }) => uid));
+  });
+  const ended = new Set(removed.map(({ uid }) => uid));
+  const running = new Set<string>();
+  for (const backup of cache.of(resources.backups).list()) {
+    const { uid } = backup.metadata;
+    if (ended.has(uid)) await writer.delete(resources.backups, backup);
+    else if (backup.status?.phase === 'Failed') ended.add(uid);
+    else if (!isBackupFinished(backup)) running.add(uid);
+  }
+  for (const namespace of namespaces) {
+    const repository = target.volumes(namespace);
+    await context.exclusively(repository.access.url, async () => {
+      const unused = (await repository.snapshots()).filter(({ tags: { uid }, timeMs }) => {
+        if (uid === undefined || remaining.has(uid) || running.has(uid)) return false;
+        return ended.has(uid) || timeMs < world.clock.wallMs() - abandonedAfterMs;
+      });
+      await repository.remove(unused.map(({ id }) => id));
+    });
+  }
+}

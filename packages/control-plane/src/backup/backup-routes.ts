@@ -1,0 +1,279 @@
+import {
+  ApiError,
+  type BackupTarget,
+  badRequest,
+  checkDnsSubdomain,
+  formatTime,
+  isNodeReady,
+  parseTime,
+  resources,
+  type StoredBackup,
+  storedBackups,
+  targetUrlError,
+  tooManyRequests,
+  type VerificationEvent,
+} from '@berth/api';
+import { type Query, queryFlag, queryText, type Requester } from '@berth/registry';
+import { messageOf } from '@berth/world';
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import type { Authorize } from '../authz/access.ts';
+import type { OpenStreams } from '../http/open-streams.ts';
+import { stateOf } from '../http/request-state.ts';
+import { ResponseStream } from '../http/response-stream.ts';
+import { clientPresence } from '../streams/client-presence.ts';
+import { type CatalogEntry, isOfCluster, type Manifest, readManifest } from './backup-catalog.ts';
+import { backupContents } from './backup-contents.ts';
+import type { BackupContext } from './backup-context.ts';
+import { backupsInUse, removeBackups } from './backup-removal.ts';
+import { verifyBackup } from './backup-verification.ts';
+import { findTarget, OpenedTarget } from './opened-target.ts';
+
+export interface BackupRoutesOptions {
+  readonly context: BackupContext;
+  readonly authorize: Authorize;
+  readonly streams: OpenStreams;
+}
+
+/** A request for stored backups. RBAC has allowed it for the namespace, or for the whole cluster if there is none. */
+interface Call extends BackupRoutesOptions {
+  readonly namespace: string | undefined;
+  readonly name: string;
+  readonly query: Query;
+  readonly requester: Requester;
+  /** The user has the same permission in the whole cluster. */
+  readonly isAdministrator: boolean;
+  readonly object: BackupTarget;
+  readonly target: OpenedTarget;
+  readonly signal: AbortSignal;
+}
+
+/** Each request runs restic. Further ones get 429, unless they come from an administrator. */
+const requestsPerNamespaceMax = 2;
+const requestsMax = 8;
+const waitingBytesMax = 1024 * 1024;
+const probeTimeoutMs = 30_000;
+
+/** `storedbackups`: lists, verifies, reads and deletes the backups in the target that `?target=` names. */
+export function backupRoutes(app: FastifyInstance, options: BackupRoutesOptions): void {
+  const active: string[] = [];
+  const serve =
+    (handle: (call: Call, reply: FastifyReply) => Promise<unknown>) =>
+    async (request: FastifyRequest, reply: FastifyReply) => {
+      using presence = clientPresence({ reply, server: options });
+      try {
+        const call = await callOf(options, request, presence.signal);
+        const holder = call.namespace ?? '';
+        const isOver =
+          active.length >= requestsMax || active.filter((each) => each === holder).length >= requestsPerNamespaceMax;
+        if (call.isAdministrator) return await handle(call, reply);
+        if (isOver) throw tooManyRequests('too many requests for backups are in progress: try again later', 5);
+        active.push(holder);
+        return await handle(call, reply).finally(() => active.splice(active.indexOf(holder), 1));
+      } catch (error) {
+        throw error instanceof ApiError ? error : badRequest(messageOf(error));
+      }
+    };
+  for (const scope of ['', '/namespaces/:namespace']) {
+    const root = `/apis/${storedBackups.group}/v1${scope}/${storedBackups.plural}`;
+    app.get(
+      root,
+      serve(async (call) => ({ items: (await visibleEntries(call)).map((entry) => described(call, entry)) })),
+    );
+    app.delete(`${root}/:name`, serve(remove));
+    app.post(`${root}/:name/verify`, serve(verify));
+    if (scope !== '') app.post(`${root}/:name/restore`, serve(contents));
+  }
+  app.post('/berth/v1/backup-target', async (request, reply) => {
+    using presence = clientPresence({ reply, server: options });
+    return await probe(options.context, request.body, presence.signal).catch((error: unknown) => {
+      throw badRequest(messageOf(error));
+    });
+  });
+}
+
+async function callOf(options: BackupRoutesOptions, request: FastifyRequest, signal: AbortSignal): Promise<Call> {
+  const { authorize, context } = options;
+  const { requester, target: requested } = stateOf(request);
+  const { attributes } = requested;
+  if (requester === undefined || attributes.resource === undefined) throw new Error('the request was not authorized');
+  // These are the values that RBAC has seen.
+  const { namespace, ...resource } = attributes.resource;
+  const error = namespace === undefined ? undefined : checkDnsSubdomain(namespace);
+  if (error !== undefined) throw new Error(`namespace: ${error}`);
+  const query = request.query as Query;
+  await context.dependencies.catchUp();
+  const isAdministrator = (await authorize(requester, { ...attributes, resource }, 'cached')).allowed;
+  const object = findTarget(
+    context.dependencies.cache,
+    queryText(query, 'target') ?? 'default',
+    isAdministrator ? undefined : namespace,
+  );
+  const target = context.open(object, signal);
+  return {
+    ...options,
+    namespace,
+    name: resource.name ?? '',
+    query,
+    requester,
+    isAdministrator,
+    object,
+    target,
+    signal,
+  };
+}
+
+/** A namespace sees its own backups and those of the cluster, but nothing of an earlier namespace with its name. */
+async function visibleEntries({ context, isAdministrator, namespace, target }: Call): Promise<readonly CatalogEntry[]> {
+  const entries = await target.entries();
+  if (namespace === undefined) return entries;
+  const own = context.dependencies.cache.of(resources.namespaces).get(namespace)?.metadata;
+  return entries.filter((entry) => {
+    if (isOfCluster(entry))
+      return isAdministrator || entry.timeMs >= (parseTime(own?.creationTimestamp ?? '') ?? Number.POSITIVE_INFINITY);
+    return entry.namespace === namespace && (isAdministrator || entry.namespaceUid === own?.uid);
+  });
+}
+
+function described({ isAdministrator }: Call, entry: CatalogEntry): StoredBackup {
+  const { namespaceUid: _namespaceUid, timeMs: _timeMs, uid: _uid, ...stored } = entry;
+  // The size of a cluster backup describes other namespaces.
+  return isOfCluster(entry) && !isAdministrator ? { ...stored, volumes: 0, bytes: 0 } : stored;
+}
+
+async function findEntry(call: Call): Promise<CatalogEntry> {
+  const named = (await visibleEntries(call)).filter(({ name }) => name === call.name);
+  const entry = named.findLast(isOfCluster) ?? (call.namespace === undefined ? undefined : named.at(-1));
+  if (entry !== undefined) return entry;
+  const what = call.namespace === undefined ? 'the cluster' : `the namespace ${call.namespace}`;
+  throw new ApiError(
+    'NotFound',
+    `the target ${call.target.name} has no backup of ${what} named ${JSON.stringify(call.name)}: "berth backup list" shows the backups`,
+  );
+}
+
+async function manifestFor(
+  { context, isAdministrator, namespace, target }: Call,
+  entry: CatalogEntry,
+): Promise<Manifest> {
+  const manifest = await readManifest(target.catalog, entry);
+  if (namespace === undefined) return manifest;
+  const saved = Object.hasOwn(manifest.namespaces, namespace) ? manifest.namespaces[namespace] : undefined;
+  const present = context.dependencies.cache.of(resources.namespaces).get(namespace)?.metadata.uid;
+  if (saved !== undefined && (isAdministrator || saved === present)) return manifest;
+  throw new ApiError('NotFound', `the backup ${entry.name} does not contain the namespace ${namespace}`);
+}
+
+async function contents(call: Call): Promise<unknown> {
+  const { authorize, namespace = '', query, requester } = call;
+  const into = queryText(query, 'into') ?? namespace;
+  const resource = { ...storedBackups, version: 'v1', subresource: 'restore', namespace: into, name: call.name };
+  if (!(await authorize(requester, { verb: 'create', path: '', resource })).allowed)
+    throw new ApiError(
+      'Forbidden',
+      `user ${JSON.stringify(requester.user)} may not restore backups into the namespace ${into}`,
+    );
+  const entry = await findEntry(call);
+  const from = queryText(query, 'claim');
+  const claim = from === undefined ? undefined : { from, to: queryText(query, 'as') ?? from };
+  const replaces = queryFlag(query, 'replace') === true;
+  return await backupContents({
+    ...call,
+    entry,
+    manifest: await manifestFor(call, entry),
+    namespace,
+    into,
+    claim,
+    replaces,
+  });
+}
+
+async function remove(call: Call): Promise<unknown> {
+  const { context, namespace, object, target } = call;
+  const entry = await findEntry(call);
+  if (isOfCluster(entry) && namespace !== undefined)
+    throw new ApiError(
+      'Forbidden',
+      `${entry.name} is a backup of the whole cluster, which cannot be deleted through a namespace`,
+    );
+  if (object.spec.readOnly === true) throw new Error(`the backup target ${target.name} is read-only`);
+  if (backupsInUse(context.dependencies.cache).has(entry.uid))
+    throw new Error(`a claim still waits for its data from ${entry.name}`);
+  await removeBackups(context, context.writer(), target, [entry]);
+  return described(call, entry);
+}
+
+async function verify(call: Call, reply: FastifyReply): Promise<FastifyReply> {
+  const { cache, world } = call.context.dependencies;
+  const entry = await findEntry(call);
+  await manifestFor(call, entry);
+  reply.hijack();
+  const response = new ResponseStream(reply.raw, waitingBytesMax);
+  const report = (event: VerificationEvent): void => void response.offer(Buffer.from(`${JSON.stringify(event)}\n`));
+  response.open({ 'content-type': 'application/x-ndjson', 'cache-control': 'no-store' });
+  try {
+    const failures = await verifyBackup({ ...call, entry, report });
+    const backup = cache.of(resources.backups).get(`${entry.namespace}/${entry.name}`);
+    const isWhole = !isOfCluster(entry) || call.namespace === undefined;
+    const result =
+      failures.length === 0
+        ? { verifiedAt: formatTime(world.clock.wallMs()), warning: undefined }
+        : { warning: `the verification failed for ${failures[0]}` };
+    if (isWhole && backup?.metadata.uid === entry.uid)
+      await call.context.writer().status(resources.backups, backup, result);
+  } catch (error) {
+    report({ kind: 'failed', text: messageOf(error) });
+  }
+  report({ kind: 'finished' });
+  response.end();
+  return reply;
+}
+
+/** Opens or creates the repository of a target before it is saved, and tries it on every ready node. */
+async function probe(context: BackupContext, body: unknown, signal: AbortSignal): Promise<unknown> {
+  const { cache, runOnNode, world } = context.dependencies;
+  const {
+    credentials = {},
+    password,
+    readOnly,
+    repositoryId: knownId,
+    url,
+  } = (body ?? {}) as Readonly<Record<string, unknown>>;
+  if (typeof url !== 'string' || targetUrlError(url) !== undefined)
+    throw new Error(`url: ${targetUrlError('')}, got ${JSON.stringify(url)}`);
+  if (typeof password !== 'string' || password === '') throw new Error('password: must not be empty');
+  if (!Object.values(credentials ?? 0).every((value) => typeof value === 'string'))
+    throw new Error('credentials: must have only strings');
+  const target = new OpenedTarget(
+    '',
+    { url, password, credentials: { ...(credentials as object) } },
+    context.restic,
+    signal,
+  );
+  const repositoryId = await target.open(typeof knownId === 'string' ? knownId : undefined, {
+    mayCreate: readOnly !== true,
+  });
+  const nodes = cache.of(resources.nodes).list().filter(isNodeReady);
+  if (readOnly === true || nodes.length === 0) return { repositoryId, warnings: [] };
+  // Nodes never get the password of the repository `cluster`, so they are tried with another one.
+  await target.prepareVolumes(probeNamespace);
+  const repository = target.nodeAccess(probeNamespace);
+  const expected = await target.volumes(probeNamespace).id();
+  const late = new AbortController();
+  using _timeout = world.timers.after(probeTimeoutMs, () => late.abort(new Error('no answer in time')));
+  const warnings = await Promise.all(
+    nodes.map(async ({ metadata: { name } }) => {
+      const found = await runOnNode(name, { kind: 'probe', repository }, AbortSignal.any([signal, late.signal])).catch(
+        (error: unknown) => error,
+      );
+      const why =
+        typeof found === 'string' ? 'it sees another repository' : messageOf(found).replace(`node ${name}: `, '');
+      return found === expected
+        ? []
+        : [`the volumes of node ${name} cannot be backed up: ${why}${target.sharingAdvice}`];
+    }),
+  );
+  return { repositoryId, warnings: warnings.flat() };
+}
+
+/** No namespace can have this name. */
+const probeNamespace = '_probe';

@@ -1,0 +1,184 @@
+import {
+  type ApiObject,
+  awaitsRestore,
+  type BackupTarget,
+  backupExcludeAnnotation,
+  directoryCreatedAnnotation,
+  isFinalPhase,
+  type Kind,
+  localVolumeLocation,
+  type PersistentVolume,
+  type PersistentVolumeClaim,
+  resources,
+  restoreFromAnnotation,
+  type Stored,
+  withoutVolumeState,
+} from '@berth/api';
+import { storageKey, storageRange } from '@berth/registry';
+import { type KeyRange, type KeyValue, type Operation, prefixRange } from '@berth/store';
+import type { World } from '@berth/world';
+import { revoke } from '../authn/identity-records.ts';
+import { parsed } from '../cluster/stored-settings.ts';
+import type { CatalogEntry, Manifest } from './backup-catalog.ts';
+import { signedSource } from './backup-contents.ts';
+import type { OpenedTarget } from './opened-target.ts';
+
+export interface ClusterRestore {
+  /** As the user has named it now. */
+  readonly target: OpenedTarget;
+  readonly entry: CatalogEntry;
+  readonly manifest: Manifest;
+  /** The nodes still exist, with their volumes and containers. */
+  readonly keepsNodes: boolean;
+  readonly world: Pick<World, 'clock' | 'random'>;
+  /** Receives what the user has to know. */
+  readonly note: (text: string) => void;
+}
+
+/** The restored state, and the changes to it. */
+class StateChanges {
+  readonly operations: Operation[] = [];
+  readonly #valuesIn: (range: KeyRange) => readonly KeyValue[];
+
+  constructor(valuesIn: (range: KeyRange) => readonly KeyValue[]) {
+    this.#valuesIn = valuesIn;
+  }
+
+  list<T extends ApiObject>(kind: Kind<T>): readonly Stored<T>[] {
+    return this.#valuesIn(storageRange(kind)).map((kv) => parsed<Stored<T>>(kv));
+  }
+
+  put<T extends ApiObject>(kind: Kind<T>, object: Stored<T>): void {
+    this.operations.push({
+      kind: 'put',
+      key: storageKey(kind, object.metadata),
+      value: Buffer.from(JSON.stringify(object)),
+    });
+  }
+
+  delete<T extends ApiObject>(kind: Kind<T>, object: Stored<T>): void {
+    this.operations.push({ kind: 'delete', from: storageKey(kind, object.metadata) });
+  }
+
+  deleteRange(range: KeyRange): void {
+    this.operations.push({ kind: 'delete', ...range });
+  }
+}
+
+/** The changes that turn the state in a backup into a cluster that new machines can join. */
+export function restoredClusterChanges(
+  restore: ClusterRestore,
+  valuesIn: (range: KeyRange) => readonly KeyValue[],
+): readonly Operation[] {
+  const state = new StateChanges(valuesIn);
+  const targetName = resetBackups(state, restore);
+  if (!restore.keepsNodes) {
+    removeNodes(state, restore);
+    unbindClaims(state, restore, targetName);
+  }
+  return state.operations;
+}
+
+/** Returns the name of the target that the backup was made to. */
+function resetBackups(state: StateChanges, { entry, keepsNodes, target }: ClusterRestore): string {
+  const backups = state.list(resources.backups);
+  const name = backups.find(({ metadata }) => metadata.uid === entry.uid)?.spec.target ?? 'default';
+  for (const backup of backups)
+    if ((backup.status?.phase ?? 'Running') === 'Running') state.delete(resources.backups, backup);
+  // The original cluster may still run, and a rehearsal must not remove its backups.
+  for (const each of state.list(resources.backupTargets)) {
+    const url = each.metadata.name === name ? target.access.url : each.spec.url;
+    const spec: BackupTarget['spec'] = { ...each.spec, url, ...(keepsNodes ? {} : { readOnly: true }) };
+    state.put(resources.backupTargets, { ...each, spec });
+  }
+  return name;
+}
+
+function removeNodes(state: StateChanges, { world }: ClusterRestore): void {
+  for (const { metadata } of state.list(resources.nodes))
+    state.operations.push(revoke({ kind: 'node', name: metadata.name }, { struckMs: world.clock.wallMs() }));
+  for (const kind of [resources.nodes, resources.csiNodes, resources.volumeAttachments])
+    state.deleteRange(storageRange(kind));
+  state.deleteRange(storageRange(resources.leases, 'kube-node-lease'));
+  state.deleteRange(prefixRange('/berth/allocations/pod-cidrs/'));
+  for (const pod of state.list(resources.pods)) {
+    const { deletionTimestamp, ownerReferences = [] } = pod.metadata;
+    const { nodeName, ...spec } = pod.spec;
+    if (nodeName === undefined || isFinalPhase(pod.status?.phase)) continue;
+    const { qosClass } = pod.status ?? {};
+    if (deletionTimestamp !== undefined || ownerReferences.some(({ controller }) => controller))
+      state.delete(resources.pods, pod);
+    else state.put(resources.pods, { ...pod, spec, status: { phase: 'Pending', ...(qosClass && { qosClass }) } });
+  }
+}
+
+/** Each claim gets a new volume on the node of its first pod, which is filled before that pod starts. */
+function unbindClaims(state: StateChanges, restore: ClusterRestore, targetName: string): void {
+  const { entry, manifest, note, world } = restore;
+  const target = restore.target.named(targetName);
+  const claims = new Map(state.list(resources.persistentVolumeClaims).map((claim) => [claim.metadata.uid, claim]));
+  for (const volume of state
+    .list(resources.persistentVolumes)
+    .filter((each) => localVolumeLocation(each) !== undefined)) {
+    const claim = claims.get(volume.spec?.claimRef?.uid ?? '');
+    const { name = '', namespace = '', uid } = claim?.metadata ?? {};
+    const saved = manifest.volumes.find(({ claimUid }) => claimUid === uid);
+    if (claim !== undefined && saved === undefined && !isDispensable(claim, volume)) {
+      note(
+        `the data of claim ${namespace}/${name} is not in this backup, so its pods will wait: delete the claim, and restore it from another backup`,
+      );
+      continue;
+    }
+    state.delete(resources.persistentVolumes, volume);
+    if (claim === undefined) {
+      note(`volume ${volume.metadata.name} had no claim, so it is not in the backup`);
+      continue;
+    }
+    if (claim.metadata.deletionTimestamp !== undefined || isEphemeral(claim)) {
+      state.delete(resources.persistentVolumeClaims, claim);
+      continue;
+    }
+    const destination = {
+      claim: name,
+      id: world.random.uuid(),
+      namespaceUid: manifest.namespaces[namespace] ?? '',
+      replaces: '',
+    };
+    const source =
+      saved === undefined
+        ? claim.metadata.annotations?.[restoreFromAnnotation]
+        : signedSource(target, entry, saved, destination);
+    const annotations = {
+      ...withoutVolumeState(claim.metadata.annotations),
+      ...(source && { [restoreFromAnnotation]: source }),
+    };
+    const { volumeName: _volumeName, ...spec } = claim.spec ?? {};
+    state.put(resources.persistentVolumeClaims, {
+      ...claim,
+      metadata: { ...claim.metadata, annotations },
+      spec,
+      status: { phase: 'Pending' },
+    });
+    const storageClass = state
+      .list(resources.storageClasses)
+      .find(({ metadata }) => metadata.name === claim.spec?.storageClassName);
+    if (volume.spec?.persistentVolumeReclaimPolicy === 'Retain' && storageClass?.reclaimPolicy !== 'Retain')
+      note(`the new volume of claim ${namespace}/${name} gets the reclaim policy of its class: set it to Retain again`);
+  }
+}
+
+function isEphemeral({ metadata }: PersistentVolumeClaim): boolean {
+  return metadata.ownerReferences?.some(({ controller, kind }) => kind === 'Pod' && controller === true) === true;
+}
+
+/** Whether the volume was left out on purpose, or had no data of its own. */
+function isDispensable(claim: PersistentVolumeClaim, volume: PersistentVolume): boolean {
+  const { annotations, deletionTimestamp } = claim.metadata;
+  const isEmpty = volume.metadata.annotations?.[directoryCreatedAnnotation] === undefined || awaitsRestore(volume);
+  return (
+    isEmpty ||
+    isEphemeral(claim) ||
+    deletionTimestamp !== undefined ||
+    annotations?.[backupExcludeAnnotation] === 'true'
+  );
+}

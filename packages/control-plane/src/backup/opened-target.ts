@@ -1,0 +1,159 @@
+import { createHmac } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import {
+  type BackupTarget,
+  clusterBackupNamespace,
+  mayUseTarget,
+  type RestoreSource,
+  resources,
+  targetLocation,
+} from '@berth/api';
+import type { ObjectCache } from '@berth/registry';
+import { Repository, type RepositoryAccess, ResticError, type ResticHost } from '@berth/restic';
+import { type CatalogEntry, catalogUrl, entriesOf, type SavedVolume, volumesUrl } from './backup-catalog.ts';
+
+/** A backup target with its password and credentials. Its operations stop when the signal is aborted. */
+export class OpenedTarget {
+  readonly name: string;
+  readonly access: RepositoryAccess;
+  /** The repository `cluster`. Only servers get its password. */
+  readonly catalog: Repository;
+  readonly #host: ResticHost;
+  readonly #signal: AbortSignal;
+
+  constructor(name: string, access: RepositoryAccess, host: ResticHost, signal: AbortSignal) {
+    this.name = name;
+    this.access = access;
+    this.catalog = new Repository(host, { ...access, url: catalogUrl(access.url) }, signal);
+    this.#host = host;
+    this.#signal = signal;
+  }
+
+  named(name: string): OpenedTarget {
+    return new OpenedTarget(name, this.access, this.#host, this.#signal);
+  }
+
+  get isDirectory(): boolean {
+    return targetLocation(this.access.url)?.kind === 'directory';
+  }
+
+  /** Why a directory may work on one machine and not on another; empty for other targets. */
+  get sharingAdvice(): string {
+    return this.isDirectory
+      ? `. A directory target must be the same file system on every server and node: mount it at ${this.access.url} everywhere, or use SFTP or S3`
+      : '';
+  }
+
+  /**
+   * Returns the ID of the repository `cluster`. It is created only if no ID is known, so that an unmounted disk or
+   * another machine's directory of the same name never gets a second one.
+   */
+  async open(knownId: string | undefined, { mayCreate }: { readonly mayCreate: boolean }): Promise<string> {
+    const id = await this.catalog.id().catch(unless('no-repository'));
+    if (id !== undefined && (knownId ?? id) === id) return id;
+    const { url } = this.catalog.access;
+    if (id !== undefined || knownId !== undefined)
+      throw new Error(
+        `${url} ${id === undefined ? 'has no repository' : 'has another repository than before'}${this.sharingAdvice}. To start a new repository, delete the BackupTarget and set it again`,
+      );
+    if (!mayCreate) throw new Error(`there is no repository at ${url}`);
+    if (this.isDirectory && !existsSync(this.access.url))
+      throw new Error(`the directory ${this.access.url} does not exist: create or mount it`);
+    return await this.catalog.create();
+  }
+
+  async entries(): Promise<readonly CatalogEntry[]> {
+    return entriesOf(await this.catalog.snapshots(), this.name);
+  }
+
+  /** The repository of a namespace's volumes, opened with the target's password. */
+  volumes(namespace: string): Repository {
+    return new Repository(this.#host, { ...this.access, url: volumesUrl(this.access.url, namespace) }, this.#signal);
+  }
+
+  /** What a node gets: a second password, which opens the volumes of this namespace and nothing else. */
+  nodeAccess(namespace: string): RepositoryAccess {
+    return { ...this.volumes(namespace).access, password: this.#digest(['volumes', namespace]) };
+  }
+
+  /** Checks the repository of a namespace's volumes. Creates it, or adds the nodes' password, if necessary. */
+  async prepareVolumes(namespace: string): Promise<void> {
+    const forNodes = this.nodeAccess(namespace);
+    const own = this.volumes(namespace);
+    try {
+      await new Repository(this.#host, forNodes, this.#signal).check();
+    } catch (error) {
+      if (!(error instanceof ResticError) || !['no-repository', 'wrong-password'].includes(error.failure)) throw error;
+      if (error.failure === 'no-repository') await own.create();
+      else await own.check();
+      await own.addPassword(forNodes.password);
+    }
+  }
+
+  /** Rejects unless the repository of the namespace is intact and has these copies. It does not read their data. */
+  async checkVolumes(namespace: string, volumes: readonly SavedVolume[]): Promise<void> {
+    const repository = this.volumes(namespace);
+    await repository.check();
+    const ids = new Set((await repository.snapshots()).map(({ id }) => id));
+    const lost = volumes.find(({ snapshot }) => !ids.has(snapshot));
+    if (lost !== undefined)
+      throw new Error(
+        `the repository ${repository.access.url} is damaged: the snapshot of claim ${lost.claim} is missing`,
+      );
+  }
+
+  /** Anyone who may write a claim can annotate it, so a source counts only for the claim that a server signed it for. */
+  signature(source: Omit<RestoreSource, 'signature'>, namespaceUid: string, claim: string): string {
+    const { backupUid, bytes, directory, id, namespace, replaces, snapshot } = source;
+    return this.#digest([
+      'restore',
+      namespaceUid,
+      claim,
+      id,
+      backupUid,
+      namespace,
+      snapshot,
+      directory,
+      bytes,
+      replaces,
+    ]);
+  }
+
+  #digest(parts: readonly unknown[]): string {
+    return createHmac('sha256', this.access.password).update(JSON.stringify(parts)).digest('hex');
+  }
+}
+
+function unless(failure: ResticError['failure']): (error: unknown) => undefined {
+  return (error) => {
+    if (error instanceof ResticError && error.failure === failure) return undefined;
+    throw error;
+  };
+}
+
+/** The target, if the namespace may use it. Without a namespace, any target is found. */
+export function findTarget(cache: Pick<ObjectCache, 'of'>, name: string, namespace?: string): BackupTarget {
+  const target = cache.of(resources.backupTargets).get(name);
+  if (target === undefined)
+    throw new Error(
+      `there is no backup target ${JSON.stringify(name)}: an administrator sets one with "berth backup target set"`,
+    );
+  if (namespace !== undefined && !mayUseTarget(target, namespace))
+    throw new Error(
+      `the namespace ${namespace} may not use the backup target ${name}: an administrator can add it to spec.namespaces`,
+    );
+  return target;
+}
+
+export function accessOf(
+  cache: Pick<ObjectCache, 'of'>,
+  { spec: { secretName, url } }: BackupTarget,
+): RepositoryAccess {
+  const key = `${clusterBackupNamespace}/${secretName}`;
+  const data = Object.entries(cache.of(resources.secrets).get(key)?.data ?? {});
+  const { password = '', ...credentials } = Object.fromEntries(
+    data.map(([name, value]) => [name, Buffer.from(value, 'base64').toString().trim()]),
+  );
+  if (password === '') throw new Error(`the Secret ${key} of the backup target is missing, or has no key "password"`);
+  return { url, password, credentials };
+}

@@ -1,0 +1,39 @@
+import { parseTime, resources } from '@berth/api';
+import { saveSnapshot } from '@berth/store';
+import { Gauge } from 'prom-client';
+import { BackupContext } from '../backup/backup-context.ts';
+import type { RunOnNode } from '../backup/node-tasks.ts';
+import type { ServerContext } from './server-context.ts';
+import type { ServerState } from './server-state.ts';
+
+/** What the routes and the leader's loop need for backups. Forks have neither. */
+export function openBackups(
+  { dataDirectory, log, metrics, world }: ServerContext,
+  { cache, group, newest, registry }: ServerState,
+  runOnNode: RunOnNode,
+): BackupContext {
+  new Gauge({
+    name: 'berth_backup_last_success_timestamp_seconds',
+    help: 'Unix time at which the last complete backup of a BackupSchedule began; 0 if there is none.',
+    labelNames: ['namespace', 'schedule'],
+    registers: [metrics],
+    collect() {
+      this.reset();
+      for (const { metadata, status } of cache.of(resources.backupSchedules).list())
+        this.set(
+          { namespace: metadata.namespace ?? '', schedule: metadata.name },
+          (parseTime(status?.lastSuccessfulTime ?? '') ?? 0) / 1_000,
+        );
+    },
+  });
+  return new BackupContext({
+    cache,
+    registry,
+    catchUp: newest,
+    runOnNode,
+    saveState: group && ((file) => saveSnapshot(group.snapshot('linearizable'), file)),
+    dataDir: dataDirectory.dataDir,
+    world,
+    log,
+  });
+}

@@ -1,0 +1,176 @@
+import { existsSync } from 'node:fs';
+import { mkdir, rename, statfs, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { checkDnsSubdomain, unreachable } from '@berth/api';
+import { byteSize, type CopiedVolume, Repository, type ResticHost, type VolumeTask } from '@berth/restic';
+import { KeyedMutex } from '../concurrency/keyed-mutex.ts';
+import { undefinedIfMissing } from '../host/atomic-file.ts';
+import type { PodDirectories } from '../volume/pod-directories.ts';
+import type { VolumeDisk } from '../volume/volume-disk.ts';
+import { BackupHooks, type BackupHooksOptions, usesClaim } from './backup-hooks.ts';
+
+export interface VolumeTasksOptions extends Omit<BackupHooksOptions, 'directory'> {
+  readonly directories: PodDirectories;
+  readonly disk: Pick<VolumeDisk, 'mark' | 'require'>;
+  readonly restic: ResticHost;
+  /** For the agent's own records. */
+  readonly dataDir: string;
+  /** Removes a directory that pods have written to, if it exists. */
+  readonly removeTree: (path: string) => Promise<unknown>;
+  /** Writes the file system of a path to disk. */
+  readonly sync: (path: string) => Promise<unknown>;
+  /** Makes the files of a restored volume count against its quota. */
+  readonly applyQuota: (path: string) => Promise<void>;
+}
+
+type Task<Kind> = Extract<VolumeTask, { readonly kind: Kind }>;
+
+export interface TaskContext {
+  readonly signal: AbortSignal;
+  readonly progress: (text: string) => void;
+}
+
+/** No volume has a name that begins with a dot. */
+const verificationName = '.verify-backup';
+/** A restore that would leave less space on the disk is refused. */
+const spareBytes = 64 * 2 ** 20;
+
+/** Copies the local volumes of this node to and from restic repositories. */
+export class VolumeTasks {
+  readonly #options: VolumeTasksOptions;
+  readonly #hooks: BackupHooks;
+  /** A new attempt waits for the interrupted one, so that the hooks of a pod never overlap. */
+  readonly #mutex = new KeyedMutex();
+  readonly #recovered: Promise<unknown>;
+
+  constructor(options: VolumeTasksOptions) {
+    this.#options = options;
+    this.#hooks = new BackupHooks({ ...options, directory: join(options.dataDir, 'backup-hooks') });
+    this.#recovered = this.#hooks
+      .recover()
+      .then(() => this.#remove(options.directories.persistentVolume(verificationName)))
+      .catch(() => undefined);
+  }
+
+  async run(task: VolumeTask, context: TaskContext): Promise<unknown> {
+    await this.#recovered;
+    if (task.kind === 'probe') return await this.#repository(task, context).id();
+    await this.#options.disk.require();
+    switch (task.kind) {
+      case 'backup':
+        return await this.#mutex.run(`namespace ${task.namespace}`, () => this.#backup(task, context));
+      case 'verify':
+        return await this.#mutex.run(verificationName, () => this.#verify(task, context));
+      case 'stage':
+        return await this.#mutex.run(task.directory, () => this.#stage(task, context));
+      case 'commit':
+        return await this.#mutex.run(task.directory, () => this.#commit(task));
+      case 'discard':
+        return await this.#mutex.run(task.directory, () => this.#remove(this.#staging(task.directory)));
+      default:
+        return unreachable(task);
+    }
+  }
+
+  async #backup(task: Task<'backup'>, context: TaskContext): Promise<readonly CopiedVolume[]> {
+    const { directories } = this.#options;
+    const repository = this.#repository(task, context);
+    const pathOf = (directory: string): string => directories.persistentVolume(checked(directory));
+    const absent = task.volumes.find(({ directory }) => !existsSync(directories.own(pathOf(directory))));
+    if (absent !== undefined) throw new Error(`the directory ${pathOf(absent.directory)} is missing`);
+    context.progress('running the pre-backup hooks');
+    const claims = task.volumes.map(({ claim }) => claim);
+    return await this.#hooks.around(task.namespace, claims, context.signal, async () => {
+      const copied: CopiedVolume[] = [];
+      for (const { claim, directory } of task.volumes) {
+        context.progress('copying');
+        const tags = [...task.tags, `claim=${claim}`];
+        const copy = await repository.backup(pathOf(directory), {
+          tags,
+          isUntrusted: true,
+          onProgress: context.progress,
+        });
+        copied.push({ ...copy, claim, directory });
+      }
+      context.progress('running the post-backup hooks');
+      return copied;
+    });
+  }
+
+  async #verify(task: Task<'verify'>, context: TaskContext): Promise<void> {
+    const path = this.#options.directories.persistentVolume(verificationName);
+    await this.#restoreInto(path, task, context);
+    await this.#remove(path);
+  }
+
+  async #stage(task: Task<'stage'>, context: TaskContext): Promise<void> {
+    const { directories, disk } = this.#options;
+    const path = this.#staging(task.directory);
+    const marker = directories.own(join(path, `complete-${checked(task.id)}`));
+    if (existsSync(marker)) return;
+    await disk.mark();
+    await this.#restoreInto(path, task, context);
+    await rename(directories.own(join(path, 'files', task.saved)), directories.own(join(path, 'new')));
+    await this.#options.sync(path);
+    await writeFile(marker, '', { flush: true });
+  }
+
+  /** Can be repeated after an interruption at any point. */
+  async #commit({ claim, directory, id, namespace }: Task<'commit'>): Promise<void> {
+    const { directories, runningPods } = this.#options;
+    const staging = this.#staging(directory);
+    const own = (name: string): string => directories.own(join(staging, name));
+    if (!existsSync(own(`complete-${checked(id)}`))) throw new Error('the restored files are not complete');
+    const user = runningPods().find((running) => usesClaim(running, namespace, [claim]));
+    if (user !== undefined) throw new Error(`pod ${user.pod.metadata.name} still uses the volume`);
+    const volume = directories.persistentVolume(directory);
+    if (existsSync(own('new'))) {
+      await rename(directories.own(volume), own('old')).catch(undefinedIfMissing);
+      await rename(own('new'), directories.own(volume));
+    }
+    await this.#options.sync(staging);
+    await this.#remove(staging);
+    await this.#options.applyQuota(volume);
+  }
+
+  /** Only root can enter `path`, so nothing interferes with restic. It is removed if the restore fails. */
+  async #restoreInto(path: string, task: Task<'stage' | 'verify'>, context: TaskContext): Promise<void> {
+    const own = this.#options.directories.own(path);
+    await this.#remove(path);
+    try {
+      await mkdir(own, { recursive: true, mode: 0o700 });
+      const { bavail, bsize } = await statfs(own);
+      if (bavail * bsize < task.bytes + spareBytes)
+        throw new Error(
+          `the files need ${byteSize(task.bytes)}, but the node has only ${byteSize(bavail * bsize)} free`,
+        );
+      await this.#repository(task, context).restore(task.snapshot, join(path, 'files'), (bytes) =>
+        context.progress(`${byteSize(Math.min(bytes, task.bytes))} of ${byteSize(task.bytes)}`),
+      );
+      if (!existsSync(join(own, 'files', checked(task.saved))))
+        throw new Error(`the snapshot has no directory ${task.saved}`);
+    } catch (error) {
+      await this.#remove(path);
+      throw error;
+    }
+  }
+
+  #repository({ repository }: Task<'backup' | 'probe' | 'stage' | 'verify'>, { signal }: TaskContext): Repository {
+    return new Repository(this.#options.restic, repository, signal);
+  }
+
+  #staging(directory: string): string {
+    return this.#options.directories.restoreStaging(checked(directory));
+  }
+
+  async #remove(path: string): Promise<void> {
+    const own = this.#options.directories.own(path);
+    if (existsSync(own)) await this.#options.removeTree(own);
+  }
+}
+
+function checked(name: string): string {
+  const error = checkDnsSubdomain(name);
+  if (error !== undefined) throw new Error(`${JSON.stringify(name)} is not a valid directory name: ${error}`);
+  return name;
+}

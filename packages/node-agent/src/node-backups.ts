@@ -1,0 +1,57 @@
+import type { RequestListener } from 'node:http';
+import { join } from 'node:path';
+import { messageOf, type World } from '@berth/world';
+import type { AgentOptions } from './agent-options.ts';
+import type { RunningPod } from './backup/backup-hooks.ts';
+import { serveVolumeTask } from './backup/task-endpoint.ts';
+import { VolumeTasks } from './backup/volume-tasks.ts';
+import type { Log } from './logging/log.ts';
+import type { NodeWork } from './node-work.ts';
+import { isMember, isRunningMember } from './pod-model/observed-container.ts';
+import { DirectoryQuota } from './volume/directory-quota.ts';
+
+/** The endpoint through which servers back up and restore the volumes of this node. */
+export function backupEndpoint(options: AgentOptions, work: NodeWork, world: World, log: Log): RequestListener {
+  const { commands, directories, engine } = work.host;
+  const { dataDir, machinePid, runtimeDir } = options;
+  const quota = new DirectoryQuota(commands);
+  const enter = {
+    command: ['nsenter', '--target', String(machinePid), '--mount', '--'],
+    filePrefix: commands.filePrefix,
+  };
+  const tasks = new VolumeTasks({
+    engine,
+    directories,
+    dataDir,
+    log,
+    disk: work.storage.disk,
+    runningPods: () => runningPods(work),
+    removeTree: (path) => work.storage.access.run('remove', path),
+    sync: (path) => commands.runOnHost('sync', ['-f', path]),
+    applyQuota: (path) =>
+      quota
+        .includeFiles(path)
+        .catch((error: unknown) =>
+          log.warn({ path, error: messageOf(error) }, 'restored files do not count against the quota'),
+        ),
+    restic: {
+      world,
+      temporaryDirectory: join(runtimeDir, 'backup'),
+      cacheDirectory: join(dataDir, 'backup-cache'),
+      ...(machinePid === undefined ? {} : { enter }),
+    },
+  });
+  return (request, response) => void serveVolumeTask(tasks, world.timers, request, response);
+}
+
+function runningPods({ containers, podManager }: NodeWork): readonly RunningPod[] {
+  return podManager.pods().flatMap((pod) => {
+    const running = containers
+      .ofPod(pod.metadata.uid ?? '')
+      .filter(isMember)
+      .filter(isRunningMember);
+    return running.length === 0
+      ? []
+      : [{ pod, containers: new Map(running.map(({ id, identity }) => [identity.container, id])) }];
+  });
+}

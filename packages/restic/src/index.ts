@@ -1,0 +1,10 @@
+export { byteSize, Repository, type Snapshot } from './repository.ts';
+export { ResticError } from './restic-error.ts';
+export { credentialKeys, type RepositoryAccess, type ResticHost } from './restic-process.ts';
+export {
+  type CopiedVolume,
+  heartbeatMs,
+  type TaskEvent,
+  type VolumeTask,
+  volumeTaskRequest,
+} from './volume-task.ts';

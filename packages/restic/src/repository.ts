@@ -1,0 +1,219 @@
+import { lstat, readFile } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
+import { resticError } from './restic-error.ts';
+import { type Finished, type Invocation, type RepositoryAccess, type ResticHost, runRestic } from './restic-process.ts';
+
+export interface Snapshot {
+  readonly id: string;
+  readonly timeMs: number;
+  /** The tags of the form `KEY=VALUE`. */
+  readonly tags: Readonly<Record<string, string>>;
+}
+
+export interface StoredCopy {
+  /** restic 0.14 reports only the beginning of the ID. */
+  readonly snapshot: string;
+  readonly files: number;
+  readonly bytes: number;
+}
+
+interface BackupOptions {
+  readonly tags: readonly string[];
+  /** Others can change the directory while it is read. */
+  readonly isUntrusted?: true;
+  readonly onProgress?: (text: string) => void;
+}
+
+/**
+ * Makes restic see the directory through a private read-only mount that follows no symbolic link. Otherwise a pod could
+ * replace a subdirectory with a link while restic walks it, and get files of the host into its backup.
+ */
+const confinement = `
+mount --bind "$1" "$1" && mount -o remount,bind,ro,nosymfollow "$1" &&
+  findmnt -n -o VFS-OPTIONS -T "$1" | tail -n 1 | grep -q nosymfollow ||
+  { echo "the volume cannot be mounted with nosymfollow, which needs Linux 5.10 and util-linux 2.37" >&2; exit 1; }`;
+
+const lockAttemptsMax = 30;
+const lockRetryMs = 10_000;
+const progressMs = 500;
+const reading = ['--no-lock', '--no-cache'];
+
+/** One restic repository. Every method rejects with a `ResticError`, or with the reason of the signal. */
+export class Repository {
+  readonly access: RepositoryAccess;
+  readonly #host: ResticHost;
+  readonly #signal: AbortSignal;
+
+  constructor(host: ResticHost, access: RepositoryAccess, signal: AbortSignal) {
+    this.#host = host;
+    this.access = access;
+    this.#signal = signal;
+  }
+
+  /** Creates the repository and returns its ID. */
+  async create(): Promise<string> {
+    await this.#run({ args: ['init', '--no-cache'] });
+    return await this.id();
+  }
+
+  async id(): Promise<string> {
+    const { output } = await this.#run({ args: ['cat', 'config', ...reading] });
+    return (JSON.parse(output) as { readonly id: string }).id;
+  }
+
+  async addPassword(password: string): Promise<void> {
+    const args = ['key', 'add', '--no-cache', '--user', 'node', '--host', 'berth'];
+    await this.#write({ args, input: `${password}\n` });
+  }
+
+  /** Oldest first. Rejects if one cannot be read, because callers remove data that no snapshot refers to. */
+  async snapshots(): Promise<readonly Snapshot[]> {
+    const finished = await this.#run({ args: ['snapshots', '--json', ...reading] });
+    if (/ignoring|could not load/i.test(finished.errors)) throw this.#error(finished);
+    const found = JSON.parse(finished.output) as { id: string; time: string; tags?: readonly string[] }[] | null;
+    return (found ?? [])
+      .map(({ id, tags = [], time }) => ({
+        id,
+        timeMs: Date.parse(time),
+        tags: Object.fromEntries(tags.map((tag) => tag.split('='))),
+      }))
+      .toSorted((a, b) => a.timeMs - b.timeMs);
+  }
+
+  /** Finds missing and truncated files. It does not read the data. */
+  async check(): Promise<void> {
+    await this.#run({ args: ['check', ...reading] });
+  }
+
+  /** The snapshot contains the directory under its own name, with its owner and mode. */
+  async backup(path: string, { isUntrusted, onProgress, tags }: BackupOptions): Promise<StoredCopy> {
+    const script = `${isUntrusted ? confinement : ''}\ncd "$2" && shift 2 && exec "$@"`;
+    const unshare = ['unshare', '--mount', ...(process.geteuid?.() === 0 ? [] : ['--map-root-user'])];
+    const startedMs = this.#host.world.clock.wallMs();
+    let copy: StoredCopy | undefined;
+    const finished = await this.#write(
+      {
+        wrapper: [...(isUntrusted ? unshare : []), 'sh', '-c', script, 'sh', path, dirname(path)],
+        args: ['backup', '--json', '--host', 'berth', ...this.#caching(), ...tags.map((tag) => `--tag=${tag}`)].concat([
+          '--',
+          basename(path),
+        ]),
+        onLine(line) {
+          const message = backupMessage(line);
+          if (message.message_type === 'status')
+            onProgress?.(`${byteSize(message.bytes_done ?? 0)} of ${byteSize(message.total_bytes ?? 0)}`);
+          const { snapshot_id: snapshot, total_bytes_processed: bytes = 0, total_files_processed: files = 0 } = message;
+          if (snapshot !== undefined) copy = { snapshot, files, bytes };
+        },
+      },
+      (ended) => hasOnlyVanishedFiles(ended, (this.#host.enter?.filePrefix ?? '') + dirname(path), startedMs),
+    );
+    if (copy === undefined) throw this.#error(finished);
+    return copy;
+  }
+
+  /** Restores into `path`, then reads the files again and compares them with the snapshot. */
+  async restore(snapshot: string, path: string, onWritten?: (bytes: number) => void): Promise<void> {
+    using polling = new DisposableStack();
+    // restic 0.14 reports no progress of a restore.
+    const poll = async (pid: number): Promise<void> => {
+      const written = /^wchar: (\d+)/m.exec(await readFile(`/proc/${pid}/io`, 'utf8').catch(() => ''))?.[1];
+      if (written !== undefined && !polling.disposed) onWritten?.(Number(written));
+    };
+    const finished = await runRestic(this.#host, this.access, {
+      args: ['restore', ...reading, '--verify', '--target', path, '--', snapshot],
+      signal: this.#signal,
+      onStart: (pid) => void polling.use(this.#host.world.timers.every(progressMs, () => void poll(pid))),
+    });
+    if (finished.exitCode !== 0) throw resticError(this.access.url, finished.errors, { isRestore: true });
+  }
+
+  /** The content of one text file in a snapshot. */
+  async read(snapshot: string, file: string): Promise<string> {
+    return (await this.#run({ args: ['dump', ...reading, '--', snapshot, file] })).output;
+  }
+
+  /** Removes the snapshots, and all data that no snapshot needs. */
+  async remove(snapshots: readonly string[]): Promise<void> {
+    const command = snapshots.length === 0 ? ['prune'] : ['forget', '--prune'];
+    await this.#write({ args: [...command, ...this.#caching(), '--', ...snapshots] });
+  }
+
+  #caching(): readonly string[] {
+    const { cacheDirectory } = this.#host;
+    return cacheDirectory === undefined ? ['--no-cache'] : ['--cache-dir', cacheDirectory, '--cleanup-cache'];
+  }
+
+  /** Waits for the locks of other processes, and removes those that a killed one has left. */
+  async #write(
+    call: Omit<Invocation, 'signal'>,
+    isAcceptable?: (finished: Finished) => Promise<boolean>,
+  ): Promise<Finished> {
+    for (let attempt = 1; ; attempt += 1) {
+      const finished = await runRestic(this.#host, this.access, { ...call, signal: this.#signal });
+      if (finished.exitCode === 0 || (await isAcceptable?.(finished)) === true) return finished;
+      const error = this.#error(finished);
+      if (error.failure !== 'locked' || attempt === lockAttemptsMax) throw error;
+      if (attempt > 1) await this.#host.world.timers.sleep(lockRetryMs, this.#signal);
+      await this.#run({ args: ['unlock', '--no-cache'] });
+    }
+  }
+
+  async #run(call: Omit<Invocation, 'signal'>): Promise<Finished> {
+    const finished = await runRestic(this.#host, this.access, { ...call, signal: this.#signal });
+    if (finished.exitCode !== 0) throw this.#error(finished);
+    return finished;
+  }
+
+  #error({ errors, exitCode }: Finished): ReturnType<typeof resticError> {
+    return resticError(this.access.url, errors || `exit code ${exitCode}`, { isRestore: false });
+  }
+}
+
+interface BackupMessage {
+  readonly message_type?: string;
+  readonly item?: string;
+  readonly bytes_done?: number;
+  readonly total_bytes?: number;
+  readonly snapshot_id?: string;
+  readonly total_files_processed?: number;
+  readonly total_bytes_processed?: number;
+  /** restic 0.14 reports the error number, and later versions a text. */
+  readonly error?: { readonly Err?: number; readonly message?: string };
+}
+
+function backupMessage(line: string): BackupMessage {
+  try {
+    return { ...(JSON.parse(line.slice(line.indexOf('{'))) as BackupMessage) };
+  } catch {
+    return {};
+  }
+}
+
+/**
+ * Exit code 3 means that some files could not be read. That is normal for files that a running pod has just deleted.
+ * restic 0.14 omits some causes, so a file also counts as deleted if it is missing now or was created again.
+ */
+async function hasOnlyVanishedFiles({ errors, exitCode }: Finished, parent: string, sinceMs: number): Promise<boolean> {
+  const reported = errors
+    .split('\n')
+    .map(backupMessage)
+    .filter(({ error }) => error !== undefined);
+  if (exitCode !== 3 || reported.length === 0) return false;
+  for (const { error: { Err: errno, message = '' } = {}, item = '' } of reported) {
+    if (errno === 2 || message.includes('no such file or directory')) continue;
+    if (errno !== undefined || message !== '' || item.startsWith('/')) return false;
+    const isReplaced = await lstat(join(parent, item)).then(
+      ({ birthtimeMs }) => birthtimeMs >= sinceMs,
+      ({ code }: NodeJS.ErrnoException) => code === 'ENOENT',
+    );
+    if (!isReplaced) return false;
+  }
+  return true;
+}
+
+export function byteSize(bytes: number): string {
+  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
+  const power = Math.min(units.length - 1, Math.floor(Math.log2(Math.max(bytes, 1)) / 10));
+  return `${(bytes / 1024 ** power).toFixed(power === 0 ? 0 : 1)} ${units[power]}`;
+}

@@ -1,0 +1,59 @@
+import { execFile } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { mkdir, readdir, readlink, symlink, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { temporaryDirectory } from '@berth/testing';
+import { realWorld } from '@berth/world';
+import { expect, test } from 'vitest';
+import { Repository, type ResticHost } from '../src/index.ts';
+
+const run = promisify(execFile);
+
+function repositoryIn(directory: string, command: readonly string[] = []): Repository {
+  const host: ResticHost = {
+    world: realWorld,
+    temporaryDirectory: join(directory, 'temporary'),
+    enter: { command, filePrefix: '' },
+  };
+  return new Repository(
+    host,
+    { url: join(directory, 'target'), password: 'p', credentials: {} },
+    new AbortController().signal,
+  );
+}
+
+test('a full target is named at once, and its earlier backup stays restorable', async () => {
+  await using directory = await temporaryDirectory('restic');
+  const { path } = directory;
+  const data = join(path, 'data');
+  await mkdir(data);
+  await symlink('/etc', join(data, 'link'));
+  const repository = repositoryIn(path);
+  await repository.create();
+  const { snapshot } = await repository.backup(data, { tags: [], isUntrusted: true });
+
+  // In a private mount namespace, the directory for data packs is a small file system.
+  const packs = join(path, 'target/data');
+  const script = `cp -a ${packs} ${path}/packs && mount -t tmpfs -o size=1m none ${packs} && cp -a ${path}/packs/. ${packs} && exec "$@"`;
+  const unshare = ['unshare', '--mount', ...(process.geteuid?.() === 0 ? [] : ['--map-root-user'])];
+  await writeFile(join(data, 'large'), randomBytes(3 * 2 ** 20));
+  await expect(repositoryIn(path, [...unshare, 'sh', '-c', script, 'sh']).backup(data, { tags: [] })).rejects.toThrow(
+    `the target ${path}/target is full: add space`,
+  );
+  const count = async (name: string): Promise<number> => (await readdir(join(path, 'target', name))).length;
+  expect([await count('snapshots'), await count('locks'), await readdir(join(path, 'temporary'))]).toEqual([1, 0, []]);
+  await repository.restore(snapshot, join(path, 'restored'));
+  expect(await readdir(join(path, 'restored/data'))).toEqual(['link']);
+  expect(await readlink(join(path, 'restored/data/link'))).toBe('/etc');
+});
+
+test('a machine without restic is told which package to install', async () => {
+  await using directory = await temporaryDirectory('restic');
+  const { stdout: shell } = await run('sh', ['-c', 'command -v sh']);
+  await symlink(shell.trim(), join(directory.path, 'sh'));
+  const repository = repositoryIn(directory.path, ['env', `PATH=${directory.path}`]);
+  await expect(repository.backup(directory.path, { tags: [] })).rejects.toThrow(
+    'restic is not installed: install the package restic',
+  );
+});
