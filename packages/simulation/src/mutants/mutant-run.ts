@@ -68,7 +68,7 @@ export async function runClusterMutants({
   let caught = 0;
   for (const mutant of chosen) {
     const { failed, lines } = await run(mutant, simulation, ['--cluster', '--search', String(seeds)]);
-    const [, seed, invariant] = /^seed (\d+) violates invariant (.+?) at /.exec(lines[0] ?? '') ?? [];
+    const [, seed, invariant] = /^seed (\d+) violates invariant (.+?\)) at /.exec(lines[0] ?? '') ?? [];
     if (seed !== undefined) caught++;
     print(
       `| ${mutant.id} | ${mutant.bug} | ${seed ?? (failed ? 'does not start' : `over ${seeds}`)} | ${invariant ?? '-'} |`,

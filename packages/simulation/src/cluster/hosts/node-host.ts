@@ -1,4 +1,4 @@
-import { hostnameLabel, zoneLabel } from '@berth/api';
+import * as api from '@berth/api';
 import { agentParts } from '@berth/node-agent';
 import { type Host, SimProcess } from '../machine/host.ts';
 import { simulatedRpc } from '../machine/rpc-client.ts';
@@ -12,6 +12,11 @@ export interface RunningAgent {
   readonly config: agentParts.ConfigStore;
   readonly podManager: ReturnType<typeof agentParts.openPodRuntime>['podManager'];
 }
+
+/** The agent subscribes to every section that the API declares, so that all providers run on the servers. */
+const allSections = Object.entries(api).flatMap(([name, value]) =>
+  name.endsWith('Section') && typeof value === 'object' ? [value as api.Section<unknown>] : [],
+);
 
 const ignore = (): undefined => undefined;
 const resolved = async (): Promise<undefined> => undefined;
@@ -76,6 +81,7 @@ export class NodeHost implements ClusterHost {
     const config = new agentParts.ConfigStore();
     const network = new ModelNetwork(containers);
     const sections = new agentParts.NodeSections({ reports, world, log });
+    for (const section of allSections) sections.subscribe(section, resolved);
     const drain = new agentParts.EndpointDrain({ nodeName: scope.nodeName, reports, world });
     const checker = new agentParts.HostHealthChecker(engine, world);
     const { podManager } = agentParts.openPodRuntime({
@@ -133,7 +139,7 @@ export class NodeHost implements ClusterHost {
     const capacity = { cpu: `${this.#environment.scenario.settings.nodeCpuMillis}m`, memory: '16Gi', pods: '110' };
     return {
       name,
-      labels: { [hostnameLabel]: name, [zoneLabel]: zone },
+      labels: { [api.hostnameLabel]: name, [api.zoneLabel]: zone },
       taints: [],
       addresses: [ip],
       capacity,

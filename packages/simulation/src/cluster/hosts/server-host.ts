@@ -53,6 +53,7 @@ export class ServerHost implements ClusterHost {
   readonly #environment: Environment;
   readonly #random: SeededRandom;
   #starts = 0;
+  #hasRun = false;
   process: SimProcess | undefined;
   /** Undefined while the server is down or starting. */
   running: RunningServer | undefined;
@@ -91,6 +92,7 @@ export class ServerHost implements ClusterHost {
   }
 
   kill(): void {
+    this.#hasRun = true;
     this.process?.kill();
     this.process = undefined;
     this.running = undefined;
@@ -131,7 +133,8 @@ export class ServerHost implements ClusterHost {
       sessions: directory,
       usage,
       timings: { lostPodLifetimeMs: scenario.settings.lostPodLifetimeMs },
-      agentsExpectedFromMs: world.clock.monotonicMs() + 2 * defaultTimings.newLeaderGraceMs,
+      // As in a real server, except that the first start counts as long ago, so that early faults are noticed.
+      agentsExpectedFromMs: world.clock.monotonicMs() + (this.#hasRun ? 2 * defaultTimings.newLeaderGraceMs : 0),
     });
     if (process.isAlive) this.running = { store: embedded, core };
   }

@@ -163,6 +163,8 @@ export class Observer implements HostObserver {
     this.hash.add(checksum);
     this.hash.add(this.#virtual.nowMs * 1000);
     const changes = this.state.apply(events, revision);
+    if (this.#cluster !== undefined && changes.some(({ resource }) => resource === resources.nodes.resource))
+      this.#noteOutage(this.#cluster);
     for (const change of changes) {
       const pod =
         change.resource === resources.pods.resource ? (change.after as unknown as StoredPod | undefined) : undefined;

@@ -117,10 +117,10 @@ function drawFaults(random: SeededRandom, settings: Settings, durationMs: number
 /** All nodes lose the servers at once, and return one by one. */
 function switchFailure(random: SeededRandom, nodes: readonly string[]): Step[] {
   const atMs = random.between(3_000, 8_000);
-  const outageMs = random.between(8_000, 20_000);
+  const outageMs = random.between(8_000, 14_000);
   return random.shuffled(nodes).map((name, index) => ({
     atMs,
     fault: { kind: 'cut', hosts: [name], from: 'all' },
-    forMs: outageMs + (index === 0 ? 0 : random.between(2_000, 12_000)),
+    forMs: outageMs + (index === 0 ? 0 : random.between(5_000, 11_000)),
   }));
 }

@@ -90,7 +90,7 @@ function drawWorkload(random: SeededRandom, settings: Settings, kind: Workload['
   if (kind === 'DaemonSet' || kind === 'Job') return common;
   const replicated: Workload = {
     ...common,
-    ...maybe(0.35, { tolerationSeconds: random.between(8, 12) }),
+    ...maybe(0.35, { tolerationSeconds: random.between(6, 8) }),
     ...maybe(0.15, { onePerNode: true }),
     ...maybe(0.3, { minAvailable: random.between(1, 2) }),
   };
