@@ -1,3 +1,4 @@
+import { overlayNetwork } from './isolated/overlay-network.ts';
 import { describe } from 'vitest';
 import { hostLoss } from './isolated/host-loss.ts';
 import { siteLoss } from './isolated/site-loss.ts';
@@ -14,3 +15,4 @@ const cluster = suiteWithCluster(async (each) => {
 describe('slow and lossy links between data centers', () => slowLinks(cluster));
 describe('partition of a data center', () => siteLoss(cluster));
 describe('loss of a host', () => hostLoss(cluster));
+describe('overlay between three sites, one behind NAT', () => overlayNetwork(cluster));

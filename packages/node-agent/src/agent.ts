@@ -11,6 +11,7 @@ import { processLog } from './logging/process-log.ts';
 import { agentInstruments, agentMetrics } from './metrics/agent-metrics.ts';
 import { KubeletPort } from './metrics/kubelet-port.ts';
 import { agentEndpoints, MetricsServer } from './metrics/metrics-server.ts';
+import { registerNetworkMetrics } from './metrics/network-metrics.ts';
 import { bridgeName } from './network/interface-names.ts';
 import { addNodeAddress } from './network/node-bridge.ts';
 import { addressTowards } from './network/own-address.ts';
@@ -112,7 +113,9 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   const containersOf = (uid: string) => work.containers.ofPod(uid);
   const policies = { enforcer: work.network.policies, commands: host.commands, containersOf };
   const backups = backupEndpoint(options, work, world, log);
-  const endpoints = agentEndpoints({ registry: metrics.registry, kubelet, notReady, policies, images, backups });
+  const network = () => work.network.status();
+  registerNetworkMetrics(metrics.registry, network);
+  const endpoints = agentEndpoints({ registry: metrics.registry, kubelet, network, notReady, policies, images, backups });
   const machine = stack.use(openHostLink({ identity: () => identityRef.current, work, endpoints, world, log }));
   stack.use(
     openServerLink({

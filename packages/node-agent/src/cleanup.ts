@@ -20,7 +20,9 @@ import { NftTool } from './network/nft-tool.ts';
 import { closeLoopback } from './network/node-routes.ts';
 import { SharedDirectory } from './network/shared-directory.ts';
 import { readNodeRecord } from './node-record.ts';
+import { removeOverlay } from './overlay/overlay-removal.ts';
 import { type NodeScope, scopeLabels } from './pod-model/container-identity.ts';
+import { deleteAddresses, listPoolAddresses, removePoolRules } from './pool/pool-kernel.ts';
 import { listNames, removeFile } from './volume/files/agent-files.ts';
 import { removeTree } from './volume/files/remove-tree.ts';
 import { MountTool } from './volume/mount-tool.ts';
@@ -116,6 +118,8 @@ async function removeNetwork(
   await leaveNetworkd(commands, bridge);
   await commands.run('ip', ['link', 'delete', 'dev', bridge]).catch(() => undefined);
   const nft = new NftTool(commands, directory);
+  await removeOverlay(commands, nft, scope);
+  await removePoolRules(commands, nft, scope);
   await nft.deleteTable(nodeTableName(scope));
   await nft.deleteTable(policyTableName(scope));
   // Some kernels lack the bridge family.
@@ -123,6 +127,7 @@ async function removeNetwork(
   // The last node of the cluster on this host removes the shared state.
   const shared = SharedDirectory.of(scope.clusterId, commands.filePrefix);
   if (await hasNetworkOwner(shared)) return;
+  await deleteAddresses(commands, await listPoolAddresses(commands, scope.clusterId));
   await closeLoopback(commands);
   await nft.deleteTable(serviceTableName(scope.clusterId));
   await shared.remove();

@@ -1,4 +1,4 @@
-import { hostnameLabel } from '@berth/api';
+import { hostnameLabel, overlayVersionAnnotation } from '@berth/api';
 import type { AgentOptions } from './agent-options.ts';
 import { deviceCapacity } from './device/device-inventory.ts';
 import { diskSpace, nodeSystemInfo } from './node/host-facts.ts';
@@ -27,6 +27,7 @@ export async function describeNode(options: AgentOptions, host: Host, nodeIp: st
       'beta.kubernetes.io/arch': architecture,
       ...options.labels,
     },
+    annotations: { [overlayVersionAnnotation]: '1' },
     taints: options.taints,
     addresses: [nodeIp],
     capacity,

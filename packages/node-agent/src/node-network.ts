@@ -1,5 +1,5 @@
 import type { Node } from '@berth/api';
-import { type Cidr, parseCidr } from '@berth/api';
+import { type AgentNetworkStatus, type Cidr, overlaySection, parseCidr, poolAddressSection } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import type { World } from '@berth/world';
 import { ClusterZone } from './dns/cluster-zone.ts';
@@ -16,10 +16,13 @@ import { HealthCheckPorts } from './network/health-check-ports.ts';
 import { hostAddresses } from './network/host-addresses.ts';
 import { HostPodNetwork } from './network/host-pod-network.ts';
 import type { Host } from './open-host.ts';
+import { Overlay } from './overlay/overlay.ts';
 import type { NodeScope } from './pod-model/container-identity.ts';
 import type { ObservedContainer } from './pod-model/observed-container.ts';
 import type { EventSink } from './pod-model/pod-ports.ts';
 import { PolicyEnforcer } from './policy/policy-enforcer.ts';
+import { PoolAddresses } from './pool/pool-addresses.ts';
+import type { NodeSections } from './session/node-sections.ts';
 
 const retryMs = 1000;
 /** How often to verify our rules and routes, which other programs may remove. */
@@ -34,6 +37,8 @@ export interface NodeNetworkOptions extends Required<Pick<ClusterNetworkOptions,
   readonly nodeIp: string;
   /** The runtime directory, as a path in the agent's mount namespace. */
   readonly runtimeDir: string;
+  readonly dataDir: string;
+  readonly sections: NodeSections;
   readonly world: World;
   readonly log: Log;
   readonly containers: () => readonly ObservedContainer[];
@@ -42,12 +47,15 @@ export interface NodeNetworkOptions extends Required<Pick<ClusterNetworkOptions,
   readonly onApplied: (table: agentV1.NetworkTable) => void;
 }
 
-/** The node's networking: pod interfaces, services, host ports and DNS. */
+/** The node's networking: pod interfaces, the overlay, services, host ports and DNS. */
 export class NodeNetwork implements AsyncDisposable {
   readonly pods: HostPodNetwork;
   readonly cluster: ClusterNetwork;
   readonly policies: PolicyEnforcer;
   readonly #options: NodeNetworkOptions;
+  readonly #overlay: Overlay;
+  readonly #pool: PoolAddresses;
+  readonly #subscriptions = new DisposableStack();
   readonly #stop = new AbortController();
   readonly #checkTimer: Disposable;
   readonly #podCidr = Promise.withResolvers<Cidr>();
@@ -68,17 +76,24 @@ export class NodeNetwork implements AsyncDisposable {
     const { podCidr, serviceCidr, clusterDomain } = identity.settings;
     this.#zone = new ClusterZone(clusterDomain, { services: [] }, nodeIp);
     const hostPortIps = () => (this.cluster.isShared ? [nodeIp] : []);
-    const policies = new PolicyEnforcer({
+    const policies = new PolicyEnforcer({ commands, nft, scope, runtimeDir: options.runtimeDir, containers, world, log });
+    this.policies = policies;
+    const onFirewallReset = () => {
+      this.#overlay.restoreFirewall();
+      this.#pool.restoreFirewall();
+    };
+    this.pods = new HostPodNetwork({
+      onFirewallReset,
+      policies,
       commands,
       nft,
-      scope,
-      runtimeDir: options.runtimeDir,
-      containers,
       world,
       log,
+      scope,
+      hostPortIps,
+      containers,
+      events,
     });
-    this.policies = policies;
-    this.pods = new HostPodNetwork({ commands, nft, world, log, scope, hostPortIps, containers, events, policies });
     this.cluster = new ClusterNetwork({
       commands,
       nft,
@@ -94,6 +109,21 @@ export class NodeNetwork implements AsyncDisposable {
       },
       onSharing: () => this.pods.applyHostPorts(),
     });
+    this.#overlay = new Overlay({
+      ...{ commands, nft, scope, nodeIp, world, log },
+      clusterCidr: parseCidr(podCidr),
+      dataDir: options.dataDir,
+      hadPods: containers().length > 0,
+      report: (facts) => options.sections.report(overlaySection, facts),
+    });
+    this.#pool = new PoolAddresses({ commands, nft, scope, nodeIp, world, log });
+    this.#subscriptions.use(options.sections.subscribe(overlaySection, (entries) => this.#overlay.configure(entries)));
+    this.#subscriptions.use(
+      options.sections.subscribe(poolAddressSection, (entries) => {
+        this.cluster.servePoolAddresses(new Set(entries.keys()));
+        this.#pool.configure(entries);
+      }),
+    );
     this.#checkTimer = world.timers.every(checkIntervalMs, () => this.#check());
   }
 
@@ -101,8 +131,10 @@ export class NodeNetwork implements AsyncDisposable {
     this.#stop.abort();
     this.#checkTimer[Symbol.dispose]();
     this.cluster[Symbol.dispose]();
+    this.#subscriptions.dispose();
     await this.#opening;
     await this.policies[Symbol.asyncDispose]();
+    await Promise.all([this.#overlay[Symbol.asyncDispose](), this.#pool[Symbol.asyncDispose]()]);
     this.#healthChecks?.[Symbol.dispose]();
     await this.#dns?.[Symbol.asyncDispose]();
   }
@@ -115,6 +147,11 @@ export class NodeNetwork implements AsyncDisposable {
   /** Resolves when the node's bridge is set up. */
   get podCidr(): Promise<Cidr> {
     return this.#podCidr.promise;
+  }
+
+  status(): AgentNetworkStatus {
+    const [overlay, pool] = [this.#overlay.status(), this.#pool.status()];
+    return { ...overlay, addresses: pool.addresses, problems: [...overlay.problems, ...pool.problems] };
   }
 
   /** The DNS server address and cluster domain for pods. */
@@ -135,6 +172,7 @@ export class NodeNetwork implements AsyncDisposable {
         await this.policies.open(range);
         await this.pods.open(range);
         this.#podCidr.resolve(range);
+        this.#overlay.open();
         await this.#openHealthChecks();
         await this.#openDns();
         return;
@@ -202,9 +240,12 @@ export class NodeNetwork implements AsyncDisposable {
   async #verify(whole: boolean): Promise<void> {
     const tables = await this.#options.host.nft.tables();
     await this.policies.verify(tables);
+    this.#overlay.verify(tables);
+    this.#pool.verify(tables);
     await this.pods.verify(tables);
     await this.cluster.verify(tables);
     if (!whole) return;
+    this.#overlay.verifyAll();
     await this.pods.verifyAll();
     await this.cluster.verifyAll();
   }

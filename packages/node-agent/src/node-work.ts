@@ -91,7 +91,7 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
   const sections = new NodeSections({ reports, world, log });
   const drain = new EndpointDrain({ nodeName: scope.nodeName, reports, world });
   const network = stack.use(
-    createNetwork(context, containers, (table) => {
+    createNetwork(context, containers, sections, (table) => {
       drain.applied(table);
       podManager.networkChanged();
     }),
@@ -251,6 +251,7 @@ function imagesOf(containers: readonly ObservedContainer[]): readonly string[] {
 function createNetwork(
   { options, host, identity, scope, facts, metrics, reports, reservedAddresses, world, log }: NodeWorkOptions,
   containers: ContainerTable,
+  sections: NodeSections,
   onChange: NodeNetworkOptions['onApplied'],
 ): NodeNetwork {
   const [nodeIp = ''] = facts.addresses;
@@ -260,6 +261,8 @@ function createNetwork(
     scope,
     nodeIp,
     runtimeDir: host.directories.own(options.runtimeDir),
+    dataDir: options.dataDir,
+    sections,
     reservedAddresses,
     world,
     log,

@@ -1,6 +1,7 @@
 import { type ApiObject, kinds as builtInKinds, type Kind, notFound, resourceVersionTooLarge } from '@berth/api';
 import { type Consistency, type Store, StoreError } from '@berth/store';
 import type { World } from '@berth/world';
+import { addressPoolsAdmission } from './admission/address-pools.ts';
 import { Admission } from './admission/admission.ts';
 import type { AdmissionStep } from './admission/admission-step.ts';
 import { annotationAdmission, appArmorAnnotations, type MayOverride } from './admission/annotations.ts';
@@ -176,6 +177,7 @@ function builtInSteps(options: RegistryOptions): readonly AdmissionStep[] {
     defaultStorageClass,
     defaultIngressClass,
     networkSettingsAdmission,
+    addressPoolsAdmission,
     claimExpansion,
     limitRanges,
     newNodeTaint,

@@ -4,6 +4,7 @@ import {
   temporaryDirectory,
 } from '../../../packages/control-plane/test/server/running-server.ts';
 import { agentMetrics } from '../../../packages/node-agent/src/metrics/agent-metrics.ts';
+import { registerNetworkMetrics } from '../../../packages/node-agent/src/metrics/network-metrics.ts';
 import type { PageTable } from '../markdown.ts';
 import { code, type PageRow, type TableSource } from './page-rows.ts';
 
@@ -94,6 +95,16 @@ function scrapeAgent(): Promise<string> {
       counters: async () => ({ denied: [{ namespace: 'a', direction: 'egress', packets: 1 }], spoofedFrames: 1 }),
     },
   });
+  const peer = {
+    node: 'n2',
+    path: 'wireguard',
+    encrypted: true,
+    reachable: true,
+    roundTripMs: 1,
+    lossRatio: 0,
+    mtu: 1420,
+  } as const;
+  registerNetworkMetrics(registry, () => ({ problems: [], peers: [peer], addresses: [{ address: '', pool: '' }] }));
   probes.inc({ kind: 'startup', outcome: 'success' });
   return registry.metrics();
 }

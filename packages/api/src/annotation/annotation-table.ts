@@ -5,6 +5,7 @@ import { dependenciesError } from '../core/v1/pod-dependencies.ts';
 import { nfsOptionsError, volumeHandoverError } from '../core/v1/volume-annotations.ts';
 import { volumePlacementError } from '../core/v1/volume-placement.ts';
 import { engineChecks, engineLimitsText } from '../pod-security/engine-checks.ts';
+import { isIpv4 } from '../text/ip-address.ts';
 import { type AnnotationRule, anyText, integer, matching, nodeLabel, oneOf } from './annotation-rule.ts';
 import { autoRollbackError } from './auto-rollback.ts';
 import { backupRules } from './backup-annotation-rules.ts';
@@ -329,6 +330,26 @@ const clusterRules: readonly AnnotationRule[] = [
   ),
   state('berth.dev/ingress-proxy', ['Node'], "The state and the ports of the node's ingress proxy."),
   state('berth.dev/gateway', ['Service'], 'The Gateway that a Service of the ingress proxy belongs to.'),
+  option(
+    'berth.dev/address-pool',
+    ['Service'],
+    anyText('the name of a pool, or `none`'),
+    'The [pool](load-balancers.md) from which a load balancer gets its address.',
+  ),
+  checked(
+    'berth.dev/public-address',
+    ['Node'],
+    { description: 'an IPv4 address', validate: (text) => (isIpv4(text) ? undefined : 'must be an IPv4 address') },
+    "The address at which other sites reach the node's [tunnels](overlay.md#nat-and-relays).",
+  ),
+  checked('berth.dev/relay', ['Node'], boolean, 'Prefers or excludes the node as a relay of the overlay.'),
+  option('berth.dev/rotate-keys', ['Node'], anyText(), 'Each new value makes the node replace its WireGuard keys.'),
+  state(
+    'berth.dev/network-facts',
+    ['Node'],
+    "The node's public WireGuard keys and subnets, and whether it is behind NAT.",
+  ),
+  state('berth.dev/overlay-version', ['Node'], "The node's agent supports the overlay."),
   state('berth.dev/labels-of-agent', ['Node'], "The labels that came from the agent's flags."),
   state('berth.dev/lost', ['Secret'], 'The key with which the Secret was encrypted is lost.'),
   state('endpoints.kubernetes.io/over-capacity', ['Endpoints'], 'The list of addresses is truncated.'),

@@ -112,6 +112,7 @@ export const plainRules: Readonly<Record<string, readonly PolicyRule[]>> = {
     onPaths('/berth/v1/network/policies'),
     { nonResourceURLs: ['/berth/v1/network/can-reach'], verbs: ['get', 'post'] },
   ],
+  'berth:network-viewer': [onPaths('/berth/v1/network')],
   'system:auth-delegator': [
     on('authentication.k8s.io', ['tokenreviews'], ['create']),
     on('authorization.k8s.io', ['subjectaccessreviews'], ['create']),

@@ -8,6 +8,23 @@ export function networkCommand(network: Command, commands: ObjectCommands): void
   network.description('inspect and configure the pod network');
   policyCommands(network, commands);
   network
+    .command('status [node]')
+    .description('show the path, encryption, round trip and loss between nodes, and the holders of pool addresses')
+    .option('--json', 'print the status as JSON')
+    .action(async (node: string | undefined, { json = false }: { readonly json?: boolean }) =>
+      withClient(async (client) =>
+        (await import('./network-status.ts')).showNetworkStatus(client, terminal, { node, json }),
+      ),
+    );
+  network
+    .command('rotate-keys [nodes...]')
+    .description('replace the WireGuard keys of these nodes, or of all nodes, one node at a time')
+    .action(async (nodes: readonly string[]) =>
+      withClient(async (client) =>
+        (await import('./network-status.ts')).rotateKeys(client, terminal, commands.world, nodes),
+      ),
+    );
+  network
     .command('set [settings...]')
     .description('change and show the settings: overlay=on|off, policies=enforce|audit, ingress=on|explicit|off')
     .action(async (settings: readonly string[]) =>

@@ -31,7 +31,7 @@ import {
   writeState,
 } from './cluster-state.ts';
 import { buildHelloImage, deployHello, helloUrl } from './demo/deploy-hello.ts';
-import type { Fleet, LinkQuality } from './fleet.ts';
+import type { Fleet, LinkQuality, RouterSettings } from './fleet.ts';
 import { blocksInUse, type ClusterNetworks, freeNetworks } from './free-networks.ts';
 import { isolatedFleet } from './isolated/isolated-fleet.ts';
 import { localFleet } from './local-fleet.ts';
@@ -208,12 +208,24 @@ export async function freeze(context: DevContext, name: string, wanted: 'frozen'
 export async function link(context: DevContext, from: number, to: number, quality: LinkQuality): Promise<void> {
   await using _ = await clusterLock(context);
   const { plan } = stateOf(context);
-  for (const site of [from, to]) {
+  expectDataCenters(plan, [from, to]);
+  if (from === to) throw new Error('a link requires two different data centers');
+  await fleetOf(context, plan).link(from, to, quality);
+}
+
+export async function router(context: DevContext, change: Partial<RouterSettings>): Promise<void> {
+  await using _ = await clusterLock(context);
+  const { plan } = stateOf(context);
+  if (Object.keys(change).length === 0) throw new Error('specify --pod-routes or --nat');
+  expectDataCenters(plan, change.natDataCenters ?? []);
+  await fleetOf(context, plan).router(change);
+}
+
+function expectDataCenters(plan: ClusterPlan, sites: readonly number[]): void {
+  for (const site of sites) {
     if (site < 1 || site > plan.dataCenters)
       throw new Error(`the data center must be a number from 1 to ${plan.dataCenters}, got ${site}`);
   }
-  if (from === to) throw new Error('a link requires two different data centers');
-  await fleetOf(context, plan).link(from, to, quality);
 }
 
 export function stateOf(context: DevContext): ClusterState {

@@ -9,6 +9,18 @@ export interface LinkQuality {
   /** Packet loss in each direction, 0 to 100. */
   readonly lossPercent: number;
   readonly cut: boolean;
+  /** The cut or loss affects only packets from the first data center to the second. */
+  readonly isOneWay?: boolean;
+  /** Larger UDP packets are dropped without an ICMP error, and TCP connections are limited to this size. */
+  readonly mtu?: number;
+}
+
+/** How the router between data centers behaves. */
+export interface RouterSettings {
+  /** Whether it has routes to the pods of all nodes. */
+  readonly routesPods: boolean;
+  /** The data centers whose nodes are behind NAT. Their servers stay reachable, as if their ports were forwarded. */
+  readonly natDataCenters: readonly number[];
 }
 
 /**
@@ -36,6 +48,8 @@ export interface Fleet {
   freeze(host: HostPlan): Promise<void>;
   thaw(host: HostPlan): Promise<void>;
   link(from: number, to: number, quality: LinkQuality): Promise<void>;
+  /** Changes the given settings and keeps the others. */
+  router(change: Partial<RouterSettings>): Promise<void>;
   /** Routes each node's pod CIDR, once the CIDRs have been allocated. */
   nodesKnown(podCidrs: Readonly<Record<string, string>>): Promise<void>;
   /**

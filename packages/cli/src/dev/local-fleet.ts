@@ -50,6 +50,7 @@ export function localFleet(plan: ClusterPlan, directory: DevDirectory): Fleet {
     freeze: (host) => onContainers(host, 'pause'),
     thaw: (host) => onContainers(host, 'unpause'),
     link: () => Promise.reject(new Error(`a link between data centers ${needsIsolation}`)),
+    router: () => Promise.reject(new Error(`a router between data centers ${needsIsolation}`)),
     nodesKnown: async () => {},
     async remove({ keepData }) {
       // Load the large package lazily, so that other commands start faster.

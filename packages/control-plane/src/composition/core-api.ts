@@ -13,6 +13,7 @@ import { browserSessionStore } from '../browser/session-store.ts';
 import { serverRoutes } from '../cluster/server-routes.ts';
 import { clusterHealthRoutes } from '../health/cluster-health-routes.ts';
 import type { ControlPlaneMonitor } from '../health/control-plane-monitor.ts';
+import { networkStatusRoute } from '../overlay/network-status-route.ts';
 import { type ApiServer, createApiServer } from '../rest/api-server.ts';
 import type { HandlerDependencies } from '../rest/handler-dependencies.ts';
 import { customMetricsRoutes } from '../rest/metrics/custom-metrics-routes.ts';
@@ -91,6 +92,7 @@ function coreRoutes(app: FastifyInstance, server: HandlerDependencies, core: Cor
     kinds: registry.kinds,
     pods: cache.of(resources.pods),
   });
+  networkStatusRoute(app, { cache, openStream: server.openStream, world });
   issuerRoutes(app, { tokens, apiAddress: self.apiAddress });
   placementRoutes(app, server, new PlacementQuestions({ cache, schedulers, timers }));
   app.get('/metrics', async (_request, reply) => reply.type(metrics.contentType).send(await metrics.metrics()));

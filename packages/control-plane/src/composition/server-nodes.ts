@@ -19,6 +19,7 @@ import { checkHealthHandler } from '../health/health-rpc.ts';
 import { clockCheck } from '../health/server-checks.ts';
 import type { OpenStream } from '../http/stream-port.ts';
 import type { OpenTunnel } from '../http/tunnel-port.ts';
+import { writeNetworkFacts } from '../overlay/network-facts-writer.ts';
 import type { UsageDirectory } from '../usage/usage-directory.ts';
 import { openGatewayCore } from './gateway-core.ts';
 import type { ServerContext } from './server-context.ts';
@@ -78,6 +79,8 @@ export async function openNodes(
     starting,
   );
   monitor.add(clockCheck(clocks));
+  const isConnected = (nodeName: string) => gateway.hasSession(nodeName);
+  starting.use(writeNetworkFacts({ cache, registry, reports: gateway.feeds.reports, isConnected, world, log }));
   starting.use(certificate.onChange(() => clients.reconnect()));
   const exchange = new StreamExchange(world);
   const { apiAddress } = self;

@@ -13,12 +13,17 @@ export type NodeAddresses = ReadonlyMap<string, string>;
 export function nodeAddresses(nodes: readonly Stored<Node>[]): NodeAddresses {
   return new Map(
     nodes.flatMap((node): [string, string][] => {
-      const address = node.status?.addresses?.find(({ type }) => type === 'InternalIP')?.address;
+      const address = balancingAddress(node);
       const isReady = findCondition(node.status?.conditions, 'Ready')?.status === 'True';
-      const isExcluded = node.metadata.labels?.[excludedLabel] !== undefined;
-      return address === undefined || !isReady || isExcluded || isDeleting(node) ? [] : [[node.metadata.name, address]];
+      return address === undefined || !isReady ? [] : [[node.metadata.name, address]];
     }),
   );
+}
+
+/** Undefined if load balancers must not use the node. */
+export function balancingAddress(node: Stored<Node>): string | undefined {
+  if (node.metadata.labels?.[excludedLabel] !== undefined || isDeleting(node)) return undefined;
+  return node.status?.addresses?.find(({ type }) => type === 'InternalIP')?.address;
 }
 
 /** `localTo` holds the slices of a Service that is served only by nodes with one of its endpoints. */
@@ -33,7 +38,7 @@ export function ingressAddresses(
   return requested.length > 0 ? requested : all;
 }
 
-function servingNodes(slices: readonly EndpointSlice[]): readonly string[] {
+export function servingNodes(slices: readonly EndpointSlice[]): readonly string[] {
   return slices.flatMap(({ endpoints = [] }) =>
     endpoints.flatMap(({ nodeName, conditions }) =>
       nodeName === undefined || conditions?.ready === false ? [] : [nodeName],

@@ -17,6 +17,8 @@ export interface AgentEndpointsOptions {
   readonly backups?: RequestListener;
   /** Also absent on those listeners, because these endpoints describe the node's pods. */
   readonly kubelet?: KubeletEndpoints;
+  /** For the servers' network status. Also absent on those listeners. */
+  readonly network?: () => object;
 }
 
 export interface MetricsServerOptions extends AgentEndpointsOptions {
@@ -29,6 +31,7 @@ export function agentEndpoints({
   backups,
   images,
   kubelet,
+  network,
   notReady,
   policies,
   registry,
@@ -47,6 +50,8 @@ export function agentEndpoints({
     const respond = (code: number, body: string, type = 'text/plain; charset=utf-8') => {
       response.writeHead(code, { 'content-type': type }).end(body);
     };
+    if (network !== undefined && request.url === '/network')
+      return respond(200, JSON.stringify(network()), 'application/json');
     switch (request.url) {
       case '/metrics':
         registry.metrics().then(

@@ -1,10 +1,11 @@
-import { type Cidr, formatCidr } from '@berth/api';
+import { type Cidr, formatCidr, parseCidr } from '@berth/api';
 import { agentV1 } from '@berth/wire';
 import type { World } from '@berth/world';
 import type { HostCommands } from '../host/host-commands.ts';
 import type { Log } from '../logging/log.ts';
 import type { NodeScope } from '../pod-model/container-identity.ts';
 import type { PortPredicate } from './address-owners.ts';
+import { gatewayOf } from './address-pool.ts';
 import { dropFlows, staleFlows } from './connection-tracking.ts';
 import { type HostAddresses, hostAddresses } from './host-addresses.ts';
 import { serviceTableName } from './interface-names.ts';
@@ -64,6 +65,7 @@ export class ClusterNetwork implements Disposable {
   readonly #ownership: NetworkOwnership;
   #wanted: agentV1.NetworkTable | undefined;
   #nodes: readonly string[] = [];
+  #poolAddresses: ReadonlySet<string> = new Set();
   /** The state that this process last applied to the kernel. */
   #applied: AppliedNetwork | undefined;
   /**
@@ -125,6 +127,13 @@ export class ClusterNetwork implements Disposable {
       const encoded = Buffer.from(agentV1.NetworkTable.encode(table).finish()).toString('base64');
       this.#ownership.offerTable(encoded);
     });
+  }
+
+  /** Sets the load balancer addresses that were allocated from pools. */
+  servePoolAddresses(addresses: ReadonlySet<string>): void {
+    if (addresses.symmetricDifference(this.#poolAddresses).size === 0) return;
+    this.#poolAddresses = addresses;
+    this.#apply();
   }
 
   /**
@@ -216,9 +225,12 @@ export class ClusterNetwork implements Disposable {
   async #sync(table: agentV1.NetworkTable): Promise<void> {
     const { commands, nft, podCidr, serviceCidr } = this.#options;
     const addresses = await hostAddresses(commands);
-    const localNodes = table.routes.filter(
-      ({ nodeName, nodeIp }) => addresses.isOwn(nodeIp) || this.#nodes.includes(nodeName),
-    );
+    const poolAddresses = this.#poolAddresses;
+    // A node in another site can have the same private address as this one, but its bridge is not here.
+    const counts = Map.groupBy(table.routes, ({ nodeIp }) => nodeIp);
+    const isHere = ({ nodeIp, podCidr: block }: Route) =>
+      addresses.isOwn(nodeIp) && (counts.get(nodeIp)?.length === 1 || addresses.isOwn(gatewayOf(parseCidr(block))));
+    const localNodes = table.routes.filter((route) => isHere(route) || this.#nodes.includes(route.nodeName));
     const isTaken = await this.#takenPorts(table, addresses);
     this.#checkedPorts = [];
     const servers = this.#options.reservedAddresses?.() ?? [];
@@ -230,6 +242,7 @@ export class ClusterNetwork implements Disposable {
       serviceCidr: serviceCidr === undefined ? undefined : formatCidr(serviceCidr),
       ownAddresses: addresses.own,
       hostAddresses: [...table.routes.map(({ nodeIp }) => nodeIp), ...servers.map(({ ip }) => ip)],
+      poolAddresses,
       isTaken,
     });
     this.#logConflicts(ruleset.conflicts);
@@ -243,7 +256,7 @@ export class ClusterNetwork implements Disposable {
     const routes = neededRoutes(remote, addresses);
     await applyRoutes(commands, podCidr, routes);
     await openLoopback(routes.map(({ nodeIp }) => addresses.interfaceOf(nodeIp)));
-    const udpPorts = servedUdpPorts(table.services, localNodes);
+    const udpPorts = servedUdpPorts(table.services, localNodes, poolAddresses);
     this.#applied = { ruleset, udpPorts, routes };
     this.#ownership.notifyApplied(table.version);
     this.#confirm(table);

@@ -1,4 +1,5 @@
 import { CommandError, type HostCommands } from '../host/host-commands.ts';
+import type { NodeOpenings } from './forward-rules.ts';
 
 /** The zone for node bridges. The rest of the firewalld configuration is left unchanged. */
 const zone = 'berth';
@@ -44,6 +45,23 @@ export async function leaveFirewalld(commands: HostCommands, bridge: string): Pr
   await callUnless(known, commands, '--permanent', '--delete-policy', policy);
   await callUnless(known, commands, '--permanent', '--delete-zone', zone);
   await call(commands, '--reload');
+}
+
+/**
+ * Opens or closes UDP ports in the default zone, and lets the transit device forward. The settings last until firewalld
+ * reloads. Does nothing if firewalld is not running.
+ */
+export async function setFirewalldOpenings(
+  commands: HostCommands,
+  { udpPorts, transitDevice }: NodeOpenings,
+  action: 'add' | 'remove',
+): Promise<void> {
+  if (!(await isRunning(commands))) return;
+  await call(
+    commands,
+    ...udpPorts.flatMap(([first, last]) => [`--${action}-port`, `${first === last ? first : `${first}-${last}`}/udp`]),
+  );
+  if (transitDevice !== undefined) await call(commands, '--zone', 'trusted', `--${action}-interface`, transitDevice);
 }
 
 async function isRunning(commands: HostCommands): Promise<boolean> {

@@ -31,11 +31,51 @@ async function insertMissing(commands: HostCommands, chain: string, rules: Rules
   }
 }
 
+/** What a node must accept from other nodes. */
+export interface NodeOpenings {
+  /** Identifies the rules. */
+  readonly comment: string;
+  /** Ranges as `[first, last]`. */
+  readonly udpPorts: readonly (readonly [number, number])[];
+  /** A device on which the node forwards between other nodes. */
+  readonly transitDevice?: string;
+}
+
+function openingRules({ comment, udpPorts, transitDevice: device }: NodeOpenings): { input: Rules; forward: Rules } {
+  const accept = acceptWithComment(comment);
+  return {
+    input: udpPorts.map(([first, last]) => [
+      '-p',
+      'udp',
+      '--dport',
+      first === last ? `${first}` : `${first}:${last}`,
+      ...accept,
+    ]),
+    forward: device === undefined ? [] : [['-i', device, '-o', device, ...accept]],
+  };
+}
+
+export async function allowOpenings(commands: HostCommands, openings: NodeOpenings): Promise<void> {
+  const chain = await forwardingChain(commands);
+  if (chain === undefined) return;
+  const { input, forward } = openingRules(openings);
+  await insertMissing(commands, chain, forward);
+  await insertMissing(commands, 'INPUT', input);
+}
+
+export async function withdrawOpenings(commands: HostCommands, openings: NodeOpenings): Promise<void> {
+  await withdraw(commands, openingRules(openings));
+}
+
 export async function withdrawForwarding(commands: HostCommands, bridge: string): Promise<void> {
+  await withdraw(commands, { input: inputRules(bridge), forward: forwardingRules(bridge) });
+}
+
+async function withdraw(commands: HostCommands, { input, forward }: { input: Rules; forward: Rules }): Promise<void> {
   const placed: readonly [string, Rules][] = [
-    ['DOCKER-USER', forwardingRules(bridge)],
-    ['FORWARD', forwardingRules(bridge)],
-    ['INPUT', inputRules(bridge)],
+    ['DOCKER-USER', forward],
+    ['FORWARD', forward],
+    ['INPUT', input],
   ];
   for (const [chain, rules] of placed) {
     for (const rule of rules) while (await succeeds(commands, ['-D', chain, ...rule]));

@@ -33,6 +33,8 @@ export interface HostPodNetworkOptions {
   /** Addresses at which host ports are open; empty = all of the machine. */
   readonly hostPortIps: () => readonly string[];
   readonly events: EventSink;
+  /** Called when a firewall may have discarded the agent's rules. */
+  readonly onFirewallReset?: () => void;
   /** Containers of this node that exist now. */
   readonly containers: () => readonly ObservedContainer[];
   readonly policies?: {
@@ -161,7 +163,10 @@ export class HostPodNetwork implements PodNetwork {
   async verify(tables: KernelTables): Promise<void> {
     if (this.#range === undefined) return;
     await this.#nodeTable.verify(tables);
-    if (await isForwardingLost(this.#options.commands, this.#bridge)) await this.#openFirewalls();
+    if (await isForwardingLost(this.#options.commands, this.#bridge)) {
+      await this.#openFirewalls();
+      this.#options.onFirewallReset?.();
+    }
   }
 
   /** Like `verify`, but for the bridge, its veths and the firewall exceptions. */
@@ -189,7 +194,11 @@ export class HostPodNetwork implements PodNetwork {
     await allowForwarding(commands, this.#bridge);
     // The first call takes seconds, so pods do not wait for it.
     this.#joining ??= joinFirewalld(commands, this.#bridge)
-      .then((isReloaded) => (isReloaded ? allowForwarding(commands, this.#bridge) : undefined))
+      .then(async (isReloaded) => {
+        if (!isReloaded) return;
+        await allowForwarding(commands, this.#bridge);
+        this.#options.onFirewallReset?.();
+      })
       .catch((error: unknown) => {
         // firewalld before 0.9 has no policies.
         const message = `cannot configure firewalld, which may block pod traffic: add ${this.#bridge} to its zone \`trusted\`, and add the pod CIDRs of other nodes as sources`;

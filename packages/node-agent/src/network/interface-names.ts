@@ -7,7 +7,7 @@ function short(...parts: readonly string[]): string {
 }
 
 /** Short name of a node, unique among all nodes of all clusters on one machine. */
-function nodeTag({ clusterId, nodeName }: NodeScope): string {
+export function nodeTag({ clusterId, nodeName }: NodeScope): string {
   return short('node', clusterId, nodeName);
 }
 
@@ -33,6 +33,9 @@ export function vethName(sandboxId: string): string {
 
 /** A glob pattern that matches all veth names. */
 export const vethPattern = 'bv????????';
+
+/** A glob pattern that matches the names of all overlay devices. */
+export const tunnelPattern = 'bo??????????';
 
 /** nftables table with the services of a cluster; one in each network namespace. */
 export function serviceTableName(clusterId: string): string {

@@ -1,7 +1,7 @@
 import { access, mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { HostCommands } from '../host/host-commands.ts';
-import { vethPattern } from './interface-names.ts';
+import { tunnelPattern, vethPattern } from './interface-names.ts';
 
 /** networkd's runtime configuration, which lasts until the next reboot, like the interfaces. */
 const directory = '/run/systemd/network';
@@ -13,7 +13,7 @@ const fileOf = (commands: HostCommands, bridge: string): string =>
   `${commands.filePrefix}${directory}/00-berth-${bridge}.network`;
 
 /**
- * Marks the bridge and the pod veths as unmanaged. If a `.network` file matches every Ethernet interface,
+ * Marks the bridge, the pod veths and the tunnels as unmanaged. If a `.network` file matches every Ethernet interface,
  * systemd-networkd would otherwise detach the veths from the bridge and give them the host's address. Does nothing
  * without systemd.
  */
@@ -21,7 +21,7 @@ export async function markUnmanagedInNetworkd(commands: HostCommands, bridge: st
   const { filePrefix } = commands;
   if (!(await exists(`${filePrefix}${dirname(directory)}`))) return;
   const file = fileOf(commands, bridge);
-  const wanted = `[Match]\nName=${bridge} ${vethPattern}\n\n[Link]\nUnmanaged=yes\n`;
+  const wanted = `[Match]\nName=${bridge} ${vethPattern} ${tunnelPattern}\n\n[Link]\nUnmanaged=yes\n`;
   if ((await readFile(file, 'utf8').catch(() => undefined)) === wanted) return;
   await mkdir(dirname(file), { recursive: true });
   await writeFile(file, wanted);

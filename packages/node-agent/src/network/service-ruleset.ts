@@ -9,6 +9,8 @@ export type { PortPredicate } from './address-owners.ts';
 export interface ServiceRulesetInput extends OwnersInput {
   /** Addresses that Berth created for local nodes. No other cluster on this host may serve them. */
   readonly createdAddresses: readonly string[];
+  /** The load balancer addresses that were allocated from pools. */
+  readonly poolAddresses?: ReadonlySet<string>;
 }
 
 export interface ServiceRuleset extends Ruleset {
@@ -31,7 +33,7 @@ const nodePortRange = '30000-32767';
 export function serviceRuleset(input: ServiceRulesetInput): ServiceRuleset {
   const sets = new Map<string, NamedSet>();
   const chains = new Map<string, Chain>();
-  const targets = serviceTargets(input.services, input.localNodes);
+  const targets = serviceTargets(input.services, input.localNodes, input.poolAddresses);
   const addresses = new Map<string, string>();
   const balancers = new Map<string, string>();
   const nodePorts = new Map<string, string>();
@@ -47,6 +49,11 @@ export function serviceRuleset(input: ServiceRulesetInput): ServiceRuleset {
     for (const ip of [target.clusterIp, ...externalIps]) {
       if (cluster === undefined) rejected.set(keyOf(ip), '');
       else addresses.set(keyOf(ip), `goto ${ip === target.clusterIp ? cluster.inside : cluster.outside}`);
+    }
+    // A pool address belongs to its Service alone, so it comes before host ports and programs.
+    for (const ip of target.poolIps) {
+      if (cluster === undefined) rejected.set(keyOf(ip), '');
+      else if (!addresses.has(keyOf(ip))) addresses.set(keyOf(ip), `goto ${cluster.balanced}`);
     }
     if (cluster === undefined) continue;
     for (const ip of balancerIps) balancers.set(keyOf(ip), `goto ${cluster.balanced}`);

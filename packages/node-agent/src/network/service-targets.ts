@@ -31,6 +31,8 @@ export interface ServiceTarget {
   readonly addresses: readonly string[];
   /** The load balancer addresses that belong to this host. */
   readonly balancerIps: readonly string[];
+  /** The load balancer addresses from a pool. Every node translates them. */
+  readonly poolIps: readonly string[];
   /** The client CIDRs that the load balancer admits. Empty means all. */
   readonly sourceRanges: readonly string[];
   readonly endpoints: readonly TargetEndpoint[];
@@ -55,6 +57,7 @@ export interface TargetEndpoint {
 export function serviceTargets(
   services: readonly agentV1.ServiceEntry[],
   localNodes: readonly LocalNode[],
+  poolAddresses: ReadonlySet<string> = new Set(),
 ): readonly ServiceTarget[] {
   const local = new Set(localNodes.map(({ nodeName }) => nodeName));
   const localIps = new Set(localNodes.map(({ nodeIp }) => nodeIp));
@@ -74,6 +77,7 @@ export function serviceTargets(
           addresses: [service.clusterIp, ...service.externalIps],
           // Translate only this host's addresses. On another host, a local process may own the port.
           balancerIps: port.balancerIps.filter((ip) => localIps.has(ip)),
+          poolIps: port.balancerIps.filter((ip) => poolAddresses.has(ip)),
           sourceRanges: service.sourceRanges,
           endpoints: usableEndpoints(port.endpoints).map(({ forNodes, forZones, ip, nodeName, port: number }) => {
             return { ip, port: number, nodeName, isLocal: local.has(nodeName), forNodes, forZones };

@@ -21,12 +21,13 @@ interface Flow {
 export function servedUdpPorts(
   services: readonly agentV1.ServiceEntry[],
   localNodes: readonly LocalNode[],
+  poolAddresses?: ReadonlySet<string>,
 ): readonly UdpPort[] {
-  return serviceTargets(services, localNodes).flatMap(
-    ({ protocol, port, nodePort, endpoints, addresses, balancerIps }) => {
+  return serviceTargets(services, localNodes, poolAddresses).flatMap(
+    ({ protocol, port, nodePort, endpoints, addresses, balancerIps, poolIps }) => {
       if (protocol !== 'udp' || endpoints.length === 0) return [];
       const everywhere = nodePort === 0 ? [] : [{ ip: '', port: nodePort }];
-      return [...everywhere, ...[...addresses, ...balancerIps].map((ip) => ({ ip, port }))];
+      return [...everywhere, ...[...addresses, ...balancerIps, ...poolIps].map((ip) => ({ ip, port }))];
     },
   );
 }

@@ -12,6 +12,7 @@ import type { ResourceList } from './node-resources.ts';
 export interface NodeFacts {
   readonly name: string;
   readonly labels: Readonly<Record<string, string>>;
+  readonly annotations?: Readonly<Record<string, string>>;
   readonly taints: readonly Taint[];
   /** The most important address first. */
   readonly addresses: readonly string[];
@@ -60,7 +61,7 @@ export function describedNode(facts: NodeFacts, health: NodeHealth): Node {
   return {
     apiVersion: 'v1',
     kind: 'Node',
-    metadata: { name: facts.name, labels: facts.labels },
+    metadata: { name: facts.name, labels: facts.labels, ...(facts.annotations && { annotations: facts.annotations }) },
     spec: facts.taints.length === 0 ? {} : { taints: facts.taints },
     status: nodeStatus(facts, health),
   };

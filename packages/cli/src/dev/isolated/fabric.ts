@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { run, runIn } from '../../machine/machine-command.ts';
 import type { ClusterPlan, HostPlan } from '../cluster-plan.ts';
-import type { LinkQuality } from '../fleet.ts';
+import type { LinkQuality, RouterSettings } from '../fleet.ts';
 import { footprintOf } from '../machine-footprint.ts';
 
 export interface LinkState extends LinkQuality {
@@ -115,24 +115,34 @@ export async function disconnectHost(plan: ClusterPlan, host: HostPlan): Promise
   await run('ip', 'netns', 'delete', namespace);
 }
 
-/** Adds a route for a node's pod CIDR, as a data center's router would learn it. */
-export async function routePods(plan: ClusterPlan, host: HostPlan, podCidr: string): Promise<void> {
-  await inFabric(plan, 'ip', 'route', 'replace', podCidr, 'via', host.address);
+/** Adds or deletes the routes to the nodes' pod CIDRs, which a data center's router may have learned. */
+export async function routePods(
+  plan: ClusterPlan,
+  podCidrs: Readonly<Record<string, string>>,
+  { routesPods }: RouterSettings,
+): Promise<void> {
+  for (const { name, address } of plan.hosts) {
+    const podCidr = podCidrs[name];
+    if (podCidr === undefined) continue;
+    if (routesPods) await inFabric(plan, 'ip', 'route', 'replace', podCidr, 'via', address);
+    else await inFabric(plan, 'ip', 'route', 'flush', 'exact', podCidr);
+  }
 }
 
-/** Applies partitions and packet loss between data centers by replacing one nftables table. */
+/** Applies partitions, packet loss, MTUs and NAT between data centers by replacing one nftables table. */
 export async function applyLinkRules(
   plan: ClusterPlan,
   sites: SiteNetworks,
   links: readonly LinkState[],
+  { natDataCenters }: RouterSettings,
 ): Promise<void> {
   const sets = [...sites].map(
     ([site, networks]) =>
       `  set dc${site} {\n    type ipv4_addr\n    flags interval\n    auto-merge\n    elements = { ${networks.join(', ')} }\n  }`,
   );
-  const rules = links.flatMap(({ from, to, cut, lossPercent }) => [
-    ruleFor(from, to, cut, lossPercent),
-    ruleFor(to, from, cut, lossPercent),
+  const rules = links.flatMap(({ from, to, isOneWay, ...quality }) => [
+    ...linkRules(from, to, quality),
+    ...linkRules(to, from, isOneWay === true ? { ...quality, cut: false, lossPercent: 0 } : quality),
   ]);
   const table = [
     'table ip berth_links',
@@ -141,8 +151,9 @@ export async function applyLinkRules(
     ...sets,
     '  chain cross {',
     '    type filter hook prerouting priority -300',
-    ...rules.filter((rule) => rule !== ''),
+    ...rules,
     '  }',
+    ...natChains(plan, natDataCenters),
     '}',
     '',
   ].join('\n');
@@ -153,10 +164,33 @@ export async function applyLinkRules(
 }
 
 /** Matches only packets from a bridge, because a delayed packet passes here again when it leaves the emulator. */
-function ruleFor(from: number, to: number, cut: boolean, lossPercent: number): string {
+function linkRules(from: number, to: number, { cut, lossPercent, mtu }: LinkQuality): readonly string[] {
   const match = `    iifname "${bridgeOf(from)}" ip saddr @dc${from} ip daddr @dc${to}`;
-  if (cut) return `${match} drop`;
-  return lossPercent > 0 ? `${match} numgen random mod 100000 < ${Math.round(lossPercent * 1000)} drop` : '';
+  if (cut) return [`${match} drop`];
+  const loss = lossPercent > 0 ? [`${match} numgen random mod 100000 < ${Math.round(lossPercent * 1000)} drop`] : [];
+  if (mtu === undefined) return loss;
+  // TCP segments cross a veth pair before they are split, so their length says nothing.
+  const clamp = `${match} tcp flags syn / syn,rst tcp option maxseg size set ${mtu - 40}`;
+  return [...loss, `${match} meta l4proto != tcp ip length > ${mtu} drop`, clamp];
+}
+
+/** The nodes of such a data center reach the others from its address `.254`, and accept no connections from them. */
+function natChains(plan: ClusterPlan, dataCenters: readonly number[]): readonly string[] {
+  if (dataCenters.length === 0) return [];
+  const rulesFor = (rule: (site: number, nodes: string, inside: string) => string) =>
+    dataCenters.map((site) => {
+      const nodes = plan.hosts.filter(({ role, dataCenter }) => role === 'node' && dataCenter === site);
+      // This machine keeps its access, for kubectl and tests.
+      const inside = `{ ${plan.network}.0.0/24, ${plan.network}.${site}.0/24 }`;
+      return rule(site, `{ ${nodes.map(({ address }) => address).join(', ')} }`, inside);
+    });
+  const chain = (name: string, hook: string, rules: readonly string[]) => [`chain ${name} {`, `type ${hook}`, ...rules, '}'];
+  return [
+    // A delayed packet was translated before it entered the emulator.
+    ...chain('delayed', 'filter hook prerouting priority -310', ['iifname "wan" notrack']),
+    ...chain('inbound', 'filter hook forward priority 0', rulesFor((_site, nodes, inside) => `ip daddr ${nodes} ip saddr != ${inside} ct state new drop`)),
+    ...chain('outbound', 'nat hook postrouting priority 100', rulesFor((site, nodes, inside) => `ip saddr ${nodes} ip daddr != ${inside} snat to ${plan.network}.${site}.254`)),
+  ];
 }
 
 export async function removeFabric(plan: ClusterPlan): Promise<void> {

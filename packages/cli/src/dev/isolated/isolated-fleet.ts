@@ -6,21 +6,24 @@ import { type LaunchedProcess, launch, processOf } from '../../machine/launched-
 import { waitFor } from '../../machine/waiting.ts';
 import type { ClusterPlan, HostPlan } from '../cluster-plan.ts';
 import type { DevDirectory } from '../cluster-state.ts';
-import type { Fleet } from '../fleet.ts';
+import type { Fleet, RouterSettings } from '../fleet.ts';
 import { inLimitedParallel } from '../limited-parallel.ts';
 import { footprintOf, runDirectoryOwner } from '../machine-footprint.ts';
 import { cgroupTree, untilEmpty } from './cgroup-tree.ts';
-import { applyLinkRules, disconnectHost, type LinkState, makeFabric, removeFabric, routePods } from './fabric.ts';
+import { applyLinkRules, disconnectHost, inFabric, type LinkState, makeFabric, removeFabric, routePods } from './fabric.ts';
 import { bootHost, childrenOf, type HostDirectories, hasOwnVarLib, initPid, killHost } from './isolated-host.ts';
 import { startWan, stopWan } from './wan.ts';
 
 const bootsAtATime = 3;
 
-/** The state that persists between commands: pod CIDRs and link settings. */
+/** The state that persists between commands: pod CIDRs, and link and router settings. */
 interface FabricState {
   readonly podCidrs: Readonly<Record<string, string>>;
   readonly links: readonly LinkState[];
+  readonly router?: RouterSettings;
 }
+
+const defaultRouter: RouterSettings = { routesPods: true, natDataCenters: [] };
 
 /** Each host has its own namespaces, Docker Engine and disk. Data centers are bridges connected by a router. */
 export function isolatedFleet(plan: ClusterPlan, directory: DevDirectory, world: World): Fleet {
@@ -35,7 +38,9 @@ export function isolatedFleet(plan: ClusterPlan, directory: DevDirectory, world:
     existsSync(stateFile) ? (JSON.parse(readFileSync(stateFile, 'utf8')) as FabricState) : { podCidrs: {}, links: [] };
   const applyFabric = async (state: FabricState): Promise<void> => {
     writeFileSync(stateFile, JSON.stringify(state));
-    await applyLinkRules(plan, networksOf(plan, state), state.links);
+    const { router = defaultRouter } = state;
+    await routePods(plan, state.podCidrs, router);
+    await applyLinkRules(plan, networksOf(plan, state), state.links, router);
     const links = state.links.filter((link) => link.latencyMs > 0);
     if (links.length === 0) return stopWan(plan, runRoot, world);
     const sites = [...networksOf(plan, state)].map(([dataCenter, networks]) => ({ dataCenter, networks }));
@@ -85,21 +90,17 @@ export function isolatedFleet(plan: ClusterPlan, directory: DevDirectory, world:
     thaw: async (host) => cgroups.freeze(host.name, false),
     async link(from, to, quality) {
       const state = readFabric();
-      const others = state.links.filter(
-        (link) => !(link.from === Math.min(from, to) && link.to === Math.max(from, to)),
-      );
-      await applyFabric({
-        ...state,
-        links: [...others, { from: Math.min(from, to), to: Math.max(from, to), ...quality }],
-      });
+      const others = state.links.filter((link) => [link.from, link.to].some((end) => end !== from && end !== to));
+      await applyFabric({ ...state, links: [...others, { from, to, ...quality }] });
     },
-    async nodesKnown(podCidrs) {
-      for (const host of plan.hosts) {
-        const podCidr = podCidrs[host.name];
-        if (podCidr !== undefined) await routePods(plan, host, podCidr);
-      }
-      await applyFabric({ ...readFabric(), podCidrs });
+    async router(change) {
+      const state = readFabric();
+      const router = { ...defaultRouter, ...state.router, ...change };
+      await applyFabric({ ...state, router });
+      // Known connections would keep their old translation.
+      if (change.natDataCenters !== undefined) await inFabric(plan, 'conntrack', '--flush');
     },
+    nodesKnown: (podCidrs) => applyFabric({ ...readFabric(), podCidrs }),
     async remove(options) {
       await stopWan(plan, runRoot, world);
       for (const host of plan.hosts) await killProcesses(host);

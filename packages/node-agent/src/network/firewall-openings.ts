@@ -1,0 +1,54 @@
+import { messageOf } from '@berth/world';
+import type { HostCommands } from '../host/host-commands.ts';
+import type { Log } from '../logging/log.ts';
+import { setFirewalldOpenings } from './firewalld.ts';
+import { allowOpenings, type NodeOpenings, withdrawOpenings } from './forward-rules.ts';
+
+export async function closeOpenings(commands: HostCommands, openings: NodeOpenings): Promise<void> {
+  await withdrawOpenings(commands, openings);
+  await setFirewalldOpenings(commands, openings, 'remove');
+}
+
+/** Keeps ports open in iptables and firewalld. Callers do not wait, because firewalld takes seconds. */
+export class FirewallOpenings {
+  readonly #commands: HostCommands;
+  readonly #openings: NodeOpenings;
+  readonly #log: Log;
+  #isOpen = false;
+  #working: Promise<void> = Promise.resolve();
+
+  constructor(commands: HostCommands, openings: NodeOpenings, log: Log) {
+    this.#commands = commands;
+    this.#openings = openings;
+    this.#log = log;
+  }
+
+  set(wanted: 'open' | 'closed'): void {
+    if (this.#isOpen === (wanted === 'open')) return;
+    this.#isOpen = wanted === 'open';
+    this.#queue(() => (wanted === 'open' ? this.#open() : closeOpenings(this.#commands, this.#openings)));
+  }
+
+  /** Call when a firewall may have been reloaded. */
+  restore(): void {
+    if (this.#isOpen) this.#queue(() => this.#open());
+  }
+
+  idle(): Promise<void> {
+    return this.#working;
+  }
+
+  async #open(): Promise<void> {
+    await allowOpenings(this.#commands, this.#openings);
+    await setFirewalldOpenings(this.#commands, this.#openings, 'add');
+  }
+
+  #queue(change: () => Promise<void>): void {
+    this.#working = this.#working.then(change).catch((error: unknown) => {
+      this.#log.warn(
+        { udpPorts: this.#openings.udpPorts, error: messageOf(error) },
+        "cannot change the host's firewall",
+      );
+    });
+  }
+}

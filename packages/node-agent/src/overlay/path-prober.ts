@@ -1,0 +1,194 @@
+import type { RemoteInfo, Socket } from 'node:dgram';
+import type { World } from '@berth/world';
+import { bindUdp } from '../network/udp-socket.ts';
+import { MtuSearch } from './mtu-search.ts';
+import { type Link, links, overlayPorts, probePort } from './overlay-names.ts';
+import type { PathId, Peer } from './overlay-topology.ts';
+import { tickMs } from './path-health.ts';
+import { PathSelector } from './path-selector.ts';
+import { decodeProbe, encodeProbe, type ProbeMessage } from './probe-message.ts';
+
+/** With more peers than this, idle peers are probed less often, so that the rate of probes stays about the same. */
+export const fastPeersMax = 8;
+const mtuCheckTicks = 15_000 / tickMs;
+
+/** The path that a node uses to a peer. */
+export interface PathChoice {
+  readonly path: PathId;
+  /** Absent for plain routes. */
+  readonly mtu?: number;
+}
+
+export interface PathMeasurement {
+  readonly isUp: boolean;
+  readonly upMs: number;
+  readonly roundTripMs: number | undefined;
+  readonly lossRatio: number;
+}
+
+export interface PathProberOptions {
+  readonly world: World;
+  /** The link of a path; undefined while its device does not exist. */
+  readonly linkOf: (path: PathId) => Link | undefined;
+  readonly deviceMtu: (link: Link) => number;
+  /** Whether pods exchange traffic with the peer, so that a failure must be detected quickly. */
+  readonly isBusy: (peer: string) => boolean;
+  /** The endpoint to put into a probe for the peer. */
+  readonly endpointFor: (type: ProbeMessage['type'], peer: string) => string;
+  readonly onEndpoint: (type: ProbeMessage['type'], peer: string, endpoint: string) => void;
+  /** Called when a peer's path or its MTU has changed. */
+  readonly onChoice: (peer: string) => void;
+  /** Called when a direct tunnel starts to answer. */
+  readonly onTunnelUp: () => void;
+  /** Called when a probe finds no route, which means that a device has disappeared. */
+  readonly onLinkLost: () => void;
+}
+
+interface ProbedPeer {
+  peer: Peer;
+  readonly selector: PathSelector;
+  readonly phase: number;
+  /** For the path in use. */
+  mtu: MtuSearch | undefined;
+}
+
+/** Probes all paths to all peers from the bridge's address, answers the peers' probes, and chooses the paths. */
+export class PathProber implements Disposable {
+  readonly #options: PathProberOptions;
+  readonly #sockets = new Map<Link, Socket>();
+  #peers = new Map<string, ProbedPeer>();
+  #byGateway = new Map<string, ProbedPeer>();
+  #timer: Disposable | undefined;
+  #tick = 0;
+  #sequence: number;
+
+  constructor(options: PathProberOptions) {
+    this.#options = options;
+    this.#sequence = options.world.random.integer(2 ** 30);
+  }
+
+  /** Starts probing. If it rejects, call it again. */
+  async listen(gateway: string): Promise<void> {
+    for (const link of links) {
+      if (this.#sockets.has(link)) continue;
+      this.#sockets.set(link, await bindUdp(gateway, probePort(link), (text, from) => this.#receive(text, from)));
+    }
+    this.#timer ??= this.#options.world.timers.every(tickMs, () => this.#probe());
+  }
+
+  /** Stops probing and forgets the peers. `listen` starts again. */
+  [Symbol.dispose](): void {
+    this.#timer?.[Symbol.dispose]();
+    this.#timer = undefined;
+    for (const socket of this.#sockets.values()) socket.close();
+    this.#sockets.clear();
+    this.setPeers([], {});
+  }
+
+  /** `earlier` has the choices of an earlier process. They apply to peers that are new to this one. */
+  setPeers(peers: readonly Peer[], earlier: Readonly<Record<string, PathChoice>>): void {
+    const next = peers.map((peer, phase): ProbedPeer => {
+      const known = this.#peers.get(peer.name);
+      const restored = known === undefined && Object.hasOwn(earlier, peer.name) ? earlier[peer.name] : undefined;
+      const probed = known ?? { peer, selector: new PathSelector(restored?.path), phase, mtu: undefined };
+      const before = probed.selector.current;
+      probed.peer = peer;
+      probed.selector.allow(peer.paths, this.#tick);
+      if (known === undefined || probed.selector.current !== before) this.#restartMtuSearch(probed, restored?.mtu);
+      return probed;
+    });
+    this.#peers = new Map(next.map((probed) => [probed.peer.name, probed]));
+    this.#byGateway = new Map(next.map((probed) => [probed.peer.gateway, probed]));
+  }
+
+  choice(name: string): PathChoice | undefined {
+    const probed = this.#peers.get(name);
+    const path = probed?.selector.current;
+    if (path === undefined) return undefined;
+    return probed?.mtu === undefined ? { path } : { path, mtu: probed.mtu.mtu };
+  }
+
+  measurement(name: string, path: PathId): PathMeasurement | undefined {
+    const health = this.#peers.get(name)?.selector.health(path);
+    if (health === undefined) return undefined;
+    const { isUp, roundTripMs, upSinceTick = this.#tick } = health;
+    return { isUp, upMs: (this.#tick - upSinceTick) * tickMs, roundTripMs, lossRatio: health.lossRatio(this.#tick) };
+  }
+
+  #probe(): void {
+    this.#tick += 1;
+    const idleSlowdown = Math.ceil(this.#peers.size / fastPeersMax);
+    for (const probed of this.#peers.values()) {
+      const { peer, selector, phase } = probed;
+      const slowdown = this.#options.isBusy(peer.name) ? 1 : idleSlowdown;
+      for (const path of selector.due(this.#tick, slowdown, phase)) this.#request(probed, path);
+      this.#select(probed);
+      if ((this.#tick + phase) % (mtuCheckTicks * slowdown) === 0) probed.mtu?.check();
+      this.#probeMtu(probed);
+    }
+  }
+
+  #request({ peer, selector }: ProbedPeer, path: PathId): void {
+    const { world, endpointFor } = this.#options;
+    this.#sequence += 1;
+    const sequence = this.#sequence;
+    selector.health(path)?.sent(sequence, this.#tick, world.clock.monotonicMs());
+    this.#send(peer, { type: 'request', path, sequence, size: 0, endpoint: endpointFor('request', peer.name) });
+  }
+
+  #probeMtu({ peer, selector, mtu: search }: ProbedPeer): void {
+    const path = selector.current;
+    const health = selector.health(path);
+    // The search pauses while small probes are lost too.
+    if (search === undefined || path === undefined || health?.isUp !== true || health.misses > 2) return;
+    const before = search.mtu;
+    for (const size of search.due()) this.#send(peer, { type: 'request', path, sequence: 0, size, endpoint: '' });
+    if (search.mtu !== before) this.#options.onChoice(peer.name);
+  }
+
+  #select(probed: ProbedPeer): void {
+    if (!probed.selector.select(this.#tick)) return;
+    this.#restartMtuSearch(probed, probed.mtu?.mtu);
+    this.#options.onChoice(probed.peer.name);
+  }
+
+  #restartMtuSearch(probed: ProbedPeer, known: number | undefined): void {
+    const path = probed.selector.current;
+    const isTunnel = path !== undefined && path !== 'plain';
+    probed.mtu = isTunnel ? new MtuSearch(this.#options.deviceMtu(path === 'vxlan' ? path : 'mesh'), known) : undefined;
+    probed.mtu?.check();
+  }
+
+  #send({ gateway }: Peer, message: ProbeMessage): void {
+    const link = this.#options.linkOf(message.path);
+    if (link === undefined) return;
+    this.#sockets.get(link)?.send(encodeProbe(message), probePort(link), gateway, (error) => {
+      const isUnrouted = (error as NodeJS.ErrnoException | null)?.code === 'EHOSTUNREACH';
+      if (isUnrouted && link !== 'plain') this.#options.onLinkLost();
+    });
+  }
+
+  #receive(text: string, from: RemoteInfo): void {
+    const probed = this.#byGateway.get(from.address);
+    const isProbePort = from.port >= overlayPorts.firstProbe && from.port <= overlayPorts.lastProbe;
+    const message = probed !== undefined && isProbePort ? decodeProbe(text) : undefined;
+    const health = probed?.selector.health(message?.path);
+    if (probed === undefined || message === undefined || health === undefined) return;
+    const { world, endpointFor, onEndpoint, onChoice, onTunnelUp } = this.#options;
+    const { type, path, sequence, size, endpoint } = message;
+    const { peer, selector, mtu: search } = probed;
+    if (endpoint !== '') onEndpoint(type, peer.name, endpoint);
+    if (type === 'request') {
+      this.#send(peer, { ...message, type: 'reply', endpoint: endpointFor('reply', peer.name) });
+    } else if (size === 0) {
+      const wasUp = health.isUp;
+      health.answered(sequence, this.#tick, world.clock.monotonicMs());
+      if (!wasUp && path === 'wireguard') onTunnelUp();
+      this.#select(probed);
+    } else if (search !== undefined && path === selector.current) {
+      const before = search.mtu;
+      search.answered(size);
+      if (search.mtu !== before) onChoice(peer.name);
+    }
+  }
+}

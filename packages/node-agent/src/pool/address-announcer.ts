@@ -1,0 +1,102 @@
+import { backoffDelay } from '@berth/api';
+import { messageOf, type World } from '@berth/world';
+import { CommandError, type HostCommands } from '../host/host-commands.ts';
+import type { Log } from '../logging/log.ts';
+
+/** Only root on the node can put a program here, so a pool in the API can choose a command but not supply one. */
+export const commandDirectory = '/etc/berth/address-commands';
+const retryMsMin = 1000;
+const retryMsMax = 60_000;
+
+export interface Announcement {
+  readonly address: string;
+  readonly device: string;
+  readonly command: string | undefined;
+}
+
+export interface AddressAnnouncerOptions {
+  readonly commands: HostCommands;
+  readonly nodeName: string;
+  readonly commandDirectory: string;
+  readonly world: World;
+  readonly log: Log;
+}
+
+interface Run {
+  readonly stop: AbortController;
+  /** Another announcement was requested while this one was in progress. */
+  isRepeated: boolean;
+  readonly problems: Map<string, string>;
+}
+
+/** Tells the network that this node has an address: by gratuitous ARP, and by the pool's command. */
+export class AddressAnnouncer implements Disposable {
+  readonly #options: AddressAnnouncerOptions;
+  readonly #runs = new Map<string, Run>();
+
+  constructor(options: AddressAnnouncerOptions) {
+    this.#options = options;
+  }
+
+  [Symbol.dispose](): void {
+    for (const address of this.#runs.keys()) this.cancel(address);
+  }
+
+  problems(): readonly string[] {
+    return [...new Set([...this.#runs.values()].flatMap(({ problems }) => [...problems.values()]))];
+  }
+
+  /** Each step is repeated until it succeeds or `cancel` is called. */
+  announce(announcement: Announcement): void {
+    const running = this.#runs.get(announcement.address);
+    if (running === undefined) void this.#run(announcement);
+    else running.isRepeated = true;
+  }
+
+  cancel(address: string): void {
+    this.#runs.get(address)?.stop.abort();
+    this.#runs.delete(address);
+  }
+
+  async #run({ address, device, command }: Announcement): Promise<void> {
+    const { commands, nodeName, commandDirectory: directory } = this.#options;
+    const run: Run = { stop: new AbortController(), isRepeated: true, problems: new Map() };
+    this.#runs.set(address, run);
+    const sendArp = () =>
+      commands.run('arping', ['-q', '-U', '-c', '2', '-I', device, address]).catch((error: unknown) => {
+        if (!(error instanceof CommandError)) throw error;
+        if (error.message.includes('ENOENT'))
+          throw new Error('the program arping is missing: install the package iputils-arping');
+        // Some versions exit with 1 because nobody replies to an announcement.
+        if (error.exitCode !== 1) throw error;
+      });
+    const steps = new Map<string, () => Promise<unknown>>([['by ARP', sendArp]]);
+    if (command !== undefined)
+      steps.set(`with the command ${command}`, () =>
+        commands.runOnHost(`${directory}/${command}`, [address, nodeName]),
+      );
+    for (let failures = 0, due = [...steps]; !run.stop.signal.aborted; ) {
+      if (run.isRepeated) due = [...steps];
+      run.isRepeated = false;
+      await Promise.all(
+        due.map(([name, step]) => this.#attempt(run, `cannot announce ${address} ${name}`, name, step)),
+      );
+      due = due.filter(([name]) => run.problems.has(name));
+      if (due.length === 0 && !run.isRepeated) break;
+      const delayMs = due.length === 0 ? 0 : backoffDelay(failures++, retryMsMin, retryMsMax);
+      await this.#options.world.timers.sleep(delayMs, run.stop.signal).catch(() => undefined);
+    }
+    if (this.#runs.get(address) === run) this.#runs.delete(address);
+  }
+
+  async #attempt({ problems }: Run, failure: string, name: string, step: () => Promise<unknown>): Promise<void> {
+    try {
+      await step();
+      problems.delete(name);
+    } catch (error) {
+      const problem = `${failure}: ${messageOf(error).slice(0, 500)}`;
+      if (problems.get(name) !== problem) this.#options.log.warn({}, problem);
+      problems.set(name, problem);
+    }
+  }
+}
