@@ -1,6 +1,6 @@
-import { overlayNetwork } from './isolated/overlay-network.ts';
 import { describe } from 'vitest';
 import { hostLoss } from './isolated/host-loss.ts';
+import { overlayNetwork } from './isolated/overlay-network.ts';
 import { siteLoss } from './isolated/site-loss.ts';
 import { slowLinks } from './isolated/slow-links.ts';
 import { suiteWithCluster } from './support/cluster-suite.ts';

@@ -76,7 +76,15 @@ export class NodeNetwork implements AsyncDisposable {
     const { podCidr, serviceCidr, clusterDomain } = identity.settings;
     this.#zone = new ClusterZone(clusterDomain, { services: [] }, nodeIp);
     const hostPortIps = () => (this.cluster.isShared ? [nodeIp] : []);
-    const policies = new PolicyEnforcer({ commands, nft, scope, runtimeDir: options.runtimeDir, containers, world, log });
+    const policies = new PolicyEnforcer({
+      commands,
+      nft,
+      scope,
+      runtimeDir: options.runtimeDir,
+      containers,
+      world,
+      log,
+    });
     this.policies = policies;
     const onFirewallReset = () => {
       this.#overlay.restoreFirewall();

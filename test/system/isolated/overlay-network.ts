@@ -24,7 +24,8 @@ export function overlayNetwork(cluster: Cluster): void {
     const id = (podOn(node).status?.containerStatuses?.[0]?.containerID ?? '').replace('docker://', '');
     return cluster.engineOf(node).run('exec', id, 'sh', '-c', script);
   };
-  const status = async () => JSON.parse(await cluster.kubectl.run('get', '--raw', '/berth/v1/network')) as NetworkStatus;
+  const status = async () =>
+    JSON.parse(await cluster.kubectl.run('get', '--raw', '/berth/v1/network')) as NetworkStatus;
   const pathsFrom = async (node: string): Promise<readonly string[]> => {
     const { peers = [] } = (await status()).nodes.find(({ name }) => name === node) ?? {};
     return peers.map(({ node: to, path, relay, reachable }) => `${to} ${relay ?? path} ${reachable}`).sort();
@@ -32,7 +33,9 @@ export function overlayNetwork(cluster: Cluster): void {
 
   beforeAll(async () => {
     await cluster.dev('router', '--pod-routes', 'off', '--nat', 'dc-3');
-    const topologySpreadConstraints = [{ ...spreadOver('kubernetes.io/hostname', app), whenUnsatisfiable: 'DoNotSchedule' as const }];
+    const topologySpreadConstraints = [
+      { ...spreadOver('kubernetes.io/hostname', app), whenUnsatisfiable: 'DoNotSchedule' as const },
+    ];
     await kubectl.apply(webDeployment({ name: app, replicas: 3, spec: { topologySpreadConstraints } }));
     await kubectl.run('expose', 'deployment', app, '--port=80', '--target-port=http');
     pods = await untilReady(kubectl, namespace, { app, count: 3, withinMs: 90_000 });
@@ -53,7 +56,16 @@ export function overlayNetwork(cluster: Cluster): void {
   });
 
   test('every pod reaches every pod and the Service, and a capture at the router shows nothing readable', async () => {
-    const dump = ['tcpdump', '-i', 'any', '-n', '-A', '-l', '--immediate-mode', `not net ${cluster.plan.network}.0.0/24 and not tcp portrange 6443-6445`];
+    const dump = [
+      'tcpdump',
+      '-i',
+      'any',
+      '-n',
+      '-A',
+      '-l',
+      '--immediate-mode',
+      `not net ${cluster.plan.network}.0.0/24 and not tcp portrange 6443-6445`,
+    ];
     const capture = spawn('ip', ['netns', 'exec', fabricNamespace(cluster.plan), ...dump]);
     using _capture = { [Symbol.dispose]: () => void capture.kill() };
     const captured = text(capture.stdout);
@@ -69,7 +81,12 @@ export function overlayNetwork(cluster: Cluster): void {
     };
     const clusterIp = await kubectl.run('get', 'service', app, '-o', 'jsonpath={.spec.clusterIP}');
     for (const node of nodes) {
-      expect(await pagesAt(node, pods.map((pod) => `${pod.status?.podIP}:8080`))).toEqual(pages);
+      expect(
+        await pagesAt(
+          node,
+          pods.map((pod) => `${pod.status?.podIP}:8080`),
+        ),
+      ).toEqual(pages);
       await expect.poll(() => pagesAt(node, Array(15).fill(clusterIp))).toEqual(pages);
     }
     capture.kill();
@@ -84,7 +101,10 @@ export function overlayNetwork(cluster: Cluster): void {
     const server = inPod('node-3', 'busybox nc -l -p 9000 -e cat');
     const ticks = '(while [ ! -e /tmp/stop ]; do echo tick; sleep 0.1; done; echo last)';
     await expect.poll(() => inPod('node-3', 'cat /proc/net/tcp /proc/net/tcp6 || true')).toContain(':2328 ');
-    const client = inPod('node-1', `${ticks} | busybox nc ${podOn('node-3').status?.podIP} 9000 | busybox tee /tmp/echoes | busybox tail -n 1`);
+    const client = inPod(
+      'node-1',
+      `${ticks} | busybox nc ${podOn('node-3').status?.podIP} 9000 | busybox tee /tmp/echoes | busybox tail -n 1`,
+    );
     await expect.poll(() => inPod('node-1', 'cat /tmp/echoes')).toContain('tick');
     await cluster.dev('link', 'dc-1', 'dc-3', '--cut', '--one-way');
     await expect.poll(() => pathsFrom('node-1')).toContain('node-3 node-2 true');
@@ -97,10 +117,17 @@ export function overlayNetwork(cluster: Cluster): void {
   test('a load balancer gets an address from a pool, and the node in its subnet serves it', async () => {
     const address = `${cluster.plan.network}.2.200`;
     const metadata = { name: 'berth-address-pools', namespace: 'kube-system' };
-    await cluster.kubectl.apply({ apiVersion: 'v1', kind: 'ConfigMap', metadata, data: { lab: `addresses: [${address}]` } });
+    await cluster.kubectl.apply({
+      apiVersion: 'v1',
+      kind: 'ConfigMap',
+      metadata,
+      data: { lab: `addresses: [${address}]` },
+    });
     await kubectl.run('annotate', 'service', app, 'berth.dev/address-pool=lab');
     await kubectl.run('patch', 'service', app, '-p', '{"spec":{"type":"LoadBalancer"}}');
     await expect.poll(async () => (await httpGet(`http://${address}/`)).body).toContain('version 1');
-    await expect.poll(async () => (await status()).nodes.map(({ addresses }) => addresses)).toEqual([[], [{ address, pool: 'lab' }], []]);
+    await expect
+      .poll(async () => (await status()).nodes.map(({ addresses }) => addresses))
+      .toEqual([[], [{ address, pool: 'lab' }], []]);
   });
 }

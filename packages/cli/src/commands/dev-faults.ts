@@ -43,8 +43,10 @@ export function addFaults(dev: Command, context: DevContext): void {
     .command('router')
     .description('change how the router between data centers behaves (requires --isolated)')
     .option('--pod-routes <on|off>', 'whether it has routes to pods', oneOf(['on', 'off']))
-    .option('--nat <data centers>', 'put the nodes of these data centers behind NAT, e.g. dc-2,dc-3, or none', (text) =>
-      text === 'none' ? [] : text.split(',').map(dataCenter),
+    .option(
+      '--nat <data centers>',
+      'put the nodes of these data centers behind NAT, e.g. dc-2,dc-3, or none',
+      (text) => (text === 'none' ? [] : text.split(',').map(dataCenter)),
     )
     .action(
       asRoot(context, async ({ podRoutes, nat }: { readonly podRoutes?: string; readonly nat?: readonly number[] }) =>

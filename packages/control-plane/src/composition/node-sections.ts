@@ -4,4 +4,8 @@ import { PolicyProvider } from '../policy/policy-provider.ts';
 import type { OpenSectionProvider } from '../sections/section-provider.ts';
 
 /** The sections that servers send to agents, in the order in which a new session gets them. */
-export const sectionProviders: readonly OpenSectionProvider[] = [overlayProvider, poolAddressProvider, ({ cache }) => new PolicyProvider(cache)];
+export const sectionProviders: readonly OpenSectionProvider[] = [
+  overlayProvider,
+  poolAddressProvider,
+  ({ cache }) => new PolicyProvider(cache),
+];

@@ -8,7 +8,7 @@ import { connectToTarget } from '../streams/proxy/target-connection.ts';
 import { overlayOf } from './overlay-provider.ts';
 
 /** The response grows with the square of the node count. Further nodes are counted in `omitted`. */
-export const statusNodesMax = 100;
+const statusNodesMax = 100;
 const timeoutMs = 5000;
 const responseBytesMax = 2 ** 20;
 

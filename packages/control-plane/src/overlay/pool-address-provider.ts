@@ -13,7 +13,7 @@ import { heldAddress, isBalanced, poolCandidates, poolOf } from '@berth/controll
 import type { OpenSectionProvider } from '../sections/section-provider.ts';
 
 /** The holder of an address sends heartbeats to each other candidate. Further eligible nodes are not used. */
-export const candidatesMax = 8;
+const candidatesMax = 8;
 
 const { configMaps, endpointSlices, nodes, services } = resources;
 

@@ -1,7 +1,7 @@
 import { type OverlayKeys, overlayKeyRoles } from '@berth/api';
 import type { DeviceKey, DeviceKeys, KeyPair } from './overlay-state.ts';
 
-export const keyLifetimeMs: number = 7 * 24 * 3600 * 1000;
+const keyLifetimeMs: number = 7 * 24 * 3600 * 1000;
 /** The tunnels of one key recover before the next key is replaced. */
 const pauseMs = 3000;
 

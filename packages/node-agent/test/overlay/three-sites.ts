@@ -28,7 +28,10 @@ export function serviceOf({ podIp, name }: LabNode, balancerIps: string[] = []):
 }
 
 export async function untilPaths(lab: NamespaceLab, a: string, b: string, path: string): Promise<void> {
-  await vi.waitFor(async () => expect(await lab.paths(a, b), `${a} and ${b}`).toEqual([path, path]), { timeout: 60_000, interval: 100 });
+  await vi.waitFor(async () => expect(await lab.paths(a, b), `${a} and ${b}`).toEqual([path, path]), {
+    timeout: 60_000,
+    interval: 100,
+  });
 }
 
 /** a1 and a2 in site 1, b1 in site 2, and c1 behind NAT in site 3. The relays are a1 and b1. */

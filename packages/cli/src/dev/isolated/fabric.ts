@@ -184,12 +184,25 @@ function natChains(plan: ClusterPlan, dataCenters: readonly number[]): readonly 
       const inside = `{ ${plan.network}.0.0/24, ${plan.network}.${site}.0/24 }`;
       return rule(site, `{ ${nodes.map(({ address }) => address).join(', ')} }`, inside);
     });
-  const chain = (name: string, hook: string, rules: readonly string[]) => [`chain ${name} {`, `type ${hook}`, ...rules, '}'];
+  const chain = (name: string, hook: string, rules: readonly string[]) => [
+    `chain ${name} {`,
+    `type ${hook}`,
+    ...rules,
+    '}',
+  ];
   return [
     // A delayed packet was translated before it entered the emulator.
     ...chain('delayed', 'filter hook prerouting priority -310', ['iifname "wan" notrack']),
-    ...chain('inbound', 'filter hook forward priority 0', rulesFor((_site, nodes, inside) => `ip daddr ${nodes} ip saddr != ${inside} ct state new drop`)),
-    ...chain('outbound', 'nat hook postrouting priority 100', rulesFor((site, nodes, inside) => `ip saddr ${nodes} ip daddr != ${inside} snat to ${plan.network}.${site}.254`)),
+    ...chain(
+      'inbound',
+      'filter hook forward priority 0',
+      rulesFor((_site, nodes, inside) => `ip daddr ${nodes} ip saddr != ${inside} ct state new drop`),
+    ),
+    ...chain(
+      'outbound',
+      'nat hook postrouting priority 100',
+      rulesFor((site, nodes, inside) => `ip saddr ${nodes} ip daddr != ${inside} snat to ${plan.network}.${site}.254`),
+    ),
   ];
 }
 

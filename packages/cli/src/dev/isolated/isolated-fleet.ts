@@ -10,7 +10,15 @@ import type { Fleet, RouterSettings } from '../fleet.ts';
 import { inLimitedParallel } from '../limited-parallel.ts';
 import { footprintOf, runDirectoryOwner } from '../machine-footprint.ts';
 import { cgroupTree, untilEmpty } from './cgroup-tree.ts';
-import { applyLinkRules, disconnectHost, inFabric, type LinkState, makeFabric, removeFabric, routePods } from './fabric.ts';
+import {
+  applyLinkRules,
+  disconnectHost,
+  inFabric,
+  type LinkState,
+  makeFabric,
+  removeFabric,
+  routePods,
+} from './fabric.ts';
 import { bootHost, childrenOf, type HostDirectories, hasOwnVarLib, initPid, killHost } from './isolated-host.ts';
 import { startWan, stopWan } from './wan.ts';
 
