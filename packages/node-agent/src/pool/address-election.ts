@@ -81,7 +81,10 @@ export class AddressElection {
     }
     const isEarlier =
       sinceMs < contest.sinceMs || (sinceMs === contest.sinceMs && (sender?.name ?? '') < this.#nodeName);
-    if (sender === undefined || sinceMs === 0 || !isEarlier) return this.#effects.announce(address);
+    if (sender === undefined || sinceMs === 0 || !isEarlier) {
+      this.#effects.announce(address);
+      return;
+    }
     Object.assign(contest, { sinceMs: undefined, misses: 0, holder: from });
     // The winner must announce the address again, because neighbors may have learned this node's MAC address.
     this.#effects.send(from, [address, 0]);
