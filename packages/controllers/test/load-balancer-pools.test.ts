@@ -12,8 +12,10 @@ beforeEach(() => {
   cluster = new FakeCluster();
   loops = new Loops(cluster, [loadBalancerController]);
   const facts = JSON.stringify({ isBehindNat: false, sharesNetwork: false, subnets: ['192.0.2.0/24'] });
-  const n1 = node('n1');
-  cluster.create('nodes', { ...n1, metadata: { ...n1.metadata, annotations: { 'berth.dev/network-facts': facts } } });
+  cluster.create('nodes', {
+    ...node('n1'),
+    metadata: { name: 'n1', annotations: { 'berth.dev/network-facts': facts } },
+  });
   const addresses = [{ type: 'InternalIP', address: '192.0.2.1' }];
   cluster.editStatus('nodes', 'n1', { conditions: [{ type: 'Ready', status: 'True' }], addresses });
 });
