@@ -129,6 +129,10 @@ const packages = {
   'apt-get': {
     docker: ['docker.io'],
     nft: ['nftables'],
+    wg: ['wireguard-tools'],
+    'wireguard-go': ['wireguard-go'],
+    arping: ['iputils-arping'],
+    tcpdump: ['tcpdump'],
     ip: ['iproute2'],
     conntrack: ['conntrack'],
     iptables: ['iptables'],
@@ -147,6 +151,8 @@ const packages = {
   dnf: {
     docker: ['moby-engine'],
     nft: ['nftables'],
+    wg: ['wireguard-tools'],
+    arping: ['iputils'],
     ip: ['iproute'],
     conntrack: ['conntrack-tools'],
     iptables: ['iptables-nft'],
@@ -157,6 +163,8 @@ const packages = {
   zypper: {
     docker: ['docker'],
     nft: ['nftables'],
+    wg: ['wireguard-tools'],
+    arping: ['iputils'],
     ip: ['iproute2'],
     conntrack: ['conntrack-tools'],
     iptables: ['iptables'],
@@ -167,6 +175,8 @@ const packages = {
   pacman: {
     docker: ['docker'],
     nft: ['nftables'],
+    wg: ['wireguard-tools'],
+    arping: ['iputils'],
     ip: ['iproute2'],
     conntrack: ['conntrack-tools'],
     iptables: ['iptables-nft'],

@@ -38,6 +38,10 @@ try {
   await ensureDocker();
   await ensureTools({
     nft: 'nft',
+    wg: 'wg',
+    'wireguard-go': 'wireguard-go',
+    arping: 'arping',
+    tcpdump: 'tcpdump',
     ip: 'ip',
     conntrack: 'conntrack',
     iptables: 'iptables',

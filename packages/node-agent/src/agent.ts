@@ -115,7 +115,15 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   const backups = backupEndpoint(options, work, world, log);
   const network = () => work.network.status();
   registerNetworkMetrics(metrics.registry, network);
-  const endpoints = agentEndpoints({ registry: metrics.registry, kubelet, network, notReady, policies, images, backups });
+  const endpoints = agentEndpoints({
+    registry: metrics.registry,
+    kubelet,
+    network,
+    notReady,
+    policies,
+    images,
+    backups,
+  });
   const machine = stack.use(openHostLink({ identity: () => identityRef.current, work, endpoints, world, log }));
   stack.use(
     openServerLink({

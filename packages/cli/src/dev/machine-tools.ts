@@ -14,13 +14,16 @@ interface SetupScript {
 /** Uses the system package manager to install the missing programs that a local cluster needs. */
 export async function ensureMachineTools({ isolated = false }: { readonly isolated?: boolean }): Promise<void> {
   const missing = programs.filter((program) => !isOnPath(program));
-  if (missing.length === 0 && isOnPath('haproxy')) return;
+  const optional = ['haproxy', ...(isolated ? ['wg', 'wireguard-go', 'arping'] : [])].filter(
+    (program) => !isOnPath(program),
+  );
+  if (missing.length === 0 && optional.length === 0) return;
   // Fail early in a container that cannot host a cluster.
   if (!isolated) await machinePid(hostEngineSocket());
   const { ensureTools } = (await import(`${installationDirectory}scripts/setup.mjs`)) as SetupScript;
   await ensureTools(Object.fromEntries(missing.map((program) => [program, program])));
-  // A cluster runs without it, and its Ingresses then say that it is missing.
-  await ensureTools({ haproxy: 'haproxy' }).catch(() => undefined);
+  // A cluster runs without these, and its Ingresses or its network status then say what is missing.
+  for (const program of optional) await ensureTools({ [program]: program }).catch(() => undefined);
 }
 
 function isOnPath(program: string): boolean {

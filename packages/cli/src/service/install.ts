@@ -8,7 +8,15 @@ import { ServerProbe } from '../machine/server-probe.ts';
 import { waitFor } from '../machine/waiting.ts';
 import { terminalSteps } from '../terminal/steps.ts';
 import type { Terminal } from '../terminal/terminal.ts';
-import { checkClock, checkDisk, checkEngine, checkIngressProxy, checkPorts, checkPrograms } from './machine-checks.ts';
+import {
+  checkClock,
+  checkDisk,
+  checkEngine,
+  checkIngressProxy,
+  checkOverlay,
+  checkPorts,
+  checkPrograms,
+} from './machine-checks.ts';
 import { checkFirewall, checkGateway, checkServers } from './network-checks.ts';
 import { type Check, printCheckResults, runChecks } from './preflight.ts';
 import { ServiceFiles, type ServiceRole, unitName } from './service-files.ts';
@@ -182,6 +190,7 @@ function agentService(given: readonly string[], world: World, isRunning: boolean
     keepsToken: false,
     checks: [
       checkPrograms,
+      checkOverlay,
       checkIngressProxy,
       () => checkEngine(engineSocket),
       ...(isRunning ? [] : [() => checkPorts([{ host, port: Number(port), flag: '--metrics-listen' }])]),

@@ -45,6 +45,15 @@ export async function checkPrograms(): Promise<CheckResult> {
   return { title, state: 'failed', detail, remedy: `${command} ${[...packages].join(' ')}` };
 }
 
+/** A node without WireGuard reaches only the pods of its own site. */
+export async function checkOverlay(): Promise<CheckResult> {
+  const title = 'overlay network';
+  if (isOnPath('wg')) return { title, state: 'passed', detail: 'wg is installed' };
+  const [, command] = installers.find(([manager]) => isOnPath(manager)) ?? ['', 'install the package'];
+  const detail = 'wg is missing, so this node cannot reach pods in other sites';
+  return { title, state: 'warning', detail, remedy: `${command} wireguard-tools` };
+}
+
 /** A node without HAProxy runs pods, but serves no Ingress. */
 export async function checkIngressProxy(): Promise<CheckResult> {
   const title = 'ingress proxy';

@@ -137,7 +137,17 @@ function fixedChains(serviceCidr: string | undefined): readonly [string, Chain][
         rules: ['ct state invalid ip saddr @pods drop', 'ct state invalid ip daddr @pods drop'],
       },
     ],
-    ['refuse', { rules: ['meta l4proto tcp reject with tcp reset', 'reject'] }],
+    // SCTP ignores "port unreachable", and would repeat its request until it times out.
+    [
+      'refuse',
+      {
+        rules: [
+          'meta l4proto tcp reject with tcp reset',
+          'meta l4proto sctp reject with icmp type prot-unreachable',
+          'reject',
+        ],
+      },
+    ],
     // Runs before Docker's rules, which drop silently.
     ['refuse-forwarded', { hook: 'type filter hook forward priority -10;', rules: rejectRules }],
     ['refuse-local', { hook: 'type filter hook output priority -10;', rules: rejectRules }],

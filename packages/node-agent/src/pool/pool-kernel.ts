@@ -88,6 +88,7 @@ export function poolRuleset(bridge: string, served: Iterable<string>, candidates
     `iifname "${bridge}" udp dport ${heartbeatPort} drop`,
     // The ports of the Service were translated before. The host's own programs must not answer at its address.
     'ip daddr @served ct state new meta l4proto tcp reject with tcp reset',
+    'ip daddr @served ct state new meta l4proto sctp reject with icmp type prot-unreachable',
     'ip daddr @served ct state new meta l4proto != icmp reject',
   ];
   // After source NAT, a pod's packet would look like a heartbeat of its node.
