@@ -197,9 +197,8 @@ export class VolumeRestores {
       this.#signal,
     );
     await this.#writer.annotate(volumes, volume, { [restoringAnnotation]: undefined, [restoredAnnotation]: id });
-    const asked = cache.of(claims).get(`${this.#namespace}/${claim.metadata.name}`)?.metadata.annotations?.[
-      restoreFromAnnotation
-    ];
+    const current = cache.of(claims).get(`${this.#namespace}/${claim.metadata.name}`);
+    const asked = current?.metadata.annotations?.[restoreFromAnnotation];
     if (asked === undefined || restoreSourceOf(asked)?.id === id) await this.#clear(claim);
   }
 
