@@ -4,8 +4,8 @@ import { fail } from './terminal.mjs';
 
 try {
   await ensurePackages();
-  // --help must not start a Docker Engine.
-  if (!process.argv.some((word) => word === '--help' || word === '-h')) {
+  // --help and a simulated cluster need neither a Docker Engine nor network tools.
+  if (!process.argv.some((word) => ['--help', '-h', '--simulated'].includes(word))) {
     await ensureDocker();
     await ensureTools({ nft: 'nft', ip: 'ip', conntrack: 'conntrack', iptables: 'iptables', restic: 'restic' });
   }

@@ -15,6 +15,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   compose: ['api'],
   flags: ['api'],
   restic: ['api', 'world'],
+  scenario: ['api'],
   store: ['raft', 'wire', 'world'],
   registry: ['api', 'store', 'world'],
   dashboard: ['api'],
@@ -27,12 +28,14 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'raft',
     'registry',
     'restic',
+    'scenario',
     'scheduler',
     'store',
     'wire',
     'world',
   ],
   'node-agent': ['api', 'flags', 'proxy', 'restic', 'wire', 'world'],
+  rehearsal: ['api', 'control-plane', 'controllers', 'registry', 'scenario', 'store', 'world'],
   simulation: [
     'api',
     'control-plane',
@@ -44,12 +47,14 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'raft',
     'registry',
     'restic',
+    'rehearsal',
+    'scenario',
     'scheduler',
     'store',
     'wire',
     'world',
   ],
-  cli: ['api', 'compose', 'control-plane', 'node-agent', 'restic', 'store', 'wire', 'world'],
+  cli: ['api', 'compose', 'control-plane', 'node-agent', 'rehearsal', 'restic', 'scenario', 'store', 'wire', 'world'],
   testing: ['world'],
 };
 
@@ -91,7 +96,7 @@ test.each(Object.entries(mayImport))('%s imports only what lies below it', (name
 const calculating: Readonly<Record<string, readonly string[]>> = { api: ['re2js'] };
 
 /** They calculate: everything else comes to them as an argument. */
-const pure = ['api', 'raft', 'scheduler', 'proxy', 'controllers', 'compose'];
+const pure = ['api', 'raft', 'scheduler', 'proxy', 'controllers', 'compose', 'scenario'];
 
 test.each(pure)('%s is pure: no input, output, clock or randomness', (name) => {
   const forbidden =

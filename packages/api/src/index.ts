@@ -445,6 +445,7 @@ export type * from './node/v1/runtime-class.ts';
 export { bodyMessages } from './openapi/body-messages.ts';
 export { type OpenApiDocument, openApiDocument } from './openapi/openapi-document.ts';
 export { applyJsonPatch } from './patch/json-patch.ts';
+export { lastApplied, withLastApplied } from './patch/last-applied.ts';
 export { applyMergePatch } from './patch/merge-patch.ts';
 export { PatchError, type PatchErrorKind } from './patch/patch-error.ts';
 export { applyStrategicMergePatch } from './patch/strategic-merge-patch.ts';

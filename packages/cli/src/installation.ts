@@ -1,5 +1,5 @@
 import { homedir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 
 /** The directory of the `berth` launcher: a checkout or the installed npm package. Ends with a slash. */
 export const installationDirectory: string = new URL('../../../', import.meta.url).pathname;
@@ -14,6 +14,13 @@ export const berthProgram: string = `${installationDirectory}berth`;
  * upgrade replaces the package directory.
  */
 export const defaultDevDirectory: string = join(isInstalled ? homedir() : installationDirectory, '.berth/dev');
+
+const devOverride = process.env['BERTH_DEV_DIR'];
+
+/** The kubeconfigs of running forks. They are beside the local cluster, whose removal must not affect them. */
+export const forksDirectory: string = devOverride
+  ? `${resolve(devOverride)}-forks`
+  : join(defaultDevDirectory, '../forks');
 
 /** The commands to suggest in messages. */
 export const typed: { readonly berth: string; readonly down: string } = isInstalled

@@ -10,19 +10,36 @@ export { storedSettings } from './cluster/stored-settings.ts';
 export { type Core, type CorePorts, openCore } from './composition/core.ts';
 export { type CoreApiPorts, openCoreApi } from './composition/core-api.ts';
 export { type CoreLoopPorts, startCoreLoops } from './composition/core-loops.ts';
+export { type ForkApi, openForkApi } from './composition/fork-api.ts';
 export { type GatewayCoreOptions, openGatewayCore } from './composition/gateway-core.ts';
 export type { ServerEnvironment } from './composition/server-context.ts';
 export { setAsideDifferingHome } from './composition/server-data-directory.ts';
 export { markerFileOf } from './composition/server-marker.ts';
 export { type OpenServerStore, type ServerStore, storeFolder } from './composition/server-store.ts';
 export { placeholderSigner, type Signer } from './composition/signer-port.ts';
+export { defaultGatewayLimits, silenceTickMs } from './gateway/gateway-limits.ts';
+export { LocalVolumeReports, mustRemove } from './gateway/local-volume-reports.ts';
+export { mergedNodeStatus } from './gateway/node-description.ts';
 export { NodeRegistration } from './gateway/node-registration.ts';
 export { PodStatusWriter, type Reporter } from './gateway/pod-status-writer.ts';
+export { writeReport } from './gateway/report-write.ts';
 export { assignCaller } from './gateway/rpc-caller.ts';
 export type { Outbound } from './http/outbound-port.ts';
 export { type JoinClusterOptions, JoinError, type Joined, joinCluster } from './join/join-client.ts';
 export { printKubeconfig } from './pki/kubeconfig.ts';
 export { createCertificateRequest, generateKeyPair } from './pki/x509.ts';
+export {
+  blankSecret,
+  type ClusterExport,
+  decodeExport,
+  type ExportedServer,
+  type ExportedValue,
+  type ExportHeader,
+} from './rest/export/export-format.ts';
+export type { Planner } from './rest/export/export-routes.ts';
+export { serverVersion } from './rest/server-version.ts';
+export { type SchedulerConfig, standardSchedulers } from './scheduling/placement-engine.ts';
+export { parseSchedulers } from './scheduling/scheduler-configuration.ts';
 export { giveUpSecretKeys, missingSecretKeys } from './secrets/restored-secrets.ts';
 export { type Server, startServer } from './server.ts';
 export {
@@ -35,4 +52,5 @@ export {
   serverUsage,
 } from './server-options.ts';
 export { runServer } from './server-process.ts';
+export type { KnownUsage } from './usage/usage-directory.ts';
 export { UsageDirectory } from './usage/usage-directory.ts';

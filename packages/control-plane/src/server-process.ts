@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { UsageError } from '@berth/flags';
 import { scheduleCompileCacheFlush } from '@berth/world';
+import type { ServerEnvironment } from './composition/server-context.ts';
 import { isInitializedDataDirectory } from './composition/server-data-directory.ts';
 import { markerFileOf, markerVariable } from './composition/server-marker.ts';
 import { JoinError } from './join/join-client.ts';
@@ -14,7 +15,7 @@ const stopLimitMs = 15_000;
  * Runs a server until SIGTERM or SIGINT. Sets the exit code: 0 after a graceful shutdown, 1 if it could not start, 2 for
  * an invalid command line. SIGKILL at any moment loses nothing that was acknowledged.
  */
-export async function runServer(argv: readonly string[]): Promise<void> {
+export async function runServer(argv: readonly string[], environment: ServerEnvironment = {}): Promise<void> {
   if (argv.includes('--help') || argv.includes('-h')) {
     process.stdout.write(serverUsage());
     return;
@@ -22,16 +23,19 @@ export async function runServer(argv: readonly string[]): Promise<void> {
   try {
     const readFile = (path: string): string => readFileSync(path, 'utf8');
     const options = parseServerOptions(argv, { readFile, hasJoined: isInitializedDataDirectory });
-    await serveUntilStopped({ ...options, markerFile: process.env[markerVariable] || markerFileOf(options.dataDir) });
+    await serveUntilStopped(
+      { ...options, markerFile: process.env[markerVariable] || markerFileOf(options.dataDir) },
+      environment,
+    );
   } catch (error) {
     process.stderr.write(`berth server: ${describeError(error)}\n`);
     process.exitCode = error instanceof UsageError ? 2 : 1;
   }
 }
 
-async function serveUntilStopped(options: ServerOptions): Promise<void> {
+async function serveUntilStopped(options: ServerOptions, environment: ServerEnvironment): Promise<void> {
   const stopping = stopSignal();
-  const server = await Promise.race([startServer(options), stopping]);
+  const server = await Promise.race([startServer(options, environment), stopping]);
   // A server that is still waiting to join has nothing to shut down.
   if (server === undefined) process.exit(0);
   // Write the compile cache now: doing it later would delay requests.

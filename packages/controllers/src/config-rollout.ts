@@ -71,6 +71,14 @@ export const configRolloutController: Controller = {
   },
 };
 
+/** The workload as if it had rolled out the configuration in `view`. For a fork, whose Secrets have no values. */
+export function withCurrentConfiguration(workload: AnyObject, view: Pick<View, 'of'>): AnyObject {
+  const { annotations } = workload.metadata;
+  if (annotations?.[seenAnnotation] === undefined) return workload;
+  const now = configurationHash(workload as Workload, view) ?? annotations[seenAnnotation];
+  return { ...workload, metadata: { ...workload.metadata, annotations: { ...annotations, [seenAnnotation]: now } } };
+}
+
 export function followsConfig({ metadata }: AnyObject): boolean {
   return metadata.annotations?.[followAnnotation] === 'true';
 }
@@ -105,7 +113,7 @@ function referencesOf({ metadata, spec }: Workload, options = { withOptional: tr
  * A hash of the configuration. Undefined while a required object is missing, since it may be created soon. The uid of a
  * Secret is included as a salt, so that users who cannot read the Secret cannot use the hash to guess its contents.
  */
-function configurationHash(workload: Workload, view: View): string | undefined {
+function configurationHash(workload: Workload, view: Pick<View, 'of'>): string | undefined {
   const contents: unknown[] = [];
   const needed = new Set(referencesOf(workload, { withOptional: false }).map(configKey));
   for (const reference of referencesOf(workload)) {

@@ -1,5 +1,6 @@
 export type { AdmissionRequest, AdmissionStep, WriteOperation } from './admission/admission-step.ts';
 export type { AdmissionSession, AdmissionSubject, DynamicAdmission } from './admission/dynamic-admission.ts';
+export { heldAllocations } from './allocation/held-allocations.ts';
 export { type ObjectCache, type ObjectCacheOptions, type ObjectChange, openObjectCache } from './cache/object-cache.ts';
 export { type IndexName, type KindCache, ObjectIndex } from './cache/object-index.ts';
 export type { CauseChain, HistoryChange, HistoryChanges, Moment, ObjectHistory, Origin } from './contract/history.ts';

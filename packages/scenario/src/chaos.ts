@@ -41,7 +41,8 @@ export class Chaos {
         for (const pod of pods.splice(this.#below(pods.length), 1)) actions.push({ kind, ...pod });
       } else if (kind === 'lose' || kind === 'silence' || kind === 'drain') {
         if (scope.nodes.length - nodes.length >= scope.nodesMax) continue;
-        for (const name of nodes.splice(this.#below(nodes.length), 1)) actions.push({ kind, target: { kind: 'node', name } });
+        for (const name of nodes.splice(this.#below(nodes.length), 1))
+          actions.push({ kind, target: { kind: 'node', name } });
       } else if (!actions.some((action) => action.kind === 'moveLeader')) actions.push({ kind: 'moveLeader' });
     }
     return actions;

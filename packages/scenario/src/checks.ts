@@ -46,7 +46,10 @@ export function judge(
   const isRepeated = (finding: Finding): boolean =>
     finding.check === 'recovered' &&
     explained.has(finding.subject) &&
-    findings.some(({ check, severity, subject }) => check === 'scheduled' && subject === finding.subject && severity === finding.severity);
+    findings.some(
+      ({ check, severity, subject }) =>
+        check === 'scheduled' && subject === finding.subject && severity === finding.severity,
+    );
   return { checks: results, findings: findings.filter((finding) => !isRepeated(finding)) };
 }
 
@@ -68,13 +71,17 @@ const judges: Readonly<Record<Check['kind'], Judge>> = {
     services.filter(applies).map((outage) => {
       const subject = `service/${outage.namespace}/${outage.name}`;
       const problem = { subject, message: `${subject} has no endpoint ${periodText(outage)}`, ...lastingOf(outage) };
-      if (problem.lasting > 0 || outage.longestMs > (limitMs ?? Number.POSITIVE_INFINITY)) return { outage, problems: [problem] };
+      if (problem.lasting > 0 || outage.longestMs > (limitMs ?? Number.POSITIVE_INFINITY))
+        return { outage, problems: [problem] };
       return { outage, problems: limitMs === undefined ? [{ ...problem, isWarning: true }] : [] };
     }),
   budgetsHold: (_check, { budgets }, applies) =>
     budgets.filter(applies).map((outage) => {
       const subject = `poddisruptionbudget/${outage.namespace}/${outage.name}`;
-      return { outage, problems: [{ subject, message: `${subject} is not met ${periodText(outage)}`, ...lastingOf(outage) }] };
+      return {
+        outage,
+        problems: [{ subject, message: `${subject} is not met ${periodText(outage)}`, ...lastingOf(outage) }],
+      };
     }),
   quorumHolds({ limitMs = Number.POSITIVE_INFINITY }, { quorum: outage }) {
     const message = `the servers have no leader ${periodText(outage)}: no pod is replaced and no write is accepted`;
@@ -121,6 +128,8 @@ export function withoutExistingProblems(report: Report, control: Report): Report
       ({ check, lasting, subject }) =>
         check === finding.check && subject === finding.subject && lasting >= finding.lasting,
     );
-  const findings = report.findings.map((each): Finding => (isExisting(each) ? { ...each, severity: 'existing' } : each));
+  const findings = report.findings.map(
+    (each): Finding => (isExisting(each) ? { ...each, severity: 'existing' } : each),
+  );
   return withFindings(report, findings);
 }

@@ -69,7 +69,8 @@ export class Field {
   }
 
   durationMs(): number {
-    const durationMs = typeof this.value === 'string' || this.value === 0 ? parseDurationMs(`${this.value}`) : undefined;
+    const durationMs =
+      typeof this.value === 'string' || this.value === 0 ? parseDurationMs(`${this.value}`) : undefined;
     return durationMs ?? this.fail('a duration such as 20s or 5m');
   }
 

@@ -168,7 +168,9 @@ export class Observer {
     const hasEndpoints = service.slices
       .values()
       .some(({ endpoints = [] }) =>
-        endpoints.some(({ conditions, nodeName = '' }) => conditions?.ready !== false && !this.#poweredOff.has(nodeName)),
+        endpoints.some(
+          ({ conditions, nodeName = '' }) => conditions?.ready !== false && !this.#poweredOff.has(nodeName),
+        ),
       );
     service.hadEndpoints ||= hasEndpoints;
     this.#note(service.outage.set(service.hadEndpoints && !hasEndpoints, this.#nowMs));
@@ -192,7 +194,8 @@ export class Observer {
       this.#updateService(service);
     }
     for (const workload of this.#workloads.values())
-      if (workload.id.startsWith('pod/') && isRemoved('pods', workload.id.slice('pod/'.length))) workload.isExpected = false;
+      if (workload.id.startsWith('pod/') && isRemoved('pods', workload.id.slice('pod/'.length)))
+        workload.isExpected = false;
   }
 
   /** Why ReplicaSets cannot create their pods, by workload. */
@@ -236,7 +239,9 @@ export const podControllers: ReadonlySet<string> = new Set([
   'Job',
 ]);
 
-export function controllerOf({ metadata }: ApiObject): NonNullable<ApiObject['metadata']['ownerReferences']>[number] | undefined {
+export function controllerOf({
+  metadata,
+}: ApiObject): NonNullable<ApiObject['metadata']['ownerReferences']>[number] | undefined {
   return metadata.ownerReferences?.find(({ controller }) => controller === true);
 }
 

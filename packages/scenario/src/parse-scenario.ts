@@ -52,7 +52,11 @@ const actionReaders: { readonly [Kind in Action['kind']]: (field: Field) => Acti
   delete: (field) => ({ kind: 'delete', object: readPath(field) }),
   scale(field) {
     field.keys(['object', 'replicas']);
-    return { kind: 'scale', object: readPath(field.at('object')), replicas: field.at('replicas').integer(0, 1_000_000) };
+    return {
+      kind: 'scale',
+      object: readPath(field.at('object')),
+      replicas: field.at('replicas').integer(0, 1_000_000),
+    };
   },
   addNodes(field) {
     field.keys(['count', 'like']);
@@ -170,7 +174,8 @@ function readNodeLimit(field: Field): number | string {
 
 function readAssumption(field: Field): Assumption {
   field.keys(['image', 'pull', 'readyAfter', 'stopsAfter', 'runsFor']);
-  const readyAfter = (after: Field): number => (after.value === 'never' ? Number.POSITIVE_INFINITY : after.durationMs());
+  const readyAfter = (after: Field): number =>
+    after.value === 'never' ? Number.POSITIVE_INFINITY : after.durationMs();
   return {
     image: field.at('image').text(),
     ...field.at('pull').optional('pullMs', durationMs),

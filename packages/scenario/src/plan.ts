@@ -34,8 +34,12 @@ export function parsePlanRequest(value: unknown): PlanRequest {
 
 /** The namespaces whose Secret values a plan needs, to see whether applying a Secret changes it. */
 export function secretNamespacesOf({ namespace, steps }: PlanRequest): readonly string[] {
-  const objects = steps.flatMap((step) => (step.kind === 'action' && step.action.kind === 'apply' ? step.action.objects : []));
-  return [...new Set(objects.filter(({ kind }) => kind === 'Secret').map(({ metadata }) => metadata.namespace ?? namespace))];
+  const objects = steps.flatMap((step) =>
+    step.kind === 'action' && step.action.kind === 'apply' ? step.action.objects : [],
+  );
+  return [
+    ...new Set(objects.filter(({ kind }) => kind === 'Secret').map(({ metadata }) => metadata.namespace ?? namespace)),
+  ];
 }
 
 /** The state that was forked. */
@@ -78,6 +82,8 @@ export const planExitCodes = { passed: 0, failed: 1, notRun: 2, notSettled: 4 } 
 
 export interface PlanResult {
   readonly source: PlanSource;
+  /** The version of Berth whose controllers ran. */
+  readonly plannedBy: string;
   readonly runs: readonly PlanRun[];
   readonly upgrade?: UpgradeResult;
   readonly verdict: 'passed' | 'failed' | 'notSettled';

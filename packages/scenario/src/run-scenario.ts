@@ -86,15 +86,30 @@ class ScenarioRun {
       isSettled = await this.#settle(settleLimitMs);
     } catch (error) {
       if (!(error instanceof ScenarioAborted)) throw error;
-      own.push({ check: 'aborted', severity: 'failure', subject: '', message: `aborted: ${error.message}`, lasting: 1 });
+      own.push({
+        check: 'aborted',
+        severity: 'failure',
+        subject: '',
+        message: `aborted: ${error.message}`,
+        lasting: 1,
+      });
     }
     for (const { detail, kind, subject } of this.#effects)
-      if (kind === 'rejected') own.push({ check: 'write', severity: 'failure', subject, message: `${subject}: ${detail}`, lasting: 1 });
+      if (kind === 'rejected')
+        own.push({ check: 'write', severity: 'failure', subject, message: `${subject}: ${detail}`, lasting: 1 });
     const measured = this.observer.measurements(this.#driver.nowMs());
     const judged = judge(checks, measured, limits);
     const findings = [...own, ...judged.findings];
     const durationMs = Math.round(this.#elapsedMs);
-    return { effects: this.#effects, ...measured, checks: judged.checks, findings, grade: gradeOf(findings), isSettled, durationMs };
+    return {
+      effects: this.#effects,
+      ...measured,
+      checks: judged.checks,
+      findings,
+      grade: gradeOf(findings),
+      isSettled,
+      durationMs,
+    };
   }
 
   /** Tries to heal every fault, also if one of them fails. */
@@ -126,7 +141,9 @@ class ScenarioRun {
     const nodes = this.#nodesOf(action);
     const affected = new Set([...this.#affectedNodes(), ...nodes]).size;
     if (affected > this.#nodesMax())
-      throw new ScenarioAborted(`the faults would affect ${counted(affected, 'node')}; limits.nodes allows ${this.#nodesMax()}`);
+      throw new ScenarioAborted(
+        `the faults would affect ${counted(affected, 'node')}; limits.nodes allows ${this.#nodesMax()}`,
+      );
     const atMs = this.#elapsedMs;
     const fault = { performed: await this.#driver.perform(action), nodes };
     if (fault.performed.heal !== undefined) this.#faults.add(fault);
@@ -138,7 +155,8 @@ class ScenarioRun {
     if (!this.#faults.delete(fault)) return;
     const { effects, heal } = fault.performed;
     await heal?.();
-    for (const { subject } of effects.slice(0, 1)) this.#record({ kind: 'healed', subject, detail: 'healed' }, this.#elapsedMs);
+    for (const { subject } of effects.slice(0, 1))
+      this.#record({ kind: 'healed', subject, detail: 'healed' }, this.#elapsedMs);
   }
 
   #record(effect: StepEffect, atMs: number): void {
@@ -151,7 +169,9 @@ class ScenarioRun {
     const remainingMs = this.#remainingMs;
     await this.#driver.wait(Math.max(0, Math.min(durationMs, remainingMs)));
     if (durationMs > remainingMs)
-      throw new ScenarioAborted(`the steps take longer than limits.duration (${durationText(this.#scenario.limits.durationMs ?? 0)})`);
+      throw new ScenarioAborted(
+        `the steps take longer than limits.duration (${durationText(this.#scenario.limits.durationMs ?? 0)})`,
+      );
   }
 
   /**
@@ -173,7 +193,9 @@ class ScenarioRun {
     const endMs = this.#elapsedMs + step.forMs;
     while (this.#elapsedMs < endMs) {
       const affected = new Set(this.#affectedNodes());
-      const nodes = [...this.observer.nodes.keys()].filter((name) => !affected.has(name) && (driver.isEligible?.(name) ?? true));
+      const nodes = [...this.observer.nodes.keys()].filter(
+        (name) => !affected.has(name) && (driver.isEligible?.(name) ?? true),
+      );
       const { namespaces } = this.#scenario.limits;
       const scope = { namespaces, nodes: nodes.sort(), nodesMax: this.#nodesMax() - affected.size };
       const faults: ActiveFault[] = [];
@@ -190,7 +212,8 @@ class ScenarioRun {
   }
 
   #nodesOf(action: Action): readonly string[] {
-    const target = action.kind === 'cut' ? { kind: 'zone', name: action.zone } : 'target' in action ? action.target : undefined;
+    const target =
+      action.kind === 'cut' ? { kind: 'zone', name: action.zone } : 'target' in action ? action.target : undefined;
     if (target?.kind !== 'zone') return target?.kind === 'node' ? [target.name] : [];
     const inZone = this.observer.nodes.values().filter(({ metadata }) => metadata.labels?.[zoneLabel] === target.name);
     return [...inZone.map(({ metadata }) => metadata.name)];
@@ -202,6 +225,8 @@ class ScenarioRun {
 
   #nodesMax(): number {
     const { nodes = Number.POSITIVE_INFINITY } = this.#scenario.limits;
-    return typeof nodes === 'number' ? nodes : Math.floor((Number.parseInt(nodes, 10) * this.observer.nodes.size) / 100);
+    return typeof nodes === 'number'
+      ? nodes
+      : Math.floor((Number.parseInt(nodes, 10) * this.observer.nodes.size) / 100);
   }
 }

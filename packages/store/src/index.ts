@@ -30,6 +30,7 @@ export { defaultRetention, type Retention } from './retention.ts';
 export { type Revision, revision } from './revision.ts';
 export {
   inspectSnapshot,
+  readSnapshotState,
   type SnapshotDescription,
   type SnapshotHeader,
   saveSnapshot,

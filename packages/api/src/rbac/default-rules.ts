@@ -104,6 +104,10 @@ const writeEvents = [on('', ['events'], ['create', 'patch', 'update']), on('even
 export const plainRules: Readonly<Record<string, readonly PolicyRule[]>> = {
   // The timeline shows each user only the objects that they may list.
   'berth:timeline-viewer': [onPaths('/berth/v1/history')],
+  // An export holds only the objects that the user may list.
+  'berth:export-viewer': [onPaths('/berth/v1/export')],
+  'berth:capacity-viewer': [onPaths('/berth/v1/export/capacity')],
+  'berth:planner': [{ nonResourceURLs: ['/berth/v1/plan'], verbs: ['post'] }],
   'cluster-admin': everything,
   // The response contains only what the user may list.
   'berth:health-viewer': [onPaths('/berth/v1/health')],

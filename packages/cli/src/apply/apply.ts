@@ -1,10 +1,9 @@
-import { deepEqual, kindOfObject, threeWayPatch } from '@berth/api';
+import { deepEqual, kindOfObject, lastApplied, threeWayPatch, withLastApplied } from '@berth/api';
 import type { World } from '@berth/world';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import type { ManifestObject } from '../client/manifests.ts';
 import { pathOf, qualifiedName, type Target } from '../client/resources.ts';
 import type { Terminal } from '../terminal/terminal.ts';
-import { lastApplied, withLastApplied } from './last-applied.ts';
 import { type ManifestRun, runManifests } from './manifest-run.ts';
 
 export interface ApplyOptions extends ManifestRun {

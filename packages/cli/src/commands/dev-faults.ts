@@ -2,32 +2,44 @@ import type { Command } from 'commander';
 import type { DevContext } from '../dev/dev-cluster.ts';
 import type { LinkQuality } from '../dev/fleet.ts';
 import { asRoot } from './as-root.ts';
+import { byClusterKind } from './dev-simulated.ts';
 import { dataCenter, milliseconds, oneOf, percent, wholeNumber } from './flag-values.ts';
 
 /** Commands that inject and clear faults on the hosts and links of a local cluster. */
 export function addFaults(dev: Command, context: DevContext): void {
   const cluster = () => import('../dev/dev-cluster.ts');
-  dev
-    .command('kill <host>')
-    .description('simulate a power failure: kill all processes on the host')
-    .action(asRoot(context, async (host: string) => (await cluster()).kill(context, host)));
-  dev
-    .command('start <host>')
-    .description('power on a killed host')
-    .action(asRoot(context, async (host: string) => (await cluster()).start(context, host)));
-  dev
-    .command('freeze <host>')
-    .description('suspend all processes on the host; its network link stays up')
-    .action(asRoot(context, async (host: string) => (await cluster()).freeze(context, host, 'frozen')));
-  dev
-    .command('thaw <host>')
-    .description('resume a frozen host')
-    .action(asRoot(context, async (host: string) => (await cluster()).freeze(context, host, 'running')));
+  const onHost = (
+    name: string,
+    description: string,
+    power: 'on' | 'silent' | 'off',
+    real: (host: string) => Promise<void>,
+  ): void =>
+    void dev
+      .command(`${name} <host>`)
+      .description(description)
+      .action(
+        byClusterKind(
+          context,
+          (simulated, host: string) => simulated.setSimulatedPower(context, host, power),
+          asRoot(context, real),
+        ),
+      );
+  onHost(
+    'kill',
+    'simulate a power failure: kill all processes on the host, or on a simulated data center',
+    'off',
+    async (host) => (await cluster()).kill(context, host),
+  );
+  onHost('start', 'power on a killed host', 'on', async (host) => (await cluster()).start(context, host));
+  onHost('freeze', 'suspend all processes on the host; its network link stays up', 'silent', async (host) =>
+    (await cluster()).freeze(context, host, 'frozen'),
+  );
+  onHost('thaw', 'resume a frozen host', 'on', async (host) => (await cluster()).freeze(context, host, 'running'));
   dev
     .command('link')
     .argument('<dc1>', 'first data center', dataCenter)
     .argument('<dc2>', 'second data center', dataCenter)
-    .description('set the quality of the link between two data centers (requires --isolated)')
+    .description('set the quality of the link between two data centers (requires --isolated or --simulated)')
     .option('--latency <time>', 'one-way latency, e.g. 40ms; at most 10s', milliseconds)
     .option('--loss <share>', 'packet loss in each direction, e.g. 1%', percent)
     .option('--cut', 'drop all packets')
@@ -35,8 +47,13 @@ export function addFaults(dev: Command, context: DevContext): void {
     .option('--mtu <bytes>', 'drop larger packets without an ICMP error; 1280 to 1500', wholeNumber)
     .option('--heal', 'remove all faults from the link')
     .action(
-      asRoot(context, async (from: number, to: number, flags: LinkFlags) =>
-        (await cluster()).link(context, from, to, linkQuality(flags)),
+      byClusterKind(
+        context,
+        (simulated, from: number, to: number, flags: LinkFlags) =>
+          simulated.linkSimulated(context, from, to, linkQuality(flags)),
+        asRoot(context, async (from: number, to: number, flags: LinkFlags) =>
+          (await cluster()).link(context, from, to, linkQuality(flags)),
+        ),
       ),
     );
   dev

@@ -5,11 +5,13 @@ import type { Command } from 'commander';
 import { devDirectory } from '../dev/cluster-state.ts';
 import { callerDirectory } from '../dev/container/container-caller.ts';
 import type { DevContext, UpOptions, UpResult } from '../dev/dev-cluster.ts';
+import { isSimulated } from '../dev/simulated/simulated-state.ts';
 import { terminalSteps } from '../terminal/steps.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { asRoot, onClusterHost } from './as-root.ts';
 import { addFaults } from './dev-faults.ts';
 import { addInternals } from './dev-internals.ts';
+import { byClusterKind, loadSimulated } from './dev-simulated.ts';
 import { wholeNumber } from './flag-values.ts';
 
 /**
@@ -27,6 +29,11 @@ export function addDevCommands(dev: Command, terminal: Terminal, directoryPath: 
   addLifecycle(dev, terminal, context);
   addFaults(dev, context);
   addInternals(dev);
+  dev
+    .command('simulate', { hidden: true })
+    .action(async () =>
+      (await import('../dev/simulated/simulated-process.ts')).serveSimulatedCluster(context.directory),
+    );
 }
 
 interface UpFlags {
@@ -34,70 +41,95 @@ interface UpFlags {
   readonly nodes?: number;
   readonly servers?: number;
   readonly isolated?: boolean;
+  readonly simulated?: boolean;
   readonly port?: number;
   readonly demo: boolean;
   readonly schedulerConfig?: string;
 }
 
 function addLifecycle(dev: Command, terminal: Terminal, context: DevContext): void {
+  const upForReal = asRoot(
+    context,
+    async (flags: UpFlags) => {
+      const { ensureMachineTools } = await import('../dev/machine-tools.ts');
+      await ensureMachineTools(flags);
+      const { up } = await import('../dev/dev-cluster.ts');
+      const result = await explained(terminal, context, () => up(context, upOptions(flags)));
+      await reportUp(terminal, context, flags.demo, result);
+    },
+    { makesCluster: true },
+  );
   dev
     .command('up')
     .description('start the local cluster, or the parts of it that are not running')
-    .option('--dcs <count>', 'data centers, 1 to 24 (default 2)', wholeNumber)
-    .option('--nodes <count>', 'nodes in each data center, 1 to 100 (default 2)', wholeNumber)
+    .option('--dcs <count>', 'data centers, 1 to 24 (default 2); simulated: 1 to 99 (default 6)', wholeNumber)
+    .option(
+      '--nodes <count>',
+      'nodes in each data center, 1 to 100 (default 2); simulated: 1 to 250 (default 10)',
+      wholeNumber,
+    )
     .option('--servers <count>', 'servers, spread over the data centers, 1 to 7 (default 3)', wholeNumber)
     .option(
       '--isolated',
       'give each host its own Linux namespaces and Docker Engine, with a routed network between data centers (requires root)',
     )
+    .option('--simulated', 'simulate the nodes in one process, without Docker or root; no container runs')
     .option('--port <port>', 'loopback port for kubectl; 0 picks a free port (default 6443 if free)', wholeNumber)
     .option('--scheduler-config <file>', 'scheduler profiles for all servers')
     .option('--demo', 'deploy a small web application and wait until it responds', false)
-    .action(
-      asRoot(
-        context,
-        async (flags: UpFlags) => {
-          const { ensureMachineTools } = await import('../dev/machine-tools.ts');
-          await ensureMachineTools(flags);
-          const { up } = await import('../dev/dev-cluster.ts');
-          const result = await explained(terminal, context, () => up(context, upOptions(flags)));
-          await reportUp(terminal, context, flags.demo, result);
-        },
-        { makesCluster: true },
-      ),
-    );
+    .action(async (flags: UpFlags) => {
+      if (flags.simulated === true) return await (await loadSimulated()).upSimulated(terminal, context, flags);
+      if (isSimulated(context.directory))
+        throw new Error('the existing local cluster is simulated: add --simulated, or remove it with `berth dev down`');
+      await upForReal(flags);
+    });
   dev
     .command('down')
     .description('stop the local cluster and remove all its resources')
     .option('--keep-data', 'keep the state for the next `berth dev up`', false)
     .action(
-      asRoot(context, async (flags: { keepData: boolean }) => {
-        const { down } = await import('../dev/dev-cluster.ts');
-        const result = await down(context, flags);
-        terminal.line(result === 'removed' ? 'The local cluster was removed.' : 'There is no local cluster.');
-      }),
+      byClusterKind(
+        context,
+        async (simulated, flags: { keepData: boolean }) => {
+          await simulated.downSimulated(context, flags);
+          terminal.line('The local cluster was removed.');
+        },
+        asRoot(context, async (flags: { keepData: boolean }) => {
+          const { down } = await import('../dev/dev-cluster.ts');
+          const result = await down(context, flags);
+          terminal.line(result === 'removed' ? 'The local cluster was removed.' : 'There is no local cluster.');
+        }),
+      ),
     );
   dev
     .command('status')
     .description('show the hosts, their processes and their state in the cluster')
     .action(
-      onClusterHost(context, { makesCluster: false }, async () => {
-        const [{ stateOf }, { printDevStatus }] = await Promise.all([
-          import('../dev/dev-cluster.ts'),
-          import('../dev/dev-status.ts'),
-        ]);
-        await printDevStatus(terminal, context.directory, stateOf(context));
-      }),
+      byClusterKind(
+        context,
+        (simulated) => simulated.printSimulatedStatus(terminal, context),
+        onClusterHost(context, { makesCluster: false }, async () => {
+          const [{ stateOf }, { printDevStatus }] = await Promise.all([
+            import('../dev/dev-cluster.ts'),
+            import('../dev/dev-status.ts'),
+          ]);
+          await printDevStatus(terminal, context.directory, stateOf(context));
+        }),
+      ),
     );
   dev
     .command('reset')
     .description('recreate the cluster with the same topology and empty state')
     .action(
-      asRoot(context, async () => {
-        const { reset } = await import('../dev/dev-cluster.ts');
-        const result = await explained(terminal, context, () => reset(context));
-        await reportUp(terminal, context, result.state.demoUrl !== undefined, result);
-      }),
+      byClusterKind(
+        context,
+        (simulated) => simulated.resetSimulated(terminal, context),
+        asRoot(context, async () => {
+          const { reset } = await import('../dev/dev-cluster.ts');
+          const result = await explained(terminal, context, () => reset(context));
+          await reportUp(terminal, context, result.state.demoUrl !== undefined, result);
+        }),
+      ),
     );
 }
 

@@ -60,7 +60,7 @@ export async function expectFreePort(port: number | undefined, address = '127.0.
   throw new Error(`port ${port} on ${address} is in use by another process: choose another with --port, 0 for any`);
 }
 
-async function choosePort(address: string, wanted: number | undefined): Promise<number> {
+export async function choosePort(address: string, wanted: number | undefined): Promise<number> {
   if (wanted === undefined) return (await isFree(address, defaultPort)) ? defaultPort : 0;
   await expectFreePort(wanted, address);
   return wanted;

@@ -1,5 +1,6 @@
+import { lastApplied } from '@berth/api';
 import type { Workload } from '@berth/compose';
-import { lastApplied } from '../apply/last-applied.ts';
+import type { ManifestObject } from '../client/manifests.ts';
 import { awaitServices, deployedServices, followed, patchWorkload, serviceNamed } from './deployed-services.ts';
 import { inStartOrder } from './rollout.ts';
 import type { WaitOptions } from './rollout-report.ts';
@@ -37,7 +38,7 @@ export async function restartPods(context: StackContext, workload: Workload): Pr
 }
 
 async function runAgain(context: StackContext, job: Workload): Promise<void> {
-  const applied = lastApplied(job);
+  const applied = lastApplied(job) as ManifestObject | undefined;
   if (applied === undefined)
     throw new Error(`the Job ${job.metadata.name} has lost its record of the last deploy: deploy the stack again`);
   await removeObject(context, targetOfObject(applied, context.namespace));

@@ -15,6 +15,8 @@ import { clusterHealthRoutes } from '../health/cluster-health-routes.ts';
 import type { ControlPlaneMonitor } from '../health/control-plane-monitor.ts';
 import { networkStatusRoute } from '../overlay/network-status-route.ts';
 import { type ApiServer, createApiServer } from '../rest/api-server.ts';
+import type { ExportedTimings } from '../rest/export/export-format.ts';
+import { exportRoutes, type Planner } from '../rest/export/export-routes.ts';
 import type { HandlerDependencies } from '../rest/handler-dependencies.ts';
 import { customMetricsRoutes } from '../rest/metrics/custom-metrics-routes.ts';
 import { usageRoutes } from '../rest/metrics/usage-routes.ts';
@@ -35,6 +37,9 @@ export interface CoreApiPorts
   readonly usage: UsageDirectory;
   readonly monitor: Pick<ControlPlaneMonitor, 'check'>;
   readonly schedulers: readonly SchedulerConfig[];
+  readonly timings: ExportedTimings;
+  /** If absent, `POST /berth/v1/plan` responds with 501. */
+  readonly planner: Planner | undefined;
   /** The routes that only this kind of server has. */
   extend(authenticate: Authenticate): RouteExtension;
 }
@@ -95,5 +100,6 @@ function coreRoutes(app: FastifyInstance, server: HandlerDependencies, core: Cor
   networkStatusRoute(app, { cache, openStream: server.openStream, world });
   issuerRoutes(app, { tokens, apiAddress: self.apiAddress });
   placementRoutes(app, server, new PlacementQuestions({ cache, schedulers, timers }));
+  exportRoutes(app, server, { ...ports, settings: core.settings, caBundle: core.signer.trusted }, ports.planner);
   app.get('/metrics', async (_request, reply) => reply.type(metrics.contentType).send(await metrics.metrics()));
 }

@@ -1,5 +1,5 @@
 import type { Pod, Stored } from '@berth/api';
-import { type Controller, type ControllerSettings, defaultTimings } from '@berth/controllers';
+import { allControllers, type Controller, type ControllerSettings, defaultTimings } from '@berth/controllers';
 import type { Fence } from '@berth/store';
 import { ExtensionObjects } from '../aggregation/extension-objects.ts';
 import { NamespaceSweeps } from '../aggregation/namespace-sweeps.ts';
@@ -33,6 +33,8 @@ export interface CoreLoopPorts {
   readonly apiServers?: ApiServers;
   /** Replaces the controllers, for tests of the simulation. */
   readonly controllers?: readonly Controller[];
+  /** Changes each controller, for a fork that lacks some objects. */
+  adapt?(controller: Controller): Controller;
 }
 
 /**
@@ -61,6 +63,7 @@ export function startCoreLoops(core: Core, ports: CoreLoopPorts): AsyncDisposabl
     loops.use(
       startControllers({
         ...ports,
+        controllers: (ports.controllers ?? allControllers(settings)).map((each) => ports.adapt?.(each) ?? each),
         ...common,
         metrics: loopMetrics,
         recordEvent,

@@ -55,6 +55,8 @@ export async function openApi(
       tls: tls(),
       readiness,
       schedulers: options.schedulers,
+      timings: options.timings,
+      planner: context.planner,
       limits: namespaceWriteBytesPerHour === undefined ? {} : { namespaceWriteBytesPerHour },
       ...openAudit(context, state, starting),
       extend: (authenticate) => serverOnlyRoutes(context, state, nodes, { authenticate, backups, rotation }),

@@ -11,6 +11,7 @@ import { type LoopMetrics, loopMetrics } from '../loops/loop-metrics.ts';
 import { createMetrics } from '../metrics/process-metrics.ts';
 import { ClusterTrust } from '../pki/cluster-trust.ts';
 import { isNotYetValid, openServerCertificate, type ServerCertificate } from '../pki/server-certificate.ts';
+import type { Planner } from '../rest/export/export-routes.ts';
 import type { ServerOptions } from '../server-options.ts';
 import { commonServerNames } from './cluster-directory.ts';
 import { openDataDirectory, pkiDirectory, type ServerDataDirectory } from './server-data-directory.ts';
@@ -24,6 +25,8 @@ export interface ServerEnvironment {
   readonly logDestination?: DestinationStream;
   readonly openStore?: OpenServerStore;
   readonly runOnNode?: RunOnNode;
+  /** Runs the plans of `POST /berth/v1/plan`. The `berth` command provides it. */
+  readonly planner?: Planner;
 }
 
 /** A server's addresses, before it has a member id. */
@@ -41,6 +44,7 @@ export interface ServerContext {
   readonly trust: ClusterTrust;
   readonly addresses: OwnAddresses;
   readonly certificate: ServerCertificate;
+  readonly planner?: Planner | undefined;
 }
 
 /**
@@ -106,6 +110,7 @@ export async function openServerContext(
     trust,
     addresses,
     certificate,
+    planner: environment.planner,
   };
 }
 

@@ -12,7 +12,7 @@ import {
 import type { AdditionalOperations } from '../transaction/additional-operations.ts';
 import { AllocationPool, type Candidates } from '../transaction/allocation-pool.ts';
 
-const addresses = new AllocationPool('cluster-ips');
+export const addresses: AllocationPool = new AllocationPool('cluster-ips');
 
 /** Allocates the cluster IPs of Services. */
 export class ClusterIpAllocation {

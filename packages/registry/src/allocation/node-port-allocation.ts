@@ -10,7 +10,7 @@ export interface PortRange {
 
 export const defaultNodePorts: PortRange = { first: 30_000, last: 32_767 };
 
-const ports = new AllocationPool('node-ports');
+export const ports: AllocationPool = new AllocationPool('node-ports');
 
 /** Allocates the node ports of Services. A port is allocated for all protocols at once. */
 export class NodePortAllocation {

@@ -19,7 +19,7 @@ const blockSize = 2 ** (32 - prefixLength);
 /** How long a block stays reserved for a write. A slower write may find its block taken, and is then retried. */
 const offerMs = 2_000;
 
-const blocks = new AllocationPool('pod-cidrs');
+export const blocks: AllocationPool = new AllocationPool('pod-cidrs');
 
 /** Allocates the pod CIDRs of nodes from the cluster's pod network. */
 export class PodCidrAllocation {

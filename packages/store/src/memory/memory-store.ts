@@ -32,6 +32,8 @@ export interface MemoryStoreOptions {
   readonly clusterId?: string;
   /** The only member. Default: named `memory`, without addresses. */
   readonly member?: MemberAddress;
+  /** The members that `status` reports, for a fork that models several servers. Default: `member`. */
+  readonly members?: StoreStatus['members'];
   /** Default: 24 h, 64 MiB. */
   readonly retention?: Partial<Retention>;
   /** The state to start from. It has no history. Default: empty. */
@@ -60,7 +62,7 @@ const historyBytesMax = 64 * 1024 * 1024;
 class InMemory implements MemoryStore {
   readonly clusterId: string;
   readonly #world: World;
-  readonly #member: MemberAddress;
+  readonly #members: StoreStatus['members'];
   readonly #retention: Retention;
   readonly #space: KeySpace;
   readonly #history = new RecentHistory();
@@ -76,13 +78,14 @@ class InMemory implements MemoryStore {
   constructor(world: World, options: MemoryStoreOptions) {
     this.clusterId = options.clusterId ?? world.random.uuid();
     this.#world = world;
-    this.#member = options.member ?? {
+    const member = options.member ?? {
       memberId: 'memory',
       name: 'memory',
       apiAddress: '',
       gatewayAddress: '',
       peerAddress: '',
     };
+    this.#members = options.members ?? [{ ...member, role: 'voter' }];
     this.#retention = { ...defaultRetention, historyBytes: historyBytesMax, ...options.retention };
     const space = new KeySpace();
     const { initial } = options;
@@ -161,7 +164,7 @@ class InMemory implements MemoryStore {
       revision: this.#space.revision,
       compactRevision: this.#space.compactRevision,
       leadership: this.#notifier.present,
-      members: [{ ...this.#member, role: 'voter' }],
+      members: this.#members,
     };
   }
 

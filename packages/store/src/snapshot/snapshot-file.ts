@@ -57,6 +57,13 @@ export async function saveSnapshot(pieces: AsyncIterable<Uint8Array>, path: stri
 
 /** Reads and verifies a whole snapshot file: the checksums of all records, the state hash, and a contiguous history. */
 export async function verifySnapshot(path: string): Promise<SnapshotDescription> {
+  return (await readSnapshotState(path)).description;
+}
+
+/** Verifies a snapshot file and returns its current keys and values. */
+export async function readSnapshotState(
+  path: string,
+): Promise<{ readonly description: SnapshotDescription; readonly kvs: readonly KeyValue[] }> {
   let verifier: SnapshotVerifier | undefined;
   const summary = await readSnapshot(snapshotFile(path), {
     head: ({ form, meta }) => {
@@ -66,8 +73,7 @@ export async function verifySnapshot(path: string): Promise<SnapshotDescription>
     },
     record: (key, value) => verifier?.record(key, value),
   });
-  verifier?.verify();
-  return describe(summary);
+  return { kvs: [...(verifier?.verify().values() ?? [])], description: describe(summary) };
 }
 
 /** Reads only the header of a snapshot file, so it is fast for any size. `verifySnapshot` checks the rest. */
@@ -117,7 +123,7 @@ class SnapshotVerifier {
     if (key.startsWith('e')) this.#history(recordKeys.revisionOf(key));
   }
 
-  verify(): void {
+  verify(): ReadonlyMap<string, KeyValue> {
     const { revision, keys, stateHash } = this.#meta;
     if (this.#lastHistory !== undefined && this.#lastHistory !== revision)
       throw new SnapshotError(
@@ -129,6 +135,7 @@ class SnapshotVerifier {
     if (kvs.size !== keys)
       throw new SnapshotError(`the snapshot has ${kvs.size} keys, but its header declares ${keys}`);
     if (hash.digest !== stateHash) throw new SnapshotError('the state hash does not match the snapshot header');
+    return kvs;
   }
 
   #presentAt(revision: number): ReadonlyMap<string, KeyValue> {

@@ -1,15 +1,16 @@
-import { parseExactJson } from '@berth/api';
-import type { ManifestObject } from '../client/manifests.ts';
+import { parseExactJson } from '../schema/int64.ts';
 
 /** The same annotation as kubectl uses, so both tools can manage one object. */
 const annotation = 'kubectl.kubernetes.io/last-applied-configuration';
 
 interface Annotated {
-  readonly metadata: { readonly annotations?: Readonly<Record<string, string>> };
+  readonly metadata: { readonly name?: string; readonly annotations?: Readonly<Record<string, string>> };
 }
 
+type Fields = Readonly<Record<string, unknown>>;
+
 /** Adds the last-applied-configuration annotation, from which a later apply determines the fields to delete. */
-export function withLastApplied(object: ManifestObject, namespace: string | undefined): ManifestObject {
+export function withLastApplied<T extends Annotated>(object: T, namespace: string | undefined): T {
   const { [annotation]: _before, ...annotations } = object.metadata.annotations ?? {};
   const metadata = { ...object.metadata, ...(namespace === undefined ? {} : { namespace }), annotations };
   const record = `${goJson({ ...object, metadata })}\n`;
@@ -17,11 +18,11 @@ export function withLastApplied(object: ManifestObject, namespace: string | unde
 }
 
 /** The last applied configuration; undefined if the annotation is missing or invalid. */
-export function lastApplied(live: Annotated): ManifestObject | undefined {
+export function lastApplied(live: Annotated): Fields | undefined {
   const record = live.metadata.annotations?.[annotation];
   if (record === undefined) return undefined;
   try {
-    return parseExactJson(record) as ManifestObject;
+    return parseExactJson(record) as Fields;
   } catch {
     return undefined;
   }

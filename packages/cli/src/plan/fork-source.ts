@@ -1,0 +1,60 @@
+import { createWriteStream, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { buffer } from 'node:stream/consumers';
+import { pipeline } from 'node:stream/promises';
+import type { ForkSource } from '@berth/rehearsal';
+import type { World } from '@berth/world';
+import { type ApiClient, ApiFailure } from '../client/api-client.ts';
+import type { Terminal } from '../terminal/terminal.ts';
+
+export interface PlanContext {
+  readonly terminal: Terminal;
+  readonly world: World;
+  /** Connects, runs `work` and uses its result as the exit code. */
+  withClient(work: (client: ApiClient) => Promise<number>): Promise<void>;
+}
+
+export interface SourceFlags {
+  readonly at?: string;
+  readonly snapshot?: string;
+  readonly schedulerConfig?: string;
+  readonly withSecrets?: readonly string[];
+}
+
+export function snapshotSource(path: string, { at, schedulerConfig, withSecrets }: SourceFlags): ForkSource {
+  if (at !== undefined) throw new Error('specify --at or --snapshot, not both');
+  if (withSecrets !== undefined)
+    throw new Error('--with-secrets requires a cluster: the Secrets in a snapshot are encrypted');
+  if (!existsSync(path)) throw new Error(`--snapshot: file ${path} does not exist`);
+  const profiles = schedulerConfig === undefined ? {} : { schedulerConfig: readFileSync(schedulerConfig, 'utf8') };
+  return { kind: 'snapshot', path: resolve(path), ...profiles };
+}
+
+/**
+ * Downloads what the user may list. A server of a release without exports gives an administrator a snapshot instead,
+ * whose file is removed with `cleanup`.
+ */
+export async function clusterSource(
+  client: ApiClient,
+  flags: SourceFlags,
+  cleanup: DisposableStack,
+): Promise<ForkSource> {
+  const { at, withSecrets = [] } = flags;
+  if (flags.schedulerConfig !== undefined)
+    throw new Error('--scheduler-config requires --snapshot: a cluster exports its profiles');
+  try {
+    const query = { at, withSecrets: withSecrets.length === 0 ? undefined : withSecrets.join(',') };
+    return { kind: 'export', bytes: await buffer(await client.open({ path: '/berth/v1/export', query })) };
+  } catch (error) {
+    if (!(error instanceof ApiFailure) || error.code !== 404) throw error;
+  }
+  if (at !== undefined)
+    throw new Error(`${client.server} cannot export a past state: upgrade the servers, or omit --at`);
+  const directory = cleanup.adopt(mkdtempSync(join(tmpdir(), 'berth-fork-')), (path) =>
+    rmSync(path, { recursive: true }),
+  );
+  const path = join(directory, 'cluster.snapshot');
+  await pipeline(await client.open({ path: '/berth/v1/snapshot' }), createWriteStream(path, { mode: 0o600 }));
+  return { kind: 'snapshot', path };
+}

@@ -1,0 +1,7 @@
+export { type Fork, type ForkOptions, openFork } from './fork/fork.ts';
+export { ForkDriver } from './fork/fork-driver.ts';
+export { planForks } from './plan/plan-forks.ts';
+export { serveFork } from './serve/fork-server.ts';
+export { openSimulatedCluster } from './serve/simulated-cluster.ts';
+export { readSource } from './state/fork-source.ts';
+export { type ForkState, forkStateOf } from './state/fork-state.ts';
