@@ -198,7 +198,7 @@ export class ObjectWrites {
   }
 }
 
-export function subjectOf({ singular }: Pick<Kind, 'singular'>, { name, namespace }: ObjectName): string {
+function subjectOf({ singular }: Pick<Kind, 'singular'>, { name, namespace }: ObjectName): string {
   return namespace === undefined ? `${singular}/${name}` : `${singular}/${namespace}/${name}`;
 }
 

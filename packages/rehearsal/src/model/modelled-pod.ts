@@ -99,9 +99,9 @@ export class ModelledPod implements Disposable {
     if (waitMs > reportedWaitMs || this.#restarts > 0) this.#enter({ kind: 'waiting', reason: 'ContainerCreating' });
     const run = (): void => {
       this.#startedAt = this.#now();
-      if (readyMs === 0) return this.#becomeReady(0);
-      this.#enter({ kind: 'running', isReady: false });
-      if (Number.isFinite(readyMs)) this.#after(readyMs, () => this.#becomeReady(readyMs));
+      if (readyMs === 0) this.#becomeReady(0);
+      else this.#enter({ kind: 'running', isReady: false });
+      if (readyMs > 0 && Number.isFinite(readyMs)) this.#after(readyMs, () => this.#becomeReady(readyMs));
     };
     this.#after(waitMs, () => {
       if (initMs === 0) return run();
@@ -114,12 +114,13 @@ export class ModelledPod implements Disposable {
   /** The containers have been killed, or their node has booted. */
   restart(): void {
     this[Symbol.dispose]();
-    if (this.#termination !== 'none') return this.#finishTermination();
-    if (isFinalPhase(this.#status?.phase)) return;
-    if (this.isRunning && this.pod.spec.restartPolicy === 'Never')
-      return this.#enter({ kind: 'finished', exitCode: 137 });
-    if (this.isRunning) this.#restarts++;
-    this.start();
+    if (this.#termination !== 'none') this.#finishTermination();
+    else if (this.isRunning && this.pod.spec.restartPolicy === 'Never')
+      this.#enter({ kind: 'finished', exitCode: 137 });
+    else if (!isFinalPhase(this.#status?.phase)) {
+      if (this.isRunning) this.#restarts++;
+      this.start();
+    }
   }
 
   [Symbol.dispose](): void {

@@ -16,7 +16,7 @@ import type { ServerModel } from './server-model.ts';
 const { configMaps, nodes, persistentVolumeClaims, persistentVolumes, pods, secrets } = resources;
 
 /** How long a server takes to notice that an agent has gone silent. */
-export const detectionMs: number = defaultGatewayLimits.silenceMs + silenceTickMs / 2;
+const detectionMs = defaultGatewayLimits.silenceMs + silenceTickMs / 2;
 const referencedResources: ReadonlySet<string> = new Set(
   [configMaps, secrets, persistentVolumeClaims].map(({ resource }) => resource),
 );

@@ -6,7 +6,7 @@ import { durationText, type PlanRequest, type PlanResult, ScenarioError } from '
 import type { ForkSource } from '../state/fork-source.ts';
 import type { FromWorker, PlanLimits, ToWorker } from './plan-messages.ts';
 
-export const defaultPlanLimits: PlanLimits = {
+const defaultPlanLimits: PlanLimits = {
   memoryMib: 2_048,
   cpuMs: 120_000,
   isPerRun: true,
