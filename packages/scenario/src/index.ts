@@ -10,7 +10,46 @@ export {
 export { Field, ScenarioError } from './field-reader.ts';
 export { controllerOf, Observer, podControllers } from './observer.ts';
 export { parseDrill, readScenario } from './parse-scenario.ts';
-export * from './plan.ts';
-export * from './report.ts';
+export {
+  type FreeCapacity,
+  type PlanRequest,
+  type PlanResult,
+  type PlanRun,
+  type PlanSource,
+  parsePlanRequest,
+  planExitCodes,
+  secretNamespacesOf,
+  type UpgradeResult,
+  verdictOf,
+} from './plan.ts';
+export {
+  type CheckResult,
+  counted,
+  durationText,
+  type Finding,
+  type Grade,
+  type Measurements,
+  type OutageResult,
+  type PodCounts,
+  type Report,
+  type WorkloadResult,
+} from './report.ts';
 export { type RunOptions, runScenario } from './run-scenario.ts';
-export * from './scenario.ts';
+export {
+  type Action,
+  type ApplyMode,
+  type Assumption,
+  applyModes,
+  type ChaosFault,
+  type ChaosStep,
+  type Check,
+  chaosFaults,
+  defaultChecks,
+  type Limits,
+  type Manifest,
+  type ObjectPath,
+  type Scenario,
+  type Severity,
+  type Step,
+  type Target,
+} from './scenario.ts';
