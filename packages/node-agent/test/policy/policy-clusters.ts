@@ -1,4 +1,5 @@
 import type {
+  IPBlock,
   LabelSelector,
   Labels,
   NetworkPolicy,
@@ -60,7 +61,7 @@ export function aPolicy(namespace: string, name: string, spec: NetworkPolicySpec
   };
 }
 
-const blocks = [
+export const blocks: readonly IPBlock[] = [
   { cidr: '0.0.0.0/0' },
   { cidr: '0.0.0.0/0', except: ['10.244.0.0/16', '10.244.1.0/24'] },
   { cidr: '0.0.0.0/0', except: ['0.0.0.0/4', '192.0.2.128/25', '255.0.0.0/8'] },

@@ -12,7 +12,7 @@ import { policyTableName } from '../../src/network/interface-names.ts';
 import { macOf } from '../../src/network/node-bridge.ts';
 import { addressHoldMs } from '../../src/policy/address-holds.ts';
 import type { PolicyEnforcer } from '../../src/policy/policy-enforcer.ts';
-import { aPolicy, LabCluster, RandomObjects } from './policy-clusters.ts';
+import { aPolicy, blocks, LabCluster, RandomObjects } from './policy-clusters.ts';
 import {
   gatewayOfNode,
   type LabPacket,
@@ -109,7 +109,7 @@ describe.skipIf(process.getuid?.() !== 0)('network policies in the kernel', () =
     const random = new RandomObjects(dice(seed));
     let resolver = new PolicyResolver(cluster);
     const cases: { id: number; isAllowed: boolean; describe: () => string }[] = [];
-    for (let round = 0; round < 45; round += 1) {
+    for (let round = 0; round < 54; round += 1) {
       if (round % 11 === 0) lab.sysctl('host', 'bridge/bridge-nf-call-iptables', round % 2);
       if (round % 3 === 2) {
         // Only the nodes that the resolver names get a new section.
@@ -124,6 +124,10 @@ describe.skipIf(process.getuid?.() !== 0)('network policies in the kernel', () =
         cluster.allPolicies = Array.from({ length: random.oneOf([1, 3, 4, 6]) }, (_, index) =>
           random.policy(`p${index}`),
         );
+        // Among other rules, the exact bounds of a block rarely decide, so each block also gets a round of its own.
+        const ipBlock = round % 3 === 0 ? blocks[round / 3] : undefined;
+        if (ipBlock !== undefined)
+          cluster.allPolicies = [aPolicy('x', 'block', { podSelector: {}, ingress: [{ from: [{ ipBlock }] }] })];
         resolver = new PolicyResolver(cluster);
         await publish(resolver);
       }
