@@ -427,11 +427,43 @@ export { type PodMetrics, podMetrics } from './metrics/v1beta1/pod-metrics.ts';
 export * from './network/address-pools.ts';
 export * from './network/network-status.ts';
 export * from './network/overlay.ts';
-export * from './network-policy/policy-evaluator.ts';
-export * from './network-policy/policy-pod.ts';
-export * from './network-policy/policy-reports.ts';
-export * from './network-policy/policy-resolver.ts';
-export * from './network-policy/policy-section.ts';
+export {
+  type ConnectionEnd,
+  type NearestRule,
+  type PolicyConnection,
+  type PolicyVerdict,
+  policyVerdict,
+} from './network-policy/policy-evaluator.ts';
+export { type PolicyPod, policyPodOf, proxyPeer, proxyPodOf } from './network-policy/policy-pod.ts';
+export {
+  type AttemptOutcome,
+  canReachPath,
+  type PolicyStatusReport,
+  policyStatusPath,
+  type ReachReport,
+  type ReportedEnd,
+  type ReportedNode,
+  type ReportedVerdict,
+} from './network-policy/policy-reports.ts';
+export { type PolicyCluster, PolicyResolver } from './network-policy/policy-resolver.ts';
+export {
+  type DeniedFlow,
+  type NodePolicyState,
+  type PolicyDirection,
+  type PolicyMode,
+  type PolicyModeEntry,
+  type PolicyPeersEntry,
+  type PolicyPodEntry,
+  type PolicyRulesEntry,
+  type PolicySection,
+  type PolicySectionEntry,
+  type PortRange,
+  policyDirections,
+  policySection,
+  policySectionText,
+  type ResolvedPeer,
+  type ResolvedRule,
+} from './network-policy/policy-section.ts';
 export * from './networking/network-settings.ts';
 export type * from './networking/v1/ingress.ts';
 export { ingressClassAnnotation } from './networking/v1/ingress.ts';

@@ -67,7 +67,7 @@ test('a service of another profile keeps its access', () => {
   ).toBe(true);
 });
 
-test('published ports are open to everybody, and all ports to the ingress proxy', () => {
+test('published ports are open to every client, and all ports to the ingress proxy', () => {
   const open = [80, 81, 443, 8443].filter((port) => reaches(tiers.stack, internet, 'edge', port));
   expect(open).toEqual([81, 8443]);
   expect([4999, 5000, 5002, 5003].filter((port) => reaches(tiers.stack, internet, 'edge', port, 'UDP'))).toEqual([

@@ -33,7 +33,7 @@ export function policyPodOf({ metadata, spec, status }: Pod, node: Node | undefi
     .flatMap(({ name: portName, protocol = 'TCP', containerPort }) =>
       portName === undefined ? [] : [{ name: portName, protocol, port: containerPort }],
     );
-  // An address outside the node's range would give the pod's access to whoever really has that address.
+  // An address outside the node's range would give the pod's access to the real owner of that address.
   const { podIP = '' } = status ?? {};
   const range = podRangeOf(node);
   const address = range !== undefined && isIpv4(podIP) && cidrContains(range, parseIpv4(podIP)) ? podIP : '';

@@ -46,7 +46,7 @@ export function networkLabels(service: ComposeService, conversion: Conversion): 
 
 /**
  * One policy for each service with a network of its own. It admits the services that share a network with it, the
- * ingress proxy, and everybody on its published ports. If all its networks are internal, it also restricts egress.
+ * ingress proxy, and every client on its published ports. If all its networks are internal, it also restricts egress.
  */
 export function networkPolicies(
   groups: readonly { readonly main: ComposeService; readonly members: readonly ComposeService[] }[],

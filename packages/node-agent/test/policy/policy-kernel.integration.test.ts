@@ -90,7 +90,7 @@ function randomConnection(random: RandomObjects): { sent: LabPacket; connection:
   };
 }
 
-describe.skipIf(process.getuid?.() !== 0)('network policies in the kernel', () => {
+describe('network policies in the kernel', () => {
   beforeAll(async () => {
     lab = new PolicyLab();
     await lab.open();
