@@ -5,6 +5,7 @@ export { type CountedTimers, countedTimers } from './counted-timers.ts';
 export { EventQueue } from './event-queue.ts';
 export { jitteredDelayMs } from './jitter.ts';
 export { messageOf } from './message-of.ts';
+export { collectProcessMetrics } from './process-metrics.ts';
 export { raisePriority } from './raise-priority.ts';
 export type { Random } from './random.ts';
 export { realWorld, timerMsMax } from './real-world.ts';

@@ -1,10 +1,10 @@
-import type { World } from '@berth/world';
+import { collectProcessMetrics, type World } from '@berth/world';
 import { collectDefaultMetrics, Gauge, Registry } from 'prom-client';
 
 /** Creates the registry of one server. The global registry is not used, because several servers may share a process. */
 export function createMetrics(world: World): Registry {
   const registry = new Registry();
-  collectDefaultMetrics({ register: registry });
+  collectProcessMetrics(collectDefaultMetrics, registry);
   const startedMs = world.clock.monotonicMs();
   new Gauge({
     name: 'berth_server_uptime_seconds',

@@ -1,3 +1,4 @@
+import { collectProcessMetrics } from '@berth/world';
 import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom-client';
 import { type TrafficInstruments, trafficInstruments } from '../ingress/traffic-meter.ts';
 import { type PolicyMetricSource, registerPolicyMetrics } from '../policy/policy-metrics.ts';
@@ -34,7 +35,7 @@ export interface AgentMetrics extends AgentInstruments {
 export function agentMetrics(gauges: AgentGauges, instruments: AgentInstruments = agentInstruments()): AgentMetrics {
   const registry = new Registry();
   const registers = [registry];
-  collectDefaultMetrics({ register: registry });
+  collectProcessMetrics(collectDefaultMetrics, registry);
   const read = (name: string, help: string, value: () => number) =>
     new Gauge({
       name,
