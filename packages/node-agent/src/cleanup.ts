@@ -5,6 +5,8 @@ import { DockerEngine } from './engine/docker-engine.ts';
 import { HostCommands } from './host/host-commands.ts';
 import { processesOfPods } from './host/pod-processes.ts';
 import { IdentityFiles } from './identity/node-identity.ts';
+import { HaproxyProcess } from './ingress/haproxy-process.ts';
+import { proxyDirectory } from './ingress/proxy-network.ts';
 import { leaveFirewalld } from './network/firewalld.ts';
 import { withdrawForwarding } from './network/forward-rules.ts';
 import {
@@ -73,6 +75,9 @@ export async function cleanup({ nodeName, dataDir, machinePid }: CleanupOptions)
       failures.push(error);
     }
   };
+  await attempt(() =>
+    new HaproxyProcess({ commands, directory: proxyDirectory(commands, scope), world: realWorld }).remove(),
+  );
   await attempt(() => removeNetwork(commands, directories.own(runtimeDir), scope, identity?.settings.podCidr));
   await attempt(async () => {
     await new LogRecords(directories, dataDir).removeAll();
