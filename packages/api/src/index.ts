@@ -123,6 +123,7 @@ export {
   storedBackups,
   type VerificationEvent,
 } from './berth/v1/stored-backup.ts';
+export { type TaskProgress, type TaskReport, taskReportsOf } from './berth/v1/task-report.ts';
 export { type CelType, dynType, typeText } from './cel/check/cel-type.ts';
 export { compileExpression, expressionCostMax, type Outcome, type Program, untyped } from './cel/expression-program.ts';
 export { checkRuleDefinitions } from './cel/schema/rule-definition.ts';
@@ -164,6 +165,16 @@ export {
 export type { Binding } from './core/v1/binding.ts';
 export { bindingMessage, bindingResource } from './core/v1/binding.ts';
 export { pendingNodeSize } from './core/v1/claim-expansion.ts';
+export {
+  failoverFromAnnotation,
+  moveFromAnnotation,
+  moveToAnnotation,
+  movingCondition,
+  type StandbyRequest,
+  standbyCondition,
+  standbyRequestOf,
+  standbyTimeMs,
+} from './core/v1/claim-requests.ts';
 export { defaultAmong, defaultClassAnnotation, namedStorageClass } from './core/v1/class-choice.ts';
 export { componentStatus } from './core/v1/component-status.ts';
 export type { ConfigMap } from './core/v1/config-map.ts';
@@ -287,6 +298,19 @@ export type {
 export type * from './core/v1/volume-claim.ts';
 export type * from './core/v1/volume-cloud.ts';
 export type * from './core/v1/volume-configuration.ts';
+export {
+  type CopyAttempt,
+  copyLocations,
+  hasSucceeded,
+  standbyLocations,
+  type VolumeCopies,
+  type VolumeMove,
+  type VolumeStandby,
+  volumeCopiesAnnotation,
+  volumeCopiesOf,
+  volumeLock,
+  withVolumeCopies,
+} from './core/v1/volume-copies.ts';
 export type { EmptyDirVolumeSource, HostPathVolumeSource } from './core/v1/volume-local.ts';
 export type { VolumeDevice, VolumeMount } from './core/v1/volume-mount.ts';
 export type * from './core/v1/volume-network.ts';
@@ -365,8 +389,9 @@ export {
   subjectText,
   worstState,
 } from './health/health-problem.ts';
-export { isNodeReady, nodeProblems } from './health/node-health.ts';
+export { isNodeReady, nodeProblems, zoneOfNode } from './health/node-health.ts';
 export { standalonePodProblems } from './health/pod-health.ts';
+export { inspectStandbys } from './health/standby-health.ts';
 export { type ChangeRecord, requestsDeletion } from './history/change-record.ts';
 export { type FieldDifference, type ObjectDifference, objectDifference } from './history/object-difference.ts';
 export * from './ingress/acme-settings.ts';
@@ -485,6 +510,7 @@ export { type AppliedVersions, threeWayPatch } from './patch/three-way-patch.ts'
 export type { Eviction } from './policy/v1/eviction.ts';
 export { evictionMessage } from './policy/v1/eviction.ts';
 export type * from './policy/v1/pod-disruption-budget.ts';
+export { formatBytes } from './quantity/byte-text.ts';
 export { type IntOrString, percentOf, scaledValue } from './quantity/int-or-string.ts';
 export {
   addQuantities,
@@ -552,6 +578,7 @@ export type * from './storage/v1/csi-storage-capacity.ts';
 export {
   directoryCreatedAnnotation,
   type LocalVolumeLocation,
+  localVolumeAffinity,
   localVolumeDriver,
   localVolumeFinalizer,
   localVolumeLocation,
@@ -560,6 +587,16 @@ export type * from './storage/v1/storage-class.ts';
 export type * from './storage/v1/volume-attachment.ts';
 export type * from './storage/v1/volume-attributes-class.ts';
 export { attachmentName, volumeReferences } from './storage/v1/volume-references.ts';
+export {
+  type CopyTask,
+  type FenceTask,
+  type RemovalTask,
+  type VolumeDirectory,
+  type VolumeTask,
+  volumeTasks,
+  volumeTasksSection,
+  withTaskReports,
+} from './storage/v1/volume-tasks.ts';
 export {
   migratedResourceOf,
   migrationState,

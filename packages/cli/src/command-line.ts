@@ -21,6 +21,7 @@ import { serviceCommands } from './commands/service-commands.ts';
 import { snapshotCommand } from './commands/snapshot-command.ts';
 import { stackCommand } from './commands/stack-command.ts';
 import { tokenCommand } from './commands/token-command.ts';
+import { volumeCommand } from './commands/volume-command.ts';
 import { devDirectory } from './dev/cluster-state.ts';
 import { ownContainerId } from './dev/container/container-caller.ts';
 import { defaultDevDirectory } from './installation.ts';
@@ -114,6 +115,7 @@ export async function berthCommand(terminal: Terminal): Promise<Command> {
   accountCommands(berth, 'user', commands);
   nodeCommand(berth.command('node'), commands);
   networkCommand(berth.command('network'), commands);
+  volumeCommand(berth.command('volume'), commands);
   caCommand(berth.command('ca'), commands);
   secretsCommand(berth.command('secrets'), commands);
   memberCommand(berth.command('member'), commands);

@@ -46,6 +46,9 @@ import { claimController } from './volume/claim-controller.ts';
 import { defaultClassController } from './volume/default-class.ts';
 import { ephemeralClaimController } from './volume/ephemeral-claims.ts';
 import { volumeController } from './volume/volume-controller.ts';
+import { copyCleanupController } from './volume-copy/copy-cleanup-controller.ts';
+import { volumeMoveController } from './volume-copy/move-controller.ts';
+import { standbyController } from './volume-copy/standby-controller.ts';
 
 /** All controllers of a cluster. The order does not matter: they interact only through the store. */
 export function allControllers(settings: ControllerSettings): readonly Controller[] {
@@ -88,6 +91,9 @@ export function allControllers(settings: ControllerSettings): readonly Controlle
     claimController,
     volumeController,
     attachmentController,
+    volumeMoveController,
+    standbyController,
+    copyCleanupController,
     endpointSliceController,
     endpointsObjectController,
     endpointMirroringController,

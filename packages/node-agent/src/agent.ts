@@ -20,6 +20,7 @@ import { backupEndpoint } from './node-backups.ts';
 import { nodeEndpoints } from './node-endpoints.ts';
 import { describeNode } from './node-facts.ts';
 import { writeNodeRecord } from './node-record.ts';
+import { openVolumeCopies } from './node-volume-copies.ts';
 import { openNodeWork } from './node-work.ts';
 import { type Host, openHost } from './open-host.ts';
 import type { NodeScope } from './pod-model/container-identity.ts';
@@ -124,7 +125,9 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     images,
     backups,
   });
-  const machine = stack.use(openHostLink({ identity: () => identityRef.current, work, endpoints, world, log }));
+  const linked = { identity: () => identityRef.current, work, world, log };
+  const { sender } = stack.use(await openVolumeCopies({ ...linked, session, servers: () => servers.list.current }));
+  const machine = stack.use(openHostLink({ ...linked, endpoints, sender }));
   stack.use(
     openServerLink({
       session,

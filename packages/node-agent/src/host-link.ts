@@ -8,12 +8,14 @@ import type { LinkedMachine } from './server-link.ts';
 import { Checkpoint } from './session/checkpoint.ts';
 import { NetworkDialer } from './tunnel/network-dialer.ts';
 import { TunnelHandler } from './tunnel/tunnel-handler.ts';
+import type { CopySender } from './volume/copy/copy-sender.ts';
 
 export interface HostLinkOptions {
   readonly identity: () => NodeIdentity;
   readonly work: NodeWork;
   /** Serves the HTTP requests that a server proxies to the node itself. */
   readonly endpoints: Server;
+  readonly sender: Pick<CopySender, 'serve'>;
   readonly world: World;
   readonly log: Log;
 }
@@ -23,6 +25,7 @@ export function openHostLink({
   identity,
   work,
   endpoints,
+  sender,
   world,
   log,
 }: HostLinkOptions): LinkedMachine & AsyncDisposable {
@@ -32,6 +35,7 @@ export function openHostLink({
     engine: host.engine,
     dialer,
     pages: endpoints,
+    sendVolume: (client, request) => sender.serve(client, request),
     identity,
     world,
     log,

@@ -20,6 +20,7 @@ import type { NodeWork } from './node-work.ts';
 import { isMember, isSandbox } from './pod-model/observed-container.ts';
 import { NodeStatsReader } from './usage/node-stats.ts';
 import { type FileSystemStats, StorageStats } from './usage/storage-stats.ts';
+import { volumeInventory } from './volume/copy/volume-inventory.ts';
 
 export interface NodeEndpointsOptions {
   readonly options: AgentOptions;
@@ -71,6 +72,14 @@ export function nodeEndpoints(parts: NodeEndpointsOptions): KubeletEndpoints {
     ['/metrics/probes', ofMetrics(() => metrics.probesOfPods.registry.metrics())],
     ['/stats/summary', { subresources: ['stats'], type: jsonType, render: summary }],
     ['/pods', json('pods', () => ({ kind: 'PodList', apiVersion: 'v1', metadata: {}, items: podsOf(work) }))],
+    [
+      '/volumes',
+      {
+        subresources: ['proxy'],
+        type: jsonType,
+        render: async () => JSON.stringify(await volumeInventory(commands, host.directories)),
+      },
+    ],
     ['/configz', json('configz', () => ({ kubeletconfig: kubeletConfiguration(parts) }))],
     ['/healthz', { subresources: ['healthz', 'proxy'], type: textType, render: () => 'ok\n' }],
   ]);

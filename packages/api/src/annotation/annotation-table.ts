@@ -1,4 +1,5 @@
 import { appArmorPrefix } from '../core/v1/app-armor-annotation.ts';
+import { durationSchema, nodeNameSchema } from '../core/v1/claim-requests.ts';
 import { dnsAliasesError } from '../core/v1/dns-aliases.ts';
 import { engineSettingsError } from '../core/v1/engine-settings.ts';
 import { dependenciesError } from '../core/v1/pod-dependencies.ts';
@@ -196,6 +197,21 @@ const workloadRules: readonly AnnotationRule[] = [
   state('berth.dev/scaling-decisions', autoscaler, 'The last ten scaling decisions.'),
 ];
 
+const volumeCopyRules: readonly AnnotationRule[] = [
+  checked('berth.dev/move-to', claim, nodeNameSchema, '[Moves the volume](volume-moves.md) to this node.'),
+  checked('berth.dev/move-from', claim, nodeNameSchema, 'Moves the volume from this node to any suitable one.'),
+  checked('berth.dev/failover-from', claim, nodeNameSchema, 'Gives up this node, and switches to the standby copy.'),
+  option('berth.dev/standby-zone', claim, anyText('a zone'), 'The zone of the standby copy.'),
+  ...(
+    [
+      ['berth.dev/standby-interval', 'Keeps a [standby copy](standby-volumes.md) that is at most this old.'],
+      ['berth.dev/standby-pause', 'Containers are paused at most this long, to make the standby copy consistent.'],
+      ['berth.dev/failover-after', "Switches to the standby copy when the volume's node is lost for this long."],
+    ] as const
+  ).map(([key, effect]) => checked(key, claim, durationSchema(key), effect)),
+  state('folder.berth.dev/copies', volume, 'The state of its move and its standby copy.'),
+];
+
 const storageRules: readonly AnnotationRule[] = [
   option(
     'storageclass.kubernetes.io/is-default-class',
@@ -221,6 +237,7 @@ const storageRules: readonly AnnotationRule[] = [
     { description: 'a JSON object', validate: volumePlacementError },
     'Chooses [the node of its directory](storage.md#volumes-on-the-same-node): `group`, `node`, `requests`, `requirements`.',
   ),
+  ...volumeCopyRules,
   state('berth.dev/anonymous-volume', claim, "The service and path of a stack's anonymous volume."),
   state('folder.berth.dev/made', volume, 'The directory was created, and is never replaced by an empty one.'),
   state('pv.kubernetes.io/provisioned-by', volume, 'The provisioner that created the volume.'),

@@ -15,6 +15,7 @@ import {
   worstState,
 } from './health-problem.ts';
 import { isNodeReady, nodeProblems, zoneOfNode } from './node-health.ts';
+import { inspectStandbys, type StandbyHealth } from './standby-health.ts';
 import { inspectWorkloads, type WorkloadReplicas } from './workload-health.ts';
 
 export interface ServerHealth {
@@ -48,6 +49,8 @@ export interface ClusterHealth {
   readonly workloads: readonly (WorkloadReplicas & { readonly state: HealthState })[];
   /** Numbers of pods by the status that kubectl shows for their phase. */
   readonly pods: Readonly<Record<string, number>>;
+  /** Absent if no claim asks for a standby copy. */
+  readonly standbys?: readonly StandbyHealth[];
 }
 
 /** The response to `GET /berth/v1/health`. */
@@ -93,6 +96,7 @@ export interface ZoneHealth {
 /** Evaluates the health model over the objects that `list` returns. */
 export function clusterHealth(list: ListObjects, controlPlane: ControlPlaneHealth, nowMs: number): ClusterHealth {
   const inspected = inspectWorkloads(list, nowMs);
+  const { problems: staleStandbys, standbys } = inspectStandbys(list, nowMs);
   const problems = ordered([
     ...controlPlane.problems,
     ...unavailableApis(list),
@@ -100,6 +104,7 @@ export function clusterHealth(list: ListObjects, controlPlane: ControlPlaneHealt
     ...inspected.problems,
     ...lostClaims(list),
     ...backupProblems(list, nowMs),
+    ...staleStandbys,
     ...list(resources.healthReports).flatMap((report) => reportProblems(report, nowMs)),
   ]);
   const bySubject = Map.groupBy(problems, ({ subject }) => subjectText(subject));
@@ -125,6 +130,7 @@ export function clusterHealth(list: ListObjects, controlPlane: ControlPlaneHealt
     nodes,
     workloads: inspected.workloads.map((workload) => ({ ...workload, state: worstState(problemsOf(workload)) })),
     pods: podCounts(list(resources.pods)),
+    ...(standbys.length > 0 && { standbys }),
   };
 }
 

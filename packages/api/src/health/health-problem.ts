@@ -70,6 +70,7 @@ export type ProblemCode =
   | 'VolumeRestoreFailed'
   | 'BackupFailed'
   | 'BackupOverdue'
+  | 'StandbyStale'
   | 'Reported'
   | 'ReportExpired';
 
@@ -200,6 +201,10 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
   BackupOverdue: warning(
     'A BackupSchedule has had no complete backup at its last two times.',
     'Run "berth backup list" to see why its backups fail or do not finish.',
+  ),
+  StandbyStale: warning(
+    "A claim's standby copy is older than twice its interval, or no node can take it.",
+    'Repair the cause in the message. If a refresh takes too long, raise berth.dev/standby-interval.',
   ),
   Reported: warning(
     'A HealthReport states a problem. The report chooses the severity.',

@@ -1,11 +1,23 @@
 import type { Command } from 'commander';
 import { seconds } from './flag-values.ts';
+import type { DrainFlags } from './node-drain.ts';
 import type { NodeRemovalFlags } from './node-removal.ts';
 import type { ObjectCommands } from './object-commands.ts';
 
-/** `berth node remove`. */
+/** `berth node drain|remove`. */
 export function nodeCommand(node: Command, { terminal, withClient, world }: ObjectCommands): void {
   node.description('manage the machines that run pods');
+  node
+    .command('drain <name>')
+    .description('cordon a node and evict its pods, respecting PodDisruptionBudgets')
+    .option('--move-volumes', 'first move its local volumes to other nodes', false)
+    .option('--force', 'also delete pods that no controller would recreate', false)
+    .option('--timeout <time>', 'how long to wait for each volume, and for the evictions (default 1h)', seconds, 3_600)
+    .action(async (name: string, flags: DrainFlags) =>
+      withClient(async (client) =>
+        (await import('./node-drain.ts')).drainNode({ client, terminal, world }, name, flags),
+      ),
+    );
   node
     .command('remove <name>')
     .description('remove a node and revoke its access immediately; to return, it must join again')

@@ -1,4 +1,4 @@
-import { hostnameLabel, type Node, type PersistentVolume } from '@berth/api';
+import { formatTime, hostnameLabel, type Node, type PersistentVolume, volumeCopiesOf } from '@berth/api';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 
 /** The persistent volumes that only this node can reach, each as a line that names its claim and size. */
@@ -13,7 +13,10 @@ export async function volumesOnlyOn(client: ApiClient, nodeName: string): Promis
     .map(({ metadata, spec }) => {
       const { name, namespace } = spec?.claimRef ?? {};
       const claim = name === undefined ? 'no claim' : `claim ${namespace}/${name}`;
-      return `${claim} (volume ${metadata.name}, ${spec?.capacity?.['storage'] ?? 'unknown size'})`;
+      const { complete, nodeName: standbyNode } = volumeCopiesOf({ metadata }).standby ?? {};
+      const standby =
+        complete === undefined ? '' : `; standby copy on ${standbyNode} from ${formatTime(complete.asOfMs)}`;
+      return `${claim} (volume ${metadata.name}, ${spec?.capacity?.['storage'] ?? 'unknown size'}${standby})`;
     });
 }
 

@@ -3,6 +3,7 @@ import {
   clusterHealth,
   clusterSubject,
   formatAge,
+  formatDuration,
   type HealthProblem,
   type HealthResponse,
   type HealthState,
@@ -106,6 +107,7 @@ function printSummary(terminal: Terminal, health: HealthResponse, limit: number)
   terminal.line(`Workloads: ${healthy} of ${workloads.length} healthy`);
   const counts = Object.entries(pods).map(([state, count]) => `${count} ${state}`);
   terminal.line(`Pods: ${counts.length === 0 ? 'none' : counts.join(', ')}`);
+  printStandbys(terminal, health, limit);
   const rollouts = workloads.filter(({ rollout }) => rollout !== undefined);
   if (rollouts.length > 0) terminal.line('Rollouts:');
   for (const workload of rollouts.slice(0, limit))
@@ -113,6 +115,17 @@ function printSummary(terminal: Terminal, health: HealthResponse, limit: number)
   if (rollouts.length > limit) terminal.line(`  ${rollouts.length - limit} more rollouts`);
   if (hidden.length > 0) terminal.line(`Not checked: ${hidden.join(', ')}`);
   terminal.line();
+}
+
+/** The oldest copies first. */
+function printStandbys(terminal: Terminal, { standbys = [] }: HealthResponse, limit: number): void {
+  if (standbys.length > 0) terminal.line('Standby copies:');
+  const sorted = standbys.toSorted((a, b) => (b.ageSeconds ?? Number.MAX_VALUE) - (a.ageSeconds ?? Number.MAX_VALUE));
+  for (const { ageSeconds, name, namespace } of sorted.slice(0, limit))
+    terminal.line(
+      `  claim ${namespace}/${name}: ${ageSeconds === undefined ? 'none yet' : `${formatDuration(ageSeconds * 1_000)} old`}`,
+    );
+  if (standbys.length > limit) terminal.line(`  ${standbys.length - limit} more standby copies`);
 }
 
 function printProblems(

@@ -2,10 +2,12 @@ import { overlayProvider } from '../overlay/overlay-provider.ts';
 import { poolAddressProvider } from '../overlay/pool-address-provider.ts';
 import { PolicyProvider } from '../policy/policy-provider.ts';
 import type { OpenSectionProvider } from '../sections/section-provider.ts';
+import { volumeTaskProvider } from '../volume-copy/volume-task-section.ts';
 
 /** The sections that servers send to agents, in the order in which a new session gets them. */
 export const sectionProviders: readonly OpenSectionProvider[] = [
   overlayProvider,
   poolAddressProvider,
   ({ cache }) => new PolicyProvider(cache),
+  volumeTaskProvider,
 ];

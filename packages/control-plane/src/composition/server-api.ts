@@ -21,6 +21,7 @@ import type { ApiServer } from '../rest/api-server.ts';
 import { caRoutes } from '../rest/ca-routes.ts';
 import type { ApiServerOptions, RouteExtension, TlsOptions } from '../rest/server-options.ts';
 import { secretKeyRoutes } from '../secrets/secret-key-routes.ts';
+import { volumeCopyRoute } from '../volume-copy/volume-copy-route.ts';
 import { clusterDirectory } from './cluster-directory.ts';
 import { openCoreApi } from './core-api.ts';
 import { openCaRotation } from './server-ca-rotation.ts';
@@ -80,7 +81,7 @@ function openAudit(
 function serverOnlyRoutes(
   { dataDirectory, trust, world }: ServerContext,
   state: ServerState,
-  { exchange }: ServerNodes,
+  { exchange, openStream }: ServerNodes,
   {
     authenticate,
     backups,
@@ -104,6 +105,7 @@ function serverOnlyRoutes(
     open(app) {
       joinRoutes(app, { service, servingCa: () => trust.servingCa });
       streamRoute(app, { authenticate, exchange });
+      volumeCopyRoute(app, { authenticate, openStream, store });
     },
     guarded(app, server) {
       policyRoutes(app, server);

@@ -21,6 +21,8 @@ import type { OpenStream } from '../http/stream-port.ts';
 import type { OpenTunnel } from '../http/tunnel-port.ts';
 import { writeNetworkFacts } from '../overlay/network-facts-writer.ts';
 import type { UsageDirectory } from '../usage/usage-directory.ts';
+import { standbyMetrics } from '../volume-copy/standby-metrics.ts';
+import { recordVolumeTasks } from '../volume-copy/volume-task-section.ts';
 import { openGatewayCore } from './gateway-core.ts';
 import type { ServerContext } from './server-context.ts';
 import { openHealth } from './server-health.ts';
@@ -87,6 +89,8 @@ export async function openNodes(
   const openStream = streamRouter({ gateway, exchange, clients, world, apiAddress, otherGateways });
   nodeStreams.begin(openStream);
   state.policyWarnings.begin(gateway.feeds.reports);
+  starting.use(recordVolumeTasks({ cache, registry, store, world, log }, gateway.feeds.reports));
+  standbyMetrics(metrics, cache, world.clock);
   return {
     directory,
     usage,

@@ -1,5 +1,6 @@
 import {
   awaitsRestore,
+  copyLocations,
   directoryCreatedAnnotation,
   formatTime,
   localVolumeFinalizer,
@@ -7,6 +8,7 @@ import {
   type PersistentVolume,
   resources,
   type Stored,
+  volumeCopiesOf,
 } from '@berth/api';
 import type { ObjectCache, Registry } from '@berth/registry';
 import type { agentV1 } from '@berth/wire';
@@ -36,6 +38,19 @@ export function nodeVolumes(cache: Pick<ObjectCache, 'of'>, nodeName: string): a
       const folder = localVolumeLocation(volume)?.directory ?? '';
       const made = annotations?.[directoryCreatedAnnotation] !== undefined && !awaitsRestore(volume);
       return { name, uid, folder, claimNamespace, claimName, made, removing: mustRemove(volume, nodeName) };
+    });
+}
+
+/** The node's other copies of volumes. They are listed without a UID, so that they do not count as orphaned. */
+export function nodeCopies(cache: Pick<ObjectCache, 'of'>, nodeName: string): agentV1.NodeVolume[] {
+  return cache
+    .of(persistentVolumes)
+    .list()
+    .flatMap((volume) => {
+      const { name: claimName = '', namespace: claimNamespace = '' } = volume.spec?.claimRef ?? {};
+      const fields = { name: volume.metadata.name, uid: '', claimNamespace, claimName, made: false, removing: false };
+      const own = copyLocations(volumeCopiesOf(volume)).filter((copy) => copy.nodeName === nodeName);
+      return own.map(({ directory }) => ({ ...fields, folder: directory }));
     });
 }
 

@@ -3,6 +3,7 @@ import {
   type ApiObject,
   type ConfigReference,
   configKey,
+  copyLocations,
   localVolumeLocation,
   mayAffectPod,
   type Node,
@@ -12,12 +13,13 @@ import {
   podReferences,
   resources,
   type Stored,
+  volumeCopiesOf,
   volumeReferences,
 } from '@berth/api';
 import { type ObjectCache, objectKey } from '@berth/registry';
 import type { agentV1 } from '@berth/wire';
 import { configKinds } from './config-kinds.ts';
-import { mustRemove, nodeVolumes } from './local-volume-reports.ts';
+import { mustRemove, nodeCopies, nodeVolumes } from './local-volume-reports.ts';
 import { isSelected, selectedReferences } from './selected-references.ts';
 
 type Message = NonNullable<agentV1.ServerMessage['message']>;
@@ -92,13 +94,15 @@ export class NodeAssignment {
   /** Whether a volume is a directory of this node, or was one when the list was last sent. */
   concernsVolume(name: string): boolean {
     const volume = this.#source.of(resources.persistentVolumes).get(name);
-    if (volume !== undefined && localVolumeLocation(volume)?.nodeName === this.#nodeName) return true;
+    const locations =
+      volume === undefined ? [] : [localVolumeLocation(volume), ...copyLocations(volumeCopiesOf(volume))];
+    if (locations.some((location) => location?.nodeName === this.#nodeName)) return true;
     return this.#volumes?.some((each) => each.name === name) === true;
   }
 
   /** The list of the node's volumes, unless the agent has it already. */
   volumes(): readonly Message[] {
-    const volumes = nodeVolumes(this.#source, this.#nodeName);
+    const volumes = [...nodeVolumes(this.#source, this.#nodeName), ...nodeCopies(this.#source, this.#nodeName)];
     if (JSON.stringify(volumes) === JSON.stringify(this.#volumes)) return [];
     this.#volumes = volumes;
     return [{ $case: 'volumes', value: { volumes } }];

@@ -114,6 +114,8 @@ function message(request: StreamRequest): agentV1.OpenTunnel['request'] {
       return { $case: 'attach', value: request };
     case 'connect':
       return { $case: 'connect', value: request };
+    case 'volume':
+      return { $case: 'volume', value: request };
     case 'logs':
       return { $case: 'logs', value: request };
     default:

@@ -31,7 +31,15 @@ export interface ConnectStream {
   readonly port: number;
 }
 
-export type StreamRequest = ExecStream | AttachStream | ConnectStream | LogsTunnel;
+/** Mirrors berth.agent.v1.VolumeRequest. */
+export interface VolumeStream {
+  readonly kind: 'volume';
+  readonly directory: string;
+  readonly isFinal: boolean;
+  readonly pauseSeconds: number;
+}
+
+export type StreamRequest = ExecStream | AttachStream | ConnectStream | LogsTunnel | VolumeStream;
 
 /**
  * Opens a bidirectional stream to a node. The agent connects to this server, regardless of which server holds its

@@ -9,6 +9,7 @@ import {
   resources,
   type StorageClass,
   type Stored,
+  volumeLock,
   volumePlacementOf,
 } from '@berth/api';
 import {
@@ -68,6 +69,8 @@ function boundConstraint(
   excludedUid: string | undefined,
 ): NodeConstraint {
   const { name } = claim.metadata;
+  const lock = volumeLock(volume);
+  if (lock !== undefined) return { state: 'pending', reason: `the volume of claim "${name}" ${lock}` };
   const sharing = claimSharing(claim);
   const local = localVolumeLocation(volume);
   // A local volume is on one node, so pods on different nodes cannot use it concurrently.

@@ -16,6 +16,8 @@ import {
   resources,
   type Stored,
   selectsNode,
+  volumeCopiesAnnotation,
+  volumeLock,
 } from '@berth/api';
 import {
   boundStatus,
@@ -115,6 +117,11 @@ class ClaimBinder {
     const { metadata } = claim;
     if (!this.#isReachable(volume.spec?.nodeAffinity?.required))
       return `volume ${volume.metadata.name} of claim ${metadata.name} is not on this node`;
+    const lock = volumeLock(volume);
+    if (lock !== undefined) return `the volume of claim ${metadata.name} ${lock}`;
+    // A move or failover that locks the volume concurrently must either see this pod or make this transaction fail.
+    if (volume.metadata.annotations?.[volumeCopiesAnnotation] !== undefined)
+      this.#addCondition(persistentVolumes, volume);
     // A concurrent deletion of the claim must either see this pod or make this transaction fail.
     this.#addCondition(persistentVolumeClaims, claim);
     const sharing = claimSharing(claim);

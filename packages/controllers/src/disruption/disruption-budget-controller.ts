@@ -71,7 +71,7 @@ function budgetsOfPod(pod: AnyObject, view: View): readonly ObjectKey[] {
     .map(objectKey);
 }
 
-function isSelected({ spec }: PodDisruptionBudget, { metadata }: AnyObject): boolean {
+export function isSelected({ spec }: PodDisruptionBudget, { metadata }: AnyObject): boolean {
   return spec?.selector !== undefined && matchesLabels(labelSelectorTerms(spec.selector), metadata.labels);
 }
 

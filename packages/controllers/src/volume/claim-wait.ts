@@ -8,6 +8,7 @@ import {
   type Pod,
   resources,
   type Stored,
+  volumeCopiesOf,
 } from '@berth/api';
 import { findCondition, withoutCondition } from '../conditions.ts';
 import type { Now, View } from '../controller.ts';
@@ -42,7 +43,7 @@ export function withWait({ status }: Pick<Claim, 'status'>, wait: Wait | undefin
 /** The wait of a claim that is not being deleted. */
 export function waitForNode(claim: Claim, volume: Stored<PersistentVolume>, view: View): Wait | undefined {
   const local = localVolumeLocation(volume);
-  if (local !== undefined) return waitForVolumeNode(local.nodeName, view);
+  if (local !== undefined) return waitForVolumeNode(local.nodeName, volume, view);
   const writer = claimSharing(claim) === 'everywhere' ? undefined : userOnUnreachableNode(claim, view);
   if (writer === undefined) return undefined;
   const { nodeName = '' } = writer.spec;
@@ -74,9 +75,15 @@ export function waitForPodTermination({ metadata }: Stored<Pod>, volume: Stored<
   };
 }
 
-function waitForVolumeNode(nodeName: string, view: View): Wait | undefined {
+function waitForVolumeNode(nodeName: string, volume: PersistentVolume, view: View): Wait | undefined {
   const node = view.of(resources.nodes).get(nodeName);
   const what = `for node ${nodeName}, which stores the volume's data`;
+  if (volumeCopiesOf(volume).standby?.complete !== undefined && (node === undefined || isUnreachable(node)))
+    return {
+      reason: 'NodeSilent',
+      what,
+      outlook: `if the node is permanently lost, \`berth volume failover ${volume.spec?.claimRef?.name} --from ${nodeName}\` switches to the standby copy`,
+    };
   if (node === undefined)
     return {
       reason: 'NodeRemoved',

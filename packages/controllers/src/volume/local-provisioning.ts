@@ -1,6 +1,6 @@
 import {
   directoryCreatedAnnotation,
-  hostnameLabel,
+  localVolumeAffinity,
   localVolumeDriver,
   localVolumeFinalizer,
   type Node,
@@ -39,7 +39,7 @@ export function localProvisioningError(
 export function newLocalVolume(
   claim: Stored<PersistentVolumeClaim>,
   { mountOptions, reclaimPolicy = 'Delete' }: StorageClass,
-  { metadata: node }: Stored<Node>,
+  node: Stored<Node>,
 ): PersistentVolume {
   const name = `pvc-${claim.metadata.uid}`;
   const { accessModes = [], resources, volumeMode = 'Filesystem' } = claim.spec ?? {};
@@ -49,12 +49,6 @@ export function newLocalVolume(
     source === undefined
       ? {}
       : { [directoryCreatedAnnotation]: claim.metadata.creationTimestamp, [restoringAnnotation]: source };
-  const host = node.labels?.[hostnameLabel];
-  // Every node has this label. If it was removed, select the node by name instead.
-  const term =
-    host === undefined
-      ? { matchFields: [{ key: 'metadata.name', operator: 'In', values: [node.name] }] }
-      : { matchExpressions: [{ key: hostnameLabel, operator: 'In', values: [host] }] };
   return {
     apiVersion: 'v1',
     kind: 'PersistentVolume',
@@ -65,13 +59,13 @@ export function newLocalVolume(
     },
     spec: {
       capacity: { storage: resources?.requests?.['storage'] ?? '0' },
-      csi: { driver: localVolumeDriver, volumeHandle: name, volumeAttributes: { node: node.name } },
+      csi: { driver: localVolumeDriver, volumeHandle: name, volumeAttributes: { node: node.metadata.name } },
       accessModes,
       persistentVolumeReclaimPolicy: reclaimPolicy,
       storageClassName: classOf(claim),
       ...(mountOptions === undefined ? {} : { mountOptions }),
       volumeMode,
-      nodeAffinity: { required: { nodeSelectorTerms: [term] } },
+      nodeAffinity: localVolumeAffinity(node),
     },
   };
 }

@@ -154,6 +154,20 @@ export class DockerEngine implements Engine {
     }
   }
 
+  async setPaused(containerId: string, state: 'paused' | 'running'): Promise<void> {
+    const container = this.#docker.work.getContainer(containerId);
+    try {
+      await this.#call(`setting a container ${state}`, () =>
+        state === 'paused' ? container.pause() : container.unpause(),
+      );
+    } catch (error) {
+      const isMoot =
+        error instanceof EngineError &&
+        (['conflict', 'not-found'].includes(error.code) || /not paused/.test(error.message));
+      if (!isMoot) throw error;
+    }
+  }
+
   async remove(containerId: string): Promise<void> {
     try {
       await this.#call('removing a container', () =>

@@ -102,6 +102,14 @@ export class HostCommands {
     return spawn('nsenter', args, { env: environment, stdio: ['ignore', 'ignore', 'ignore', 'ipc'] });
   }
 
+  /** Starts a long-running program in the host's mount namespace. Descriptors 0 to 3 are sockets to this process. */
+  startOnHost(program: string, args: readonly string[]): ChildProcess {
+    const entry =
+      this.#machinePid === undefined ? [] : ['nsenter', '--target', String(this.#machinePid), '--mount', '--'];
+    const [first = '', ...rest] = [...entry, '/bin/sh', '-c', 'exec "$0" "$@"', program, ...args];
+    return spawn(first, rest, { env: environment, stdio: ['pipe', 'pipe', 'pipe', 'pipe'] });
+  }
+
   /** Like `run`, but in the host's mount namespace. */
   async runOnHost(program: string, args: readonly string[]): Promise<string> {
     if (this.#machinePid === undefined) return this.run(program, args);

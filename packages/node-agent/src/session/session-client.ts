@@ -120,6 +120,11 @@ export class SessionClient implements AsyncDisposable {
     return this.#current !== undefined;
   }
 
+  /** The gateway address of the session's server, unless that server has no contact to the leader. */
+  get healthyAddress(): string | undefined {
+    return this.#current?.state === 'healthy' ? this.#current.session.address : undefined;
+  }
+
   /** Why the servers have rejected this process as a duplicate; undefined when they have not. */
   get rejection(): string | undefined {
     return this.#rejection;

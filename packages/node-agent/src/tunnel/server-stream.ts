@@ -1,5 +1,6 @@
 import { request } from 'node:https';
 import type { Duplex } from 'node:stream';
+import { json } from 'node:stream/consumers';
 import { ChannelSocket } from '@berth/wire';
 import { StartLimiter } from '../concurrency/start-limiter.ts';
 import type { NodeIdentity } from '../identity/node-identity.ts';
@@ -13,25 +14,29 @@ export const connectingMax = 8;
 export class ServerStreams {
   readonly #limiters = new Map<string, StartLimiter>();
 
-  /** See `openServerStream`. */
+  /** See `upgradeConnection`. */
   open(identity: () => NodeIdentity, serverAddress: string, tunnelId: string): Promise<ChannelSocket | undefined> {
     const limiters = this.#limiters.get(serverAddress) ?? new StartLimiter(connectingMax);
     this.#limiters.set(serverAddress, limiters);
-    return limiters.run(() => openServerStream(identity(), serverAddress, tunnelId));
+    return limiters.run(() =>
+      upgradeConnection(identity(), serverAddress, `/berth/v1/streams/${encodeURIComponent(tunnelId)}`),
+    );
   }
 }
 
 /**
  * Opens a dedicated connection to the server where a client is waiting (see `OpenTunnel.server_address`), so that its
  * traffic blocks neither other streams nor the session. Returns undefined if the client is no longer waiting.
+ * The connection is closed after `silenceMaxMs` without traffic, unless that is 0.
  */
-function openServerStream(
+export function upgradeConnection(
   { caCertificate, certificate, privateKey }: NodeIdentity,
   serverAddress: string,
-  tunnelId: string,
+  path: string,
+  silenceMaxMs = 0,
 ): Promise<ChannelSocket | undefined> {
   const { promise, resolve, reject } = Promise.withResolvers<ChannelSocket | undefined>();
-  const call = request(`https://${serverAddress}/berth/v1/streams/${encodeURIComponent(tunnelId)}`, {
+  const call = request(`https://${serverAddress}${path}`, {
     agent: false,
     headers: { connection: 'Upgrade', upgrade: 'berth-stream' },
     timeout: connectMs,
@@ -41,7 +46,7 @@ function openServerStream(
     checkServerIdentity: (_host, peer) => checkServerCertificate(peer),
   });
   call.once('upgrade', (_answer, socket, head) => {
-    socket.setTimeout(0);
+    socket.setTimeout(silenceMaxMs, () => socket.destroy(new Error(`${serverAddress} stopped responding`)));
     socket.setNoDelay(true);
     const stream: Duplex = socket;
     stream.allowHalfOpen = true;
@@ -49,9 +54,13 @@ function openServerStream(
     resolve(new ChannelSocket(stream));
   });
   call.once('response', (response) => {
-    response.resume();
-    if (response.statusCode === 404) resolve(undefined);
-    else reject(new Error(`${serverAddress} responded with status ${response.statusCode}`));
+    const failure = `${serverAddress} responded with status ${response.statusCode}`;
+    void json(response)
+      .then(
+        (status) => `${failure}: ${(status as { readonly message?: string }).message}`,
+        () => failure,
+      )
+      .then((message) => (response.statusCode === 404 ? resolve(undefined) : reject(new Error(message))));
   });
   call.once('timeout', () => call.destroy(new Error(`${serverAddress} did not respond within ${connectMs / 1000} s`)));
   call.on('error', reject);

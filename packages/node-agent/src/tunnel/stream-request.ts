@@ -25,6 +25,7 @@ export interface StreamRequestOptions extends LogTunnelOptions {
   readonly servers: Pick<ServerStreams, 'open'>;
   readonly dialer: Pick<NetworkDialer, 'dial'>;
   readonly pages: Server;
+  readonly sendVolume?: (client: ChannelSocket, request: agentV1.VolumeRequest) => Promise<void>;
   readonly identity: () => NodeIdentity;
   readonly world: World;
   /** Undefined when nothing of the pod runs. */
@@ -75,6 +76,9 @@ async function dispatch(options: StreamRequestOptions, client: ChannelSocket, re
       if (network === undefined) throw new ApiError('NotFound', 'the pod is not running on this node');
       return serveConnection(client, await dialer.dial(network, port));
     }
+    case 'volume':
+      if (options.sendVolume === undefined) throw badRequest('this node does not serve volumes');
+      return options.sendVolume(client, request.value);
     case 'logs':
       return serveLog(client, (signal) => openLog(options, request.value, signal));
     default:

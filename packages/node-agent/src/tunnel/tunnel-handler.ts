@@ -31,7 +31,8 @@ export class TunnelHandler {
 
   async #serve(asked: agentV1.OpenTunnel, request: StreamRequest, client: agentV1.AgentGatewayClient): Promise<void> {
     const { serverAddress, tunnelId } = asked;
-    using slot = this.#slots.take(this.#source.find(request.value.podUid)?.pod?.metadata.namespace ?? '');
+    const podUid = request.$case === 'volume' ? '' : request.value.podUid;
+    using slot = this.#slots.take(this.#source.find(podUid)?.pod?.metadata.namespace ?? '');
     const rejection = slot === undefined ? tooMany() : undefined;
     if (request.$case !== 'logs' || serverAddress !== undefined)
       await serveStream(this.#source, asked, request, rejection);

@@ -5,11 +5,13 @@ import {
   localVolumeLocation,
   type PersistentVolume,
   resourceAmount,
+  volumeLock,
 } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import type { World } from '@berth/world';
 import { messageOf } from '../engine/engine-error.ts';
 import type { Log } from '../logging/log.ts';
+import { recordCopyState } from './copy/copy-records.ts';
 import type { DirectoryQuota } from './directory-quota.ts';
 import { makeOpenDirectory } from './files/open-directory.ts';
 import { ignoring, OpenPath } from './files/open-path.ts';
@@ -67,7 +69,10 @@ export class LocalVolumes implements Disposable {
     const own = directories.own(path);
     const wasMade = annotations?.[directoryCreatedAnnotation] !== undefined;
     if (awaitsRestore(volume)) throw new Error(`volume ${name} is being restored from a backup`);
+    const lock = volumeLock(volume);
+    if (lock !== undefined) throw new Error(`volume ${name} ${lock}`);
     await disk.require();
+    await recordCopyState(directories, directory, 'used');
     if (!wasMade) await disk.mark();
     // The container's user must be able to write. The parent directory keeps other users out.
     if (!wasMade) await makeOpenDirectory(own, undefined);

@@ -128,7 +128,7 @@ export class VolumeDisk {
       const claim = (await readText(this.#own(claimsName, name)).catch(() => undefined))?.trim() ?? '';
       names.push(claim === '' ? name : `${name} (claim ${claim})`);
     }
-    const message = `${this.#directories.persistent} has directories without a PersistentVolume: ${someOf(names)}. Adopt them as docs/node-conditions.md describes, or move or delete them`;
+    const message = `${this.#directories.persistent} has directories without a PersistentVolume: ${someOf(names)}. Adopt them with "berth volume adopt", or move or delete them`;
     return { reason: 'DirectoryWithoutVolume', message };
   }
 

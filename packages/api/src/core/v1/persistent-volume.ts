@@ -9,6 +9,7 @@ import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { checkAccessAndClass, checkStorageSize, warnOfClassAnnotation } from './claim-validation.ts';
 import { namedStorageClass } from './class-choice.ts';
 import { type PersistentVolumeSpec, persistentVolumeSpec, volumeSourceOf } from './persistent-volume-spec.ts';
+import { successorCopy } from './volume-copies.ts';
 
 const shortNames: Readonly<Record<string, string>> = {
   ReadWriteOnce: 'RWO',
@@ -86,7 +87,8 @@ export const persistentVolume: Kind<PersistentVolume> = kind({
       lastPhaseTransitionTime: isSamePhase ? (sent ?? stored) : sent === undefined || sent === stored ? now : sent,
     });
   },
-  checkUpdate: ({ spec = {} }, { spec: before = {} }, errors) => {
+  checkUpdate: ({ spec = {} }, stored, errors) => {
+    const before = withSuccessor(stored, spec);
     // The Secret for expansion can be added later, for example after the driver gains support for it.
     const secret = before.csi?.controllerExpandSecretRef ?? spec.csi?.controllerExpandSecretRef;
     const old = {
@@ -127,6 +129,19 @@ export const persistentVolume: Kind<PersistentVolume> = kind({
   ],
   selectableFields: {},
 });
+
+/** The stored spec to compare an update with. A local volume may switch to the copy that a move or failover has made ready. */
+function withSuccessor(stored: PersistentVolume, { csi, nodeAffinity }: PersistentVolumeSpec): PersistentVolumeSpec {
+  const { spec = {} } = stored;
+  const { directory, nodeName = '' } = successorCopy(stored) ?? {};
+  if (directory === undefined || spec.csi === undefined || csi?.volumeHandle !== directory) return spec;
+  const volumeAttributes = { ...spec.csi.volumeAttributes, node: nodeName };
+  return {
+    ...spec,
+    csi: { ...spec.csi, volumeHandle: directory, volumeAttributes },
+    ...(nodeAffinity && { nodeAffinity }),
+  };
+}
 
 function checkPersistentVolume({ spec = {} }: PersistentVolume, errors: FieldErrorList): void {
   checkAccessAndClass(spec, errors);

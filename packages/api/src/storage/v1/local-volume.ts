@@ -1,4 +1,7 @@
+import type { Node } from '../../core/v1/node.ts';
+import type { NodeSelector } from '../../core/v1/node-affinity.ts';
 import type { PersistentVolume } from '../../core/v1/persistent-volume.ts';
+import { hostnameLabel } from '../../core/v1/topology-labels.ts';
 
 /** The provisioner and driver name for local volumes, which are directories in the data directory of a node's agent. */
 export const localVolumeDriver = 'folder.berth.dev';
@@ -19,4 +22,15 @@ export function localVolumeLocation({ spec }: PersistentVolume): LocalVolumeLoca
   const { driver, volumeAttributes, volumeHandle } = spec?.csi ?? {};
   if (driver !== localVolumeDriver || volumeHandle === undefined) return undefined;
   return { nodeName: volumeAttributes?.['node'] ?? '', directory: volumeHandle };
+}
+
+/** The `nodeAffinity` of a local volume on this node. */
+export function localVolumeAffinity({ metadata: { labels, name = '' } }: Node): { readonly required: NodeSelector } {
+  const host = labels?.[hostnameLabel];
+  // Every node has this label. If it was removed, select the node by name instead.
+  const term =
+    host === undefined
+      ? { matchFields: [{ key: 'metadata.name', operator: 'In', values: [name] }] }
+      : { matchExpressions: [{ key: hostnameLabel, operator: 'In', values: [host] }] };
+  return { required: { nodeSelectorTerms: [term] } };
 }

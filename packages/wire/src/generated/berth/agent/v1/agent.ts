@@ -574,6 +574,7 @@ export interface OpenTunnel {
     | { $case: "exec"; value: ExecRequest }
     | { $case: "attach"; value: AttachRequest }
     | { $case: "connect"; value: ConnectRequest }
+    | { $case: "volume"; value: VolumeRequest }
     | undefined;
   /**
    * The API `host:port` of the server that the client is connected to, which need not hold the session. If it is
@@ -618,6 +619,19 @@ export interface AttachRequest {
 export interface ConnectRequest {
   podUid: string;
   port: number;
+}
+
+/**
+ * Serves a local volume, read-only, with an rsync daemon on channels 0 and 1. The server relays the stream to the node
+ * that requested `GET /berth/v1/volume-copies/VOLUME/TASK` with `Upgrade: berth-stream`. Older agents do not connect.
+ */
+export interface VolumeRequest {
+  /** As `folder` in `RemoveFolder`. */
+  directory: string;
+  /** The agent first waits until the volume is not mounted for any pod. */
+  isFinal: boolean;
+  /** If it is not 0, the volume's containers are paused during the transfer, which fails after this time. */
+  pauseSeconds: number;
 }
 
 export interface LogsRequest {
@@ -4688,6 +4702,9 @@ export const OpenTunnel: MessageFns<OpenTunnel> = {
       case "connect":
         ConnectRequest.encode(message.request.value, writer.uint32(50).fork()).join();
         break;
+      case "volume":
+        VolumeRequest.encode(message.request.value, writer.uint32(642).fork()).join();
+        break;
     }
     if (message.serverAddress !== undefined) {
       writer.uint32(26).string(message.serverAddress);
@@ -4746,6 +4763,14 @@ export const OpenTunnel: MessageFns<OpenTunnel> = {
             }
 
             message.request = { $case: "connect", value: ConnectRequest.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 80: {
+            if (tag !== 642) {
+              break;
+            }
+
+            message.request = { $case: "volume", value: VolumeRequest.decode(reader, reader.uint32()) };
             continue;
           }
           case 3: {
@@ -5013,6 +5038,74 @@ export const ConnectRequest: MessageFns<ConnectRequest> = {
             }
 
             message.port = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseVolumeRequest(): VolumeRequest {
+  return { directory: "", isFinal: false, pauseSeconds: 0 };
+}
+
+export const VolumeRequest: MessageFns<VolumeRequest> = {
+  encode(message: VolumeRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.directory !== "") {
+      writer.uint32(10).string(message.directory);
+    }
+    if (message.isFinal !== false) {
+      writer.uint32(16).bool(message.isFinal);
+    }
+    if (message.pauseSeconds !== 0) {
+      writer.uint32(24).uint32(message.pauseSeconds);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): VolumeRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseVolumeRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.directory = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.isFinal = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.pauseSeconds = reader.uint32();
             continue;
           }
         }

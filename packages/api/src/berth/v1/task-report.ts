@@ -1,0 +1,35 @@
+import { isFields } from '../../core/v1/json-annotation.ts';
+
+export interface TaskProgress {
+  /** The bytes that were processed so far. */
+  readonly bytes: number;
+  /** From 0 to 100. */
+  readonly percent: number;
+}
+
+/** The state of a long task on a node, as its agent reports it. */
+export type TaskReport =
+  | { readonly state: 'running'; readonly progress?: TaskProgress }
+  | { readonly state: 'done'; readonly result?: unknown }
+  | { readonly state: 'failed'; readonly error: string };
+
+/** Longer error messages are truncated, because they are stored. */
+const errorLengthMax = 500;
+
+/** The well-formed reports in a message from an agent, by task ID. */
+export function taskReportsOf(message: unknown): ReadonlyMap<string, TaskReport> {
+  const reports = new Map<string, TaskReport>();
+  for (const [id, sent] of Object.entries(isFields(message) ? message : {})) {
+    const { error, progress, result, state } = isFields(sent) ? sent : ({} as Readonly<Record<string, unknown>>);
+    if (state === 'done') reports.set(id, result === undefined ? { state } : { state, result });
+    if (state === 'failed') reports.set(id, { state, error: String(error).slice(0, errorLengthMax) });
+    if (state !== 'running') continue;
+    const { bytes, percent } = isFields(progress) ? progress : ({} as Readonly<Record<string, unknown>>);
+    reports.set(id, isCount(bytes) && isCount(percent) ? { state, progress: { bytes, percent } } : { state });
+  }
+  return reports;
+}
+
+function isCount(value: unknown): value is number {
+  return Number.isSafeInteger(value) && (value as number) >= 0;
+}

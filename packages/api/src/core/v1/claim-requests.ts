@@ -1,0 +1,80 @@
+import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
+import { parseDurationMs } from '../../text/duration.ts';
+import { checkDnsSubdomain } from '../../text/name-format.ts';
+import { parseTime } from '../../text/time.ts';
+import type { PersistentVolumeClaim } from './persistent-volume-claim.ts';
+
+/** Requests on the claim of a local volume. The controller removes them when they are done or rejected. */
+export const moveToAnnotation = 'berth.dev/move-to';
+export const moveFromAnnotation = 'berth.dev/move-from';
+export const failoverFromAnnotation = 'berth.dev/failover-from';
+
+export const standbyIntervalAnnotation = 'berth.dev/standby-interval';
+export const standbyZoneAnnotation = 'berth.dev/standby-zone';
+export const standbyPauseAnnotation = 'berth.dev/standby-pause';
+export const failoverAfterAnnotation = 'berth.dev/failover-after';
+
+/** True during a move, with its step as the reason. Afterwards false, with the reason `Moved` or why it did not. */
+export const movingCondition = 'berth.dev/Moving';
+/** True if a complete standby copy exists. Its `lastProbeTime` is the time of the copy's data. */
+export const standbyCondition = 'berth.dev/Standby';
+
+const day = 86_400;
+/** The least and the greatest value of each duration, in seconds. */
+const ranges = {
+  [standbyIntervalAnnotation]: [10, 7 * day, '10s to 168h'],
+  [standbyPauseAnnotation]: [1, 60, '1s to 60s'],
+  [failoverAfterAnnotation]: [30, day, '30s to 24h'],
+} as const;
+
+type DurationKey = keyof typeof ranges;
+
+export interface StandbyRequest {
+  readonly intervalSeconds: number;
+  readonly zone: string | undefined;
+  readonly pauseSeconds: number | undefined;
+  /** Undefined if only a command starts a failover. */
+  readonly failoverSeconds: number | undefined;
+}
+
+export function standbyRequestOf({ metadata }: { readonly metadata: ObjectMeta }): StandbyRequest | undefined {
+  const seconds = (key: DurationKey) => secondsOf(key, metadata.annotations?.[key] ?? '');
+  const intervalSeconds = seconds(standbyIntervalAnnotation);
+  if (intervalSeconds === undefined) return undefined;
+  return {
+    intervalSeconds,
+    zone: metadata.annotations?.[standbyZoneAnnotation],
+    pauseSeconds: seconds(standbyPauseAnnotation),
+    failoverSeconds: seconds(failoverAfterAnnotation),
+  };
+}
+
+/** The time of the data in the claim's standby copy. Undefined if it has none. */
+export function standbyTimeMs({ status }: PersistentVolumeClaim): number | undefined {
+  const condition = status?.conditions?.find(({ type }) => type === standbyCondition);
+  return condition?.status === 'True' ? parseTime(condition.lastProbeTime ?? '') : undefined;
+}
+
+interface ValueSchema {
+  readonly description: string;
+  validate(text: string): string | undefined;
+}
+
+export function durationSchema(key: DurationKey): ValueSchema {
+  const description = `a duration from ${ranges[key][2]}`;
+  return {
+    description,
+    validate: (text) => (secondsOf(key, text) === undefined ? `must be ${description}` : undefined),
+  };
+}
+
+export const nodeNameSchema: ValueSchema = {
+  description: 'the name of a node',
+  validate: (text) => (checkDnsSubdomain(text) === undefined ? undefined : 'must be the name of a node'),
+};
+
+function secondsOf(key: DurationKey, text: string): number | undefined {
+  const seconds = Math.floor((parseDurationMs(text) ?? 0) / 1_000);
+  const [least, most] = ranges[key];
+  return seconds >= least && seconds <= most ? seconds : undefined;
+}

@@ -1,0 +1,159 @@
+import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
+import { isFields, isText, jsonAnnotation } from './json-annotation.ts';
+
+/**
+ * On a local PersistentVolume: its `VolumeCopies` as JSON. The volume's spec always names the one valid copy. Both are
+ * in one object, so that a single write switches to another copy.
+ */
+export const volumeCopiesAnnotation = 'folder.berth.dev/copies';
+/** Blocks the deletion of a PersistentVolume until its other copies are removed. */
+export const volumeCopiesFinalizer = 'folder.berth.dev/copies';
+
+/** A directory in `<data-dir>/volumes` of a node. Every copy gets a new name, so an outdated task cannot touch another. */
+export interface CopyLocation {
+  readonly nodeName: string;
+  readonly directory: string;
+}
+
+/** One attempt to bring a copy up to date. Times are milliseconds since the epoch, by the clocks of the servers. */
+export interface CopyAttempt {
+  readonly id: string;
+  readonly startedMs: number;
+  readonly bytes?: number;
+  readonly percent?: number;
+  /** Set when the attempt has succeeded or failed. */
+  readonly endedMs?: number;
+  readonly error?: string;
+  /** No file changed during the last pass, so the copy shows the volume at one instant. */
+  readonly isConsistent?: boolean;
+}
+
+/**
+ * - `Copying`: pods run, and the target receives a first copy.
+ * - `Stopping`: no pod may start, and those that run are evicted.
+ * - `Verifying`: the target receives the remaining changes and compares all checksums.
+ * - `Committing`: the decision to switch is final. Only volumes that move together have this phase.
+ */
+export type MovePhase = 'Copying' | 'Stopping' | 'Verifying' | 'Committing';
+
+export interface VolumeMove {
+  /** The claim that has the request. It may be another claim of the same pod. */
+  readonly claim: string;
+  readonly target: CopyLocation;
+  readonly phase: MovePhase;
+  /** In the phase `Stopping`, the last attempt of `Copying`. */
+  readonly attempt: CopyAttempt;
+  /** The completed attempts of `Copying`. */
+  readonly passes: number;
+  /** The failed attempts of `Verifying`. */
+  readonly failures: number;
+  /** The error of the previous attempt. */
+  readonly lastError?: string;
+}
+
+export interface StandbyCopy {
+  readonly directory: string;
+  /** The copy has every change that was made before this time. */
+  readonly asOfMs: number;
+  readonly durationMs: number;
+  readonly isConsistent: boolean;
+}
+
+/** A standby has two directories, and a refresh writes only into the one that is not the complete copy. */
+export interface VolumeStandby {
+  readonly nodeName: string;
+  readonly spare: string;
+  readonly complete?: StandbyCopy;
+  /** A refresh of `spare`. */
+  readonly attempt?: CopyAttempt;
+  readonly lastError?: string;
+  /** The longest time for which containers are paused for the last pass of a refresh. */
+  readonly pauseSeconds?: number;
+  /** The volume's node stops its pods after this time without contact to the servers. */
+  readonly fence?: { readonly id: string; readonly seconds: number; readonly isConfirmed: boolean };
+  /** The volume's node was given up. This is final: the complete copy becomes the valid one. */
+  readonly isFailingOver?: boolean;
+}
+
+export interface ObsoleteCopy extends CopyLocation {
+  /** Pods have used the directory. Otherwise the node keeps a directory that pods have used. */
+  readonly wasValid?: boolean;
+}
+
+/** The copies of a local volume other than the valid one. */
+export interface VolumeCopies {
+  readonly move?: VolumeMove;
+  readonly standby?: VolumeStandby;
+  /** Directories that their nodes have to remove. */
+  readonly obsolete?: readonly ObsoleteCopy[];
+}
+
+type Annotated = { readonly metadata: ObjectMeta };
+
+export function volumeCopiesOf({ metadata }: Annotated): VolumeCopies {
+  return jsonAnnotation(metadata.annotations?.[volumeCopiesAnnotation], isCopies) ?? {};
+}
+
+/** Replaces the record, and keeps the finalizer exactly as long as there is one. */
+export function withVolumeCopies<T extends Annotated>(
+  volume: T,
+  { move, obsolete = [], standby }: { readonly [Key in keyof VolumeCopies]?: VolumeCopies[Key] | undefined },
+): T {
+  const text = JSON.stringify({ move, standby, obsolete: obsolete.length === 0 ? undefined : obsolete });
+  const { [volumeCopiesAnnotation]: _, ...annotations } = volume.metadata.annotations ?? {};
+  const { deletionTimestamp, finalizers = [] } = volume.metadata;
+  const others = finalizers.filter((finalizer) => finalizer !== volumeCopiesFinalizer);
+  if (text === '{}') return { ...volume, metadata: { ...volume.metadata, annotations, finalizers: others } };
+  const metadata = {
+    ...volume.metadata,
+    annotations: { ...annotations, [volumeCopiesAnnotation]: text },
+    finalizers: deletionTimestamp === undefined ? [...others, volumeCopiesFinalizer] : finalizers,
+  };
+  return { ...volume, metadata };
+}
+
+/** Why no pod may start with the volume now, as the rest of a sentence about it. Undefined if pods may start. */
+export function volumeLock(volume: Annotated): string | undefined {
+  const { move, standby } = volumeCopiesOf(volume);
+  if (standby?.isFailingOver === true) return `is failing over to node ${standby.nodeName}`;
+  return move === undefined || move.phase === 'Copying' ? undefined : `is moving to node ${move.target.nodeName}`;
+}
+
+/** The complete copy that may become the valid one now. The volume's spec can be changed only to this location. */
+export function successorCopy(volume: Annotated): CopyLocation | undefined {
+  const { move, standby } = volumeCopiesOf(volume);
+  if (standby?.isFailingOver === true)
+    return standby.complete && { nodeName: standby.nodeName, directory: standby.complete.directory };
+  return (move?.phase === 'Verifying' || move?.phase === 'Committing') && hasSucceeded(move.attempt)
+    ? move.target
+    : undefined;
+}
+
+export function hasSucceeded({ endedMs, error }: CopyAttempt): boolean {
+  return endedMs !== undefined && error === undefined;
+}
+
+export function standbyLocations({ complete, nodeName, spare }: VolumeStandby): readonly CopyLocation[] {
+  return [spare, ...(complete === undefined ? [] : [complete.directory])].map((directory) => ({ nodeName, directory }));
+}
+
+/** Every directory in the record. */
+export function copyLocations({ move, obsolete = [], standby }: VolumeCopies): readonly CopyLocation[] {
+  return [...(move ? [move.target] : []), ...(standby ? standbyLocations(standby) : []), ...obsolete];
+}
+
+/** Only administrators can write the annotation. The check is for the fields whose absence would throw. */
+function isCopies(value: unknown): value is VolumeCopies {
+  if (!isFields(value)) return false;
+  const { move, obsolete = [], standby } = value;
+  return (
+    (move === undefined || (isFields(move) && isLocation(move['target']) && isFields(move['attempt']))) &&
+    (standby === undefined || (isFields(standby) && isText(standby['nodeName']) && isText(standby['spare']))) &&
+    Array.isArray(obsolete) &&
+    obsolete.every(isLocation)
+  );
+}
+
+function isLocation(value: unknown): boolean {
+  return isFields(value) && isText(value['nodeName']) && isText(value['directory']);
+}

@@ -1,0 +1,41 @@
+import { standbyCondition, standbyRequestOf, standbyTimeMs } from '../core/v1/claim-requests.ts';
+import * as resources from '../resources.ts';
+import { formatDuration } from '../text/age.ts';
+import { formatTime, parseTime } from '../text/time.ts';
+import { type HealthProblem, healthProblem, type ListObjects } from './health-problem.ts';
+
+/** A claim that asks for a standby copy. */
+export interface StandbyHealth {
+  readonly namespace: string;
+  readonly name: string;
+  readonly intervalSeconds: number;
+  /** The age of the data in the copy. Absent while there is no complete copy. */
+  readonly ageSeconds?: number;
+}
+
+export function inspectStandbys(
+  list: ListObjects,
+  nowMs: number,
+): { readonly standbys: readonly StandbyHealth[]; readonly problems: readonly HealthProblem[] } {
+  const standbys: StandbyHealth[] = [];
+  const problems: HealthProblem[] = [];
+  for (const claim of list(resources.persistentVolumeClaims)) {
+    const { intervalSeconds } = standbyRequestOf(claim) ?? {};
+    if (intervalSeconds === undefined || claim.status?.phase !== 'Bound') continue;
+    const { name, namespace = '' } = claim.metadata;
+    const copyMs = standbyTimeMs(claim);
+    const age = copyMs === undefined ? {} : { ageSeconds: Math.max(0, Math.floor((nowMs - copyMs) / 1_000)) };
+    standbys.push({ namespace, name, intervalSeconds, ...age });
+    const condition = claim.status.conditions?.find(({ type }) => type === standbyCondition);
+    const sinceMs = copyMs ?? parseTime(condition?.lastTransitionTime ?? '') ?? nowMs;
+    const dueMs = sinceMs + (condition?.reason === 'Unavailable' ? 0 : 2_000 * intervalSeconds);
+    if (nowMs <= dueMs) continue;
+    const state =
+      copyMs === undefined ? 'has no standby copy' : `has a standby copy that is ${formatDuration(nowMs - copyMs)} old`;
+    const message = `the claim ${state}, and its interval is ${formatDuration(intervalSeconds * 1_000)}: ${condition?.message}`;
+    problems.push(
+      healthProblem('StandbyStale', { kind: 'PersistentVolumeClaim', namespace, name }, message, formatTime(dueMs)),
+    );
+  }
+  return { standbys, problems };
+}

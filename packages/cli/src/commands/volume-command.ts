@@ -1,0 +1,64 @@
+import type { Command } from 'commander';
+import type { AdoptionFlags } from '../volume/volume-adoption.ts';
+import type { ListFlags } from '../volume/volume-list.ts';
+import type { FailoverFlags, MoveFlags } from '../volume/volume-requests.ts';
+import { oneOf } from './flag-values.ts';
+import type { ObjectCommands } from './object-commands.ts';
+
+/** `berth volume list|move|failover|adopt`. */
+export function volumeCommand(volume: Command, { terminal, withClient, world }: ObjectCommands): void {
+  const namespace = [
+    '-n, --namespace <name>',
+    "the claim's namespace; default: that of the kubeconfig context",
+  ] as const;
+  volume.description('list, move and adopt local volumes, and fail over to their standby copies');
+  volume
+    .command('list')
+    .description('show the node, size, last backup and standby copy of each local volume, and orphaned directories')
+    .option('-n, --namespace <name>', 'only the claims of this namespace; default: all that you may list')
+    .option('-o, --output <format>', 'json', oneOf(['json']))
+    .action(async (flags: ListFlags) =>
+      withClient(async (client) =>
+        (await import('../volume/volume-list.ts')).listVolumes({ client, terminal, world }, flags),
+      ),
+    );
+  volume
+    .command('move <claim>')
+    .description('move a volume to another node: copy it while its pods run, stop them, verify, and start them there')
+    .option(...namespace)
+    .option('--to <node>', 'the target node')
+    .option('--cancel', 'cancel the move of this claim', false)
+    .option('--no-wait', 'return at once; the move continues in the cluster')
+    .action(async (claim: string, flags: MoveFlags) =>
+      withClient(async (client) =>
+        (await import('../volume/volume-requests.ts')).moveVolume({ client, terminal, world }, claim, flags),
+      ),
+    );
+  volume
+    .command('failover <claim>')
+    .description("give up a volume's node, and start its pods on the standby copy")
+    .option(...namespace)
+    .requiredOption('--from <node>', 'the node that is lost')
+    .option('--yes', 'do not ask for confirmation')
+    .action(async (claim: string, flags: FailoverFlags) =>
+      withClient(async (client) =>
+        (await import('../volume/volume-requests.ts')).failOver({ client, terminal, world }, claim, flags),
+      ),
+    );
+  volume
+    .command('adopt <directory>')
+    .description('make an orphaned directory the volume of a claim')
+    .requiredOption('--node <node>', 'the node that has the directory')
+    .option(
+      '--claim <name>',
+      'the claim, which is created if it does not exist; default: the one that last used the directory',
+    )
+    .option('-n, --namespace <name>', "the claim's namespace; default: that of the last claim")
+    .option('--size <quantity>', 'the size of a new claim, such as 10Gi; default: twice the used space')
+    .option('--allow-incomplete', 'adopt a directory although it is an interrupted copy', false)
+    .action(async (directory: string, flags: AdoptionFlags) =>
+      withClient(async (client) =>
+        (await import('../volume/volume-adoption.ts')).adoptDirectory({ client, terminal, world }, directory, flags),
+      ),
+    );
+}

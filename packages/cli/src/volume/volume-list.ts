@@ -1,0 +1,156 @@
+import {
+  formatAge,
+  formatBytes,
+  formatTime,
+  localVolumeLocation,
+  movingCondition,
+  type Node,
+  type PersistentVolume,
+  type PersistentVolumeClaim,
+  standbyRequestOf,
+  standbyTimeMs,
+  type VolumeDirectory,
+  volumeCopiesOf,
+} from '@berth/api';
+import { messageOf } from '@berth/world';
+import { formatTable } from '../terminal/table.ts';
+import { directoriesOf, ifStatus, itemsOf, knownDirectories, type VolumeContext } from './volume-access.ts';
+
+export interface ListFlags {
+  readonly namespace?: string;
+  readonly output?: 'json';
+}
+
+/** A field is undefined if it does not apply, or the user may not read it. */
+interface VolumeRow {
+  readonly claim: string | undefined;
+  readonly volume: string | undefined;
+  readonly node: string | undefined;
+  readonly size: string | undefined;
+  readonly usedBytes: number | undefined;
+  readonly lastBackupTime: string | undefined;
+  readonly standby: { readonly node: string | undefined; readonly time: string | undefined } | undefined;
+  readonly status: string;
+}
+
+type NodeDirectory = VolumeDirectory & { readonly node: string };
+
+const concurrentNodes = 16;
+
+/** `berth volume list`. A user who may not list volumes sees what the claims of one namespace show. */
+export async function listVolumes(context: VolumeContext, flags: ListFlags): Promise<number> {
+  const { client, terminal, world } = context;
+  const all = await itemsOf<PersistentVolume>(client, '/api/v1/persistentvolumes').catch(ifStatus(403));
+  const namespace = flags.namespace ?? (all === undefined ? client.namespace : undefined);
+  const scope = namespace === undefined ? '' : `/namespaces/${encodeURIComponent(namespace)}`;
+  const claims = await itemsOf<PersistentVolumeClaim>(client, `/api/v1${scope}/persistentvolumeclaims`);
+  const directories = all === undefined ? [] : await allDirectories(context);
+  const volumes =
+    all === undefined
+      ? claims.map((claim) => rowOf(undefined, claim, []))
+      : all
+          .filter(
+            (volume) =>
+              localVolumeLocation(volume) !== undefined &&
+              [undefined, volume.spec?.claimRef?.namespace].includes(namespace),
+          )
+          .map((volume) =>
+            rowOf(
+              volume,
+              claims.find(({ metadata }) => metadata.uid === volume.spec?.claimRef?.uid),
+              directories,
+            ),
+          )
+          .sort((a, b) => (a.claim ?? '').localeCompare(b.claim ?? ''));
+  // Listed again, because a directory may have been created for a volume or a copy meanwhile.
+  const later = directories.length === 0 ? [] : await itemsOf<PersistentVolume>(client, '/api/v1/persistentvolumes');
+  const known = knownDirectories([...(all ?? []), ...later]);
+  const orphans = directories.filter(
+    ({ claim, directory, node }) =>
+      !known.has(`${node}/${directory}`) && (namespace === undefined || claim?.startsWith(`${namespace}/`)),
+  );
+  if (flags.output === 'json') terminal.line(JSON.stringify({ volumes, orphans }, undefined, 2));
+  else for (const line of [...volumeTable(volumes, world.clock.wallMs()), ...orphanTable(orphans)]) terminal.line(line);
+  return 0;
+}
+
+async function allDirectories({ client, terminal }: VolumeContext): Promise<readonly NodeDirectory[]> {
+  const nodes = (await itemsOf<Node>(client, '/api/v1/nodes').catch(ifStatus(403))) ?? [];
+  const found: NodeDirectory[] = [];
+  const remaining = nodes.values();
+  const ask = async (): Promise<void> => {
+    for (const { metadata, status } of remaining) {
+      const node = metadata.name ?? '';
+      try {
+        if (status?.conditions?.find(({ type }) => type === 'Ready')?.status === 'Unknown')
+          throw new Error('it is not reachable');
+        found.push(...(await directoriesOf(client, node)).map((each) => ({ node, ...each })));
+      } catch (error) {
+        terminal.error(`Warning: the directories of node ${node} are not included: ${messageOf(error)}`);
+      }
+    }
+  };
+  await Promise.all(Array.from({ length: concurrentNodes }, ask));
+  return found.sort((a, b) => a.node.localeCompare(b.node) || a.directory.localeCompare(b.directory));
+}
+
+function rowOf(
+  volume: PersistentVolume | undefined,
+  claim: PersistentVolumeClaim | undefined,
+  directories: readonly NodeDirectory[],
+): VolumeRow {
+  const location = volume && localVolumeLocation(volume);
+  const { name, namespace } = claim?.metadata ?? volume?.spec?.claimRef ?? {};
+  const copyMs = claim && standbyTimeMs(claim);
+  const activity = claim?.status?.conditions?.find(({ status, type }) => type === movingCondition && status === 'True');
+  const standby = {
+    node: volume && volumeCopiesOf(volume).standby?.nodeName,
+    time: copyMs === undefined ? undefined : formatTime(copyMs),
+  };
+  return {
+    claim: name === undefined ? undefined : `${namespace}/${name}`,
+    volume: volume?.metadata.name ?? claim?.spec?.volumeName,
+    node: location?.nodeName,
+    size: (volume?.spec?.capacity ?? claim?.status?.capacity)?.['storage'],
+    usedBytes: directories.find(
+      ({ directory, node }) => node === location?.nodeName && directory === location.directory,
+    )?.usedBytes,
+    lastBackupTime: claim?.metadata.annotations?.['berth.dev/last-backup-time'],
+    standby: claim && standbyRequestOf(claim) && standby,
+    status: activity === undefined ? ((volume ?? claim)?.status?.phase ?? '') : `Moving: ${activity.message}`,
+  };
+}
+
+function volumeTable(rows: readonly VolumeRow[], nowMs: number): readonly string[] {
+  if (rows.length === 0) return ['There are no local volumes.'];
+  const age = (time: string | undefined, otherwise: string) =>
+    time === undefined ? otherwise : `${formatAge(time, nowMs)} ago`;
+  return formatTable([
+    ['CLAIM', 'NODE', 'SIZE', 'USED', 'LAST BACKUP', 'STANDBY NODE', 'STANDBY COPY', 'STATUS'],
+    ...rows.map(({ claim, lastBackupTime, node, size, standby, status, usedBytes, volume }) => [
+      claim ?? `(volume ${volume})`,
+      node ?? '-',
+      size ?? '-',
+      usedBytes === undefined ? '-' : formatBytes(usedBytes),
+      age(lastBackupTime, 'never'),
+      standby?.node ?? '-',
+      standby === undefined ? '-' : age(standby.time, 'none yet'),
+      status,
+    ]),
+  ]);
+}
+
+function orphanTable(orphans: readonly NodeDirectory[]): readonly string[] {
+  if (orphans.length === 0) return [];
+  const table = formatTable([
+    ['ORPHANED DIRECTORY', 'NODE', 'USED', 'LAST CLAIM', 'NOTE'],
+    ...orphans.map(({ claim = '-', directory, isIncomplete, node, usedBytes }) => [
+      directory,
+      node,
+      usedBytes === undefined ? '-' : formatBytes(usedBytes),
+      claim,
+      isIncomplete === true ? 'incomplete copy' : '',
+    ]),
+  ]);
+  return ['', ...table, '', 'To use one again, run "berth volume adopt DIRECTORY --node NODE".'];
+}

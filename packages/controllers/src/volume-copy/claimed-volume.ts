@@ -1,0 +1,145 @@
+import {
+  type CopyAttempt,
+  directoryCreatedAnnotation,
+  formatTime,
+  isNodeReady,
+  type LocalVolumeLocation,
+  localVolumeAffinity,
+  localVolumeLocation,
+  type Node,
+  type PersistentVolume,
+  type PersistentVolumeClaim,
+  type PersistentVolumeClaimCondition,
+  type Pod,
+  podClaims,
+  resources,
+  type Stored,
+  type VolumeCopies,
+  volumeCopiesOf,
+  volumePlacementOf,
+  withVolumeCopies,
+} from '@berth/api';
+import { withCondition, withoutCondition } from '../conditions.ts';
+import type { EventDraft, Now, View, Write } from '../controller.ts';
+import { compareText, keyOf, objectKey } from '../object-key.ts';
+import { isDeleting } from '../ownership.ts';
+import { isFinished } from '../pod-state.ts';
+import { statusWrites } from '../status-write.ts';
+import { isReservedFor } from '../volume/volume-matching.ts';
+
+const { nodes, persistentVolumeClaims, persistentVolumes, pods } = resources;
+
+export type Claim = Stored<PersistentVolumeClaim>;
+export type Volume = Stored<PersistentVolume>;
+export type CopyChanges = Parameters<typeof withVolumeCopies>[1];
+
+/** A local volume with the claim that is bound to it. */
+export interface ClaimedVolume {
+  readonly claim: Claim;
+  readonly volume: Volume;
+  /** The valid copy. */
+  readonly location: LocalVolumeLocation;
+  readonly copies: VolumeCopies;
+}
+
+/** Undefined unless the claim is bound to a local volume. */
+export function claimedVolume(claim: Claim | undefined, view: View): ClaimedVolume | undefined {
+  const volume = view.of(persistentVolumes).get(claim?.spec?.volumeName ?? '');
+  const location = volume && localVolumeLocation(volume);
+  if (claim === undefined || volume === undefined || location === undefined || !isReservedFor(volume, claim))
+    return undefined;
+  return { claim, volume, location, copies: volumeCopiesOf(volume) };
+}
+
+export function claimKeyOf({ spec }: PersistentVolume): string {
+  return keyOf(spec?.claimRef?.namespace, spec?.claimRef?.name ?? '');
+}
+
+/** The pods that use one of the claims and have not finished, whether they are scheduled or not. */
+export function usersOf(members: readonly ClaimedVolume[], view: View): readonly Stored<Pod>[] {
+  const users = new Set(members.flatMap(({ claim }) => view.of(pods).by('claim', objectKey(claim))));
+  // A pod that was deleted without a grace period remains only for its finalizers.
+  return [...users].filter((pod) => !isFinished(pod) && pod.metadata.deletionGracePeriodSeconds !== 0);
+}
+
+/** The volume and all that have to be on its node, because they share a pod or a volume group. Sorted by claim. */
+export function companionsOf(start: ClaimedVolume, view: View): readonly ClaimedVolume[] {
+  const { namespace } = start.claim.metadata;
+  const claims = view.of(persistentVolumeClaims);
+  const found = new Map([[start.claim.metadata.name, start]]);
+  for (const member of found.values()) {
+    const group = volumePlacementOf(member.claim)?.group;
+    const grouped =
+      group === undefined ? [] : claims.list(namespace).filter((each) => volumePlacementOf(each)?.group === group);
+    const mounted = usersOf([member], view)
+      .flatMap(podClaims)
+      .flatMap(({ isEphemeral, name }) => (isEphemeral ? [] : [claims.get(keyOf(namespace, name))]));
+    for (const claim of [...grouped, ...mounted]) {
+      const other = found.has(claim?.metadata.name ?? '') ? undefined : claimedVolume(claim, view);
+      if (other?.location.nodeName === start.location.nodeName && !isDeleting(other.claim))
+        found.set(other.claim.metadata.name, other);
+    }
+  }
+  return [...found.values()].sort((a, b) => compareText(a.claim.metadata.name, b.claim.metadata.name));
+}
+
+export function isReady(nodeName: string, view: View): boolean {
+  const node = view.of(nodes).get(nodeName);
+  return node !== undefined && isNodeReady(node);
+}
+
+/** Why the valid copy cannot be read now. */
+export function sourceObstacle({ location, volume }: ClaimedVolume, view: View): string | undefined {
+  if (!isReady(location.nodeName, view)) return `node ${location.nodeName} is not ready`;
+  const { annotations = {}, name } = volume.metadata;
+  if (annotations['berth.dev/restoring'] !== undefined) return `volume ${name} is being restored from a backup`;
+  return annotations[directoryCreatedAnnotation] === undefined ? `no pod has mounted volume ${name} yet` : undefined;
+}
+
+/** Unique also after the cluster was restored to an earlier revision. */
+export function uniqueSuffix({ metadata }: Volume, { wallMs }: Now): string {
+  return `${Math.floor(wallMs).toString(36)}-${metadata.resourceVersion}`;
+}
+
+export function newDirectory(volume: Volume, purpose: string, now: Now): string {
+  return `${volume.metadata.name.slice(0, 180).replace(/[.-]+$/, '')}-${purpose}-${uniqueSuffix(volume, now)}`;
+}
+
+export function newAttempt(volume: Volume, purpose: string, now: Now): CopyAttempt {
+  return { id: `${purpose}-${uniqueSuffix(volume, now)}`, startedMs: Math.floor(now.wallMs) };
+}
+
+export function copiesWrite(volume: Volume, changes: CopyChanges, event?: EventDraft): Write {
+  const object = withVolumeCopies(volume, { ...volumeCopiesOf(volume), ...changes });
+  return { kind: 'update', resource: persistentVolumes.resource, object, ...(event && { event }) };
+}
+
+/** The volume with another valid copy. */
+export function relocated(volume: Volume, node: Stored<Node>, directory: string): Volume {
+  const { csi } = volume.spec ?? {};
+  const volumeAttributes = { ...csi?.volumeAttributes, node: node.metadata.name };
+  const source = { ...csi, driver: csi?.driver ?? '', volumeHandle: directory, volumeAttributes };
+  return { ...volume, spec: { ...volume.spec, csi: source, nodeAffinity: localVolumeAffinity(node) } };
+}
+
+/** Sets a condition of the claim, or removes it if `state` is undefined. */
+export function conditionWrites(
+  claim: Claim,
+  type: string,
+  state: Omit<PersistentVolumeClaimCondition, 'type'> | undefined,
+  { wallMs }: Now,
+): readonly Write[] {
+  const { conditions: before, ...status } = claim.status ?? {};
+  const conditions =
+    state === undefined
+      ? withoutCondition(before, type)
+      : withCondition(before, { type, ...state, lastTransitionTime: formatTime(wallMs) });
+  return statusWrites(persistentVolumeClaims, claim, conditions.length === 0 ? status : { ...status, conditions });
+}
+
+/** Removes requests from the claim. */
+export function requestRemoval(claim: Claim, keys: readonly string[], event?: EventDraft): Write {
+  const annotations = Object.entries(claim.metadata.annotations ?? {}).filter(([key]) => !keys.includes(key));
+  const object = { ...claim, metadata: { ...claim.metadata, annotations: Object.fromEntries(annotations) } };
+  return { kind: 'update', resource: persistentVolumeClaims.resource, object, ...(event && { event }) };
+}

@@ -1,0 +1,134 @@
+import {
+  copyLocations,
+  isNodeReady,
+  labelSelectorTerms,
+  localVolumeLocation,
+  matchesLabels,
+  type Node,
+  type Pod,
+  parsedAmounts,
+  podAmounts,
+  resourceAmount,
+  resources,
+  type Stored,
+  selectsNode,
+  tolerates,
+  volumeCopiesOf,
+  zoneOfNode,
+} from '@berth/api';
+import type { View } from '../controller.ts';
+import { compareText } from '../object-key.ts';
+import { isFinished } from '../pod-state.ts';
+import { classOf } from '../volume/volume-matching.ts';
+import { type ClaimedVolume, usersOf } from './claimed-volume.ts';
+
+const { nodes, persistentVolumes, pods, storageClasses } = resources;
+
+/**
+ * Why the volumes should not go to this node. Their pods can run nowhere else afterwards, so the common reasons for
+ * which the scheduler would reject the node are checked before any pod is stopped.
+ */
+export function placementObstacle(
+  node: Stored<Node>,
+  members: readonly ClaimedVolume[],
+  view: View,
+): string | undefined {
+  const { labels = {}, name } = node.metadata;
+  if (!isNodeReady(node)) return `node ${name} is not ready`;
+  if (node.spec?.unschedulable === true) return `node ${name} is cordoned`;
+  for (const { claim } of members) {
+    const terms = view.of(storageClasses).get(classOf(claim))?.allowedTopologies ?? [];
+    const isAllowed = terms.some(({ matchLabelExpressions = [] }) =>
+      matchLabelExpressions.every(({ key, values }) => values.includes(labels[key] ?? '')),
+    );
+    if (terms.length > 0 && !isAllowed) return `storage class ${classOf(claim)} allows no volumes on node ${name}`;
+  }
+  const users = usersOf(members, view);
+  const taint = node.spec?.taints?.find(
+    (each) =>
+      each.effect !== 'PreferNoSchedule' &&
+      (users.length === 0 || users.some(({ spec }) => spec.tolerations?.some((one) => tolerates(one, each)) !== true)),
+  );
+  if (taint !== undefined) return `node ${name} has the taint ${taint.key}`;
+  for (const pod of users) {
+    const obstacle = selectorObstacle(pod, node) ?? antiAffinityObstacle(pod, users, node, view);
+    if (obstacle !== undefined) return `pod ${pod.metadata.name} cannot run on node ${name}: ${obstacle}`;
+  }
+  return capacityObstacle(users, node, view);
+}
+
+function selectorObstacle({ spec }: Pod, { metadata: { labels = {}, name } }: Stored<Node>): string | undefined {
+  if (Object.entries(spec.nodeSelector ?? {}).some(([key, value]) => labels[key] !== value))
+    return 'its nodeSelector does not match';
+  const required = spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution;
+  return required === undefined || selectsNode(required, { name, labels })
+    ? undefined
+    : 'its node affinity does not match';
+}
+
+function antiAffinityObstacle(pod: Stored<Pod>, moving: readonly Pod[], node: Node, view: View): string | undefined {
+  for (const term of pod.spec.affinity?.podAntiAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? []) {
+    const domain = node.metadata.labels?.[term.topologyKey];
+    if (term.labelSelector === undefined || domain === undefined) continue;
+    const selector = labelSelectorTerms(term.labelSelector);
+    const isConflict = (other: Stored<Pod>): boolean =>
+      !moving.includes(other) &&
+      !isFinished(other) &&
+      matchesLabels(selector, other.metadata.labels) &&
+      view.of(nodes).get(other.spec.nodeName ?? '')?.metadata.labels?.[term.topologyKey] === domain;
+    const conflict = view.of(pods).list(pod.metadata.namespace).find(isConflict);
+    if (conflict !== undefined) return `it has an anti-affinity to pod ${conflict.metadata.name}`;
+  }
+  return undefined;
+}
+
+function capacityObstacle(users: readonly Stored<Pod>[], node: Stored<Node>, view: View): string | undefined {
+  const requested = (all: readonly Pod[], resource: string): bigint =>
+    all.reduce((sum, { spec }) => sum + (podAmounts(spec, 'requests').get(resource)?.nanos ?? 0n), 0n);
+  const present = view
+    .of(pods)
+    .by('node', node.metadata.name)
+    .filter((pod) => !isFinished(pod));
+  const allocatable = parsedAmounts(node.status?.allocatable);
+  for (const resource of new Set(users.flatMap(({ spec }) => [...podAmounts(spec, 'requests').keys()]))) {
+    const needed = requested(users, resource);
+    if (needed > 0n && needed + requested(present, resource) > (allocatable.get(resource)?.nanos ?? 0n))
+      return `node ${node.metadata.name} has too little free ${resource} for pod ${users[0]?.metadata.name}`;
+  }
+  return undefined;
+}
+
+export type NodeChoice = { readonly nodeName: string } | { readonly obstacle: string };
+
+/** The candidate without an obstacle that is in the preferred zone, has no replica of the pods, and has the least data. */
+export function chooseNode(
+  candidates: readonly Stored<Node>[],
+  members: readonly ClaimedVolume[],
+  view: View,
+  preferredZone?: string,
+): NodeChoice {
+  const load = new Map<string, number>();
+  for (const volume of view.of(persistentVolumes).list()) {
+    const valid = localVolumeLocation(volume);
+    if (valid === undefined) continue;
+    const bytes = resourceAmount('storage', volume.spec?.capacity?.['storage'] ?? '0');
+    for (const { nodeName } of [valid, ...copyLocations(volumeCopiesOf(volume))])
+      load.set(nodeName, (load.get(nodeName) ?? 0) + bytes);
+  }
+  const owners = usersOf(members, view).flatMap(({ metadata }) => metadata.ownerReferences ?? []);
+  const withReplica = new Set(owners.flatMap(({ uid }) => view.of(pods).ownedBy(uid)).map(({ spec }) => spec.nodeName));
+  const ranked = candidates.toSorted(
+    (a, b) =>
+      Number(withReplica.has(a.metadata.name)) - Number(withReplica.has(b.metadata.name)) ||
+      Number(zoneOfNode(b) === preferredZone) - Number(zoneOfNode(a) === preferredZone) ||
+      (load.get(a.metadata.name) ?? 0) - (load.get(b.metadata.name) ?? 0) ||
+      compareText(a.metadata.name, b.metadata.name),
+  );
+  let first: string | undefined;
+  for (const node of ranked) {
+    const obstacle = placementObstacle(node, members, view);
+    if (obstacle === undefined) return { nodeName: node.metadata.name };
+    first ??= obstacle;
+  }
+  return { obstacle: first ?? 'there is no other node' };
+}

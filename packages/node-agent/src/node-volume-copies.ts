@@ -1,0 +1,150 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { uptime } from 'node:os';
+import { join } from 'node:path';
+import { unreachable, type VolumeTask, volumeTasksSection } from '@berth/api';
+import type { ChannelEnd } from '@berth/wire';
+import type { World } from '@berth/world';
+import { TaskRunner } from './concurrency/task-runner.ts';
+import type { KnownServer, NodeIdentity } from './identity/node-identity.ts';
+import type { Log } from './logging/log.ts';
+import type { NodeWork } from './node-work.ts';
+import { isMember, isRunningMember } from './pod-model/observed-container.ts';
+import type { SessionClient } from './session/session-client.ts';
+import { upgradeConnection } from './tunnel/server-stream.ts';
+import { CopyReceiver, type SourceRequest } from './volume/copy/copy-receiver.ts';
+import { CopySender } from './volume/copy/copy-sender.ts';
+import { fenceTickMs, VolumeFence, watchdogScript } from './volume/copy/volume-fence.ts';
+import { DirectoryQuota } from './volume/directory-quota.ts';
+
+/** The source sends a keepalive every 5 s. A connection that is silent for this long is closed, and its pass fails. */
+const silenceMaxMs = 60_000;
+
+export interface VolumeCopiesOptions {
+  readonly work: NodeWork;
+  readonly identity: () => NodeIdentity;
+  readonly servers: () => readonly KnownServer[];
+  readonly session: Pick<SessionClient, 'healthyAddress'>;
+  readonly world: World;
+  readonly log: Log;
+}
+
+export interface VolumeCopies extends AsyncDisposable {
+  readonly sender: CopySender;
+}
+
+/** Starts this node's part in volume moves and standby copies. Call it before the first session opens. */
+export async function openVolumeCopies(options: VolumeCopiesOptions): Promise<VolumeCopies> {
+  const { log, work, world } = options;
+  const { containers, host, runtimeDir, sections, storage } = work;
+  const { timers } = world;
+  const closing = new AbortController();
+  const sender = new CopySender({
+    ...host,
+    disk: storage.disk,
+    containersOf: (uid) =>
+      containers
+        .ofPod(uid)
+        .filter(isMember)
+        .filter(isRunningMember)
+        .map(({ id }) => id),
+    pausedDirectory: join(runtimeDir, 'paused'),
+    timers,
+    signal: closing.signal,
+  });
+  const receiver = new CopyReceiver({
+    ...host,
+    disk: storage.disk,
+    access: storage.access,
+    quota: new DirectoryQuota(host.commands),
+    connect: (request, signal) => connectToSource(options, request, signal),
+    timers,
+    log,
+  });
+  const fence = createFence(options);
+  await Promise.all([sender.resumeAll(), fence.load()]);
+  const runner = new TaskRunner<VolumeTask>({
+    run(task, context) {
+      if (task.kind === 'copy') return receiver.copy(task, context);
+      if (task.kind === 'remove') return receiver.remove(task, context);
+      return task.kind === 'fence' ? fence.arm() : unreachable(task);
+    },
+    resourceOf: ({ directory }) => directory,
+    report: (reports) => sections.report(volumeTasksSection, reports),
+    timers,
+  });
+  const stack = new DisposableStack();
+  stack.defer(() => closing.abort());
+  stack.use(runner);
+  stack.use(timers.every(fenceTickMs, () => fence.tick()));
+  stack.use(
+    sections.subscribe(volumeTasksSection, (tasks, version) => {
+      // A server of an earlier release knows no tasks, but the leader may still count on the fences.
+      if (version === 0) return;
+      fence.assign([...tasks.values()].filter((task) => task.kind === 'fence'));
+      runner.assign(tasks);
+    }),
+  );
+  containers.subscribe({ onChange: () => stack.disposed || fence.enforce(), onHealth: () => undefined });
+  return {
+    sender,
+    async [Symbol.asyncDispose]() {
+      stack.dispose();
+      await sender.resumeAll();
+    },
+  };
+}
+
+function createFence({ log, session, work: { containers, podManager, runtimeDir } }: VolumeCopiesOptions): VolumeFence {
+  const directory = join(runtimeDir, 'leases');
+  let watchdog: ChildProcess | undefined;
+  let startedAt = Number.NEGATIVE_INFINITY;
+  return new VolumeFence({
+    directory,
+    hasContact: () => session.healthyAddress !== undefined,
+    uptimeSeconds: uptime,
+    pods: () => podManager.pods(),
+    containersOf: (uid) =>
+      containers
+        .ofPod(uid)
+        .filter(isMember)
+        .map(({ id }) => id),
+    evict: (uid, message) => podManager.evict(uid, message),
+    ensureWatchdog() {
+      // It exits after a few seconds while the watchdog of an earlier agent runs.
+      if (watchdog !== undefined || uptime() - startedAt < 5) return;
+      startedAt = uptime();
+      const forget = (): void => {
+        watchdog = undefined;
+      };
+      watchdog = spawn('sh', ['-c', watchdogScript, 'berth-fence', directory], {
+        detached: true,
+        stdio: 'ignore',
+        cwd: '/',
+      });
+      watchdog.once('exit', forget).once('error', forget).unref();
+    },
+    log,
+  });
+}
+
+/** Tries the server of the session first. Any of them can reach the volume's node. */
+async function connectToSource(
+  { identity, servers, session }: VolumeCopiesOptions,
+  { isPaused, taskId, volume }: SourceRequest,
+  signal: AbortSignal,
+): Promise<ChannelEnd> {
+  const path = `/berth/v1/volume-copies/${encodeURIComponent(volume)}/${encodeURIComponent(taskId)}${isPaused ? '?pause=true' : ''}`;
+  let first: unknown;
+  const isCurrent = ({ gatewayAddress }: KnownServer): number => Number(gatewayAddress === session.healthyAddress);
+  for (const { apiAddress } of servers().toSorted((a, b) => isCurrent(b) - isCurrent(a))) {
+    signal.throwIfAborted();
+    try {
+      const peer = await upgradeConnection(identity(), apiAddress, path, silenceMaxMs);
+      if (peer !== undefined) return peer;
+      first ??= new Error(`${apiAddress} runs an earlier release, which cannot copy volumes`);
+    } catch (error) {
+      first ??= error;
+    }
+  }
+  throw first ?? new Error('no server is known');
+}

@@ -1,0 +1,175 @@
+import { once } from 'node:events';
+import type { CopyTask, RemovalTask } from '@berth/api';
+import type { ChannelEnd } from '@berth/wire';
+import { messageOf, type Timers } from '@berth/world';
+import type { TaskContext } from '../../concurrency/task-runner.ts';
+import type { HostCommands } from '../../host/host-commands.ts';
+import type { Log } from '../../logging/log.ts';
+import type { DirectoryQuota } from '../directory-quota.ts';
+import { listNames, makeDirectory } from '../files/agent-files.ts';
+import { ignoring, OpenPath } from '../files/open-path.ts';
+import type { VolumeAccess } from '../files/volume-operations.ts';
+import type { PodDirectories } from '../pod-directories.ts';
+import type { VolumeDisk } from '../volume-disk.ts';
+import {
+  type CopyResult,
+  checkedPath,
+  copyRecordsPath,
+  copyStateOf,
+  finishedResult,
+  podsMounting,
+  recordCopyState,
+  recordFinished,
+} from './copy-records.ts';
+import { type PassOptions, type PassResult, receiveVolume } from './rsync.ts';
+
+/** A comparison that still finds differences after this many passes fails. */
+const verificationsMax = 3;
+/** A standby copy is accepted after this many passes, although files keep changing. */
+const standbyPassesMax = 3;
+const removalRetryMs = 2_000;
+
+export interface SourceRequest {
+  readonly volume: string;
+  readonly taskId: string;
+  /** Pause the volume's containers during the transfer. */
+  readonly isPaused: boolean;
+}
+
+export interface CopyReceiverOptions {
+  readonly commands: Pick<HostCommands, 'readMountTable' | 'startOnHost'>;
+  readonly directories: PodDirectories;
+  readonly disk: Pick<VolumeDisk, 'forgetClaim' | 'mark' | 'require'>;
+  readonly access: VolumeAccess;
+  readonly quota: Pick<DirectoryQuota, 'limit'>;
+  /** Connects to the volume's node. Rejects unless the task is the volume's current one. */
+  connect(request: SourceRequest, signal: AbortSignal): Promise<ChannelEnd>;
+  readonly timers: Timers;
+  readonly log: Log;
+}
+
+/** Writes and removes this node's copies of volumes. */
+export class CopyReceiver {
+  readonly #options: CopyReceiverOptions;
+
+  constructor(options: CopyReceiverOptions) {
+    this.#options = options;
+  }
+
+  /** Resolves when the copy is complete and on disk. */
+  async copy(task: CopyTask, context: TaskContext): Promise<CopyResult> {
+    const { commands, directories } = this.#options;
+    const path = checkedPath(directories, task.directory);
+    // An earlier process has reported this result, so a server may already count on the copy.
+    const finished = await finishedResult(directories, task.directory, context.id);
+    if (finished !== undefined) return finished;
+    const isConsistent = await this.#passes(task, context);
+    const flush = commands.startOnHost('sync', ['-f', path]);
+    const [code] = (await once(flush, 'exit')) as [number | null];
+    if (code !== 0) throw new Error(`${path} could not be written to disk: sync ended with the exit code ${code}`);
+    await recordFinished(directories, task.directory, context.id, { isConsistent });
+    return { isConsistent };
+  }
+
+  async #passes(task: CopyTask, context: TaskContext): Promise<boolean> {
+    const pass = (kind: PassOptions['kind'], isPaused = false) => this.#pass(task, context, { kind, isPaused });
+    let last = await pass('update');
+    // Files that change meanwhile can fail to be read. The final copy gets them.
+    if (task.mode === 'first') return false;
+    if (task.mode === 'final') {
+      for (let passes = 0; passes < verificationsMax; passes += 1) {
+        last = await pass('verify');
+        if (last.changes === 0) return true;
+      }
+      throw new Error(last.failure ?? `${last.changes} files still differ after ${verificationsMax} comparisons`);
+    }
+    for (let passes = 1; passes < standbyPassesMax && last.changes > 0; passes += 1) last = await pass('repeat');
+    if (last.changes === 0) return true;
+    if (task.pauseSeconds !== undefined) {
+      const paused = await pass('repeat', true).catch((error: unknown) => {
+        this.#options.log.warn(
+          { volume: task.volume, error: messageOf(error) },
+          'cannot copy a volume with its containers paused',
+        );
+      });
+      if (paused !== undefined && paused.failure === undefined) return true;
+      last = await pass('repeat');
+    }
+    if (last.failure !== undefined) throw new Error(last.failure);
+    return false;
+  }
+
+  async #pass(
+    task: CopyTask,
+    { id, progress, signal }: TaskContext,
+    { isPaused, kind }: { readonly kind: PassOptions['kind']; readonly isPaused: boolean },
+  ): Promise<PassResult> {
+    const { commands, connect, directories } = this.#options;
+    // Connects before it changes anything: the server rejects a task that is outdated.
+    const peer = await connect({ volume: task.volume, taskId: id, isPaused }, signal);
+    try {
+      if (kind === 'update') await this.#prepare(task);
+      const place = {
+        commands,
+        path: directories.persistentVolume(task.directory),
+        mountPoint: copyRecordsPath(directories),
+      };
+      return await receiveVolume(place, peer, { kind, progress, signal });
+    } finally {
+      peer.destroy();
+    }
+  }
+
+  async #prepare({ directory, sizeBytes }: CopyTask): Promise<void> {
+    const { directories, disk, quota } = this.#options;
+    const path = directories.persistentVolume(directory);
+    await disk.require();
+    await disk.mark();
+    if (await this.#isUsed(directory))
+      throw new Error(`${path} is not overwritten, because pods have used it: adopt or delete it`);
+    await recordCopyState(directories, directory, 'incomplete');
+    await makeDirectory(directories.own(path), 0o700);
+    await quota.limit(path, sizeBytes);
+  }
+
+  /** Can be true for a copy only after the cluster was restored from a snapshot that is older than a move or failover. */
+  async #isUsed(directory: string): Promise<boolean> {
+    const { directories } = this.#options;
+    const names = await listNames(directories.own(directories.persistent));
+    return names.includes(directory) && (await copyStateOf(directories, directory)) === 'used';
+  }
+
+  /** Retries until the directory is gone or the task is withdrawn. */
+  async remove(task: RemovalTask, { signal }: TaskContext): Promise<void> {
+    const { log, timers } = this.#options;
+    for (;;) {
+      try {
+        return await this.#remove(task);
+      } catch (error) {
+        log.warn(
+          { directory: task.directory, error: messageOf(error) },
+          'the copy of a volume could not be removed yet',
+        );
+        await timers.sleep(removalRetryMs, signal);
+      }
+    }
+  }
+
+  async #remove({ directory, wasValid }: RemovalTask): Promise<void> {
+    const { access, commands, directories, disk, log } = this.#options;
+    const path = checkedPath(directories, directory);
+    await disk.require();
+    if (!wasValid && (await this.#isUsed(directory)))
+      return log.warn({ path }, 'a copy is kept, because pods have used it');
+    const [uid] = await podsMounting(commands, directories, directory);
+    if (uid !== undefined) throw new Error(`it is still mounted for the pod with the UID ${uid}`);
+    const ending = `.ending-${directory}`;
+    await using volumes = await OpenPath.trusted(directories.own(directories.persistent));
+    // Renamed first, so that a partly removed copy is never taken for a whole one.
+    await volumes.move(directory, volumes, ending).catch(ignoring('ENOENT'));
+    await access.run('remove', directories.own(directories.persistentVolume(ending)));
+    await recordCopyState(directories, directory, 'used');
+    await disk.forgetClaim(directory);
+    log.info({ path }, 'the copy of a volume was removed');
+  }
+}

@@ -1,0 +1,178 @@
+import type { ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import type { Duplex, Readable, Writable } from 'node:stream';
+import type { TaskProgress } from '@berth/api';
+import { type ChannelEnd, channel, drained } from '@berth/wire';
+import type { HostCommands } from '../../host/host-commands.ts';
+
+/**
+ * Runs rsync in a root file system that has nothing but the program and one volume, without a network and without
+ * access to devices. Whatever a pod plants in its volume, or the other node sends, no path leads to another volume.
+ *
+ * The sender is a read-only rsync daemon on standard input and output. The receiver reaches it through descriptor 3.
+ * The receiver updates files in place, which is wrong for files that are no longer hard links of each other. So the
+ * role `update` first removes the additional names, and rsync creates those again that the source still has.
+ */
+const confinement = `
+set -eu
+role=$1 data=$2 root=$3
+shift 3
+command -v rsync >/dev/null || { echo 'rsync is not installed: install the package rsync on this node' >&2; exit 127; }
+options=ro
+if [ "$role" != send ]; then
+  options=rw
+  exec 9<"$data"
+  flock -w 60 9 || { echo "an earlier rsync still writes to $data" >&2; exit 1; }
+  [ "$role" != update ] || find "$data" -xdev ! -type d -links +1 -delete
+fi
+mount -n -t tmpfs -o size=64m,mode=700 tmpfs "$root"
+cd "$root"
+mkdir data tools dev
+: >dev/null
+programs="$(command -v rsync) $(command -v sh) $(command -v cat)"
+cp -L $programs tools
+cp -L --parents $(ldd $programs 2>/dev/null | grep -o '[[:space:]]/[^ ]*' | sort -u) .
+mount -n --bind "$data" data
+mount -n -o "remount,bind,nodev,nosuid,noexec,$options" data
+echo 'exec 4<&0; /tools/cat <&4 >&3 & exec /tools/cat <&3' >connect
+printf '%s\\n' 'log file = /dev/null' 'reverse lookup = no' '[volume]' 'path = /data' 'read only = yes' 'use chroot = yes' \\
+  'munge symlinks = no' 'numeric ids = yes' 'uid = 0' 'gid = 0' >daemon.conf
+chroot . /tools/rsync "$@"
+`;
+
+const receiverArguments = [
+  ...['--archive', '--hard-links', '--acls', '--xattrs', '--sparse', '--numeric-ids', '--delete', '--inplace'],
+  // Compares nanoseconds. Otherwise a second change within the same second would be missed.
+  '--modify-window=-1',
+  // ACLs are copied as such, and SELinux labels belong to the node.
+  ...['--filter=-x system.*', '--filter=-x security.selinux'],
+  ...['--info=progress2', '--no-human-readable', '--out-format=change %i', '--blocking-io', '--rsh=/tools/sh /connect'],
+];
+
+/** The exit codes for files that could not be read, and that disappeared, during the transfer. */
+const partialTransfer = 23;
+const vanishedFiles = 24;
+const errorLengthMax = 2_000;
+
+export interface RsyncPlace {
+  readonly commands: Pick<HostCommands, 'startOnHost'>;
+  /** The volume's directory, as a path on the host. */
+  readonly path: string;
+  /** Any other directory on the host. It is covered only for rsync. */
+  readonly mountPoint: string;
+}
+
+export interface PassOptions {
+  /** `update` compares sizes and times, `repeat` too but follows an `update`, and `verify` compares checksums. */
+  readonly kind: 'update' | 'repeat' | 'verify';
+  readonly signal: AbortSignal;
+  progress(progress: TaskProgress): void;
+}
+
+export interface PassResult {
+  /** The number of files that differed. */
+  readonly changes: number;
+  /** Why some files were not copied. */
+  readonly failure: string | undefined;
+}
+
+/** Serves the volume to the receiver at the other end of `peer`. Resolves when the receiver has finished. */
+export async function sendVolume(place: RsyncPlace, peer: ChannelEnd, signal: AbortSignal): Promise<void> {
+  const child = start(place, 'send', ['--server', '--daemon', '--config=/daemon.conf', '.']);
+  const [input, output] = child.stdio as unknown as [Writable, Readable];
+  const sent = forward(output, peer, channel.output).catch(() => undefined);
+  void deliver(peer, input).catch(() => child.kill('SIGKILL'));
+  const { code, errors } = await exitOf(child, signal);
+  await sent;
+  // The receiver gets the errors about single files in the protocol.
+  if (code !== 0 && code !== partialTransfer && code !== vanishedFiles) throw new Error(errors);
+}
+
+/** Makes the directory equal to the volume that the other end of `peer` sends. */
+export async function receiveVolume(place: RsyncPlace, peer: ChannelEnd, options: PassOptions): Promise<PassResult> {
+  // With the whole file list first, the percentage is right. Without it, both nodes compute checksums at once.
+  const comparison = options.kind === 'verify' ? '--checksum' : '--no-inc-recursive';
+  const child = start(place, options.kind, [...receiverArguments, comparison, 'source::volume/', '/data/']);
+  const connection = child.stdio[3] as Duplex;
+  child.once('exit', () => connection.destroy());
+  let peerError: unknown;
+  void forward(connection, peer, channel.input).catch(() => undefined);
+  void deliver(peer, connection).catch((error: unknown) => {
+    peerError = error;
+    connection.end();
+  });
+  const changes = countChanges(child.stdout as Readable, options.progress);
+  const { code, errors } = await exitOf(child, options.signal);
+  if (code !== 0 && code !== partialTransfer && code !== vanishedFiles) throw peerError ?? new Error(errors);
+  return { changes: (await changes) + Number(code !== 0), failure: code === partialTransfer ? errors : undefined };
+}
+
+function start({ commands, mountPoint, path }: RsyncPlace, role: string, args: readonly string[]): ChildProcess {
+  const namespaces = ['--mount', '--propagation', 'slave', '--net', '--pid', '--fork', '--kill-child'];
+  const child = commands.startOnHost('unshare', [
+    ...namespaces,
+    'sh',
+    '-c',
+    confinement,
+    'sh',
+    role,
+    path,
+    mountPoint,
+    ...args,
+  ]);
+  for (const stream of child.stdio) stream?.on('error', () => undefined);
+  return child;
+}
+
+async function exitOf(child: ChildProcess, signal: AbortSignal): Promise<{ code: number | null; errors: string }> {
+  let errors = '';
+  child.stderr?.on('data', (bytes: Buffer) => {
+    if (errors.length < errorLengthMax) errors += bytes.toString();
+  });
+  const kill = (): void => void child.kill('SIGKILL');
+  signal.addEventListener('abort', kill, { once: true });
+  if (signal.aborted) kill();
+  // Nothing reads what is left when the peer has stopped responding.
+  child.once('exit', () => signal.aborted && child.stdio.map((stream) => stream?.destroy()));
+  const [code] = (await once(child, 'close').finally(() => signal.removeEventListener('abort', kill))) as [
+    number | null,
+  ];
+  signal.throwIfAborted();
+  return { code, errors: errors.trim().replaceAll('\n', '; ') || `rsync ended with the exit code ${code}` };
+}
+
+async function forward(from: Readable, peer: ChannelEnd, number: number): Promise<void> {
+  for await (const bytes of from.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>)
+    await peer.send(number, bytes);
+}
+
+/** Rejects when the peer reports an error or disconnects without a status. */
+async function deliver(peer: ChannelEnd, to: Writable): Promise<void> {
+  for await (const { bytes, channel: number } of peer.messages) {
+    if (number === channel.status) {
+      const { message, status } = JSON.parse(bytes.toString()) as {
+        readonly message?: string;
+        readonly status?: string;
+      };
+      if (status !== 'Success') throw new Error(message);
+      to.end();
+      return;
+    }
+    if (bytes.length > 0 && to.writable && !to.write(bytes)) await drained(to as Duplex);
+  }
+  throw new Error('the connection to the other node was interrupted');
+}
+
+async function countChanges(output: Readable, progress: PassOptions['progress']): Promise<number> {
+  let changes = 0;
+  let rest = '';
+  output.on('data', (bytes: Buffer) => {
+    const lines = (rest + bytes.toString()).split(/[\r\n]/);
+    rest = lines.pop() ?? '';
+    changes += lines.filter((line) => line.startsWith('change ')).length;
+    const [, done, percent] = [...lines, rest].map((line) => /^ *(\d+) +(\d+)%/.exec(line)).findLast(Boolean) ?? [];
+    if (done !== undefined) progress({ bytes: Number(done), percent: Number(percent) });
+  });
+  await new Promise((resolve) => output.once('close', resolve));
+  return changes;
+}

@@ -1,0 +1,159 @@
+import { join } from 'node:path';
+import { type FenceTask, isFinalPhase, type Pod, podClaims } from '@berth/api';
+import { messageOf } from '@berth/world';
+import { writeFileAtomically } from '../../host/atomic-file.ts';
+import type { Log } from '../../logging/log.ts';
+import { listNames, makeDirectory, readText, removeFile } from '../files/agent-files.ts';
+
+/** `tick` must be called at this interval. */
+export const fenceTickMs = 1_000;
+/** A shorter contact may have ended before the leader learned of it. */
+const contactTicksMin = 3;
+/** The time that containers get to stop by themselves after a lease has expired. */
+const killDelaySeconds = 5;
+const suffix = '.lease';
+
+/**
+ * Kills the containers of expired leases, also while the agent is stopped or does not respond. Its argument is the
+ * directory of the leases. Each has one line: the uptime at which to kill, and container IDs. It exits when there is none.
+ */
+export const watchdogScript = `
+exec 9<"$1"
+flock -w 3 9 || exit 0
+cd "$1"
+while set -- *${suffix} && [ -e "$1" ]; do
+  read -r now _ </proc/uptime
+  for lease; do
+    read -r deadline ids <"$lease" && [ "\${now%.*}" -ge "$deadline" ] || continue
+    for id in $ids; do
+      for file in $(grep -l -s -F "$id" /proc/[0-9]*/cgroup); do pid=\${file#/proc/}; kill -9 "\${pid%/*}"; done
+    done
+  done
+  sleep 1
+done
+`;
+
+export interface VolumeFenceOptions {
+  /** On tmpfs, because uptimes start again with the machine. */
+  readonly directory: string;
+  /** Whether the agent has a session with a server that reaches the leader. */
+  hasContact(): boolean;
+  /** As in `/proc/uptime`. */
+  uptimeSeconds(): number;
+  pods(): readonly Pod[];
+  containersOf(uid: string): readonly string[];
+  evict(uid: string, message: string): void;
+  /** Starts `watchdogScript` in a process that outlives the agent, unless this agent's is still running. */
+  ensureWatchdog(): void;
+  readonly log: Log;
+}
+
+/**
+ * Stops the pods of claims with automatic failover when this node has lost contact to the servers, before the servers
+ * start them on the standby copy. Each such volume has a lease, which is renewed during contact.
+ */
+export class VolumeFence {
+  readonly #options: VolumeFenceOptions;
+  /** The uptime at which each lease expires, by the directory of its volume. */
+  readonly #expiries = new Map<string, number>();
+  /** The leases that have been found expired since their last renewal. */
+  readonly #expired = new Set<string>();
+  #tasks: readonly FenceTask[] = [];
+  #contactTicks = 0;
+  #saving: Promise<void> = Promise.resolve();
+
+  constructor(options: VolumeFenceOptions) {
+    this.#options = options;
+  }
+
+  /** Reads the leases of an earlier agent, so that a restart does not extend them. */
+  async load(): Promise<void> {
+    const { directory } = this.#options;
+    for (const name of (await listNames(directory)).filter((each) => each.endsWith(suffix))) {
+      const killAt = Number.parseInt((await readText(join(directory, name))) ?? '', 10) || 0;
+      this.#expiries.set(name.slice(0, -suffix.length), killAt - killDelaySeconds);
+    }
+  }
+
+  assign(tasks: readonly FenceTask[]): void {
+    this.#tasks = tasks;
+    const now = this.#options.uptimeSeconds();
+    for (const name of this.#expiries.keys()) {
+      if (tasks.some(({ directory }) => directory === name)) continue;
+      this.#expiries.delete(name);
+      void this.#enqueue(() => removeFile(join(this.#options.directory, name + suffix)));
+    }
+    for (const { directory, seconds } of tasks)
+      this.#expiries.set(directory, Math.min(this.#expiries.get(directory) ?? Number.POSITIVE_INFINITY, now + seconds));
+    // Pods that are restored from the checkpoint with this section are assigned by then, and have not started.
+    queueMicrotask(() => this.enforce());
+  }
+
+  tick(): void {
+    // First, because after a stall of this process the session only seems to be open.
+    this.#evictExpired();
+    this.#contactTicks = this.#options.hasContact() ? this.#contactTicks + 1 : 0;
+    if (this.#contactTicks >= contactTicksMin)
+      for (const { directory, seconds } of this.#tasks)
+        this.#expiries.set(directory, this.#options.uptimeSeconds() + seconds);
+    this.enforce();
+  }
+
+  /** Call when containers have changed. */
+  enforce(): void {
+    if (this.#tasks.length === 0) return;
+    this.#evictExpired();
+    void this.#enqueue(() => this.#save());
+  }
+
+  /** Resolves when the watchdog has the current leases. Rejects if they cannot be written. */
+  async arm(): Promise<void> {
+    const saved = this.#saving.then(() => this.#save());
+    await this.#enqueue(() => saved);
+    await saved;
+  }
+
+  #evictExpired(): void {
+    const { evict, uptimeSeconds } = this.#options;
+    for (const task of this.#tasks) {
+      const { claim, directory, seconds } = task;
+      if (uptimeSeconds() < (this.#expiries.get(directory) ?? 0)) {
+        this.#expired.delete(directory);
+        continue;
+      }
+      if (!this.#expired.has(directory)) this.#contactTicks = 0;
+      this.#expired.add(directory);
+      const message = `The node had no contact to the servers for ${seconds} s, and claim ${claim} may fail over to its standby copy.`;
+      for (const { metadata, status } of this.#podsOf(task))
+        if (!isFinalPhase(status?.phase)) evict(metadata.uid ?? '', message);
+    }
+  }
+
+  #podsOf({ claim }: FenceTask): readonly Pod[] {
+    return this.#options
+      .pods()
+      .filter((pod) => podClaims(pod).some(({ name }) => `${pod.metadata.namespace}/${name}` === claim));
+  }
+
+  async #save(): Promise<void> {
+    const { containersOf, directory, ensureWatchdog } = this.#options;
+    await makeDirectory(directory, 0o700);
+    for (const task of this.#tasks) {
+      const killAt = Math.floor(this.#expiries.get(task.directory) ?? 0) + killDelaySeconds;
+      const line = [killAt, ...this.#podsOf(task).flatMap(({ metadata }) => containersOf(metadata.uid ?? ''))].join(
+        ' ',
+      );
+      await writeFileAtomically(join(directory, task.directory + suffix), `${line}\n`);
+    }
+    if (this.#tasks.length > 0) ensureWatchdog();
+  }
+
+  #enqueue(write: () => Promise<void>): Promise<void> {
+    this.#saving = this.#saving
+      .then(write)
+      .catch((error: unknown) =>
+        this.#options.log.error({ error: messageOf(error) }, 'cannot write the lease of a volume'),
+      );
+    return this.#saving;
+  }
+}

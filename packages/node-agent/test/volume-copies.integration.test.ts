@@ -1,0 +1,240 @@
+import { execFileSync } from 'node:child_process';
+import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { duplexPair } from 'node:stream';
+import type { CopyTask } from '@berth/api';
+import { type TemporaryDirectory, temporaryDirectory } from '@berth/testing';
+import { type ChannelEnd, ChannelSocket, channel } from '@berth/wire';
+import { realWorld } from '@berth/world';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { HostCommands } from '../src/host/host-commands.ts';
+import type { Log } from '../src/logging/log.ts';
+import { statusBytes } from '../src/tunnel/log-source.ts';
+import { CopyReceiver, type SourceRequest } from '../src/volume/copy/copy-receiver.ts';
+import { recordCopyState } from '../src/volume/copy/copy-records.ts';
+import { CopySender } from '../src/volume/copy/copy-sender.ts';
+import { volumeInventory } from '../src/volume/copy/volume-inventory.ts';
+import { removeTree } from '../src/volume/files/remove-tree.ts';
+import type { VolumeAccess } from '../src/volume/files/volume-operations.ts';
+import { PodDirectories } from '../src/volume/pod-directories.ts';
+import { VolumeDisk } from '../src/volume/volume-disk.ts';
+
+const { timers } = realWorld;
+const log = { debug() {}, info() {}, warn() {}, error() {} } as unknown as Log;
+
+let scratch: TemporaryDirectory;
+beforeEach(async () => {
+  scratch = await temporaryDirectory('volume-copies');
+});
+afterEach(() => scratch[Symbol.asyncDispose]());
+
+function shell(directory: string, script: string): string {
+  return execFileSync('sh', ['-ec', script], { cwd: directory, encoding: 'latin1' });
+}
+
+/** Everything that a copy has to keep. tar records hard links, owners, modes, times, attributes and content. */
+function fingerprint(directory: string): string {
+  const format = "--format=posix --pax-option='exthdr.name=header,delete=atime,delete=ctime'";
+  return shell(
+    directory,
+    `tar --create --sort=name --numeric-owner --xattrs --xattrs-include='*' ${format} . | sha256sum`,
+  );
+}
+
+/** The volume `data` on one node, and its copy `copy` on another, connected as a server connects them. */
+class TwoNodes {
+  readonly root = scratch.path;
+  readonly source = this.#node('source');
+  readonly target = this.#node('target');
+  readonly data = this.source.directories.persistentVolume('data');
+  readonly copy = this.target.directories.persistentVolume('copy');
+  readonly commands = new HostCommands(undefined);
+  readonly pauses: string[] = [];
+  mountTable = '';
+  /** Called before each pass. */
+  onConnect: (request: SourceRequest, peer: ChannelEnd) => void = () => undefined;
+  #tasks = 0;
+
+  constructor() {
+    mkdirSync(this.data);
+  }
+
+  #node(name: string) {
+    const directories = new PodDirectories({ root: '', dataDir: join(this.root, name), runtimeDir: '/run/test' });
+    mkdirSync(directories.persistent, { recursive: true });
+    return { directories, disk: new VolumeDisk(directories, timers), timers, log };
+  }
+
+  receiver(task?: Partial<CopyTask>): CopyReceiver {
+    const commands = {
+      startOnHost: this.commands.startOnHost.bind(this.commands),
+      readMountTable: async () => this.mountTable,
+    };
+    const sender = new CopySender({
+      ...this.source,
+      commands,
+      engine: { setPaused: async (id, state) => void this.pauses.push(`${id} ${state}`) },
+      containersOf: (uid) => [`container-of-${uid}`],
+      pausedDirectory: join(this.root, 'paused'),
+      signal: new AbortController().signal,
+    });
+    const connect = async (request: SourceRequest): Promise<ChannelEnd> => {
+      const [near, far] = duplexPair();
+      near.once('close', () => far.destroy());
+      const [receiving, sending] = [new ChannelSocket(near), new ChannelSocket(far)];
+      const pauseSeconds = request.isPaused ? (task?.pauseSeconds ?? 0) : 0;
+      this.onConnect(request, sending);
+      sender
+        .serve(sending, { directory: 'data', isFinal: task?.mode === 'final', pauseSeconds })
+        .catch((error: unknown) => {
+          void sending.send(channel.status, statusBytes(error));
+        });
+      const status = JSON.parse(String((await receiving.messages.next()).value?.bytes));
+      if (status.status !== 'Success') throw new Error(status.message);
+      return receiving;
+    };
+    const access = { run: (_operation: string, path: string) => removeTree(path) } as unknown as VolumeAccess;
+    return new CopyReceiver({ ...this.target, commands, access, quota: { limit: async () => undefined }, connect });
+  }
+
+  run(
+    task: Partial<CopyTask>,
+    {
+      id = `task-${++this.#tasks}`,
+      signal = new AbortController().signal,
+      progress = (_: { bytes: number }) => {},
+    } = {},
+  ) {
+    const whole = {
+      kind: 'copy',
+      volume: 'pv',
+      directory: 'copy',
+      sizeBytes: 2 ** 30,
+      mode: 'first',
+      ...task,
+    } as const;
+    return this.receiver(task).copy(whole, { id, signal, progress });
+  }
+}
+
+describe.skipIf(process.getuid?.() !== 0)('copying a volume with rsync', () => {
+  test('a move keeps owners, modes, links, devices, sparse files and extended attributes, and reports progress', async () => {
+    const nodes = new TwoNodes();
+    shell(
+      nodes.data,
+      `mkdir -p a/b empty; head -c 300000 /dev/urandom >a/b/file; ln a/b/file hard; ln -s /etc/passwd absolute
+      ln -s ../../outside a/relative; mkfifo pipe; mknod null c 1 3; truncate -s 64M sparse; echo end >>sparse
+      echo x >"$(printf 'new\\nline \\377')"; echo x >./--delete; chown -h 1234:5678 . hard absolute; chmod 4750 hard; chmod 1770 .`,
+    );
+    const attribute = join(nodes.root, 'attribute.tar');
+    shell(
+      nodes.data,
+      `echo y >attributed; tar -cf ${attribute} --format=posix --pax-option=SCHILY.xattr.user.color:=blue attributed; tar -xf ${attribute} --xattrs`,
+    );
+    let bytes = 0;
+    await nodes.run({ mode: 'first' }, { progress: (each) => void (bytes = each.bytes) });
+    expect(fingerprint(nodes.copy)).toBe(fingerprint(nodes.data));
+    expect(shell(nodes.copy, 'tar -c --xattrs attributed')).toContain('user.color=blue');
+    expect(statSync(join(nodes.copy, 'sparse')).blocks).toBeLessThan(1024);
+    expect(bytes).toBeGreaterThanOrEqual(300_000);
+  });
+
+  test('the final copy finds a change that keeps size and time, a deletion, and a hard link that was broken', async () => {
+    const nodes = new TwoNodes();
+    shell(
+      nodes.data,
+      'echo old >hidden; touch -d 2020-01-01 hidden; echo 1 >gone; echo 1 >one; ln one two; ln one three',
+    );
+    await nodes.run({ mode: 'first' });
+    shell(nodes.data, 'echo new >hidden; touch -d 2020-01-01 hidden; rm gone; cp -p one next; mv next two');
+    expect(await nodes.run({ mode: 'final' })).toEqual({ isConsistent: true });
+    expect(fingerprint(nodes.copy)).toBe(fingerprint(nodes.data));
+  });
+
+  test('symbolic links to other volumes are neither read nor written through', async () => {
+    const nodes = new TwoNodes();
+    const others = [nodes.source, nodes.target].map(({ directories }) => directories.persistentVolume('other'));
+    for (const other of others) shell(nodes.root, `mkdir ${other}; echo secret >${other}/file`);
+    shell(nodes.data, `ln -s ../other relative; ln -s ${others[1]} absolute; ln -s ../other/file file`);
+    await nodes.run({ mode: 'first' });
+    expect(shell(nodes.copy, 'find . -type f')).toBe('');
+    shell(
+      nodes.data,
+      'rm *; mkdir relative absolute; for f in relative/file absolute/file file; do echo mine >$f; done',
+    );
+    await nodes.run({ mode: 'final' });
+    expect(fingerprint(nodes.copy)).toBe(fingerprint(nodes.data));
+    for (const other of others) expect(readFileSync(join(other, 'file'), 'utf8')).toBe('secret\n');
+  });
+
+  test('an interrupted copy fails, is listed as incomplete, and is completed by the next task', async () => {
+    const nodes = new TwoNodes();
+    shell(nodes.data, 'head -c 8000000 /dev/urandom >large');
+    nodes.onConnect = (_request, peer) => {
+      const send = peer.send.bind(peer);
+      let sent = 0;
+      peer.send = (number, bytes) => {
+        sent += bytes.length;
+        return sent < 1_000_000 ? send(number, bytes) : void peer.end();
+      };
+    };
+    await expect(nodes.run({ mode: 'standby' })).rejects.toThrow('the connection to the other node was interrupted');
+    expect(await volumeInventory(nodes.commands, nodes.target.directories)).toMatchObject([
+      { directory: 'copy', isIncomplete: true },
+    ]);
+    nodes.onConnect = () => undefined;
+    expect(await nodes.run({ mode: 'standby' })).toEqual({ isConsistent: true });
+    expect(fingerprint(nodes.copy)).toBe(fingerprint(nodes.data));
+    expect(await volumeInventory(nodes.commands, nodes.target.directories)).toEqual([
+      { directory: 'copy', usedBytes: expect.any(Number) },
+    ]);
+  });
+
+  test('a restarted agent does not repeat a finished task, whose directory may be the complete standby by now', async () => {
+    const nodes = new TwoNodes();
+    await nodes.run({ mode: 'standby' }, { id: 'same' });
+    writeFileSync(join(nodes.data, 'later'), '');
+    expect(await nodes.run({ mode: 'standby' }, { id: 'same' })).toEqual({ isConsistent: true });
+    expect(existsSync(join(nodes.copy, 'later'))).toBe(false);
+  });
+
+  test('a standby of files that keep changing is consistent only if the containers may be paused', async () => {
+    const nodes = new TwoNodes();
+    nodes.mountTable = '1 1 8:1 /volumes/data /run/test/pods/uid-1/volumes/v rw - ext4 /dev/sda rw\n';
+    let writes = 0;
+    nodes.onConnect = () => writeFileSync(join(nodes.data, `file-${++writes}`), '');
+    expect(await nodes.run({ mode: 'standby' })).toEqual({ isConsistent: false });
+    expect(nodes.pauses).toEqual([]);
+    expect(await nodes.run({ mode: 'standby', pauseSeconds: 60 })).toEqual({ isConsistent: true });
+    await expect.poll(() => nodes.pauses).toEqual(['container-of-uid-1 paused', 'container-of-uid-1 running']);
+  });
+
+  test('a directory that pods have used is neither overwritten nor removed as a copy', async () => {
+    const nodes = new TwoNodes();
+    const context = { id: 'removal', signal: new AbortController().signal, progress() {} };
+    await nodes.run({ mode: 'first' });
+    await recordCopyState(nodes.target.directories, 'copy', 'used');
+    await expect(nodes.run({ mode: 'first' })).rejects.toThrow('is not overwritten, because pods have used it');
+    await nodes.receiver().remove({ kind: 'remove', directory: 'copy', wasValid: false }, context);
+    expect(existsSync(nodes.copy)).toBe(true);
+    await nodes.receiver().remove({ kind: 'remove', directory: 'copy', wasValid: true }, context);
+    expect(existsSync(nodes.copy)).toBe(false);
+  });
+
+  test('a missing source directory fails the task and does not empty the copy', async () => {
+    const nodes = new TwoNodes();
+    writeFileSync(join(nodes.data, 'file'), '');
+    await nodes.run({ mode: 'first' });
+    await removeTree(nodes.data);
+    await expect(nodes.run({ mode: 'final' })).rejects.toThrow(`the directory ${nodes.data} is missing`);
+    expect(existsSync(join(nodes.copy, 'file'))).toBe(true);
+  });
+
+  test('without rsync, the error names the package', async () => {
+    const nodes = new TwoNodes();
+    const start = nodes.commands.startOnHost.bind(nodes.commands);
+    shell(nodes.root, 'mkdir bin; for program in unshare sh; do ln -s "$(command -v $program)" bin; done');
+    nodes.commands.startOnHost = (program, args) => start('env', [`PATH=${nodes.root}/bin`, program, ...args]);
+    await expect(nodes.run({ mode: 'first' })).rejects.toThrow('rsync is not installed: install the package rsync');
+  });
+});
