@@ -31,7 +31,7 @@ Architecture: ${architecture}
 Maintainer: Berth
 Section: admin
 Priority: optional
-Depends: libc6 (>= 2.28), libstdc++6, nftables, iproute2, conntrack, iptables, wireguard-tools, wireguard-go, iputils-arping, util-linux, haproxy (>= 2.4), restic, openssh-client, ca-certificates
+Depends: libc6 (>= 2.28), libstdc++6, nftables, iproute2, conntrack, iptables, wireguard-tools, wireguard-go, iputils-arping, util-linux, haproxy (>= 2.4), restic, rsync, openssh-client, ca-certificates
 Recommends: docker.io | docker-ce | moby-engine, chrony | systemd-timesyncd | time-daemon
 Description: ${description}
  One binary for the server, the agent and the CLI. Set up a service with

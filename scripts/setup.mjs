@@ -139,6 +139,7 @@ const packages = {
     socat: ['socat'],
     haproxy: ['haproxy'],
     restic: ['restic'],
+    rsync: ['rsync'],
     busybox: ['busybox-static'],
     kubectl: ['kubernetes-client'],
     etcd: ['etcd-server'],
@@ -159,6 +160,7 @@ const packages = {
     socat: ['socat'],
     haproxy: ['haproxy'],
     restic: ['restic'],
+    rsync: ['rsync'],
   },
   zypper: {
     docker: ['docker'],
@@ -171,6 +173,7 @@ const packages = {
     socat: ['socat'],
     haproxy: ['haproxy'],
     restic: ['restic'],
+    rsync: ['rsync'],
   },
   pacman: {
     docker: ['docker'],
@@ -183,6 +186,7 @@ const packages = {
     socat: ['socat'],
     haproxy: ['haproxy'],
     restic: ['restic'],
+    rsync: ['rsync'],
   },
 };
 const installCommands = {

@@ -49,6 +49,7 @@ try {
     haproxy: 'haproxy',
     sqlite3: 'sqlite3',
     restic: 'restic',
+    rsync: 'rsync',
     busybox: 'busybox',
     kubectl: 'kubectl',
     etcd: 'etcd',

@@ -10,7 +10,7 @@ groups:
           summary: The cluster has {{ $value }} critical problems of type {{ $labels.code }}
           description: '"berth status" names the objects, the cause and what to do.'
       - alert: BerthProblem
-        expr: max by (code) (berth_health_problems{severity="Warning",code!~"ServerUnreachable|ServerQuarantined|StoreDamaged|ServerDiskLow|PodUnschedulable|BackupFailed|BackupOverdue"}) > 0
+        expr: max by (code) (berth_health_problems{severity="Warning",code!~"ServerUnreachable|ServerQuarantined|StoreDamaged|ServerDiskLow|PodUnschedulable|BackupFailed|BackupOverdue|StandbyStale"}) > 0
         for: 10m
         labels: { severity: warning }
         annotations:
@@ -54,6 +54,12 @@ groups:
         annotations:
           summary: Leader elections are frequent
           description: A server is overloaded, or the network between the servers is unreliable.
+      - alert: BerthStandbyStale
+        expr: max by (namespace, persistentvolumeclaim) (berth_volume_standby_age_seconds / berth_volume_standby_interval_seconds) > 2
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The standby copy of claim {{ $labels.namespace }}/{{ $labels.persistentvolumeclaim }} is missing or too old
       - alert: BerthNoSnapshots
         expr: increase(berth_snapshot_failures_total[1d]) > 0
         labels: { severity: warning }

@@ -1,6 +1,9 @@
+import { readFileSync } from 'node:fs';
 import { loadavg } from 'node:os';
+import { join } from 'node:path';
 import { type PersistentVolume, type VolumeCopies, volumeCopiesOf } from '@berth/api';
 import { beforeAll, describe, expect, test } from 'vitest';
+import { devDirectory } from '../../packages/cli/src/dev/cluster-state.ts';
 import { ApiClient, adminCredentials, serverUrls } from '../system/support/api-client.ts';
 import { suiteWithCluster } from '../system/support/cluster-suite.ts';
 import { record } from '../system/support/measured-times.ts';
@@ -119,6 +122,18 @@ describe('commands', () => {
     const list = await cluster.berth('volume', 'list');
     expect(list).toMatch(new RegExp(`default/${claim} +${moved.node} +2Gi +\\d+ MiB +never`));
     expect(list).not.toContain('ORPHANED');
+  });
+
+  test('only the node with the current task can read a volume', async () => {
+    const { node } = await database.location();
+    const file = join(devDirectory(cluster.directory).dataOf(otherNode(node)), 'identity.json');
+    const { caCertificate: ca, certificate, privateKey: key } = JSON.parse(readFileSync(file, 'utf8'));
+    const [url = ''] = await serverUrls(cluster);
+    const path = `/berth/v1/volume-copies/${database.volumePath.split('/').at(-1)}/first-1`;
+    const request = { path, headers: { connection: 'Upgrade', upgrade: 'berth-stream' } };
+    using asNode = new ApiClient(url, { ca, certificate, key });
+    using asUser = new ApiClient(url, await adminCredentials(cluster));
+    expect([(await asNode.send(request)).code, (await asUser.send(request)).code]).toEqual([403, 401]);
   });
 
   test('a volume cannot be pointed to another directory by hand', async () => {
