@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { join } from 'node:path';
 import { type PersistentVolume, type VolumeCopies, volumeCopiesOf } from '@berth/api';
-import { beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { devDirectory } from '../../packages/cli/src/dev/cluster-state.ts';
 import { ApiClient, adminCredentials, serverUrls } from '../system/support/api-client.ts';
 import { suiteWithCluster } from '../system/support/cluster-suite.ts';
@@ -27,6 +27,8 @@ beforeAll(async () => {
     'mkdir files; cd files; head -c 20M /dev/urandom | split -b 100K; ln xaa hard; ln -s /etc soft; chown 12:34 xab',
   );
 });
+
+afterAll(() => database.removeAcknowledgements());
 
 const annotate = (...values: readonly string[]) =>
   cluster.kubectl.run('annotate', '--overwrite', 'pvc', claim, ...values.map((value) => `berth.dev/${value}`));
@@ -126,7 +128,7 @@ describe('commands', () => {
 
   test('only the node with the current task can read a volume', async () => {
     const { node } = await database.location();
-    const file = join(devDirectory(cluster.directory).dataOf(otherNode(node)), 'identity.json');
+    const file = join(devDirectory(cluster.directory).dataOf(otherNode(node)), 'identity', 'identity.json');
     const { caCertificate: ca, certificate, privateKey: key } = JSON.parse(readFileSync(file, 'utf8'));
     const [url = ''] = await serverUrls(cluster);
     const path = `/berth/v1/volume-copies/${database.volumePath.split('/').at(-1)}/first-1`;

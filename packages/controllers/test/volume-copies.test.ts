@@ -1,9 +1,17 @@
-import { inspectStandbys, type Kind, volumeCopiesOf, volumeLock, volumeTasks, withTaskReports } from '@berth/api';
+import {
+  inspectStandbys,
+  type Kind,
+  resources,
+  volumeCopiesOf,
+  volumeLock,
+  volumeTasks,
+  withTaskReports,
+} from '@berth/api';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { CopyingCluster, nodeNames } from './copying-cluster.ts';
 
-const podNode = (cluster: CopyingCluster) => cluster.get('pods', 'default/db')?.spec?.nodeName;
+const podNode = (cluster: CopyingCluster) => cluster.of(resources.pods).get('default/db')?.spec.nodeName;
 
 function started(annotations: Readonly<Record<string, string>>, claims = ['data']): CopyingCluster {
   const cluster = new CopyingCluster(claims);

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { localVolumeLocation, type PersistentVolume, type PersistentVolumeClaim } from '@berth/api';
 import { devDirectory } from '../../../packages/cli/src/dev/cluster-state.ts';
@@ -40,14 +40,19 @@ export class WritingDatabase {
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
-    this.#acknowledged = join(cluster.directory, 'acknowledged');
+    this.#acknowledged = join(cluster.directory, '..', 'acknowledged');
   }
 
   get volumePath(): string {
     return `/api/v1/persistentvolumes/${this.#volumeName}`;
   }
 
+  removeAcknowledgements(): void {
+    rmSync(this.#acknowledged, { recursive: true, force: true });
+  }
+
   async create(): Promise<void> {
+    this.removeAcknowledgements();
     const { kubectl } = this.#cluster;
     const labels = { app: 'db' };
     const container = {
