@@ -236,7 +236,8 @@ export class CopyingCluster extends FakeCluster {
     }
   }
 
-  check({ mayLoseWrites = this.events.some(({ reason }) => reason === 'VolumeFailedOver') } = {}): void {
+  check(): void {
+    const mayLoseWrites = this.events.some(({ reason }) => reason === 'VolumeFailedOver');
     const writers = [...this.nodes].filter(([, node]) => node.writers.size > 0).map(([name]) => name);
     if (writers.length > 1) throw new Error(`pods write on the nodes ${writers}`);
     for (const name of this.claims) {

@@ -9,10 +9,10 @@ export const moveToAnnotation = 'berth.dev/move-to';
 export const moveFromAnnotation = 'berth.dev/move-from';
 export const failoverFromAnnotation = 'berth.dev/failover-from';
 
-export const standbyIntervalAnnotation = 'berth.dev/standby-interval';
-export const standbyZoneAnnotation = 'berth.dev/standby-zone';
-export const standbyPauseAnnotation = 'berth.dev/standby-pause';
-export const failoverAfterAnnotation = 'berth.dev/failover-after';
+const standbyIntervalAnnotation = 'berth.dev/standby-interval';
+const standbyZoneAnnotation = 'berth.dev/standby-zone';
+const standbyPauseAnnotation = 'berth.dev/standby-pause';
+const failoverAfterAnnotation = 'berth.dev/failover-after';
 
 /** True during a move, with its step as the reason. Afterwards false, with the reason `Moved` or why it did not. */
 export const movingCondition = 'berth.dev/Moving';
@@ -21,13 +21,13 @@ export const standbyCondition = 'berth.dev/Standby';
 
 const day = 86_400;
 /** The least and the greatest value of each duration, in seconds. */
-const ranges = {
+const ranges: Readonly<Record<DurationKey, readonly [least: number, most: number, text: string]>> = {
   [standbyIntervalAnnotation]: [10, 7 * day, '10s to 168h'],
   [standbyPauseAnnotation]: [1, 60, '1s to 60s'],
   [failoverAfterAnnotation]: [30, day, '30s to 24h'],
-} as const;
+};
 
-type DurationKey = keyof typeof ranges;
+type DurationKey = typeof standbyIntervalAnnotation | typeof standbyPauseAnnotation | typeof failoverAfterAnnotation;
 
 export interface StandbyRequest {
   readonly intervalSeconds: number;

@@ -17,7 +17,7 @@ const suffix = '.lease';
  * Kills the containers of expired leases, also while the agent is stopped or does not respond. Its argument is the
  * directory of the leases. Each has one line: the uptime at which to kill, and container IDs. It exits when there is none.
  */
-export const watchdogScript = `
+export const watchdogScript: string = `
 exec 9<"$1"
 flock -w 3 9 || exit 0
 cd "$1"
