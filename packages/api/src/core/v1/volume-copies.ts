@@ -7,7 +7,7 @@ import { isFields, isText, jsonAnnotation } from './json-annotation.ts';
  */
 export const volumeCopiesAnnotation = 'folder.berth.dev/copies';
 /** Blocks the deletion of a PersistentVolume until its other copies are removed. */
-export const volumeCopiesFinalizer = 'folder.berth.dev/copies';
+const volumeCopiesFinalizer = 'folder.berth.dev/copies';
 
 /** A directory in `<data-dir>/volumes` of a node. Every copy gets a new name, so an outdated task cannot touch another. */
 export interface CopyLocation {
