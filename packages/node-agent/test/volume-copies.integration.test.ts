@@ -131,12 +131,12 @@ describe.skipIf(process.getuid?.() !== 0)('copying a volume with rsync', () => {
       nodes.data,
       `echo y >attributed; tar -cf ${attribute} --format=posix --pax-option=SCHILY.xattr.user.color:=blue attributed; tar -xf ${attribute} --xattrs`,
     );
-    let bytes = 0;
-    await nodes.run({ mode: 'first' }, { progress: (each) => void (bytes = each.bytes) });
+    const bytes: number[] = [];
+    await nodes.run({ mode: 'first' }, { progress: (each) => void bytes.push(each.bytes) });
     expect(fingerprint(nodes.copy)).toBe(fingerprint(nodes.data));
     expect(shell(nodes.copy, 'tar -c --xattrs attributed')).toContain('user.color=blue');
     expect(statSync(join(nodes.copy, 'sparse')).blocks).toBeLessThan(1024);
-    expect(bytes).toBeGreaterThanOrEqual(300_000);
+    expect(bytes.at(-1)).toBeGreaterThanOrEqual(300_000);
   });
 
   test('the final copy finds a change that keeps size and time, a deletion, and a hard link that was broken', async () => {
