@@ -7,7 +7,14 @@ try {
   // --help and a simulated cluster need neither a Docker Engine nor network tools.
   if (!process.argv.some((word) => ['--help', '-h', '--simulated'].includes(word))) {
     await ensureDocker();
-    await ensureTools({ nft: 'nft', ip: 'ip', conntrack: 'conntrack', iptables: 'iptables', restic: 'restic', rsync: 'rsync' });
+    await ensureTools({
+      nft: 'nft',
+      ip: 'ip',
+      conntrack: 'conntrack',
+      iptables: 'iptables',
+      restic: 'restic',
+      rsync: 'rsync',
+    });
   }
   process.exitCode = await runHere(node, [
     `${root}packages/cli/src/main.ts`,

@@ -2,6 +2,7 @@ import {
   formatAge,
   formatBytes,
   formatTime,
+  lastBackupOf,
   localVolumeLocation,
   movingCondition,
   type Node,
@@ -115,7 +116,7 @@ function rowOf(
     usedBytes: directories.find(
       ({ directory, node }) => node === location?.nodeName && directory === location.directory,
     )?.usedBytes,
-    lastBackupTime: claim?.metadata.annotations?.['berth.dev/last-backup-time'],
+    lastBackupTime: claim && lastBackupOf(claim)?.time,
     standby: claim && standbyRequestOf(claim) && standby,
     status: activity === undefined ? ((volume ?? claim)?.status?.phase ?? '') : `Moving: ${activity.message}`,
   };

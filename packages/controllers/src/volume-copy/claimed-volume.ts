@@ -13,6 +13,7 @@ import {
   type Pod,
   podClaims,
   resources,
+  restoringAnnotation,
   type Stored,
   type VolumeCopies,
   volumeCopiesOf,
@@ -92,7 +93,7 @@ export function isReady(nodeName: string, view: View): boolean {
 export function sourceObstacle({ location, volume }: ClaimedVolume, view: View): string | undefined {
   if (!isReady(location.nodeName, view)) return `node ${location.nodeName} is not ready`;
   const { annotations = {}, name } = volume.metadata;
-  if (annotations['berth.dev/restoring'] !== undefined) return `volume ${name} is being restored from a backup`;
+  if (annotations[restoringAnnotation] !== undefined) return `volume ${name} is being restored from a backup`;
   return annotations[directoryCreatedAnnotation] === undefined ? `no pod has mounted volume ${name} yet` : undefined;
 }
 
