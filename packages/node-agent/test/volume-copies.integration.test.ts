@@ -117,7 +117,8 @@ class TwoNodes {
   }
 }
 
-describe.skipIf(process.getuid?.() !== 0)('copying a volume with rsync', () => {
+// Mounts and owners need root.
+describe('copying a volume with rsync', () => {
   test('a move keeps owners, modes, links, devices, sparse files and extended attributes, and reports progress', async () => {
     const nodes = new TwoNodes();
     shell(

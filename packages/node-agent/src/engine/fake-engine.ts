@@ -239,10 +239,7 @@ export class FakeEngine implements Engine {
     else if (program.ignoresSignals !== true) this.end(containerId, 143);
   }
 
-  async setPaused(containerId: string, state: 'paused' | 'running'): Promise<void> {
-    const container = this.#containers.get(containerId);
-    if (container !== undefined) this.#logCall(`set ${state}`, container.record);
-  }
+  async setPaused(): Promise<void> {}
 
   async remove(containerId: string): Promise<void> {
     await this.#begin('remove');

@@ -38,14 +38,13 @@ export interface StandbyRequest {
 }
 
 export function standbyRequestOf({ metadata }: { readonly metadata: ObjectMeta }): StandbyRequest | undefined {
-  const seconds = (key: DurationKey) => secondsOf(key, metadata.annotations?.[key] ?? '');
-  const intervalSeconds = seconds(standbyIntervalAnnotation);
+  const intervalSeconds = secondsOf(standbyIntervalAnnotation, metadata.annotations?.[standbyIntervalAnnotation]);
   if (intervalSeconds === undefined) return undefined;
   return {
     intervalSeconds,
     zone: metadata.annotations?.[standbyZoneAnnotation],
-    pauseSeconds: seconds(standbyPauseAnnotation),
-    failoverSeconds: seconds(failoverAfterAnnotation),
+    pauseSeconds: secondsOf(standbyPauseAnnotation, metadata.annotations?.[standbyPauseAnnotation]),
+    failoverSeconds: secondsOf(failoverAfterAnnotation, metadata.annotations?.[failoverAfterAnnotation]),
   };
 }
 
@@ -73,7 +72,7 @@ export const nodeNameSchema: ValueSchema = {
   validate: (text) => (checkDnsSubdomain(text) === undefined ? undefined : 'must be the name of a node'),
 };
 
-function secondsOf(key: DurationKey, text: string): number | undefined {
+function secondsOf(key: DurationKey, text = ''): number | undefined {
   const seconds = Math.floor((parseDurationMs(text) ?? 0) / 1_000);
   const [least, most] = ranges[key];
   return seconds >= least && seconds <= most ? seconds : undefined;
