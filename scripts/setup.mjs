@@ -138,6 +138,7 @@ const packages = {
     iptables: ['iptables'],
     socat: ['socat'],
     haproxy: ['haproxy'],
+    pebble: ['pebble'],
     restic: ['restic'],
     rsync: ['rsync'],
     busybox: ['busybox-static'],

@@ -47,6 +47,7 @@ try {
     iptables: 'iptables',
     socat: 'socat',
     haproxy: 'haproxy',
+    pebble: 'pebble',
     sqlite3: 'sqlite3',
     restic: 'restic',
     rsync: 'rsync',

@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import type { AcmeOptions } from './network-acme.ts';
 import type { ObjectCommands } from './object-commands.ts';
 import { policyCommands } from './policy-commands.ts';
 
@@ -23,6 +24,15 @@ export function networkCommand(network: Command, commands: ObjectCommands): void
       withClient(async (client) =>
         (await import('./network-status.ts')).rotateKeys(client, terminal, commands.world, nodes),
       ),
+    );
+  network
+    .command('acme [directory]')
+    .description('set or show the source of HTTPS certificates: letsencrypt, letsencrypt-staging, a URL, or off')
+    .option('--accept-terms', 'accept the terms of service of the certificate authority')
+    .option('--email <address>', 'contact address for the certificate authority')
+    .option('--ca-file <file>', 'CA certificates of a directory that is not publicly trusted')
+    .action(async (directory: string | undefined, options: AcmeOptions) =>
+      withClient(async (client) => (await import('./network-acme.ts')).setAcme(client, terminal, directory, options)),
     );
   network
     .command('set [settings...]')

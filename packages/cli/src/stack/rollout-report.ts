@@ -54,7 +54,7 @@ async function showAddresses(context: StackContext): Promise<boolean> {
     const ports = (spec.ports ?? []).map(({ port }) => `${address}:${port}`);
     context.terminal.line(`${metadata.name.replace(/-published$/, '')} is available at ${ports.join(', ')}`);
   }
-  await showHosts(context);
+  if (services.some(({ metadata }) => metadata.name.endsWith('-ingress'))) await showHosts(context);
   return isOpen;
 }
 

@@ -1,19 +1,18 @@
 import { type Kind, resources } from '@berth/api';
 import { replaceableKinds, type StackContext } from './stack-objects.ts';
 
-const { networkPolicies } = resources;
+const { ingresses, networkPolicies } = resources;
 
 /** An administrator may reserve NetworkPolicies for themselves. The user's stacks then have none. */
-export async function mayWritePolicies({
-  client,
-  namespace,
-}: Pick<StackContext, 'client' | 'namespace'>): Promise<boolean> {
-  const resourceAttributes = {
-    verb: 'create',
-    group: networkPolicies.group,
-    resource: networkPolicies.plural,
-    namespace,
-  };
+export function mayWritePolicies(context: Pick<StackContext, 'client' | 'namespace'>): Promise<boolean> {
+  return mayCreate(context, networkPolicies);
+}
+
+async function mayCreate(
+  { client, namespace }: Pick<StackContext, 'client' | 'namespace'>,
+  { group, plural }: Kind,
+): Promise<boolean> {
+  const resourceAttributes = { verb: 'create', group, resource: plural, namespace };
   const { status } = await client.json<{ readonly status: { readonly allowed: boolean } }>({
     method: 'POST',
     path: '/apis/authorization.k8s.io/v1/selfsubjectaccessreviews',
@@ -24,7 +23,8 @@ export async function mayWritePolicies({
 
 /** The kinds that this user's deploys create and delete, except volumes. */
 export async function managedKinds(context: StackContext): Promise<readonly Kind[]> {
-  return (await mayWritePolicies(context)) ? [...replaceableKinds, networkPolicies] : replaceableKinds;
+  const [hasIngresses, hasPolicies] = await Promise.all([mayCreate(context, ingresses), mayWritePolicies(context)]);
+  return [...(hasIngresses ? [ingresses] : []), ...replaceableKinds, ...(hasPolicies ? [networkPolicies] : [])];
 }
 
 /** Policies are deleted after the workloads, so that terminating pods stay isolated. */

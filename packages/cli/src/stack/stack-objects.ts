@@ -27,7 +27,6 @@ export interface StackObject extends ManifestObject {
 
 /** The kinds in a stack, except volumes. Kinds that others depend on come last. */
 export const replaceableKinds: readonly Kind[] = [
-  resources.ingresses,
   resources.deployments,
   resources.daemonSets,
   resources.jobs,

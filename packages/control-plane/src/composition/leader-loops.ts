@@ -1,4 +1,6 @@
 import { defaultTimings } from '@berth/controllers';
+import { CertificateManager } from '../acme/certificate-manager.ts';
+import { whileLeader } from '../loops/while-leader.ts';
 import { startCoreLoops } from './core-loops.ts';
 import type { ServerContext } from './server-context.ts';
 import type { ServerNodes } from './server-nodes.ts';
@@ -30,6 +32,9 @@ export function startLeaderLoops(context: ServerContext, state: ServerState, nod
         agentsExpectedFromMs,
       }),
     );
+    const { cache, events, outbound, registry, store } = state;
+    const acme = { cache, outbound, registry, world, log: context.log, recordEvent: events.record };
+    tasks.use(whileLeader(store, (fence) => new CertificateManager({ ...acme, fence })));
     return tasks;
   };
   let loops = start();

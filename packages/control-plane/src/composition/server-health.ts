@@ -1,4 +1,5 @@
 import { clusterHealth } from '@berth/api';
+import { certificateMetrics } from '../acme/certificate-secrets.ts';
 import type { ServerClients } from '../cluster/server-clients.ts';
 import { ControlPlaneMonitor } from '../health/control-plane-monitor.ts';
 import { healthMetrics } from '../health/health-metrics.ts';
@@ -38,5 +39,6 @@ export function openHealth(
   );
   const check = async () => clusterHealth((kind) => cache.of(kind).list(), await monitor.check(), world.clock.wallMs());
   starting.use(healthMetrics(metrics, check));
+  certificateMetrics(metrics, cache);
   return monitor;
 }

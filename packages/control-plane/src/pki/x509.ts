@@ -150,6 +150,16 @@ export async function createCertificateRequest(keys: KeyPairPem, commonName: str
   return request.toString('pem');
 }
 
+/** Creates a PKCS #10 request (DER) for host names. It has no subject, because a common name is limited to 64 bytes. */
+export async function createServerRequest(keys: KeyPairPem, hosts: readonly string[]): Promise<Buffer> {
+  const request = await Pkcs10CertificateRequestGenerator.create({
+    keys: { privateKey: await importPrivateKey(keys.privateKey), publicKey: await importPublicKey(keys.publicKey) },
+    signingAlgorithm: signature,
+    extensions: [new SubjectAlternativeNameExtension(hosts.map(generalName), true)],
+  });
+  return Buffer.from(request.rawData);
+}
+
 /**
  * Verifies a request's signature and returns its public key (SubjectPublicKeyInfo, PEM). Throws an `Error` with a
  * message for the client.

@@ -73,6 +73,8 @@ export interface StatusContext {
   readonly compilation: Compilation;
   /** RFC 3339. */
   readonly at: string;
+  /** Why the proxy rejects rules of an Ingress or route. */
+  rejections(object: AnyObject): readonly string[];
   reachOf(gateway: string | undefined): ProxyReach;
 }
 
@@ -129,7 +131,7 @@ export function gatewayStatusWrites(context: StatusContext): readonly Write[] {
       return statusWrite(gatewayResources.gatewayClasses, object, { conditions, supportedFeatures }, verdicts);
     }),
     ...compilation.gateways.flatMap((gateway) => gatewayWrites(context, gateway)),
-    ...compilation.routes.flatMap((route) => routeWrites(at, route)),
+    ...compilation.routes.flatMap((route) => routeWrites(context, route)),
     ...policyWrites(context),
   ];
 }
@@ -228,12 +230,16 @@ function ownEntries(
   return sameValue(own, entries) ? undefined : [...before.filter((entry) => !own.includes(entry)), ...entries];
 }
 
-function routeWrites(at: string, { parents, resource, route, rules }: CompiledRoute): readonly Write[] {
-  const message = `Dropped Rule ${rules?.invalid.join('; ')}`;
+function routeWrites(
+  { at, rejections }: StatusContext,
+  { parents, resource, route, rules }: CompiledRoute,
+): readonly Write[] {
+  const invalid = [...(rules?.invalid ?? []), ...rejections(route)];
+  const message = `Dropped Rule ${invalid.join('; ')}`;
   const partly: Verdict = { type: 'PartiallyInvalid', status: 'True', reason: 'UnsupportedValue', message };
   const wanted = parents.map(({ reference, rejection }) => {
     const verdicts = [unless('Accepted', rejection), unless('ResolvedRefs', rules?.unresolved[0])];
-    return [reference, rejection === undefined && rules?.invalid.length ? [...verdicts, partly] : verdicts] as const;
+    return [reference, rejection === undefined && invalid.length > 0 ? [...verdicts, partly] : verdicts] as const;
   });
   const entries = ownEntries(at, route, 'parentRef', route.status?.parents, wanted);
   const verdicts = wanted.flatMap(([, each]) => each);

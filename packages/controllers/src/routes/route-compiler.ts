@@ -4,7 +4,7 @@ import { type CertificateRequest, mergedRequests } from './certificate-requests.
 import { type CompiledGateway, compileGateways } from './gateway-listeners.ts';
 import { type Attachments, addGateway, attachRoutes, type CompiledRoute } from './gateway-routes.ts';
 import { type CompiledIngresses, compileIngresses } from './ingress-compiler.ts';
-import { frontendKey, type RouteView, systemConfigMap, type TableDraft } from './route-inputs.ts';
+import { certificatePrefix, frontendKey, type RouteView, systemConfigMap, type TableDraft } from './route-inputs.ts';
 
 /** The route table, and everything that the statuses are made from. */
 export interface Compilation {
@@ -37,6 +37,12 @@ export function certificateRequests(view: RouteView): readonly CertificateReques
   const table: TableDraft = {};
   const compiled = [compileIngresses(view, table), ...compileGateways(view, table)];
   return mergedRequests(compiled.flatMap(({ requests }) => requests));
+}
+
+/** The Secrets, as `namespace/name`, whose certificates Ingresses and listeners use. */
+export function servedCertificates(view: RouteView): readonly string[] {
+  const keys = Object.keys(routeTable(view)).filter((key) => key.startsWith(certificatePrefix));
+  return keys.map((key) => key.slice(certificatePrefix.length));
 }
 
 /** Only the frontend of the requester serves a token, so that it cannot validate a name that points to another one. */

@@ -73,6 +73,9 @@ export interface Fault {
   readonly message: string;
 }
 
+/** The key of a certificate in the table is this, followed by the key of its Secret. */
+export const certificatePrefix = 'certificate ';
+
 const parsedSecrets = new WeakMap<Secret, ProxyCertificate | undefined>();
 
 /** Adds the certificate of a Secret to the table, and returns its key. */
@@ -84,8 +87,8 @@ export function addCertificate(view: RouteView, table: TableDraft, secretKey: st
   const certificate = parsedSecrets.get(secret);
   if (certificate === undefined)
     return { reason, message: `Secret ${secretKey} must have a PEM certificate in tls.crt and its key in tls.key` };
-  table[`certificate ${secretKey}`] = certificate;
-  return `certificate ${secretKey}`;
+  table[certificatePrefix + secretKey] = certificate;
+  return certificatePrefix + secretKey;
 }
 
 function certificateOf({ data }: Secret): ProxyCertificate | undefined {

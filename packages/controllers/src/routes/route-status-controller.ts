@@ -1,5 +1,7 @@
-import { formatTime, type Ingress, resources, type Stored } from '@berth/api';
+import { formatTime, type Ingress, type RouteTable, resources, type Stored } from '@berth/api';
+import { routeFaults } from '@berth/proxy';
 import type { Controller, EventDraft, Now, View, Write } from '../controller.ts';
+import { objectKey } from '../object-key.ts';
 import { sameValue } from '../semantic-equality.ts';
 import { gatewayStatusWrites, type ProxyReach, type StatusContext } from './gateway-status.ts';
 import { hostClaimsName } from './host-claims.ts';
@@ -19,7 +21,14 @@ const problemsMax = 10;
 export function routeStatusController(reachOf: (view: View, gateway: string | undefined) => ProxyReach): Controller {
   const writesOf = (view: View, now: Now): readonly Write[] => {
     const compilation = compileRoutes(view);
-    const context = { view, compilation, at: formatTime(now.wallMs), reachOf: reachOf.bind(undefined, view) };
+    const rejections = proxyRejections(compilation.table);
+    const context = {
+      view,
+      compilation,
+      rejections,
+      at: formatTime(now.wallMs),
+      reachOf: reachOf.bind(undefined, view),
+    };
     const served = new Set(view.kinds().map(({ resource }) => resource));
     const statuses = [...ingressWrites(context), ...gatewayStatusWrites(context)];
     // A rejected write aborts the plan. Objects whose writes keep failing are old, so they come last.
@@ -36,6 +45,18 @@ export function routeStatusController(reachOf: (view: View, gateway: string | un
       writes: writesOf(view, now).filter((other) => uidOf(other) !== uidOf(write)),
     }),
   };
+}
+
+/** The proxy validates the table again, and answers a route that it rejects with status 500. */
+function proxyRejections(table: RouteTable): StatusContext['rejections'] {
+  const messages = new Map<string, Set<string>>();
+  for (const [key, message] of routeFaults(table)) {
+    const entry = table[key];
+    if (entry?.kind !== 'route') continue;
+    const source = `${entry.source.kind} ${entry.source.namespace}/${entry.source.name}`;
+    messages.set(source, (messages.get(source) ?? new Set<string>()).add(message));
+  }
+  return (object) => [...(messages.get(`${object.kind} ${objectKey(object)}`) ?? [])];
 }
 
 function versionOf(write: Write): number {
@@ -56,7 +77,7 @@ function claimWrites({ compilation, view }: StatusContext): readonly Write[] {
   return [{ kind: 'create', resource, object }];
 }
 
-function ingressWrites({ compilation, reachOf, view }: StatusContext): readonly Write[] {
+function ingressWrites({ compilation, reachOf, rejections, view }: StatusContext): readonly Write[] {
   const { reports } = compilation.ingresses;
   const own = new Set(reports.map(({ ingress }) => ingress));
   const released = view
@@ -65,7 +86,9 @@ function ingressWrites({ compilation, reachOf, view }: StatusContext): readonly 
     .filter((ingress) => !own.has(ingress) && ingress.metadata.annotations?.[stateAnnotation] !== undefined);
   const reach = reports.length === 0 ? { addresses: [] } : reachOf(undefined);
   return [
-    ...reports.flatMap((report) => reportWrites(report, reach)),
+    ...reports.flatMap((report) =>
+      reportWrites({ ...report, warnings: new Set([...rejections(report.ingress), ...report.warnings]) }, reach),
+    ),
     ...released.map((ingress) => ingressWrite(ingress, undefined, [])),
   ];
 }

@@ -82,6 +82,14 @@ test('an unsupported rule fails, and the other rules work', () => {
   expect(parentsOf(cluster, 'a/web')).toEqual([['Accepted', 'ResolvedRefs', 'UnsupportedValue']]);
 });
 
+test('a rule that the proxy rejects is reported', () => {
+  const cluster = clusterWith([http]);
+  const requestHeaderModifier = { set: [{ name: 'Content-Length', value: '0' }] };
+  const rule = { filters: [{ type: 'RequestHeaderModifier', requestHeaderModifier }], ...to('one') };
+  cluster.add('HTTPRoute', 'a/web', { spec: { parentRefs, rules: [rule] } });
+  expect(parentsOf(cluster, 'a/web')).toEqual([['Accepted', 'ResolvedRefs', 'UnsupportedValue']]);
+});
+
 test('gRPC methods become paths, and TLSRoutes pass connections through', () => {
   const cluster = clusterWith([http, { name: 'tls', port: 443, protocol: 'TLS', tls: { mode: 'Passthrough' } }]);
   const rule = (method: object, service: string): object => ({ matches: [{ method }], ...to(service) });

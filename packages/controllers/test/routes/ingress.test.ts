@@ -163,6 +163,12 @@ describe('tenants', () => {
     expect(cluster.handshake('shop.test')).toBeUndefined();
   });
 
+  test("a host without paths does not fall to another namespace's rule for all hosts", () => {
+    const cluster = clusterWith({ rules: [{ host: 'shop.test' }] });
+    cluster.add('Ingress', 'b/web', { spec: { defaultBackend: backend('one') } });
+    expect(['shop', 'other'].map((name) => cluster.request(`http://${name}.test/`))).toEqual([404, 'b/one']);
+  });
+
   test('the owner can share a host, and keeps its own paths', () => {
     const cluster = clusterWith(shop, { annotations: { 'berth.dev/share-hosts': 'c, b' } });
     cluster.add('Ingress', 'b/web', { spec: { rules: [rule('shop.test', 'Prefix /login one', 'Prefix / one')] } });

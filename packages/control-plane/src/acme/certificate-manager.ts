@@ -1,0 +1,266 @@
+import { createHash } from 'node:crypto';
+import {
+  type AcmeSettings,
+  acmeObjectNames,
+  acmeSettingsOf,
+  formatTime,
+  isChallengeServed,
+  type PendingChallenge,
+  resources,
+} from '@berth/api';
+import { type CertificateRequest, certificateRequests, routeInputs } from '@berth/controllers';
+import type { ObjectCache } from '@berth/registry';
+import { messageOf, type World } from '@berth/world';
+import type { Logger } from 'pino';
+import type { Outbound } from '../http/outbound-port.ts';
+import type { RecordEvent } from '../loops/event-report.ts';
+import { createServerRequest, generateKeyPair } from '../pki/x509.ts';
+import { AcmeClient, AcmeError } from './acme-client.ts';
+import { AcmeObjects, type AcmeObjectsOptions, reportNameOf } from './acme-objects.ts';
+import { certificateIn, renewalMs } from './certificate-secrets.ts';
+import { earliestOrderMs, type OrderIdentity, withDelay, withOrder, withSuccess } from './order-history.ts';
+
+export interface CertificateManagerOptions extends Pick<AcmeObjectsOptions, 'registry' | 'fence'> {
+  readonly cache: Pick<ObjectCache, 'of' | 'onChange' | 'waitFor'>;
+  readonly outbound: Pick<Outbound, 'connectToUrl'>;
+  readonly world: Pick<World, 'clock' | 'timers'>;
+  readonly log: Logger;
+  readonly recordEvent: RecordEvent;
+}
+
+interface Order extends CertificateRequest {
+  readonly namespace: string;
+  readonly settings: AcmeSettings;
+  readonly identity: OrderIdentity;
+}
+
+/** Further orders wait. A namespace has one order at a time, so it cannot occupy all of them. */
+const concurrentOrdersMax = 4;
+/** Changes are collected for this time. */
+const settleMs = 250;
+/** The longest time between two checks, which matters when the clock jumps. */
+const checkIntervalMs = 600_000;
+/** The pause after an error of the store. */
+const storeRetryMs = 10_000;
+const proxyPollMs = 100;
+const proxyTimeoutMs = 60_000;
+const orderTimeoutMs = 300_000;
+/** A failure is critical if the present certificate expires within this time. */
+const criticalMs = 3 * 86_400_000;
+const inputs: ReadonlySet<string> = new Set(routeInputs);
+
+/** Orders and renews the certificates that Ingresses and Gateways request, during one leadership term. */
+export class CertificateManager implements AsyncDisposable {
+  readonly #options: CertificateManagerOptions;
+  readonly #stopping = new AbortController();
+  readonly #objects: AcmeObjects;
+  readonly #listening: Disposable;
+  /** By namespace. */
+  readonly #orders = new Map<string, Promise<void>>();
+  readonly #challenges = new Map<string, PendingChallenge>();
+  #cleanup: Promise<void> | undefined;
+  #next: { readonly timer: Disposable; readonly atMs: number } | undefined;
+
+  constructor(options: CertificateManagerOptions) {
+    this.#options = options;
+    this.#objects = new AcmeObjects({ ...options, signal: this.#stopping.signal });
+    this.#listening = options.cache.onChange(({ resource }) => {
+      // Most clusters have never used ACME.
+      const isUsed = [acmeObjectNames.settings, acmeObjectNames.orders].some((name) => this.#objects.configMap(name));
+      if (isUsed && inputs.has(resource)) this.#checkAfter(settleMs);
+    });
+    if (this.#objects.configMap(acmeObjectNames.settings) !== undefined) this.#checkAfter(settleMs);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#stopping.abort(new Error('this server is no longer the leader'));
+    this.#listening[Symbol.dispose]();
+    this.#next?.timer[Symbol.dispose]();
+    await Promise.all([...this.#orders.values(), this.#cleanup]);
+  }
+
+  #checkAfter(delayMs: number): void {
+    const { clock, timers } = this.#options.world;
+    const atMs = clock.monotonicMs() + delayMs;
+    if (this.#stopping.signal.aborted || (this.#next !== undefined && this.#next.atMs <= atMs)) return;
+    this.#next?.timer[Symbol.dispose]();
+    this.#next = { atMs, timer: timers.after(delayMs, () => this.#check()) };
+  }
+
+  #check(): void {
+    const { cache, world } = this.#options;
+    const nowMs = world.clock.wallMs();
+    const settings = acmeSettingsOf(this.#objects.configMap(acmeObjectNames.settings));
+    const reports = new Set<string>();
+    this.#next = undefined;
+    this.#checkAfter(checkIntervalMs);
+    for (const order of settings === undefined
+      ? []
+      : certificateRequests(cache).map((each) => orderOf(each, settings))) {
+      const { hosts, identity, namespace, secretName } = order;
+      const dueMs = renewalMs(
+        cache.of(resources.secrets).get(`${namespace}/${secretName}`),
+        hosts,
+        order.settings.directory,
+      );
+      const isDue = dueMs <= nowMs;
+      if (isDue) reports.add(`${namespace}/${reportNameOf(secretName)}`);
+      const startMs = isDue ? earliestOrderMs(this.#objects.history(namespace, nowMs), identity) : dueMs;
+      if (startMs > nowMs) this.#checkAfter(startMs - nowMs);
+      else if (!this.#orders.has(namespace) && this.#orders.size < concurrentOrdersMax) this.#start(order);
+    }
+    if (this.#cleanup !== undefined) this.#checkAfter(settleMs);
+    this.#cleanup ??= this.#guarded(this.#cleanUp(reports)).finally(() => {
+      this.#cleanup = undefined;
+    });
+  }
+
+  /** Removes the reports of solved problems, and the tokens of finished orders, also those of an earlier leader. */
+  async #cleanUp(reports: ReadonlySet<string>): Promise<void> {
+    const tokens = Object.keys(this.#objects.configMap(acmeObjectNames.challenges)?.data ?? {});
+    if (tokens.some((token) => !this.#challenges.has(token))) await this.#objects.storeChallenges(this.#challenges);
+    await this.#objects.keepReports(reports);
+  }
+
+  #start(order: Order): void {
+    const work = this.#guarded(this.#attempt(order)).finally(() => {
+      this.#orders.delete(order.namespace);
+      this.#checkAfter(settleMs);
+    });
+    this.#orders.set(order.namespace, work);
+  }
+
+  async #guarded(work: Promise<void>): Promise<void> {
+    const { log, world } = this.#options;
+    const { signal } = this.#stopping;
+    await work.catch(async (error: unknown) => {
+      if (!signal.aborted) log.warn({ err: error }, 'cannot store the state of automatic HTTPS');
+      await world.timers.sleep(storeRetryMs, signal).catch(() => undefined);
+    });
+  }
+
+  async #attempt(order: Order): Promise<void> {
+    const { hosts, identity, namespace, secretName: name, settings } = order;
+    const { clock } = this.#options.world;
+    const before = await this.#objects.latestSecret({ namespace, name });
+    const nowMs = clock.wallMs();
+    if (renewalMs(before, hosts, settings.directory) > nowMs) return;
+    await this.#objects.changeHistory(namespace, nowMs, (history) => withOrder(history, identity, nowMs));
+    try {
+      const expiry = await this.#issue(order);
+      this.#record(
+        order,
+        'Normal',
+        'CertificateIssued',
+        `Secret ${name} has a certificate for ${hosts.join(', ')} until ${expiry}`,
+      );
+    } catch (error) {
+      if (!this.#stopping.signal.aborted)
+        await this.#reportFailure(order, error, certificateIn(before)?.validToDate.getTime());
+      return;
+    }
+    await this.#objects.changeHistory(namespace, clock.wallMs(), (history) => withSuccess(history, identity));
+  }
+
+  /** Returns the time at which the new certificate expires. */
+  async #issue(order: Order): Promise<string> {
+    const { hosts, namespace, secretName: name, settings } = order;
+    const { outbound, world } = this.#options;
+    const { directory } = settings;
+    const keys = await generateKeyPair();
+    const keyPem = keys.privateKey;
+    // A certificate that cannot be stored, for example because of a quota, would count against the rate limits.
+    await this.#objects.storeCertificate(
+      { namespace, name },
+      { chainPem: keys.publicKey, keyPem, directory },
+      { dryRun: true },
+    );
+    const timeout = new AbortController();
+    using scope = new DisposableStack();
+    scope.use(
+      world.timers.after(orderTimeoutMs, () => timeout.abort(new Error('the order did not finish in 5 minutes'))),
+    );
+    const signal = AbortSignal.any([this.#stopping.signal, timeout.signal]);
+    const client = new AcmeClient({ settings, accountKey: await this.#objects.accountKey(), outbound, world, signal });
+    const chainPem = await client.order(hosts, await createServerRequest(keys, hosts), async (responses) => {
+      for (const [token, keyAuthorization] of responses) {
+        this.#challenges.set(token, {
+          keyAuthorization,
+          ...(order.gateway !== undefined && { gateway: order.gateway }),
+        });
+        scope.defer(() => void this.#challenges.delete(token));
+      }
+      await this.#objects.storeChallenges(this.#challenges);
+      await this.#awaitProxies([...responses.keys()], signal);
+    });
+    const candidate = {
+      apiVersion: 'v1',
+      kind: 'Secret',
+      metadata: {},
+      data: { 'tls.crt': btoa(chainPem), 'tls.key': btoa(keyPem) },
+    };
+    const dueMs = renewalMs(candidate, hosts, directory);
+    if (dueMs === 0) throw new Error('the authority returned a certificate that does not match the request');
+    await this.#objects.storeCertificate({ namespace, name }, { chainPem, keyPem, directory });
+    if (dueMs <= world.clock.wallMs())
+      throw new Error("the new certificate is already due for renewal; check the leader's clock");
+    return formatTime(certificateIn(candidate)?.validToDate.getTime() ?? 0);
+  }
+
+  /** The authority may reach any node, and it asks only once. */
+  async #awaitProxies(tokens: readonly string[], signal: AbortSignal): Promise<void> {
+    const { cache, world } = this.#options;
+    const deadlineMs = world.clock.monotonicMs() + proxyTimeoutMs;
+    while (!tokens.every((token) => isChallengeServed(cache.of(resources.nodes).list(), token))) {
+      if (world.clock.monotonicMs() > deadlineMs) throw new Error('the ingress proxies did not confirm the challenge');
+      await world.timers.sleep(proxyPollMs, signal);
+    }
+  }
+
+  async #reportFailure(order: Order, error: unknown, expiryMs: number | undefined): Promise<void> {
+    const { about, hosts, identity, namespace, secretName } = order;
+    const nowMs = this.#options.world.clock.wallMs();
+    const delayMs = error instanceof AcmeError ? error.retryAfterMs : 0;
+    await this.#objects.changeHistory(namespace, nowMs, (history) => withDelay(history, identity, nowMs, delayMs));
+    const retry = formatTime(Math.max(earliestOrderMs(this.#objects.history(namespace, nowMs), identity), nowMs));
+    const expiry = expiryMs === undefined ? '' : ` The present certificate expires at ${formatTime(expiryMs)}.`;
+    // A report has at most 1,024 bytes.
+    const cause = Buffer.from(`no certificate for ${hosts.join(', ').slice(0, 200)}: ${messageOf(error)}`).toString(
+      'utf8',
+      0,
+      850,
+    );
+    const message = `${cause}.${expiry} The next attempt is at ${retry}.`;
+    this.#record(order, 'Warning', 'CertificateFailed', message);
+    await this.#objects.reportProblem(
+      { namespace, name: reportNameOf(secretName) },
+      {
+        subject: { kind: about.kind, name: about.metadata.name },
+        state: expiryMs !== undefined && expiryMs - nowMs < criticalMs ? 'Critical' : 'Warning',
+        message,
+        reportedAt: formatTime(nowMs),
+        action: 'Check that the host names resolve to the nodes, and that the certificate authority can reach port 80.',
+      },
+    );
+  }
+
+  #record(
+    { about: { apiVersion, kind, metadata }, namespace }: Order,
+    type: 'Normal' | 'Warning',
+    reason: string,
+    message: string,
+  ): void {
+    const about = { apiVersion, kind, namespace, name: metadata.name, uid: metadata.uid };
+    this.#options.recordEvent({ about, type, reason, message, component: 'acme-controller' });
+  }
+}
+
+function orderOf(request: CertificateRequest, settings: AcmeSettings): Order {
+  const { about, hosts, secretName } = request;
+  // Corrected settings end the delay too.
+  const subject = createHash('sha256')
+    .update(JSON.stringify([settings, hosts]))
+    .digest('hex')
+    .slice(0, 16);
+  return { ...request, namespace: about.metadata.namespace ?? '', settings, identity: { secretName, subject } };
+}

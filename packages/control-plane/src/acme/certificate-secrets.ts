@@ -1,0 +1,58 @@
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { resources, type Secret } from '@berth/api';
+import { servedCertificates } from '@berth/controllers';
+import type { ObjectCache } from '@berth/registry';
+import { Gauge, type Registry } from 'prom-client';
+
+/** On a Secret: the ACME directory that issued its certificate. */
+export const directoryAnnotation = 'berth.dev/acme-directory';
+
+const parsedSecrets = new WeakMap<Secret, X509Certificate | undefined>();
+
+/** The leaf certificate of a Secret. Undefined if it is missing or malformed, or does not match the key. */
+export function certificateIn(secret: Secret | undefined): X509Certificate | undefined {
+  if (secret === undefined) return undefined;
+  if (!parsedSecrets.has(secret)) parsedSecrets.set(secret, parseCertificate(secret));
+  return parsedSecrets.get(secret);
+}
+
+function parseCertificate({ data }: Secret): X509Certificate | undefined {
+  try {
+    const certificate = new X509Certificate(Buffer.from(data?.['tls.crt'] ?? '', 'base64'));
+    const key = createPrivateKey(Buffer.from(data?.['tls.key'] ?? '', 'base64'));
+    return certificate.checkPrivateKey(key) ? certificate : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/**
+ * When a Secret needs a new certificate: after two thirds of the lifetime of its present one. The result is 0 if that
+ * lacks a host or came from another directory.
+ */
+export function renewalMs(secret: Secret | undefined, hosts: readonly string[], directory: string): number {
+  const certificate = certificateIn(secret);
+  const issuer = secret?.metadata.annotations?.[directoryAnnotation] ?? directory;
+  if (certificate === undefined || issuer !== directory) return 0;
+  if (hosts.some((host) => certificate.checkHost(host, { subject: 'never' }) === undefined)) return 0;
+  const [fromMs, toMs] = [certificate.validFromDate.getTime(), certificate.validToDate.getTime()];
+  return fromMs + ((toMs - fromMs) * 2) / 3;
+}
+
+/** Covers the certificates that users provide, too. */
+export function certificateMetrics(registry: Registry, cache: Pick<ObjectCache, 'of'>): void {
+  new Gauge({
+    name: 'berth_ingress_certificate_expiry_timestamp_seconds',
+    help: 'When a certificate of an Ingress or Gateway expires, in Unix time.',
+    labelNames: ['namespace', 'secret'],
+    registers: [registry],
+    collect() {
+      this.reset();
+      for (const key of servedCertificates(cache)) {
+        const [namespace = '', secret = ''] = key.split('/');
+        const expiry = certificateIn(cache.of(resources.secrets).get(key))?.validToDate;
+        if (expiry !== undefined) this.set({ namespace, secret }, expiry.getTime() / 1_000);
+      }
+    },
+  });
+}
