@@ -1,6 +1,7 @@
-import { type APIService, formatTime, type Kind, resources, systemPriorities } from '@berth/api';
+import { type APIService, formatTime, type Kind, networkSettingsKey, resources, systemPriorities } from '@berth/api';
 import { findCondition, withCondition } from './conditions.ts';
 import type { Controller, Plan, Write } from './controller.ts';
+import { objectKey } from './object-key.ts';
 import { statusWrites } from './status-write.ts';
 
 const { apiServices, customResourceDefinitions, priorityClasses } = resources;
@@ -30,7 +31,11 @@ const everyService = 'all';
 /** Keeps an APIService without a service for each version of a group that the servers serve themselves, and reports those as available. */
 export const localApiServiceController: Controller = {
   name: 'local-api-services',
-  watches: [apiServices, customResourceDefinitions].map(({ resource }) => ({ resource, keys: () => [everyService] })),
+  watches: [
+    ...[apiServices, customResourceDefinitions].map(({ resource }) => ({ resource, keys: () => [everyService] })),
+    // The network settings decide whether the kinds of Gateway API are served.
+    { resource: 'configmaps', keys: (object) => (objectKey(object) === networkSettingsKey ? [everyService] : []) },
+  ],
   initialKeys: [everyService],
   reconcile(view, _key, now): Plan {
     const { resource } = apiServices;
