@@ -38,6 +38,11 @@ const formerBugs: readonly Mutant[] = [
     "presences.every(({ kind }) => kind === 'lost')",
     'presences.length === 0',
   ]),
+  mutant('C6', 'a ReplicaSet over its quota retries without a back-off', [
+    'controllers/src/replica-set/replica-set-status.ts',
+    'if (findCondition(conditions, failureCondition)?.reason === reason) return conditions;',
+    '',
+  ]),
 ];
 
 /** Bugs that were written together with the simulation. */

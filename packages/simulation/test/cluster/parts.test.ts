@@ -40,7 +40,7 @@ test.each<readonly [string, () => unknown]>([
   use();
   detector[Symbol.dispose]();
   use();
-  expect(reports).toEqual([expect.stringMatching(/parts\.test\.ts:\d+/)]);
+  expect(reports).toEqual([expect.stringMatching(/parts\.test\.ts\S*:\d+:\d+/)]);
   expect(reports[0]).toContain(`${what} is used at `);
 });
 
