@@ -53,6 +53,8 @@ export class ObjectChecks {
   readonly #disturbedMs = new Map<string, number>();
   /** The last state of each StatefulSet that was deleted and not created again. */
   readonly #deletedSets = new Map<string, Stored<StatefulSet>>();
+  /** The UIDs of the pods whose node was ever lost. They give up their quota, so that they can be replaced. */
+  readonly #wereLost = new Set<string>();
   /** The UIDs of the pods that the user deletes. */
   readonly deletedByUser: Set<string> = new Set();
   /** The UIDs of the pods that were deleted while their node was lost. Their containers may still run. */
@@ -150,6 +152,7 @@ export class ObjectChecks {
     if (after?.spec.nodeName !== undefined && before?.spec.nodeName === undefined) this.#checkBinding(key, after);
     if (before === undefined) return;
     const { uid } = before.metadata;
+    if (isDisconnected(after)) this.#wereLost.add(uid);
     if (after === undefined && isDisconnected(before)) this.abandoned.add(uid);
     if (after !== undefined && before.spec.nodeName !== undefined && after.spec.nodeName !== before.spec.nodeName)
       this.#fail(3, `pod ${key} moved from ${before.spec.nodeName} to ${after.spec.nodeName}`);
@@ -188,7 +191,8 @@ export class ObjectChecks {
 
   #checkNewPod(key: string, pod: StoredPod): void {
     const { namespace, ownerReferences } = pod.metadata;
-    const count = this.#state.of(resources.pods).list(namespace).filter(isActive).length;
+    const counts = (other: StoredPod): boolean => isActive(other) && !this.#wereLost.has(other.metadata.uid);
+    const count = this.#state.of(resources.pods).list(namespace).filter(counts).length;
     if (namespace === 'limited' && count > this.#settings.podQuota)
       this.#fail(4, `pod ${key} is number ${count} in a namespace with a quota of ${this.#settings.podQuota}`);
     const deployment = this.#deploymentOf(pod);
