@@ -107,39 +107,37 @@ async function startTraefik(stack: AsyncDisposableStack, backendPort: number, ce
   return { pid: child.pid ?? 0, ports: { http, https } };
 }
 
-test.skipIf(!hasTools)(
-  'with 200 routes, a request costs the ingress proxy at most 0.4 of the CPU time that it costs Traefik',
-  async () => {
-    await using stack = new AsyncDisposableStack();
-    const lab = stack.use(await ProxyLab.open());
-    const response = `HTTP/1.1 200 OK\r\nContent-Type: text/html\r\nContent-Length: 1024\r\n\r\n${'x'.repeat(1024)}`;
-    // Each request arrives in one segment. An HTTP server would be slower than the proxies, and leave them idle.
-    const backend = createServer((socket) => socket.on('data', () => socket.write(response)).on('error', () => {}));
-    const backendPort = await lab.listen(backend);
-    const certificate = await lab.certificate('any.test');
-    const rules = applications.map((name) => prefix(`/${name}`, name));
-    const routes: Entries[] = [
-      ...applications.map((name) => ({ [name]: route(name), [`endpoints-${name}`]: endpoints(name, [backendPort]) })),
-      ...['http', 'tls'].map((frontend) => host('any.test', rules, { frontend })),
-    ];
-    const tlsHost = { kind: 'tlsHost', frontend: 'tls', host: '*', certificate: 'certificate' };
-    await lab.serve(Object.assign({ certificate, tlsHost }, ...routes));
-    const ours: Proxy = { pid: (await lab.haproxy.worker()).pid, ports: { http: lab.httpPort, https: lab.tlsPort } };
-    const theirs = await startTraefik(stack, backendPort, {
-      certFile: certificate.chainPem,
-      keyFile: certificate.keyPem,
-    });
-    for (const protocol of Object.keys(protocols) as (keyof typeof protocols)[]) {
-      for (const proxy of [ours, theirs]) await eventually(() => round(proxy, protocol, 1600), 200);
-      let [oursUs, theirsUs] = [0, 0];
-      for (let turn = 0; turn < 2; turn += 1) {
-        oursUs += (await round(ours, protocol, requestsPerRound)) / requestsPerRound / 2;
-        theirsUs += (await round(theirs, protocol, requestsPerRound)) / requestsPerRound / 2;
-      }
-      const memory = `${residentMebibytes(ours.pid)} and ${residentMebibytes(theirs.pid)} MiB`;
-      const figures = `Berth ${oursUs.toFixed(0)} µs, Traefik ${theirsUs.toFixed(0)} µs per request; ${memory}`;
-      process.stdout.write(`${protocol}: ${figures}; load average ${loadavg()[0]?.toFixed(0)}\n`);
-      expect.soft(oursUs / theirsUs).toBeLessThanOrEqual(0.4);
+test('with 200 routes, a request costs the ingress proxy at most 0.4 of the CPU time that it costs Traefik', async () => {
+  expect(hasTools, 'install h2load, and put traefik on PATH or name it in TRAEFIK').toBe(true);
+  await using stack = new AsyncDisposableStack();
+  const lab = stack.use(await ProxyLab.open());
+  const response = `HTTP/1.1 200 OK\r\nContent-Type: text/html\r\nContent-Length: 1024\r\n\r\n${'x'.repeat(1024)}`;
+  // Each request arrives in one segment. An HTTP server would be slower than the proxies, and leave them idle.
+  const backend = createServer((socket) => socket.on('data', () => socket.write(response)).on('error', () => {}));
+  const backendPort = await lab.listen(backend);
+  const certificate = await lab.certificate('any.test');
+  const rules = applications.map((name) => prefix(`/${name}`, name));
+  const routes: Entries[] = [
+    ...applications.map((name) => ({ [name]: route(name), [`endpoints-${name}`]: endpoints(name, [backendPort]) })),
+    ...['http', 'tls'].map((frontend) => host('any.test', rules, { frontend })),
+  ];
+  const tlsHost = { kind: 'tlsHost', frontend: 'tls', host: '*', certificate: 'certificate' };
+  await lab.serve(Object.assign({ certificate, tlsHost }, ...routes));
+  const ours: Proxy = { pid: (await lab.haproxy.worker()).pid, ports: { http: lab.httpPort, https: lab.tlsPort } };
+  const theirs = await startTraefik(stack, backendPort, {
+    certFile: certificate.chainPem,
+    keyFile: certificate.keyPem,
+  });
+  for (const protocol of Object.keys(protocols) as (keyof typeof protocols)[]) {
+    for (const proxy of [ours, theirs]) await eventually(() => round(proxy, protocol, 1600), 200);
+    let [oursUs, theirsUs] = [0, 0];
+    for (let turn = 0; turn < 2; turn += 1) {
+      oursUs += (await round(ours, protocol, requestsPerRound)) / requestsPerRound / 2;
+      theirsUs += (await round(theirs, protocol, requestsPerRound)) / requestsPerRound / 2;
     }
-  },
-);
+    const memory = `${residentMebibytes(ours.pid)} and ${residentMebibytes(theirs.pid)} MiB`;
+    const figures = `Berth ${oursUs.toFixed(0)} µs, Traefik ${theirsUs.toFixed(0)} µs per request; ${memory}`;
+    process.stdout.write(`${protocol}: ${figures}; load average ${loadavg()[0]?.toFixed(0)}\n`);
+    expect.soft(oursUs / theirsUs).toBeLessThanOrEqual(0.4);
+  }
+});

@@ -59,10 +59,12 @@ afterAll(async () => {
 });
 
 test('idle cost', async () => {
-  await sleep(11_000);
+  // Probes to idle peers are thinned out before the measurement begins.
+  const [untilIdleMs, measuredMs] = [11_000, 20_000];
+  await sleep(untilIdleMs);
   const pids = await pidsOn('a2');
   const before = cpuSeconds(pids);
-  await sleep(20_000);
+  await sleep(measuredMs);
   costs.push(['idle node with three peers', `${((cpuSeconds(pids) - before) * 5).toFixed(2)}% of a core`]);
 });
 

@@ -369,7 +369,26 @@ export { matchesFlowSchema } from './flowcontrol/flow-matching.ts';
 export type { FlowSchema, FlowSchemaSpec } from './flowcontrol/v1/flow-schema.ts';
 export type { PriorityLevelConfiguration } from './flowcontrol/v1/priority-level-configuration.ts';
 export { gatewayDefinitions } from './gateway/gateway-definitions.ts';
-export * from './gateway/gateway-objects.ts';
+export {
+  type AllowedNamespaces,
+  type BackendTlsPolicy,
+  type Gateway,
+  type GatewayBackendReference,
+  type GatewayClass,
+  type GatewayListener,
+  type GatewayParentStatus,
+  type GatewayPathModifier,
+  type GatewayReference,
+  type GatewayRoute,
+  type GatewayRouteFilter,
+  type GatewayRouteMatch,
+  type GatewayRouteRule,
+  type GatewayValueMatch,
+  gatewayGroup,
+  gatewayResources,
+  type ListenerSet,
+  type ReferenceGrant,
+} from './gateway/gateway-objects.ts';
 export {
   type ClusterHealth,
   type ControlPlaneHealth,
@@ -394,9 +413,33 @@ export { standalonePodProblems } from './health/pod-health.ts';
 export { inspectStandbys } from './health/standby-health.ts';
 export { type ChangeRecord, requestsDeletion } from './history/change-record.ts';
 export { type FieldDifference, type ObjectDifference, objectDifference } from './history/object-difference.ts';
-export * from './ingress/acme-settings.ts';
-export * from './ingress/proxy-section.ts';
-export * from './ingress/proxy-status.ts';
+export {
+  type AcmeSettings,
+  acmeObjectNames,
+  acmeSettingsOf,
+  type PendingChallenge,
+  tlsAcmeAnnotation,
+} from './ingress/acme-settings.ts';
+export {
+  type ProxyBinding,
+  type ProxyEndpoint,
+  type ProxyEndpoints,
+  type ProxyReport,
+  type ProxySectionEntry,
+  proxySection,
+  type RouteTraffic,
+} from './ingress/proxy-section.ts';
+export {
+  checkedProxyStatus,
+  isChallengeServed,
+  type ProxyStatus,
+  proxyAddressOf,
+  proxyNodeLabel,
+  proxyNodes,
+  proxyStatusAnnotation,
+  proxyStatusOf,
+  servingProxyOf,
+} from './ingress/proxy-status.ts';
 export type * from './ingress/route-table.ts';
 export { JsonPathError, parseJsonPath, parseTemplate } from './json-path/json-path.ts';
 export { templateText, valuesAt, valueText } from './json-path/path-values.ts';
@@ -449,9 +492,46 @@ export { status as statusMessage } from './meta/v1/status.ts';
 export type { Cell, Table, TableColumnDefinition, TableRow } from './meta/v1/table.ts';
 export { type NodeMetrics, nodeMetrics } from './metrics/v1beta1/node-metrics.ts';
 export { type PodMetrics, podMetrics } from './metrics/v1beta1/pod-metrics.ts';
-export * from './network/address-pools.ts';
-export * from './network/network-status.ts';
-export * from './network/overlay.ts';
+export {
+  type AddressRange,
+  addressPoolAnnotation,
+  addressPoolsKey,
+  commandNamePattern,
+  interfaceNamePattern,
+  type LoadBalancerPool,
+  loadBalancerPools,
+  noAddressPool,
+  type PoolAddress,
+  poolAddressSection,
+  poolContains,
+} from './network/address-pools.ts';
+export {
+  type AgentNetworkStatus,
+  type HeldAddress,
+  type NetworkStatus,
+  type NodeNetworkStatus,
+  type PathKind,
+  type PeerStatus,
+} from './network/network-status.ts';
+export {
+  checkedNetworkFacts,
+  isInSubnets,
+  isPrivateAddress,
+  type NodeNetworkFacts,
+  networkFactsAnnotation,
+  networkFactsOf,
+  nodeSubnetsMax,
+  type OverlayKeyRole,
+  type OverlayKeys,
+  type OverlayNode,
+  type OverlaySettings,
+  overlayKeyRoles,
+  overlaySection,
+  overlayVersionAnnotation,
+  publicAddressAnnotation,
+  relayAnnotation,
+  rotateKeysAnnotation,
+} from './network/overlay.ts';
 export {
   type ConnectionEnd,
   type NearestRule,
@@ -489,7 +569,14 @@ export {
   type ResolvedPeer,
   type ResolvedRule,
 } from './network-policy/policy-section.ts';
-export * from './networking/network-settings.ts';
+export {
+  type NetworkSettings,
+  networkSettings,
+  networkSettingsKey,
+  networkSettingValues,
+  newClusterNetworkSettings,
+  upgradedClusterNetworkSettings,
+} from './networking/network-settings.ts';
 export type * from './networking/v1/ingress.ts';
 export { ingressClassAnnotation } from './networking/v1/ingress.ts';
 export type * from './networking/v1/ingress-backend.ts';
@@ -552,7 +639,7 @@ export { validateFields } from './schema/field-validation.ts';
 export { type Int64, int64Of, parseExactJson, secondsToMs } from './schema/int64.ts';
 export type { Draft, Message } from './schema/message.ts';
 export { type Decoded, type DecodeError, structuralDecode } from './schema/structural-decode.ts';
-export * from './section/section.ts';
+export { type Section, type SectionEntries, sectionReportBytesMax } from './section/section.ts';
 export {
   type FieldRequirement,
   type FieldRequirements,

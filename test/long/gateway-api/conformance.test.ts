@@ -35,7 +35,7 @@ beforeAll(async () => {
     await run('docker', ['import', '--change', 'ENTRYPOINT ["/echo-basic"]', archive, name]);
     imported.push(name);
   }
-}, 1_800_000);
+});
 
 afterAll(async () => {
   if (imported.length > 0) await run('docker', ['image', 'rm', '--force', ...imported]);

@@ -1,6 +1,4 @@
 import { nodeImages } from '../core/v1/namespace-images.ts';
-import { gatewayDefinitions } from '../gateway/gateway-definitions.ts';
-import { gatewayGroup } from '../gateway/gateway-objects.ts';
 import type { PolicyRule } from './v1/policy-rule.ts';
 
 // The rules of the default roles. Names and permissions match those of Kubernetes, because charts rely on them.
@@ -180,6 +178,17 @@ export const nodeImageRules: readonly PolicyRule[] = [
   { apiGroups: [nodeImages.group], resources: ['nodeimages/inspect', 'nodeimages/load'], verbs: ['create'] },
 ];
 
-const gatewayPlurals = gatewayDefinitions.flatMap(({ spec }) => (spec.scope === 'Namespaced' ? spec.names.plural : []));
+const gatewayGroup = 'gateway.networking.k8s.io';
+const gatewayPlurals = [
+  'backendtlspolicies',
+  'gateways',
+  'grpcroutes',
+  'httproutes',
+  'listenersets',
+  'referencegrants',
+  'tcproutes',
+  'tlsroutes',
+  'udproutes',
+];
 export const gatewayViewRules: readonly PolicyRule[] = [on(gatewayGroup, gatewayPlurals, read)];
 export const gatewayEditRules: readonly PolicyRule[] = [on(gatewayGroup, gatewayPlurals, write)];

@@ -11,8 +11,6 @@ import type { AgentCalls } from './lab-agent.ts';
 import { type LabProcess, startInNamespace } from './lab-calls.ts';
 import type { PodCalls } from './lab-pod.ts';
 
-export const canUseNamespaces: boolean = process.getuid?.() === 0;
-
 export interface LabNode {
   readonly name: string;
   /** Site N is the subnet 10.201.N.0/24 behind the router. */

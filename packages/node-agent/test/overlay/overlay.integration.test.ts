@@ -1,9 +1,9 @@
 import { until } from '@berth/testing';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { canUseNamespaces, NamespaceLab } from './namespace-lab.ts';
+import { NamespaceLab } from './namespace-lab.ts';
 import { cut, natRules, openThreeSites, serviceOf, streamDuring, untilPaths } from './three-sites.ts';
 
-describe.runIf(canUseNamespaces)('three sites, one behind NAT, and a router without routes to pods', () => {
+describe('three sites, one behind NAT, and a router without routes to pods', () => {
   const lab = new NamespaceLab();
   const withFaults = (...forward: string[]) =>
     lab.setRouterRules({ ...natRules(), forward: [...forward, ...natRules().forward] });
@@ -92,7 +92,7 @@ describe.runIf(canUseNamespaces)('three sites, one behind NAT, and a router with
   });
 });
 
-describe.runIf(canUseNamespaces)('a cluster with plain routes between sites', () => {
+describe('a cluster with plain routes between sites', () => {
   const lab = new NamespaceLab();
   beforeAll(async () => {
     lab.settings = { ...lab.settings, overlay: 'off' };

@@ -3,12 +3,12 @@ import { join } from 'node:path';
 import type { PoolAddress } from '@berth/api';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { PodCalls } from './lab-pod.ts';
-import { canUseNamespaces, NamespaceLab } from './namespace-lab.ts';
+import { NamespaceLab } from './namespace-lab.ts';
 import { serviceOf } from './three-sites.ts';
 
 const address = '10.201.1.240';
 
-describe.runIf(canUseNamespaces)('a pool address on a link with three nodes, without the overlay', () => {
+describe('a pool address on a link with three nodes, without the overlay', () => {
   const lab = new NamespaceLab();
   let client: PodCalls;
   const serve = (names: readonly string[], more: Partial<PoolAddress> = {}) => {
