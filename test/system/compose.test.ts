@@ -107,6 +107,19 @@ test('a Deployment runs on all nodes and is reachable on each node port', async 
   expect((await distinctResponses(`http://10.90.1.101:${port}/`, 80)).length).toBe(4);
 });
 
+test('every node serves an Ingress', async () => {
+  const spec = { defaultBackend: { service: { name: 'web', port: { number: 80 } } } };
+  await kubectl.apply({ apiVersion: 'networking.k8s.io/v1', kind: 'Ingress', metadata: { name: 'web' }, spec });
+  for (const last of [101, 102, 103, 104]) {
+    await until({
+      what: `the proxy at 10.90.1.${last} responds`,
+      withinMs: waitTimeoutMs,
+      poll: () => httpGet(`http://10.90.1.${last}/`),
+      condition: ({ body }) => body.startsWith('web-'),
+    });
+  }
+});
+
 test('writes succeed while one server is stopped', async () => {
   await until({
     what: 'the servers that joined are voters',

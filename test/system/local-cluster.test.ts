@@ -4,6 +4,7 @@ import { rejections } from './api/rejections.ts';
 import { addOns } from './local-cluster/add-ons.ts';
 import { berthCommand } from './local-cluster/berth-command.ts';
 import { npmRunDown } from './local-cluster/down.ts';
+import { ingress } from './local-cluster/ingress.ts';
 import { joining } from './local-cluster/joining.ts';
 import { logs } from './local-cluster/logs.ts';
 import { networkPolicies } from './local-cluster/network-policies.ts';
@@ -56,6 +57,7 @@ concurrently('containers', {
   'stacks of a team': () => teamStacks(cluster),
   streams: () => streams(cluster),
 });
+describe('ingress', () => ingress(cluster));
 describe('volumes', () => volumes(cluster));
 describe('kubectl', () => kubectlCommands(cluster));
 describe('invalid API requests', () => rejections(cluster));

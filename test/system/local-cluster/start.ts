@@ -47,6 +47,12 @@ export function start(cluster: Cluster, printed: () => string): void {
     expect(answer.body).toMatch(/<html/i);
   });
 
+  test('the demo is served through an Ingress, and also at its node port', async () => {
+    const { hostname, port } = new URL(demoUrl(printed()));
+    expect(port).toBe('');
+    expect((await httpGet(`http://${hostname}:30080/`, 20_000)).status).toBe(200);
+  });
+
   test('demo replicas on every node receive requests', async () => {
     const nodes = new Set<string>();
     await until({

@@ -30,7 +30,7 @@ import {
   runningProcess,
   writeState,
 } from './cluster-state.ts';
-import { buildHelloImage, deployHello, helloUrl } from './demo/deploy-hello.ts';
+import { buildHelloImage, deployHello, helloIngressUrl, helloUrl } from './demo/deploy-hello.ts';
 import type { Fleet, LinkQuality, RouterSettings } from './fleet.ts';
 import { blocksInUse, type ClusterNetworks, freeNetworks } from './free-networks.ts';
 import { isolatedFleet } from './isolated/isolated-fleet.ts';
@@ -90,8 +90,9 @@ async function startCluster(context: DevContext, options: UpOptions): Promise<Up
   const onNodesReady = async (client: ApiClient, signal: AbortSignal): Promise<void> => {
     if (!options.demo) return;
     await image;
-    demoUrl = helloUrl(plan);
-    await deployHello({ url: demoUrl, client, signal, steps, world });
+    const demo = { url: helloUrl(plan), client, signal, steps, world };
+    await deployHello(demo);
+    demoUrl = await helloIngressUrl(demo);
   };
   // The error is handled where the image is awaited.
   image.catch(() => undefined);

@@ -1,6 +1,6 @@
 import { request } from 'node:http';
 import { text } from 'node:stream/consumers';
-import type { Deployment } from '@berth/api';
+import { type Deployment, type Node, proxyStatusOf } from '@berth/api';
 import type { World } from '@berth/world';
 import Docker from 'dockerode';
 import { type ApiClient, ApiFailure } from '../../client/api-client.ts';
@@ -14,6 +14,8 @@ import { helloDeploymentPath, helloImage, helloManifests, helloNodePort } from '
 import { demoFile, nodeImageTar } from './node-image.ts';
 
 const answerTimeoutMs = 120_000;
+/** After this time, the demo is shown at its node port. */
+const ingressTimeoutMs = 20_000;
 
 export interface DemoOptions {
   /** The URL at which the demo must respond. */
@@ -73,7 +75,7 @@ export async function deployHello({ client, signal, steps, url, world }: DemoOpt
     await waitFor(world, { what: `${url} responds`, timeoutMs: answerTimeoutMs, signal }, async () => {
       // Until a new node has programmed its rules, the demo of another local cluster may respond at its address.
       await expectReadyReplica(client);
-      return answers(url);
+      return (await get(url)).status === 200 ? true : undefined;
     });
   });
 }
@@ -83,11 +85,29 @@ async function expectReadyReplica(client: DemoOptions['client']): Promise<void> 
   if ((status?.readyReplicas ?? 0) === 0) throw new Error('none of its pods is ready');
 }
 
-function answers(url: string): Promise<true | undefined> {
+/** The URL of the demo's Ingress. Falls back to `url` if haproxy is missing or another program has port 80. */
+export function helloIngressUrl({ client, signal, steps, url, world }: DemoOptions): Promise<string> {
+  const ingressUrl = `http://${new URL(url).hostname}/`;
+  const chooseUrl = async (): Promise<string | undefined> => {
+    const response = await get(`${ingressUrl}whoami`).catch(() => undefined);
+    if (response?.body.includes('"pod":"hello-') === true) return ingressUrl;
+    // The proxy responds with 503 until it has the endpoints.
+    if (response !== undefined) return response.status === 503 ? undefined : url;
+    const { items } = await client.json<{ items: readonly Node[] }>({ path: '/api/v1/nodes' });
+    return items.some((node) => proxyStatusOf(node)?.state === 'failed') ? url : undefined;
+  };
+  return steps.run('ingress for the demo', () =>
+    waitFor(world, { what: `${ingressUrl} responds`, timeoutMs: ingressTimeoutMs, signal }, chooseUrl).catch(() => {
+      signal.throwIfAborted();
+      return url;
+    }),
+  );
+}
+
+function get(url: string): Promise<{ readonly status: number | undefined; readonly body: string }> {
   return new Promise((resolve, reject) => {
-    const asked = request(url, { timeout: 1_000 }, (response) => {
-      response.resume();
-      resolve(response.statusCode === 200 ? true : undefined);
+    const asked = request(url, { timeout: 1_000, agent: false }, (response) => {
+      text(response).then((body) => resolve({ status: response.statusCode, body }), reject);
     });
     asked.on('timeout', () => asked.destroy(new Error('no response')));
     asked.on('error', reject);

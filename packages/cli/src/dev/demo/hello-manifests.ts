@@ -53,4 +53,14 @@ export const helloManifests: readonly { readonly path: string; readonly object: 
       },
     },
   },
+  {
+    path: '/apis/networking.k8s.io/v1/namespaces/default/ingresses',
+    object: {
+      apiVersion: 'networking.k8s.io/v1',
+      kind: 'Ingress',
+      metadata: { name: 'hello', labels },
+      // As a default backend, it yields to every rule of another Ingress.
+      spec: { ingressClassName: 'berth', defaultBackend: { service: { name: 'hello', port: { name: 'http' } } } },
+    },
+  },
 ];
