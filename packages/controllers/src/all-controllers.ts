@@ -32,12 +32,17 @@ import { nodeLifecycleController } from './node-lifecycle/node-lifecycle-control
 import { podDependencyController } from './order/pod-dependency.ts';
 import { podGarbageCollector } from './pod-garbage-collector.ts';
 import { policyStatusController } from './policy-status.ts';
+import { proxyAddresses } from './proxy/proxy-addresses.ts';
+import { proxyEndpointsController } from './proxy/proxy-endpoints-controller.ts';
+import { proxyServiceController } from './proxy/proxy-service-controller.ts';
 import { replicationControllerOwner } from './replica-set/replica-owner.ts';
 import { replicaSetController } from './replica-set/replica-set-controller.ts';
 import { resourceQuotaController } from './resource-quota.ts';
 import { defaultRolesController } from './roles/default-roles-controller.ts';
 import { roleAggregationController } from './roles/role-aggregation-controller.ts';
 import { ingressClassController } from './routes/default-classes.ts';
+import { routeTable } from './routes/route-compiler.ts';
+import { routeInputs } from './routes/route-inputs.ts';
 import { routeStatusController } from './routes/route-status-controller.ts';
 import type { ControllerSettings } from './settings.ts';
 import { statefulSetController } from './stateful-set/stateful-set-controller.ts';
@@ -99,7 +104,9 @@ export function allControllers(settings: ControllerSettings): readonly Controlle
     endpointMirroringController,
     loadBalancerController,
     ingressClassController,
-    routeStatusController(() => ({ addresses: [] })),
+    routeStatusController(proxyAddresses),
+    proxyServiceController({ routeTable, routeInputs }),
+    proxyEndpointsController,
     namespaceController,
     garbageCollector,
     eventExpiryController(settings),

@@ -23,11 +23,11 @@ test.each(['10.0.0.0', '10.0.0.0/33', '10.0.0.1/24', '10.0.0.0/24/1', '10.0.0.0/
   expect(() => parseCidr(text)).toThrow(RangeError);
 });
 
-test('allocates every address of a range once, except network, gateway and broadcast', () => {
+test('allocates every address of a range once, except network, gateway, ingress proxy and broadcast', () => {
   const given: string[] = [];
   const pool = new AddressPool(parseCidr('10.244.1.0/29'), () => []);
   for (let next = pool.reserve(); next !== undefined; next = pool.reserve()) given.push(next);
-  expect(given).toEqual(['10.244.1.2', '10.244.1.3', '10.244.1.4', '10.244.1.5', '10.244.1.6']);
+  expect(given).toEqual(['10.244.1.2', '10.244.1.3', '10.244.1.4', '10.244.1.5']);
   expect(gatewayOf(parseCidr('10.244.1.0/29'))).toBe('10.244.1.1');
 });
 
@@ -36,12 +36,7 @@ test('never allocates an address of a sandbox, and reuses a released address as 
   const pool = new AddressPool(parseCidr('10.244.1.0/29'), () => inUse);
   expect(pool.reserve()).toBe('10.244.1.2');
   pool.release('10.244.1.2');
-  expect([pool.reserve(), pool.reserve(), pool.reserve(), pool.reserve()]).toEqual([
-    '10.244.1.4',
-    '10.244.1.5',
-    '10.244.1.6',
-    '10.244.1.2',
-  ]);
+  expect([pool.reserve(), pool.reserve(), pool.reserve()]).toEqual(['10.244.1.4', '10.244.1.5', '10.244.1.2']);
   expect(pool.reserve()).toBeUndefined();
   inUse.clear();
   expect(pool.reserve()).toBe('10.244.1.3');

@@ -1,3 +1,5 @@
+import { routeInputs, routeTable } from '@berth/controllers';
+import { proxyProvider } from '../ingress/proxy-provider.ts';
 import { overlayProvider } from '../overlay/overlay-provider.ts';
 import { poolAddressProvider } from '../overlay/pool-address-provider.ts';
 import { PolicyProvider } from '../policy/policy-provider.ts';
@@ -10,4 +12,5 @@ export const sectionProviders: readonly OpenSectionProvider[] = [
   poolAddressProvider,
   ({ cache }) => new PolicyProvider(cache),
   volumeTaskProvider,
+  proxyProvider({ routeTable, routeInputs }),
 ];
