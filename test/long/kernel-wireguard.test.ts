@@ -141,7 +141,7 @@ test('an SCTP Service is served across sites, and one without endpoints rejects 
   const call = (number: number) =>
     runIn('pod1', `socat -u SCTP4:10.96.0.10:${number},connect-timeout=20 - 2>&1 || true`);
   await expect.poll(() => call(80)).toBe('10.244.1.2\n');
-  expect(await call(81)).toContain('Connection refused');
+  expect(await call(81)).toContain('Protocol not available');
 });
 
 test('a replaced key takes effect, and keeps the learned endpoints', async () => {

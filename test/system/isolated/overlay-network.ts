@@ -105,6 +105,8 @@ export function overlayNetwork(cluster: Cluster): void {
       'node-1',
       `${ticks} | busybox nc ${podOn('node-3').status?.podIP} 9000 | busybox tee /tmp/echoes | busybox tail -n 1`,
     );
+    // If the test fails early, these end with their pods.
+    for (const running of [server, client]) running.catch(() => undefined);
     await expect.poll(() => inPod('node-1', 'cat /tmp/echoes')).toContain('tick');
     await cluster.dev('link', 'dc-1', 'dc-3', '--cut', '--one-way');
     await expect.poll(() => pathsFrom('node-1')).toContain('node-3 node-2 true');

@@ -15,6 +15,7 @@ export class FirewallOpenings {
   readonly #openings: NodeOpenings;
   readonly #log: Log;
   #isOpen = false;
+  #hasFailed = false;
   #working: Promise<void> = Promise.resolve();
 
   constructor(commands: HostCommands, openings: NodeOpenings, log: Log) {
@@ -23,8 +24,10 @@ export class FirewallOpenings {
     this.#log = log;
   }
 
+  /** Also repeats a change that has failed. */
   set(wanted: 'open' | 'closed'): void {
-    if (this.#isOpen === (wanted === 'open')) return;
+    if (this.#isOpen === (wanted === 'open') && !this.#hasFailed) return;
+    this.#hasFailed = false;
     this.#isOpen = wanted === 'open';
     this.#queue(() => (wanted === 'open' ? this.#open() : closeOpenings(this.#commands, this.#openings)));
   }
@@ -45,6 +48,7 @@ export class FirewallOpenings {
 
   #queue(change: () => Promise<void>): void {
     this.#working = this.#working.then(change).catch((error: unknown) => {
+      this.#hasFailed = true;
       this.#log.warn(
         { udpPorts: this.#openings.udpPorts, error: messageOf(error) },
         "cannot change the host's firewall",

@@ -159,10 +159,12 @@ export class PathProber implements Disposable {
     probed.mtu?.check();
   }
 
-  #send({ gateway }: Peer, message: ProbeMessage): void {
+  #send({ gateway }: Peer, message: ProbeMessage, replyPort?: number): void {
     const link = this.#options.linkOf(message.path);
     if (link === undefined) return;
-    this.#sockets.get(link)?.send(encodeProbe(message), probePort(link), gateway, (error) => {
+    // The receiver's reverse-path filter needs a device behind the port, and its relay links may differ from ours.
+    const port = replyPort ?? probePort(link === 'plain' || link === 'vxlan' ? link : 'mesh');
+    this.#sockets.get(link)?.send(encodeProbe(message), port, gateway, (error) => {
       const isUnrouted = (error as NodeJS.ErrnoException | null)?.code === 'EHOSTUNREACH';
       if (isUnrouted && link !== 'plain') this.#options.onLinkLost();
     });
@@ -179,7 +181,7 @@ export class PathProber implements Disposable {
     const { peer, selector, mtu: search } = probed;
     if (endpoint !== '') onEndpoint(type, peer.name, endpoint);
     if (type === 'request') {
-      this.#send(peer, { ...message, type: 'reply', endpoint: endpointFor('reply', peer.name) });
+      this.#send(peer, { ...message, type: 'reply', endpoint: endpointFor('reply', peer.name) }, from.port);
     } else if (size === 0) {
       const wasUp = health.isUp;
       health.answered(sequence, this.#tick, world.clock.monotonicMs());

@@ -47,6 +47,8 @@ describe('three sites, one behind NAT, and a router without routes to pods', () 
       await withFaults(cut(1, 3), 'oifname "site3" ip length > 1400 drop');
       await untilPaths(lab, 'a2', 'c1', 'relay b1');
     });
+    // These two reach that relay over different links, because a1 is itself the other relay.
+    await untilPaths(lab, 'a1', 'c1', 'relay b1');
     expect(await client.stopStream(stream)).toMatchObject({ error: undefined });
     await expect.poll(async () => (await lab.peerStatus('a2', 'c1'))?.mtu).toBe(1328);
     await lab.node('a2').pod.upload(lab.node('c1').podIp, 1);
