@@ -23,7 +23,16 @@ test('the package declares its name and dependencies', async () => {
     ['Package', 'Depends', 'Recommends'].map((field) => run('dpkg-deb', ['--field', file, field])),
   );
   expect(name).toBe('berth\n');
-  for (const needed of ['nftables', 'iproute2', 'conntrack', 'iptables', 'haproxy', 'wireguard-tools', 'wireguard-go', 'rsync'])
+  for (const needed of [
+    'nftables',
+    'iproute2',
+    'conntrack',
+    'iptables',
+    'haproxy',
+    'wireguard-tools',
+    'wireguard-go',
+    'rsync',
+  ])
     expect(depends).toContain(needed);
   expect(recommends).toContain('docker.io | docker-ce');
   // Without this alternative, apt replaces a time server that is installed already.
