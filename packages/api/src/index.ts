@@ -505,13 +505,13 @@ export {
   poolAddressSection,
   poolContains,
 } from './network/address-pools.ts';
-export {
-  type AgentNetworkStatus,
-  type HeldAddress,
-  type NetworkStatus,
-  type NodeNetworkStatus,
-  type PathKind,
-  type PeerStatus,
+export type {
+  AgentNetworkStatus,
+  HeldAddress,
+  NetworkStatus,
+  NodeNetworkStatus,
+  PathKind,
+  PeerStatus,
 } from './network/network-status.ts';
 export {
   checkedNetworkFacts,
