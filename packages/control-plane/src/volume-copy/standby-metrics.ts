@@ -6,29 +6,27 @@ import { Gauge, type Registry } from 'prom-client';
 /** Exports the age of each standby copy beside the interval that its claim asks for. */
 export function standbyMetrics(registry: Registry, cache: Pick<ObjectCache, 'of'>, clock: Pick<Clock, 'wallMs'>): void {
   const list = <T extends ApiObject>(kind: Kind<T>) => cache.of(kind).list();
-  const gauge = (name: string, help: string, field: 'ageSeconds' | 'intervalSeconds'): Gauge =>
-    new Gauge({
-      name,
-      help,
-      labelNames: ['namespace', 'persistentvolumeclaim'],
-      registers: [registry],
-      collect() {
-        this.reset();
-        for (const standby of inspectStandbys(list, clock.wallMs()).standbys)
-          this.set(
-            { namespace: standby.namespace, persistentvolumeclaim: standby.name },
-            standby[field] ?? Number.POSITIVE_INFINITY,
-          );
-      },
-    });
-  gauge(
-    'berth_volume_standby_age_seconds',
-    "Age of the data in a claim's standby copy; infinite while it has none.",
-    'ageSeconds',
-  );
-  gauge(
-    'berth_volume_standby_interval_seconds',
-    'The interval at which a claim asks for its standby copy to be refreshed.',
-    'intervalSeconds',
-  );
+  const fill = (gauge: Gauge, field: 'ageSeconds' | 'intervalSeconds'): void => {
+    gauge.reset();
+    for (const { name, namespace, [field]: seconds } of inspectStandbys(list, clock.wallMs()).standbys)
+      gauge.set({ namespace, persistentvolumeclaim: name }, seconds ?? Number.POSITIVE_INFINITY);
+  };
+  new Gauge({
+    name: 'berth_volume_standby_age_seconds',
+    help: "Age of the data in a claim's standby copy; infinite while it has none.",
+    labelNames: ['namespace', 'persistentvolumeclaim'],
+    registers: [registry],
+    collect() {
+      fill(this, 'ageSeconds');
+    },
+  });
+  new Gauge({
+    name: 'berth_volume_standby_interval_seconds',
+    help: 'The interval at which a claim asks for its standby copy to be refreshed.',
+    labelNames: ['namespace', 'persistentvolumeclaim'],
+    registers: [registry],
+    collect() {
+      fill(this, 'intervalSeconds');
+    },
+  });
 }

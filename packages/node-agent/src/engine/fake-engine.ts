@@ -86,14 +86,8 @@ export class FakeEngine implements Engine {
     container.timer?.[Symbol.dispose]();
     const { startedAtMs } = container.record.state;
     const oomKilled = options.oomKilled === true;
-    this.#setState(container, {
-      kind: 'exited',
-      startedAtMs,
-      finishedAtMs: this.#now(),
-      exitCode,
-      oomKilled,
-      startError: '',
-    });
+    const exit = { finishedAtMs: this.#now(), exitCode, oomKilled, startError: '' };
+    this.#setState(container, { kind: 'exited', startedAtMs, ...exit });
     this.#emit(container, 'died', exitCode);
   }
 
