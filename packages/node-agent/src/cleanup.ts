@@ -7,6 +7,7 @@ import { processesOfPods } from './host/pod-processes.ts';
 import { IdentityFiles } from './identity/node-identity.ts';
 import { HaproxyProcess } from './ingress/haproxy-process.ts';
 import { proxyDirectory } from './ingress/proxy-network.ts';
+import { attachedVeths } from './network/bridge-veths.ts';
 import { leaveFirewalld } from './network/firewalld.ts';
 import { withdrawForwarding } from './network/forward-rules.ts';
 import {
@@ -121,7 +122,10 @@ async function removeNetwork(
   await withdrawForwarding(commands, bridge);
   await leaveFirewalld(commands, bridge);
   await leaveNetworkd(commands, bridge);
-  await commands.run('ip', ['link', 'delete', 'dev', bridge]).catch(() => undefined);
+  // Unclosed TCP connections keep the namespace of a dead process, and thus its veth pair, alive for minutes.
+  const veths = await attachedVeths(commands, bridge).catch(() => []);
+  for (const link of [...veths, bridge])
+    await commands.run('ip', ['link', 'delete', 'dev', link]).catch(() => undefined);
   const nft = new NftTool(commands, directory);
   await removeOverlay(commands, nft, scope);
   await removePoolRules(commands, nft, scope);

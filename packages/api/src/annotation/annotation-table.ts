@@ -278,6 +278,7 @@ const clusterRules: readonly AnnotationRule[] = [
   option('kubernetes.io/tls-acme', tlsOwners, boolean, 'Requests certificates for its TLS hosts by ACME.'),
   option('cert-manager.io/cluster-issuer', tlsOwners, anyText(), likeTlsAcme),
   option('cert-manager.io/issuer', tlsOwners, anyText(), likeTlsAcme),
+  state('berth.dev/acme-directory', ['Secret'], 'The ACME directory that issued the certificate.'),
   state('berth.dev/ingress-status', ['Ingress'], 'Whether the built-in ingress serves it, and its problems.'),
   option(
     'kubernetes.io/enforce-mountable-secrets',
