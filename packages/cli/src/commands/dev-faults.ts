@@ -49,8 +49,11 @@ export function addFaults(dev: Command, context: DevContext): void {
     .action(
       byClusterKind(
         context,
-        (simulated, from: number, to: number, flags: LinkFlags) =>
-          simulated.linkSimulated(context, from, to, linkQuality(flags)),
+        (simulated, from: number, to: number, flags: LinkFlags) => {
+          if (flags.oneWay === true || flags.mtu !== undefined)
+            throw new Error('--one-way and --mtu require --isolated');
+          return simulated.linkSimulated(context, from, to, linkQuality(flags));
+        },
         asRoot(context, async (from: number, to: number, flags: LinkFlags) =>
           (await cluster()).link(context, from, to, linkQuality(flags)),
         ),
