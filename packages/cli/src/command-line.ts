@@ -44,7 +44,9 @@ export async function runCommandLine(args: readonly string[]): Promise<void> {
     const [role, verb] = args;
     // `server` and `agent` parse their own flags. Their `install` subcommands are ordinary commands.
     if (role === 'server' && verb !== 'install')
-      return await (await import('@berth/control-plane')).runServer(args.slice(1));
+      return await (await import('@berth/control-plane')).runServer(args.slice(1), {
+        planner: async (...request) => (await import('@berth/rehearsal')).serverPlanner(...request),
+      });
     if (role === 'agent' && verb !== 'install')
       return await (await import('@berth/node-agent')).runAgent(args.slice(1));
     await (await berthCommand(terminal)).parseAsync(args, { from: 'user' });

@@ -11,7 +11,7 @@ import {
 import type { ClusterExport, ExportedValue, ExportHeader } from '@berth/control-plane';
 import { type View, withCurrentConfiguration } from '@berth/controllers';
 import { decodeStored, heldAllocations, parseStorageKey, storageKey, storageRange } from '@berth/registry';
-import type { PlanSource } from '@berth/scenario';
+import { controllerOf, type PlanSource } from '@berth/scenario';
 import { type KeyValue, revision } from '@berth/store';
 import { Withheld } from './withheld.ts';
 
@@ -25,7 +25,8 @@ export interface ForkState {
   readonly deletedPods: readonly { readonly atMs: number; readonly pod: Stored<Pod> }[];
 }
 
-const { daemonSets, deployments, namespaces, nodes, pods, priorityClasses, statefulSets } = resources;
+const { daemonSets, deployments, namespaces, nodes, pods, priorityClasses, replicaSets, statefulSets } = resources;
+const seenAnnotation = 'berth.dev/config-seen';
 
 /** The stored values by key, while a state is prepared. */
 class Values {
@@ -174,9 +175,18 @@ function markConfigurationSeen(values: Values): void {
       return kv === undefined ? undefined : decodeStored(kv);
     },
   });
+  const replicaSetsOf = Map.groupBy(values.list(replicaSets), (replicaSet) => controllerOf(replicaSet)?.uid);
   for (const kind of [deployments, statefulSets, daemonSets] as readonly Kind[])
     for (const workload of values.list(kind)) {
       const seen = withCurrentConfiguration(workload, { of } as unknown as Pick<View, 'of'>);
-      if (seen !== workload) values.replace(kind, seen);
+      if (seen === workload) continue;
+      values.replace(kind, seen);
+      // A Deployment copies its annotations to its ReplicaSet.
+      const [before, after] = [workload, seen].map(({ metadata }) => metadata.annotations?.[seenAnnotation] ?? '');
+      for (const owned of replicaSetsOf.get(workload.metadata.uid) ?? []) {
+        const annotations = { ...owned.metadata.annotations, [seenAnnotation]: after ?? '' };
+        if (owned.metadata.annotations?.[seenAnnotation] === before)
+          values.replace(replicaSets, { ...owned, metadata: { ...owned.metadata, annotations } });
+      }
     }
 }
