@@ -1,6 +1,6 @@
 import type { ServerResponse } from 'node:http';
 import type { Http2ServerResponse } from 'node:http2';
-import type { Socket } from 'node:net';
+import { Socket } from 'node:net';
 
 /** Fastify's raw HTTP/1 or HTTP/2 response. */
 export type RawResponse = ServerResponse | Http2ServerResponse;
@@ -66,7 +66,8 @@ export class ResponseStream implements StreamedResponse {
     if (first === undefined) return true;
     const bytes = pieces.length === 1 ? first : Buffer.concat(pieces);
     const { chunkedEncoding, headersSent, socket } = this.#raw as ServerResponse;
-    if (chunkedEncoding && headersSent && socket?.writable === true && bytes.length > 0) writeChunk(socket, bytes);
+    if (chunkedEncoding && headersSent && socket instanceof Socket && socket.writable && bytes.length > 0)
+      writeChunk(socket, bytes);
     else this.#write(bytes);
     return true;
   }
