@@ -177,12 +177,14 @@ test('an unreadable file is reported and does not stop the others', async () => 
     '1.yaml': 'apiVersion: v1\nkind: [\n',
     '2.yaml': object('good'),
     'kustomization.yaml': 'apiVersion: kustomize.config.k8s.io/v1beta1\nkind: Kustomization\n',
+    'compose.yaml': 'services: {web: {image: web}}',
     'latin.yaml': Uint8Array.from([0x61, 0x3a, 0x20, 0xe9]),
   };
   expect(await loaded(files, (directory) => ({ filename: [directory, `${directory}/none.yaml`] }))).toEqual({
     names: ['good'],
     errors: [
       '1.yaml:2:7: the closing ] is missing',
+      expect.stringContaining('compose.yaml:1:1: this is a Compose file, not a manifest'),
       'kustomization.yaml:1:1: a Kustomization is not an API object; pass its directory with -k',
       'latin.yaml:1:4: this is not UTF-8: save the file in that encoding',
       'none.yaml: no such file or directory',

@@ -72,6 +72,10 @@ function objectsIn(value: unknown, location: ObjectLocation): readonly Manifest[
   if (typeof value !== 'object' || Array.isArray(value))
     throw new Error(`${place(path)}: expected an object with apiVersion and kind, got ${describeValue(value)}`);
   const object: Fields = value;
+  if ('services' in value && object.apiVersion === undefined && object.kind === undefined)
+    throw new Error(
+      `${place(path)}: this is a Compose file, not a manifest; use "berth stack deploy", or "berth plan --stack NAME --compose-file FILE"`,
+    );
   for (const field of ['apiVersion', 'kind'] as const) {
     if (typeof object[field] !== 'string' || object[field] === '')
       throw new Error(`${place(path)}: ${field} must be a non-empty string, got ${describeValue(object[field])}`);

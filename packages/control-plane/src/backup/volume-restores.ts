@@ -14,6 +14,7 @@ import {
   restoreSourceOf,
   restoringAnnotation,
   type Stored,
+  volumeLock,
 } from '@berth/api';
 import type { ObjectCache } from '@berth/registry';
 import { messageOf } from '@berth/world';
@@ -191,6 +192,8 @@ export class VolumeRestores {
     }
     const now = localClaim(cache, claim);
     if (now?.nodeName !== nodeName || now.directory !== directory) throw new Error('the volume was moved meanwhile');
+    const lock = volumeLock(now.volume);
+    if (lock !== undefined) throw new Error(`the volume ${lock}`);
     await runOnNode(
       nodeName,
       { kind: 'commit', directory, id, namespace: this.#namespace, claim: claim.metadata.name },
