@@ -39,6 +39,17 @@ test('a section is confirmed only after it was applied, and a failure is retried
   expect(reports.next()).toEqual({ $case: 'sectionApplied', value: { name: 'test', version: 6 } });
 });
 
+test('an update in several parts is applied as a whole', async () => {
+  const { sections, world } = open();
+  const seen: object[] = [];
+  sections.subscribe(section, (entries) => void seen.push(Object.fromEntries(entries)));
+  sections.take(update(5, { a: 1 }, { complete: true, hasMoreParts: true }));
+  await world.advance(0);
+  sections.take(update(5, { b: 2 }));
+  await world.advance(0);
+  expect(seen).toEqual([{ a: 1, b: 2 }]);
+});
+
 test('a restarted agent restores a section, and keeps it beside a server that does not send it', async () => {
   const before = open().sections;
   before.subscribe(section, () => undefined);

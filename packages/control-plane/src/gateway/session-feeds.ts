@@ -1,5 +1,5 @@
 import type { agentV1, sectionV1 } from '@berth/wire';
-import { type SectionFeed, type SerializedEntries, sectionUpdate } from '../sections/section-feed.ts';
+import { type SectionFeed, type SerializedEntries, sectionUpdates } from '../sections/section-feed.ts';
 import type { NetworkFeed } from './network-feed.ts';
 import type { Message } from './session-outbox.ts';
 
@@ -61,12 +61,11 @@ export class SessionFeeds {
     const state = this.#sections.get(name);
     if (state === undefined) return [];
     const current = state.feed.read(this.#nodeName);
-    const value = sectionUpdate(name, state.sent, current);
+    const parts = sectionUpdates(name, state.sent, current);
     state.sent = current.entries;
     state.readVersion = current.version;
-    if (value === undefined) return [];
-    state.sentVersion = current.version;
-    return [{ $case: 'section', value }];
+    if (parts.length > 0) state.sentVersion = current.version;
+    return parts.map((value) => ({ $case: 'section', value }));
   }
 
   networkApplied(version: number): void {

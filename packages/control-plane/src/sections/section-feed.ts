@@ -85,16 +85,32 @@ export class SectionFeed implements Disposable {
   }
 }
 
-/** The message that turns `sent` into `current`; undefined if they are equal. */
-export function sectionUpdate(
+/** A part ends at this size, so that no tenant's objects can make a message too large for the agent. */
+const partLength = 1024 * 1024;
+
+/** The messages that turn `sent` into `current`; none if they are equal. */
+export function sectionUpdates(
   name: string,
   sent: SerializedEntries | undefined,
   { entries: current, version }: NodeSection,
-): sectionV1.SectionUpdate | undefined {
-  if (sent === current) return undefined;
-  const entries: sectionV1.SectionEntry[] = [];
-  for (const [key, json] of current) if (sent?.get(key) !== json) entries.push({ key, json });
+): readonly sectionV1.SectionUpdate[] {
+  if (sent === current) return [];
+  const parts: sectionV1.SectionEntry[][] = [[]];
+  let length = 0;
+  for (const [key, json] of current) {
+    if (sent?.get(key) === json) continue;
+    if (length >= partLength) [parts[parts.length], length] = [[], 0];
+    parts.at(-1)?.push({ key, json });
+    length += json.length;
+  }
   const removedKeys = sent === undefined ? [] : [...sent.keys().filter((key) => !current.has(key))];
-  if (sent !== undefined && entries.length === 0 && removedKeys.length === 0) return undefined;
-  return { name, version, complete: sent === undefined, entries, removedKeys };
+  if (sent !== undefined && length === 0 && removedKeys.length === 0) return [];
+  return parts.map((entries, at) => ({
+    name,
+    version,
+    entries,
+    complete: sent === undefined && at === 0,
+    removedKeys: at === 0 ? removedKeys : [],
+    hasMoreParts: at < parts.length - 1,
+  }));
 }

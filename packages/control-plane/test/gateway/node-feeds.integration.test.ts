@@ -53,6 +53,18 @@ test('a section is sent whole once and then as differences, and only to agents t
   expect(old.received.filter(({ $case }) => $case === 'section')).toEqual([]);
 });
 
+test('a section that is larger than a message may be is sent in parts', async () => {
+  await using fixture = await openGatewayFixture({ sections: [configMapSection] });
+  for (const name of 'abcdef') await putConfig(fixture, 'configmaps', name, { data: { text: 'x'.repeat(900_000) } });
+  const { received } = await connect(fixture, 'n1');
+  const parts = received.flatMap((message) => (message.$case === 'section' ? [message.value] : []));
+  expect(parts.map(({ complete, entries, hasMoreParts }) => [complete, entries.length, hasMoreParts])).toEqual([
+    [true, 2, true],
+    [false, 2, true],
+    [false, 2, false],
+  ]);
+});
+
 test('a new agent gets only the Services that changed, and an old agent gets all', async () => {
   await using fixture = await openGatewayFixture();
   await putService(fixture, 'a', 80);

@@ -22,6 +22,8 @@ interface Subscription {
   readonly apply: ApplySection<unknown>;
   readonly stop: AbortController;
   content: Content | undefined;
+  /** The entries after the parts of an update that is not complete yet. */
+  partial?: Map<string, unknown> | undefined;
   isApplying: boolean;
 }
 
@@ -62,13 +64,16 @@ export class NodeSections {
     this.#options.reports.sectionReport({ name, json: JSON.stringify(report) });
   }
 
-  /** Applies an update. Returns the whole section for the checkpoint; undefined if nothing subscribes to it. */
-  take({ complete, entries: changed, name, removedKeys, version }: sectionV1.SectionUpdate): string | undefined {
+  /** Applies an update. Returns the whole section for the checkpoint; undefined if there is nothing to store. */
+  take(update: sectionV1.SectionUpdate): string | undefined {
+    const { complete, entries: changed, hasMoreParts, name, removedKeys, version } = update;
     const subscription = this.#subscriptions.get(name);
     if (subscription === undefined) return undefined;
-    const entries = new Map(complete ? [] : subscription.content?.entries);
+    const entries = complete ? new Map() : (subscription.partial ?? new Map(subscription.content?.entries));
     for (const key of removedKeys) entries.delete(key);
     for (const { json, key } of changed) entries.set(key, JSON.parse(json));
+    subscription.partial = hasMoreParts === true ? entries : undefined;
+    if (hasMoreParts === true) return undefined;
     this.#set(name, { version, entries });
     return JSON.stringify([version, [...entries]]);
   }

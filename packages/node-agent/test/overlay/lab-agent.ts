@@ -68,11 +68,12 @@ const overlay = new Overlay({
 const pool = new PoolAddresses({ ...parts, commandDirectory: dataDir });
 await ensureBridge(commands, bridgeName(scope), parseCidr(podCidr));
 overlay.open();
-const checks = world.timers.every(5000, async () => {
+async function check(): Promise<void> {
   const tables = await nft.tables();
   overlay.verify(tables);
   pool.verify(tables);
-});
+}
+const checks = world.timers.every(5000, () => void check());
 
 serveCalls({
   facts: async () => facts,

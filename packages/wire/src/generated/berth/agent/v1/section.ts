@@ -25,6 +25,8 @@ export interface SectionUpdate {
   complete: boolean;
   entries: SectionEntry[];
   removedKeys: string[];
+  /** A large update is split. The agent applies it when the last part has arrived. */
+  hasMoreParts?: boolean | undefined;
 }
 
 export interface SectionEntry {
@@ -56,7 +58,7 @@ export interface NetworkBarrier {
 }
 
 function createBaseSectionUpdate(): SectionUpdate {
-  return { name: "", version: 0, complete: false, entries: [], removedKeys: [] };
+  return { name: "", version: 0, complete: false, entries: [], removedKeys: [], hasMoreParts: undefined };
 }
 
 export const SectionUpdate: MessageFns<SectionUpdate> = {
@@ -75,6 +77,9 @@ export const SectionUpdate: MessageFns<SectionUpdate> = {
     }
     for (const v of message.removedKeys) {
       writer.uint32(42).string(v!);
+    }
+    if (message.hasMoreParts !== undefined) {
+      writer.uint32(48).bool(message.hasMoreParts);
     }
     return writer;
   },
@@ -130,6 +135,14 @@ export const SectionUpdate: MessageFns<SectionUpdate> = {
             }
 
             message.removedKeys.push(reader.string());
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.hasMoreParts = reader.bool();
             continue;
           }
         }
