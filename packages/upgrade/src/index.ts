@@ -1,0 +1,23 @@
+export { type Build, buildOf, ownBuild, sourceCommit } from './build.ts';
+export { BuildDirectory } from './build-directory.ts';
+export { hostReboot, type RebootOptions } from './host-reboot.ts';
+export { MachineTasks } from './machine-tasks.ts';
+export { cancelled, nextState } from './next-state.ts';
+export { ownProcess } from './own-process.ts';
+export { describePackage, downloadPackage, isDigest, packagesPath, savePackage } from './package-file.ts';
+export { finalVersion, isBlocked, planUpgrade, type UpgradePlan } from './upgrade-plan.ts';
+export {
+  holdsSlot,
+  initialUpgradeState,
+  isUnfinished,
+  type Machine,
+  type MachineReport,
+  type MachineTask,
+  machineReportOf,
+  type Reboot,
+  tasksOf,
+  type Upgrade,
+  type UpgradeState,
+  type UpgradeStatus,
+  upgradeSection,
+} from './upgrade-state.ts';

@@ -1,0 +1,37 @@
+/** The process of a server or an agent, as far as an upgrade needs it. */
+export interface OwnProcess {
+  /** The launcher of the installed package; undefined if the process was started without it. */
+  readonly launcher: string | undefined;
+  readonly isInContainer: boolean;
+  /** The environment for another build. */
+  readonly environment: NodeJS.ProcessEnv;
+  /** Shuts down as after SIGTERM, and then runs the launcher again under the same PID. */
+  restart(): void;
+}
+
+/** Tells a launcher that is still the parent of this process to start again. */
+const restartExitCode = 75;
+const shutdownMs = 20_000;
+
+export function ownProcess(): OwnProcess {
+  const { BERTH_SELECTED_BUILD: _selected, BERTH_SUPERVISED: supervised, ...environment } = process.env;
+  // Each build has its own compile cache, unless the user chose a directory.
+  if (environment['NODE_COMPILE_CACHE']?.endsWith('/node_modules/.cache/berth')) delete environment['NODE_COMPILE_CACHE'];
+  const launcher = environment['BERTH_LAUNCHER'] || undefined;
+  const startAgain = (): void => {
+    if (supervised) process.exitCode = restartExitCode;
+    else if (launcher !== undefined) process.execve?.(launcher, [launcher, ...process.argv.slice(2)], environment);
+  };
+  return {
+    launcher,
+    environment,
+    isInContainer: environment['BERTH_IN_CONTAINER'] === '1',
+    restart() {
+      process.once('exit', startAgain);
+      process.emit('SIGTERM', 'SIGTERM');
+      // A real signal during the shutdown means that the service must stop.
+      process.prependOnceListener('SIGTERM', () => process.off('exit', startAgain));
+      setTimeout(() => process.exit(), shutdownMs).unref();
+    },
+  };
+}
