@@ -19,4 +19,7 @@ COPY --from=dashboard /opt/berth/packages/dashboard/lib packages/dashboard/lib
 COPY berth LICENSE ./
 # Loading the sources once fills the compile cache for every container of this image.
 RUN ln -s /opt/berth/berth /usr/local/bin/berth && berth server --help >/dev/null && berth agent --help >/dev/null
+# The commit for "berth version". "berth upgrade" skips containers, because they are replaced with a new image.
+ARG BERTH_COMMIT=unknown
+ENV BERTH_COMMIT=${BERTH_COMMIT} BERTH_IN_CONTAINER=1
 ENTRYPOINT ["/usr/local/bin/berth"]

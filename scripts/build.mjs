@@ -94,6 +94,16 @@ for (const directory of ownPackages()) {
   }
 }
 
+// The version identifies the build, so each build from modified or unknown sources gets its own.
+const { buildFile, sourceBuild } = await import('../packages/upgrade/src/build.ts');
+const build = sourceBuild();
+const changes = spawnSync('git', ['status', '--porcelain'], { cwd: root, encoding: 'utf8' });
+const isExact = changes.status === 0 && changes.stdout === '' && !build.version.endsWith('+unknown');
+const version = isExact
+  ? build.version
+  : `${build.version}.${new Date().toISOString().replaceAll(/\D/g, '').slice(0, 14)}`;
+writeFileSync(join(root, buildFile), `${JSON.stringify({ ...build, version })}\n`);
+
 run(process.execPath, [join(packages, 'dashboard/src/build-page.ts')]);
 
 // Bundle the locked third-party packages and the Node binary for this platform. npm does not see them at this path, so

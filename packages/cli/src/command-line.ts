@@ -21,6 +21,7 @@ import { serviceCommands } from './commands/service-commands.ts';
 import { snapshotCommand } from './commands/snapshot-command.ts';
 import { stackCommand } from './commands/stack-command.ts';
 import { tokenCommand } from './commands/token-command.ts';
+import { upgradeCommands } from './commands/upgrade-command.ts';
 import { volumeCommand } from './commands/volume-command.ts';
 import { devDirectory } from './dev/cluster-state.ts';
 import { ownContainerId } from './dev/container/container-caller.ts';
@@ -116,6 +117,7 @@ export async function berthCommand(terminal: Terminal): Promise<Command> {
   accountCommands(berth, 'admin', commands);
   accountCommands(berth, 'user', commands);
   nodeCommand(berth.command('node'), commands);
+  upgradeCommands(berth, commands);
   networkCommand(berth.command('network'), commands);
   volumeCommand(berth.command('volume'), commands);
   caCommand(berth.command('ca'), commands);

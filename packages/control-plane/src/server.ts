@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
 import { formatTime } from '@berth/api';
+import { ownBuild, ownProcess, upgradeObstacle } from '@berth/upgrade';
 import type { World } from '@berth/world';
 import { type AdminKubeconfig, manageAdminKubeconfig } from './authn/admin-kubeconfig.ts';
 import { BackupLoop } from './backup/backup-loop.ts';
@@ -15,6 +16,7 @@ import { writeMarker } from './composition/server-marker.ts';
 import { openNodes } from './composition/server-nodes.ts';
 import type { ServerReadiness } from './composition/server-readiness.ts';
 import { openState, type ServerState } from './composition/server-state.ts';
+import { openUpgrades, startUpgrades } from './composition/server-upgrades.ts';
 import { startSnapshotSchedule } from './composition/snapshot-schedule.ts';
 import { whileLeader } from './loops/while-leader.ts';
 import { openMetricsListener } from './metrics/metrics-listener.ts';
@@ -50,7 +52,8 @@ export async function startServer(options: ServerOptions, environment: ServerEnv
     state,
     environment.runOnNode ?? nodeTasks(nodes.openStream, context.world.timers),
   );
-  const api = await openApi(context, state, nodes, backups, starting);
+  const upgrades = await openUpgrades(context, state, nodes);
+  const api = await openApi(context, state, nodes, { backups, upgrades }, starting);
   await api.listen(options.listen.host, options.listen.port);
   starting.use(
     announceServer({
@@ -63,6 +66,7 @@ export async function startServer(options: ServerOptions, environment: ServerEnv
   starting.use(startSnapshotSchedule(context, state.group, nodes.monitor));
   starting.use(startLeaderLoops(context, state, nodes));
   starting.use(whileLeader(state.store, (fence) => new BackupLoop(backups, fence)));
+  starting.use(startUpgrades(context, state, nodes, upgrades));
   starting.defer(() => state.abdicate());
   const url = `https://${state.self.apiAddress}`;
   const kubeconfig = await openKubeconfig(context, state, url);
@@ -119,6 +123,8 @@ function ownRecord({ options, world }: ServerContext): ServerRecord {
     region: options.region ?? '',
     zone: options.zone ?? '',
     version: serverVersion['gitVersion'] ?? '',
+    build: ownBuild(),
+    cannotUpgrade: upgradeObstacle(ownProcess()),
     dataDir: resolve(options.dataDir),
     startedAt: formatTime(world.clock.wallMs()),
   };

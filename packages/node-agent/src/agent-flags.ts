@@ -80,6 +80,14 @@ export const agentFlags: FlagTable = {
     value: 'DIR',
     help: 'parent of pods/ and containers/ for log shippers; off for none (default: /var/log; with --create-node-ip, log in --data-dir)',
   },
+  'reboot-command': {
+    value: 'PROGRAM',
+    help: 'program that reboots the machine (default: systemctl reboot for the service berth-agent, otherwise none)',
+  },
+  'reboot-when': {
+    value: 'FILE',
+    help: 'drain and reboot the node when this file exists, such as /var/run/reboot-required (default: never)',
+  },
   'log-level': { value: 'LEVEL', help: `one of ${logLevels.join(', ')} (default: info)` },
 };
 
@@ -129,6 +137,9 @@ export function parseAgentOptions(args: readonly string[]): AgentOptions {
     containerLogDir: parseLogDir(
       flags.raw('container-log-dir') ?? (createNodeIp ? join(dataDir, 'log') : defaultLogDir),
     ),
+    ...(flags.has('reboot-command') || flags.has('reboot-when')
+      ? { reboot: { command: flags.raw('reboot-command'), requiredFile: flags.raw('reboot-when') } }
+      : {}),
     logLevel: flags.oneOf('log-level', logLevels) ?? 'info',
   };
 }

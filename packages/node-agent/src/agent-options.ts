@@ -1,4 +1,5 @@
 import type { Taint } from '@berth/api';
+import type { RebootOptions } from '@berth/upgrade';
 import type { World } from '@berth/world';
 import type { NamedDevice } from './device/device-inventory.ts';
 import type { ImageCleaningOptions } from './image/image-cleaner.ts';
@@ -10,6 +11,7 @@ export interface AgentOptions {
   readonly name: string;
   /** Absolute path for the node identity and disk-backed volumes. */
   readonly dataDir: string;
+  readonly reboot?: RebootOptions;
   /** Absolute path for memory-backed volumes and the checkpoint. A tmpfs is mounted there if it is not one already. */
   readonly runtimeDir: string;
   /** Server URLs (`https://host:port`). Needed only to join; afterwards the agent remembers the servers. */

@@ -20,6 +20,7 @@ import { backupEndpoint } from './node-backups.ts';
 import { nodeEndpoints } from './node-endpoints.ts';
 import { describeNode } from './node-facts.ts';
 import { writeNodeRecord } from './node-record.ts';
+import { openNodeUpgrades } from './node-upgrades.ts';
 import { openVolumeCopies } from './node-volume-copies.ts';
 import { openNodeWork } from './node-work.ts';
 import { type Host, openHost } from './open-host.ts';
@@ -127,6 +128,8 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   });
   const linked = { identity: () => identityRef.current, work, world, log };
   const { sender } = stack.use(await openVolumeCopies({ ...linked, session, servers: () => servers.list.current }));
+  const identity = () => identityRef.current;
+  stack.use(openNodeUpgrades(options, { sections: work.sections, servers, identity, notReady, world, log }));
   const machine = stack.use(openHostLink({ ...linked, endpoints, sender }));
   stack.use(
     openServerLink({

@@ -1,4 +1,5 @@
-import { hostnameLabel, overlayVersionAnnotation } from '@berth/api';
+import { buildVersionAnnotation, hostnameLabel, overlayVersionAnnotation } from '@berth/api';
+import { ownBuild } from '@berth/upgrade';
 import type { AgentOptions } from './agent-options.ts';
 import { deviceCapacity } from './device/device-inventory.ts';
 import { diskSpace, nodeSystemInfo } from './node/host-facts.ts';
@@ -27,7 +28,7 @@ export async function describeNode(options: AgentOptions, host: Host, nodeIp: st
       'beta.kubernetes.io/arch': architecture,
       ...options.labels,
     },
-    annotations: { [overlayVersionAnnotation]: '1' },
+    annotations: { [overlayVersionAnnotation]: '1', [buildVersionAnnotation]: ownBuild().version },
     taints: options.taints,
     addresses: [nodeIp],
     capacity,

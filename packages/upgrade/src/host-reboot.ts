@@ -25,7 +25,8 @@ export function hostReboot({ command, requiredFile }: RebootOptions): HostReboot
   return {
     isRequired: () => requiredFile !== undefined && existsSync(requiredFile),
     // A system container keeps the kernel's boot ID, but its first process has a new start time.
-    bootId: () => `${read('/proc/sys/kernel/random/boot_id')}/${read('/proc/1/stat').split(') ').at(-1)?.split(' ')[19]}`,
+    bootId: () =>
+      `${read('/proc/sys/kernel/random/boot_id')}/${read('/proc/1/stat').split(') ').at(-1)?.split(' ')[19]}`,
     begin: () => (command === undefined ? runProgram('systemctl', ['reboot']) : runProgram(command, [])),
   };
 }

@@ -5,7 +5,7 @@ import { messageOf, type World } from '@berth/world';
 import type { Build } from './build.ts';
 import type { BuildDirectory } from './build-directory.ts';
 import type { HostReboot } from './host-reboot.ts';
-import type { OwnProcess } from './own-process.ts';
+import { type OwnProcess, upgradeObstacle } from './own-process.ts';
 import { isDigest, runProgram } from './package-file.ts';
 import type { MachineReport, MachineTask, TaskProgress, UpgradeTask } from './upgrade-state.ts';
 
@@ -70,7 +70,9 @@ export class MachineTasks implements Disposable {
       try {
         signal.throwIfAborted();
         const progress = (message: string) => report('running', message);
-        const isDone = await (task.kind === 'reboot' ? this.#reboot(task.id, progress) : this.#upgrade(task, progress, signal));
+        const isDone = await (task.kind === 'reboot'
+          ? this.#reboot(task.id, progress)
+          : this.#upgrade(task, progress, signal));
         if (isDone) report('done', '');
       } catch (error) {
         report('failed', messageOf(error));
@@ -82,7 +84,7 @@ export class MachineTasks implements Disposable {
     const { build, onReport, reboot } = this.#options;
     const report: MachineReport = {
       build,
-      cannotUpgrade: this.#obstacle(),
+      cannotUpgrade: upgradeObstacle(this.#options.process),
       cannotReboot: reboot ? undefined : 'does not run as the service berth-agent, and has no --reboot-command',
       wantsReboot: reboot?.isRequired(),
       task: this.#progress,
@@ -90,12 +92,6 @@ export class MachineTasks implements Disposable {
     const text = JSON.stringify(report);
     if (text !== this.#reported) onReport(report);
     this.#reported = text;
-  }
-
-  #obstacle(): string | undefined {
-    const { isInContainer, launcher } = this.#options.process;
-    if (isInContainer) return 'runs in a container: recreate the container from the new image';
-    return launcher === undefined ? 'was not started by the berth command: upgrade it manually' : undefined;
   }
 
   async #checkHealth(): Promise<void> {
@@ -117,10 +113,13 @@ export class MachineTasks implements Disposable {
     const { build, directory, process, role } = this.#options;
     if (build.version === task.version) return true;
     if ((await directory.read('attempt')) === task.id) {
-      const reasons = [(await directory.read('failure')) || 'the upgrade was interrupted', await directory.read('unhealthy')];
+      const reasons = [
+        (await directory.read('failure')) || 'the upgrade was interrupted',
+        await directory.read('unhealthy'),
+      ];
       throw new Error(`${reasons.filter(Boolean).join(': ')}; returned to ${build.version}`);
     }
-    const obstacle = this.#obstacle();
+    const obstacle = upgradeObstacle(this.#options.process);
     if (obstacle !== undefined || process.launcher === undefined) throw new Error(`the ${role} ${obstacle}`);
     if (!isDigest(task.digest)) throw new Error(`the digest ${JSON.stringify(task.digest)} is not a SHA-256 digest`);
     progress('downloading');
@@ -130,11 +129,12 @@ export class MachineTasks implements Disposable {
     // Servers keep the package for other machines.
     if (role === 'agent') await rm(directory.packagePath(task.digest));
     // This finds a build that cannot be loaded without any downtime. It also fills the compile cache, which shortens the restart.
-    await runProgram(join(root, 'berth'), [role, '--help'], { ...process.environment, BERTH_SELECTED_BUILD: root }).catch(
-      (error: unknown) => {
-        throw new Error(`the new build does not run on this machine, which keeps ${build.version}: ${messageOf(error)}`);
-      },
-    );
+    await runProgram(join(root, 'berth'), [role, '--help'], {
+      ...process.environment,
+      BERTH_SELECTED_BUILD: root,
+    }).catch((error: unknown) => {
+      throw new Error(`the new build does not run on this machine, which keeps ${build.version}: ${messageOf(error)}`);
+    });
     signal.throwIfAborted();
     progress('restarting');
     await directory.prepareTrial(task, process.launcher);

@@ -115,7 +115,9 @@ function advanceReboot(reboot: Reboot, node: Machine | undefined, { drained, now
     case 'rebooting':
       if (task?.state === 'failed') return enter('uncordoning', task.message);
       if (task?.state === 'done' && node.isReady) return enter('uncordoning');
-      return ageMs > rebootMs ? enter('failed', 'the node did not return within 20 minutes, and stays cordoned') : reboot;
+      return ageMs > rebootMs
+        ? enter('failed', 'the node did not return within 20 minutes, and stays cordoned')
+        : reboot;
     case 'uncordoning':
       if (node.isCordoned === true && reboot.wasCordoned !== true) return reboot;
       return enter(reboot.error === undefined ? 'done' : 'failed');

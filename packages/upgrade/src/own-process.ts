@@ -9,6 +9,12 @@ export interface OwnProcess {
   restart(): void;
 }
 
+/** Why the process cannot be upgraded by command; undefined if it can. */
+export function upgradeObstacle({ isInContainer, launcher }: OwnProcess): string | undefined {
+  if (isInContainer) return 'runs in a container: recreate the container from the new image';
+  return launcher === undefined ? 'was not started by the berth command: upgrade it manually' : undefined;
+}
+
 /** Tells a launcher that is still the parent of this process to start again. */
 const restartExitCode = 75;
 const shutdownMs = 20_000;
@@ -16,7 +22,8 @@ const shutdownMs = 20_000;
 export function ownProcess(): OwnProcess {
   const { BERTH_SELECTED_BUILD: _selected, BERTH_SUPERVISED: supervised, ...environment } = process.env;
   // Each build has its own compile cache, unless the user chose a directory.
-  if (environment['NODE_COMPILE_CACHE']?.endsWith('/node_modules/.cache/berth')) delete environment['NODE_COMPILE_CACHE'];
+  if (environment['NODE_COMPILE_CACHE']?.endsWith('/node_modules/.cache/berth'))
+    delete environment['NODE_COMPILE_CACHE'];
   const launcher = environment['BERTH_LAUNCHER'] || undefined;
   const startAgain = (): void => {
     if (supervised) process.exitCode = restartExitCode;

@@ -44,7 +44,9 @@ export function planUpgrade(input: PlanInput): UpgradePlan {
   if (leavesServers && chosen.length > servers.length)
     findings.push({ level: 'warning', message: 'all nodes are skipped until every server runs the new version' });
   const nodes = leavesServers ? [] : chosen.filter(({ role }) => role === 'node');
-  const waves = servers.toSorted((a, b) => Number(a.isLeader === true) - Number(b.isLeader === true)).map((each) => [each]);
+  const waves = servers
+    .toSorted((a, b) => Number(a.isLeader === true) - Number(b.isLeader === true))
+    .map((each) => [each]);
   const ordered = nodes.toSorted((a, b) => compareNames(a.zone, b.zone) || compareNames(a.name, b.name));
   for (const zone of Map.groupBy(ordered, ({ zone }) => zone).values())
     for (let at = 0; at < zone.length; at += slots) waves.push(zone.slice(at, at + slots));
@@ -90,7 +92,9 @@ function skewFindings({ clusterVersion, machines, target }: PlanInput): readonly
     const [ownMajor = 0, ownMinor = 0, ownPatch = 0] = numbersOf(version);
     const isNextMajor = major === ownMajor + 1 && minor === 0;
     if (!isNextMajor && (major !== ownMajor || Math.abs(minor - ownMinor) > 1))
-      error(`${version} and ${target.version} are more than one minor version apart: upgrade one minor version at a time`);
+      error(
+        `${version} and ${target.version} are more than one minor version apart: upgrade one minor version at a time`,
+      );
     else if ((major - ownMajor || minor - ownMinor || patch - ownPatch) < 0)
       findings.push({ level: 'warning', message: `${target.version} is older than ${version}` });
   }
@@ -102,7 +106,9 @@ function numbersOf(version: string): readonly number[] {
 }
 
 function safetyFindings({ backupAgeMs, hasSnapshots, machines, problems, upgrade }: PlanInput): readonly Finding[] {
-  const findings = problems.map(({ isCritical, text }): Finding => ({ level: isCritical ? 'risk' : 'warning', message: text }));
+  const findings = problems.map(
+    ({ isCritical, text }): Finding => ({ level: isCritical ? 'risk' : 'warning', message: text }),
+  );
   const warn = (message: string) => findings.push({ level: 'warning', message });
   if (isUnfinished(upgrade))
     findings.push({

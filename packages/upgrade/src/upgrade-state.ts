@@ -123,9 +123,11 @@ export function holdsSlot({ phase }: Reboot): boolean {
 /** The current task of each machine that has one, by machine key. */
 export function tasksOf({ reboots, upgrade }: UpgradeState): ReadonlyMap<string, MachineTask> {
   const tasks = new Map<string, MachineTask>();
-  for (const { id, node, phase } of reboots) if (phase === 'rebooting') tasks.set(`node/${node}`, { kind: 'reboot', id });
+  for (const { id, node, phase } of reboots)
+    if (phase === 'rebooting') tasks.set(`node/${node}`, { kind: 'reboot', id });
   if (upgrade === undefined) return tasks;
   const { id, build, digest, healthSeconds } = upgrade;
-  for (const key of upgrade.active) tasks.set(key, { kind: 'upgrade', id, version: build.version, digest, healthSeconds });
+  for (const key of upgrade.active)
+    tasks.set(key, { kind: 'upgrade', id, version: build.version, digest, healthSeconds });
   return tasks;
 }

@@ -16,7 +16,10 @@ export function memberCommand(member: Command, { terminal, withClient }: ObjectC
   member
     .command('list')
     .description('list the members, their roles and the leader')
-    .action(async () => withClient(async (client) => (await import('./member.ts')).listMembers(client, terminal)));
+    .option('--wide', 'also show their versions')
+    .action(async ({ wide }: { readonly wide?: boolean }) =>
+      withClient(async (client) => (await import('./member.ts')).listMembers(client, terminal, wide)),
+    );
   member
     .command('add <name>')
     .description('create a join token and print the command that starts a new member')

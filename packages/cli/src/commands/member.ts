@@ -12,6 +12,8 @@ export interface MemberEntry {
   /** Why the queried server cannot reach this member. */
   readonly unreachable?: string;
   readonly zone: string;
+  /** Absent or empty for earlier releases. */
+  readonly version?: string;
   /** `host:port`. */
   readonly apiAddress: string;
   readonly peerAddress: string;
@@ -38,7 +40,7 @@ export function readMembers(client: ApiClient, signal?: AbortSignal): Promise<Me
   return client.json<MemberList>({ path: '/berth/v1/members', ...(signal === undefined ? {} : { signal }) });
 }
 
-export async function listMembers(client: ApiClient, terminal: Terminal): Promise<number> {
+export async function listMembers(client: ApiClient, terminal: Terminal, isWide = false): Promise<number> {
   const { items, log } = await readMembers(client);
   const rows = items.map((member) => [
     member.name,
@@ -48,8 +50,9 @@ export async function listMembers(client: ApiClient, terminal: Terminal): Promis
     member.peerAddress,
     member.matchIndex === undefined ? '' : lagOf(member.matchIndex, log?.lastIndex ?? member.matchIndex),
     member.unreachable === undefined ? terminal.style('green', 'connected') : terminal.style('red', member.unreachable),
+    ...(isWide ? [member.version || 'earlier release'] : []),
   ]);
-  const head = ['MEMBER', 'ID', 'ROLE', 'ZONE', 'ADDRESS', 'BEHIND', 'STATE'];
+  const head = ['MEMBER', 'ID', 'ROLE', 'ZONE', 'ADDRESS', 'BEHIND', 'STATE', ...(isWide ? ['VERSION'] : [])];
   for (const line of formatTable([head, ...rows])) terminal.line(line);
   return 0;
 }

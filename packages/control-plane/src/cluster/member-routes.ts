@@ -42,6 +42,7 @@ export function memberRoutes(
       items: known.members.list().map((member) => ({
         ...member,
         zone: records.get(member.name)?.zone ?? '',
+        version: records.get(member.name)?.build?.version ?? '',
         dataDir: records.get(member.name)?.dataDir ?? '',
         ...(matches.has(member.memberId) ? { matchIndex: matches.get(member.memberId) } : {}),
       })),

@@ -1,4 +1,5 @@
 import { type KeyValue, prefixRange, type Store } from '@berth/store';
+import type { Build } from '@berth/upgrade';
 import type { World } from '@berth/world';
 import type { Logger } from 'pino';
 import type { ClusterSettings } from '../join/join-messages.ts';
@@ -11,7 +12,12 @@ export interface ServerRecord {
   readonly name: string;
   readonly region: string;
   readonly zone: string;
+  /** The Kubernetes version. */
   readonly version: string;
+  /** Absent in the records of earlier releases. */
+  readonly build?: Build;
+  /** Why `berth upgrade` cannot upgrade this server. */
+  readonly cannotUpgrade?: string | undefined;
   /** The data directory on the server's machine, which `berth recover` needs. */
   readonly dataDir: string;
   /** RFC 3339. */

@@ -17,6 +17,7 @@ import { UsageSharing } from '../cluster/usage-sharing.ts';
 import { AgentGateway } from '../gateway/agent-gateway.ts';
 import { startProxyStatusWriter } from '../ingress/proxy-status-writer.ts';
 import type { RecordEvent } from '../loops/event-recorder.ts';
+import { upgradeProvider } from '../upgrade/upgrade-provider.ts';
 import { UsageDirectory } from '../usage/usage-directory.ts';
 import { sectionProviders } from './node-sections.ts';
 
@@ -83,7 +84,7 @@ export async function openGatewayCore(
     removal: options.removal,
     otherServers: () => peers().map(({ findRivals }) => findRivals),
     impairment: () => contact.impairment,
-    sections: sectionProviders,
+    sections: [...sectionProviders, upgradeProvider(store)],
     feedPeers: () => otherGateways().map((address) => feedPeer(clients, world, address)),
     onUsage(nodeName, used) {
       usage.put(nodeName, used);

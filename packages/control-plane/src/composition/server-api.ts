@@ -21,6 +21,7 @@ import type { ApiServer } from '../rest/api-server.ts';
 import { caRoutes } from '../rest/ca-routes.ts';
 import type { ApiServerOptions, RouteExtension, TlsOptions } from '../rest/server-options.ts';
 import { secretKeyRoutes } from '../secrets/secret-key-routes.ts';
+import { packageRoute, type UpgradeContext, upgradeRoutes } from '../upgrade/upgrade-routes.ts';
 import { volumeCopyRoute } from '../volume-copy/volume-copy-route.ts';
 import { clusterDirectory } from './cluster-directory.ts';
 import { openCoreApi } from './core-api.ts';
@@ -29,12 +30,17 @@ import type { ServerContext } from './server-context.ts';
 import type { ServerNodes } from './server-nodes.ts';
 import type { ServerState } from './server-state.ts';
 
+interface RouteContexts {
+  readonly backups: BackupContext;
+  readonly upgrades: UpgradeContext;
+}
+
 /** The HTTPS API of a real server. It is not listening yet. */
 export async function openApi(
   context: ServerContext,
   state: ServerState,
   nodes: ServerNodes,
-  backups: BackupContext,
+  contexts: RouteContexts,
   starting: AsyncDisposableStack,
 ): Promise<ApiServer> {
   const { certificate, options, trust, world } = context;
@@ -60,7 +66,7 @@ export async function openApi(
       planner: context.planner,
       limits: namespaceWriteBytesPerHour === undefined ? {} : { namespaceWriteBytesPerHour },
       ...openAudit(context, state, starting),
-      extend: (authenticate) => serverOnlyRoutes(context, state, nodes, { authenticate, backups, rotation }),
+      extend: (authenticate) => serverOnlyRoutes(context, state, nodes, { ...contexts, authenticate, rotation }),
     }),
   );
   starting.use(certificate.onChange(() => api.replaceCertificate(tls())));
@@ -86,7 +92,8 @@ function serverOnlyRoutes(
     authenticate,
     backups,
     rotation,
-  }: { readonly authenticate: Authenticate; readonly backups: BackupContext; readonly rotation: CaRotation },
+    upgrades,
+  }: RouteContexts & { readonly authenticate: Authenticate; readonly rotation: CaRotation },
 ): RouteExtension {
   const { cache, group, identities, registry, secrets, self, store } = state;
   const tokens = joinTokenStore(store, world, () => trust.servingCa.hash);
@@ -98,6 +105,7 @@ function serverOnlyRoutes(
     ...identities,
     secretKeys: () => secrets.ring.file,
     limiter: new FailureLimiter(world.clock),
+    clusterVersion: async () => (await upgrades.record.state('local')).clusterVersion,
     cluster: clusterDirectory(state, dataDirectory.settings, self),
     clock: world.clock,
   });
@@ -105,6 +113,7 @@ function serverOnlyRoutes(
     open(app) {
       joinRoutes(app, { service, servingCa: () => trust.servingCa });
       streamRoute(app, { authenticate, exchange });
+      packageRoute(app, upgrades, authenticate);
       volumeCopyRoute(app, { authenticate, openStream, store });
     },
     guarded(app, server) {
@@ -127,6 +136,7 @@ function serverOnlyRoutes(
       nodeRemovalRoutes(app, { registry, ...identities });
       memberRoutes(app, { group, self, store, ...identities });
       snapshotRoutes(app, { group });
+      upgradeRoutes(app, upgrades);
       backupRoutes(app, { ...server, context: backups });
     },
   };

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Cidr, cidrContains, parseCidr } from '@berth/api';
 import { readStoppedMember, type Store } from '@berth/store';
+import { ownBuild } from '@berth/upgrade';
 import { messageOf, type World } from '@berth/world';
 import type { Logger } from 'pino';
 import {
@@ -50,7 +51,8 @@ export interface ServerDataDirectory {
 }
 
 interface ServerFile {
-  readonly version: 1;
+  /** The cluster version. Earlier releases refuse any value but 1, before they open the store. */
+  readonly version: number;
   readonly name: string;
   readonly origin: 'founded' | 'joined';
   readonly settings: ClusterSettings;
@@ -114,7 +116,7 @@ function parseServerFile(text: string): ServerFile | undefined {
   if (typeof file?.version !== 'number') return undefined;
   const isWhole =
     typeof file.name === 'string' && settingNames.every((name) => typeof file.settings?.[name] === 'string');
-  return isWhole || file.version !== 1 ? (file as ServerFile) : undefined;
+  return isWhole || file.version > ownBuild().clusterVersionMax ? (file as ServerFile) : undefined;
 }
 
 /** Throws when the store belongs to a cluster with other networks or another domain than this server has. */
@@ -141,8 +143,17 @@ export async function setAsideDifferingHome(
   { settings }: StoredSettings,
 ): Promise<string | undefined> {
   const file = parseServerFile((await readFileIfPresent(serverFilePath(dataDir))) ?? '');
-  if (file?.version !== 1 || differingSetting(file.settings, settings) === undefined) return undefined;
+  if (file === undefined || file.version > ownBuild().clusterVersionMax) return undefined;
+  // The restored store may have a lower cluster version. The next start raises the version again if it has not.
+  await writeDirectoryVersion(dataDir, 1);
+  if (differingSetting(file.settings, settings) === undefined) return undefined;
   return await setAside(serverFilePath(dataDir), 'replaced');
+}
+
+/** Records the cluster version in `server.json`, so that builds that do not support it stop before they open the store. */
+export async function writeDirectoryVersion(dataDir: string, version: number): Promise<void> {
+  const file = parseServerFile((await readFileIfPresent(serverFilePath(dataDir))) ?? '');
+  if (file !== undefined && file.version !== version) await writeServerFile(dataDir, { ...file, version });
 }
 
 /** Whether a server has bootstrapped or joined a cluster with this data directory. */
@@ -152,8 +163,10 @@ export function isInitializedDataDirectory(dataDir: string): boolean {
 
 async function reopen(options: ServerDataDirectoryOptions, file: ServerFile): Promise<ServerDataDirectory> {
   const { dataDir, name, settings, world } = options;
-  if (file.version !== 1)
-    throw new Error(`${serverFilePath(dataDir)} has version ${file.version}: it was written by a newer Berth`);
+  if (file.version > ownBuild().clusterVersionMax)
+    throw new Error(
+      `${serverFilePath(dataDir)} has version ${file.version}: it was written by a newer Berth; install the version of the other servers, or restore a snapshot from before "berth upgrade finalize"`,
+    );
   if (file.name !== name)
     throw new Error(
       `${dataDir} belongs to server ${file.name}, not to ${name}: a server keeps its name and its data directory`,

@@ -1,5 +1,6 @@
 import { request } from 'node:https';
 import type { PeerCertificate } from 'node:tls';
+import { ownBuild } from '@berth/upgrade';
 import { serverIdentityError } from '../authn/grpc-credentials.ts';
 import { certificateHash } from '../pki/certificate-authority.ts';
 import { createCertificateRequest, generateKeyPair, type KeyPairPem } from '../pki/x509.ts';
@@ -53,7 +54,14 @@ export async function joinCluster(options: JoinClusterOptions): Promise<Joined> 
     token: options.token.trim(),
     name,
     certificateRequest: await createCertificateRequest(keys, name),
-    ...(server === undefined ? {} : { server, readsEncryptedSecrets: true, readsRevisionGaps: true }),
+    ...(server === undefined
+      ? {}
+      : {
+          server,
+          readsEncryptedSecrets: true,
+          readsRevisionGaps: true,
+          clusterVersionMax: ownBuild().clusterVersionMax,
+        }),
   });
   const response = await exchange(new URL('/berth/v1/join', base), {
     method: 'POST',

@@ -23,6 +23,8 @@ export interface JoinRequest {
   readonly readsEncryptedSecrets?: true;
   /** Set by a server that can read a history in which a restore has skipped revisions. */
   readonly readsRevisionGaps?: true;
+  /** The highest cluster version that a server supports. Absent means 1. */
+  readonly clusterVersionMax?: number;
 }
 
 export interface ServerEntry {
@@ -80,7 +82,9 @@ export function parseJoinRequest(body: unknown): Parsed<JoinRequest> {
   if ('error' in server) return server;
   const reads = fields['readsEncryptedSecrets'] === true ? { readsEncryptedSecrets: true as const } : {};
   const gaps = fields['readsRevisionGaps'] === true ? { readsRevisionGaps: true as const } : {};
-  return { value: { token, name, certificateRequest, server: server.value, ...reads, ...gaps } };
+  const { clusterVersionMax } = fields;
+  const versions = typeof clusterVersionMax === 'number' ? { clusterVersionMax } : {};
+  return { value: { token, name, certificateRequest, server: server.value, ...reads, ...gaps, ...versions } };
 }
 
 export function parseRenewRequest(body: unknown): Parsed<string> {

@@ -58,6 +58,8 @@ export interface JoinServiceOptions {
   readonly clock: Clock;
   /** The encryption keys for Secrets, which joining servers receive. */
   secretKeys(): KeyRingFile;
+  /** Default: 1. */
+  clusterVersion?(): Promise<number>;
 }
 
 /** How long after its expiry a certificate may still be renewed, because a machine may have been offline. */
@@ -120,7 +122,10 @@ export class JoinService {
     const verdict = await this.#options.tokens.verify(token);
     if (verdict.kind === 'rejected') return rejected('Unauthorized', verdict.message);
     const mismatch =
-      roleMismatch(verdict.token, request) ?? this.#encryptionSupportError(request) ?? this.#gapSupportError(request);
+      roleMismatch(verdict.token, request) ??
+      this.#encryptionSupportError(request) ??
+      this.#gapSupportError(request) ??
+      (await this.#clusterVersionError(request));
     if (mismatch !== undefined) return rejected('Forbidden', mismatch);
     const key = await requestedKey(request.certificateRequest);
     if (typeof key !== 'string') return key;
@@ -140,6 +145,12 @@ export class JoinService {
     if (server === undefined || readsRevisionGaps === true || this.#options.cluster.hasRevisionGap?.() !== true)
       return undefined;
     return 'this cluster was restored or recovered recently, and this version of Berth cannot read its history: install the version of the other servers';
+  }
+
+  async #clusterVersionError({ clusterVersionMax = 1, server }: JoinRequest): Promise<string | undefined> {
+    const version = server === undefined ? 1 : ((await this.#options.clusterVersion?.()) ?? 1);
+    if (version <= clusterVersionMax) return undefined;
+    return `the cluster was finalized at cluster version ${version}, and this version of Berth supports at most ${clusterVersionMax}: install the version of the other servers ("berth version" shows it)`;
   }
 
   async #admit(request: JoinRequest, publicKeyPem: string): Promise<JoinOutcome> {

@@ -2,3 +2,6 @@
 export const regionLabel = 'topology.kubernetes.io/region';
 export const zoneLabel = 'topology.kubernetes.io/zone';
 export const hostnameLabel = 'kubernetes.io/hostname';
+
+/** On a Node: the version and the commit of its agent. `kubeletVersion` is the Kubernetes version. */
+export const buildVersionAnnotation = 'berth.dev/version';

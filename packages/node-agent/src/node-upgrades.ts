@@ -1,0 +1,58 @@
+import {
+  BuildDirectory,
+  downloadPackage,
+  hostReboot,
+  MachineTasks,
+  ownBuild,
+  ownProcess,
+  upgradeSection,
+} from '@berth/upgrade';
+import type { World } from '@berth/world';
+import type { AgentOptions } from './agent-options.ts';
+import type { NodeIdentity } from './identity/node-identity.ts';
+import { checkServerCertificate } from './identity/server-certificate.ts';
+import type { Log } from './logging/log.ts';
+import type { KnownServers } from './session/known-servers.ts';
+import type { NodeSections } from './session/node-sections.ts';
+
+export interface NodeUpgradeOptions {
+  readonly sections: NodeSections;
+  readonly servers: KnownServers;
+  readonly world: World;
+  readonly log: Log;
+  identity(): NodeIdentity;
+  notReady(): readonly string[];
+}
+
+/** Reports the agent's build, and runs the upgrade and reboot tasks that the servers send. */
+export function openNodeUpgrades(
+  options: AgentOptions,
+  { identity, log, notReady, sections, servers, world }: NodeUpgradeOptions,
+): Disposable {
+  const stack = new DisposableStack();
+  const directory = new BuildDirectory(options.dataDir);
+  const own = ownProcess();
+  const tasks = new MachineTasks({
+    ...{ role: 'agent', build: ownBuild(), directory, notReady, world },
+    process: { ...own, isInContainer: own.isInContainer || options.machinePid !== undefined },
+    reboot: hostReboot(options.reboot ?? {}),
+    download(digest, signal) {
+      const { caCertificate: ca, certificate: cert, privateKey: key } = identity();
+      const addresses = servers.list.current.map(({ apiAddress }) => apiAddress);
+      return downloadPackage(
+        { addresses, tls: { ca, cert, key, checkServerIdentity: (_host, peer) => checkServerCertificate(peer) } },
+        digest,
+        directory.packagePath(digest),
+        signal,
+      );
+    },
+    onReport(report) {
+      const { task } = report;
+      if (task !== undefined) log.info({ state: task.state, detail: task.message }, 'running an upgrade or a reboot');
+      sections.report(upgradeSection, report);
+    },
+  });
+  stack.use(tasks);
+  stack.use(sections.subscribe(upgradeSection, (entries) => tasks.assign(entries.get('task'))));
+  return stack;
+}
