@@ -1,4 +1,4 @@
-import { formatAge } from '@berth/api';
+import { formatDuration } from '@berth/api';
 import type { Build } from './build.ts';
 import { isUnfinished, type Machine, type UpgradeStatus } from './upgrade-state.ts';
 
@@ -116,7 +116,7 @@ function safetyFindings({ backupAgeMs, hasSnapshots, machines, problems, upgrade
       message: `the upgrade to ${upgrade?.build.version} has not finished: wait for it, or run "berth upgrade cancel"`,
     });
   if (backupAgeMs === undefined) warn('the cluster has no completed backup, and a snapshot does not contain volumes');
-  else if (backupAgeMs > backupAgeMsMax) warn(`the newest backup of the cluster is ${formatAge(backupAgeMs)} old`);
+  else if (backupAgeMs > backupAgeMsMax) warn(`the newest backup of the cluster is ${formatDuration(backupAgeMs)} old`);
   if (!hasSnapshots) warn('the store is etcd, so no snapshot is taken: save one with etcdctl');
   else if (machines.filter(({ role }) => role === 'server').length < 3)
     warn('with fewer than three servers, the API is unavailable while a server restarts');

@@ -8,6 +8,8 @@ import { MachineTasks } from '../src/machine-tasks.ts';
 import { ownProcess } from '../src/own-process.ts';
 import { savePackage } from '../src/package-file.ts';
 
+// This file is outside the installation under test, whose entry point is `packages/cli/lib/main.js`.
+process.env['BERTH_SELECTED_BUILD'] ??= join(process.argv[1] ?? '', '../../../..');
 const dataDir = process.argv.at(-1) ?? '';
 const directory = new BuildDirectory(dataDir);
 const tasks = new MachineTasks({
