@@ -87,8 +87,9 @@ for (const directory of ownPackages()) {
     }
     // Types are replaced by spaces, so that lines and columns in stack traces match the source.
     const code = stripTypeScriptTypes(readFileSync(path, 'utf8')).replaceAll(
-      /'(@berth\/[a-z-]+|\.\.?\/[^'\n]+\.ts)'/g,
-      (_, name) => `'${builtName(name, directory, file)}'`,
+      // Generated files use double quotes.
+      /(['"])(@berth\/[a-z-]+|\.\.?\/[^'"\n]+\.ts)\1/g,
+      (_, quote, name) => `${quote}${builtName(name, directory, file)}${quote}`,
     );
     writeFileSync(join(target, file.replace(/\.ts$/, '.js')), code);
   }
