@@ -65,6 +65,13 @@ const deployments = '/apis/apps/v1/namespaces/default/deployments';
 const containers = [{ name: 'app', image: 'app:1' }];
 const boundPod = { metadata: { name: 'web' }, spec: { nodeName: 'n1', containers } };
 
+const berth = '/apis/berth.dev/v1/namespaces/default';
+const claimSpec = { storageClassName: '', accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
+
+function claim(annotations: object): object {
+  return { metadata: { name: 'data', annotations }, spec: claimSpec };
+}
+
 function deployment(spec: object = {}, annotations: object = {}): object {
   const labels = { app: 'web' };
   const template = { metadata: { labels }, spec: { containers } };
@@ -300,6 +307,41 @@ const provocations = {
     async (fixture) => {
       await report(fixture, 'deploy/web', { state: 'Healthy', whenExpired: 'Warn' });
       fixture.machine.aheadMs = 120_000;
+    },
+  ],
+  BackupFailed: [
+    /^! \w+ backup default\/nightly.*absent/,
+    (fixture) => fixture.create(`${berth}/backups`, { metadata: { name: 'nightly' }, spec: { target: 'absent' } }),
+  ],
+  BackupOverdue: [
+    /^! Warning backupschedule default\/daily.*no backup has completed yet/,
+    async (fixture) => {
+      await fixture.create(`${berth}/backupschedules`, {
+        metadata: { name: 'daily' },
+        spec: { target: 'absent', schedule: '@daily', keep: { last: 1 } },
+      });
+      fixture.machine.aheadMs = 3 * dayMs;
+    },
+  ],
+  VolumeRestoreFailed: [
+    /^! Warning persistentvolumeclaim default\/data.*the repository is damaged/,
+    (fixture) =>
+      fixture.create(
+        `${core}/persistentvolumeclaims`,
+        claim({ 'berth.dev/restore-error': 'the repository is damaged' }),
+      ),
+  ],
+  StandbyStale: [
+    /^! Warning persistentvolumeclaim default\/data.*has no standby copy/,
+    async (fixture) => {
+      const spec = {
+        ...claimSpec,
+        resources: undefined,
+        capacity: { storage: '1Gi' },
+        nfs: { server: 'nfs.example', path: '/' },
+      };
+      await fixture.create('/api/v1/persistentvolumes', { metadata: { name: 'shared' }, spec });
+      await fixture.create(`${core}/persistentvolumeclaims`, claim({ 'berth.dev/standby-interval': '1m' }));
     },
   ],
 } satisfies Partial<Record<ProblemCode, readonly [RegExp, (fixture: Fixture) => unknown]>>;
