@@ -222,7 +222,7 @@ describe('a team with the role admin in its namespace', () => {
     expect(open.filter((answer) => !/^GET \S*\/clustertrustbundles\b/.test(answer))).toEqual([]);
   });
 
-  test('may use no non-resource path except those for identity and discovery', async () => {
+  test('may use no non-resource path except those for identity and discovery, and those that check access to each object', async () => {
     const own = routes.filter(({ url }) => !/^\/(api\/:version|apis\/:group\/:version)\/\*$|^\/api\/v1\//.test(url));
     const asked = own.map(({ method, url }) => ({ method, path: url.replaceAll(/:\w+|\*/g, 'x') }));
     expect(asked.length).toBeGreaterThan(30);
@@ -240,10 +240,14 @@ describe('a team with the role admin in its namespace', () => {
         "GET /apis/x 404",
         "GET /apis/x/x 404",
         "GET /berth/v1/ca 200",
+        "GET /berth/v1/export 200",
         "GET /berth/v1/health 200",
         "GET /berth/v1/history 200",
+        "GET /berth/v1/network/can-reach 400",
+        "GET /berth/v1/network/policies 200",
         "GET /berth/v1/session 200",
         "GET /berth/v1/streams/x 401",
+        "GET /berth/v1/volume-copies/x/x 401",
         "GET /dashboard 200",
         "GET /dashboard/x 404",
         "GET /healthz 200",
@@ -260,6 +264,7 @@ describe('a team with the role admin in its namespace', () => {
         "POST /berth/v1/certificates/renew 400",
         "POST /berth/v1/certificates/renew 401",
         "POST /berth/v1/join 400",
+        "POST /berth/v1/network/can-reach 400",
         "POST /berth/v1/session/links 201",
       ]
     `);
