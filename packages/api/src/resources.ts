@@ -23,6 +23,7 @@ export { job as jobs } from './batch/v1/job.ts';
 export { backup as backups } from './berth/v1/backup.ts';
 export { backupSchedule as backupSchedules } from './berth/v1/backup-schedule.ts';
 export { backupTarget as backupTargets } from './berth/v1/backup-target.ts';
+export { drill as drills } from './berth/v1/drill.ts';
 export { healthReport as healthReports } from './berth/v1/health-report.ts';
 export { certificateSigningRequest as certificateSigningRequests } from './certificates/v1/certificate-signing-request.ts';
 export { clusterTrustBundle as clusterTrustBundles } from './certificates/v1/cluster-trust-bundle.ts';

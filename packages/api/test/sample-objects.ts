@@ -100,6 +100,7 @@ const sampleBodies: Readonly<Record<string, object>> = {
   Backup: { spec: {} },
   BackupSchedule: { spec: { schedule: '0 3 * * *', keep: { daily: 7 } } },
   BackupTarget: { spec: { url: '/backups', secretName: 'backups' } },
+  Drill: { spec: { steps: [{ wait: '1s' }] } },
   HealthReport: { spec: { subject: { kind: 'Deployment', name: 'web' }, state: 'Warning' } },
   RuntimeClass: { handler: 'runc' },
   Service: { spec: { ports: [{ port: 80 }] } },

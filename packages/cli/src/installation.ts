@@ -17,6 +17,9 @@ export const defaultDevDirectory: string = join(isInstalled ? homedir() : instal
 
 const devOverride = process.env['BERTH_DEV_DIR'];
 
+/** The directory of the local cluster. */
+export const localClusterDirectory: string = resolve(devOverride || defaultDevDirectory);
+
 /** The kubeconfigs of running forks. They are beside the local cluster, whose removal must not affect them. */
 export const forksDirectory: string = devOverride
   ? `${resolve(devOverride)}-forks`

@@ -17,6 +17,8 @@ export { setAsideDifferingHome } from './composition/server-data-directory.ts';
 export { markerFileOf } from './composition/server-marker.ts';
 export { type OpenServerStore, type ServerStore, storeFolder } from './composition/server-store.ts';
 export { placeholderSigner, type Signer } from './composition/signer-port.ts';
+export type { DrillPorts } from './drill/cluster-driver.ts';
+export { DrillLoop } from './drill/drill-loop.ts';
 export { defaultGatewayLimits, silenceTickMs } from './gateway/gateway-limits.ts';
 export { LocalVolumeReports, mustRemove } from './gateway/local-volume-reports.ts';
 export { mergedNodeStatus } from './gateway/node-description.ts';

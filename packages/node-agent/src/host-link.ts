@@ -59,6 +59,11 @@ export function openHostLink({
     checkpoint: new Checkpoint(work.runtimeDir),
     health: () => watch.health,
     openTunnel: (request, client) => tunnels.open(request, client),
+    async killContainer(containerId) {
+      if (!containers.existing().some(({ id }) => id === containerId))
+        throw new Error(`this node has no container ${containerId}`);
+      await host.engine.signal(containerId, 'SIGKILL');
+    },
     assignment: {
       onNode: (node) => network.nodeChanged(node),
       onNetwork: (table) => network.cluster.offer(table),

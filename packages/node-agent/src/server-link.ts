@@ -5,6 +5,7 @@ import { nodeVersion } from './node/host-facts.ts';
 import { describedNode, type NodeFacts, type NodeHealth } from './node/node-status.ts';
 import type { NodeWork } from './node-work.ts';
 import type { CheckpointStore } from './session/checkpoint.ts';
+import { followDrills } from './session/drill-faults.ts';
 import { NodeAssignment, type NodeAssignmentOptions } from './session/node-assignment.ts';
 import type { ServerPayload, ServerSession } from './session/server-session.ts';
 import type { SessionClient } from './session/session-client.ts';
@@ -18,6 +19,8 @@ export interface LinkedMachine {
   readonly checkpoint: CheckpointStore;
   readonly assignment: Omit<NodeAssignmentOptions, 'podManager' | 'config' | 'checkpoint' | 'log' | 'onSynced'>;
   health(): NodeHealth;
+  /** Kills a container of a pod on this node. A machine without it takes no part in drills. */
+  readonly killContainer?: (containerId: string) => Promise<void>;
   openTunnel(request: agentV1.OpenTunnel, client: agentV1.AgentGatewayClient): void;
 }
 
@@ -92,6 +95,8 @@ export function openServerLink(options: ServerLinkOptions): AsyncDisposable {
 
   const stack = new AsyncDisposableStack();
   stack.defer(() => checkpoint.idle());
+  const { killContainer: kill } = machine;
+  if (kill !== undefined) stack.use(followDrills({ sections: work.sections, session, kill, world, log }));
   stack.use(session).start({
     onUnreachable,
     onCaBundle,

@@ -53,6 +53,19 @@ export function judge(
   return { checks: results, findings: findings.filter((finding) => !isRepeated(finding)) };
 }
 
+/** The first failure that no later recovery can undo, because an outage is already longer than its limit. */
+export function exceededLimit(checks: readonly Check[], measured: Measurements, limits: Limits): Finding | undefined {
+  const ended = <T extends OutageSummary>({ openSinceMs: _openSinceMs, ...outage }: T) => outage;
+  const optimistic = {
+    ...measured,
+    workloads: measured.workloads.map((workload) => ({ ...ended(workload), pending: [] })),
+    services: measured.services.map(ended),
+    budgets: measured.budgets.map(ended),
+    quorum: ended(measured.quorum),
+  };
+  return judge(checks, optimistic, limits).findings.find(({ severity }) => severity === 'failure');
+}
+
 type Judge = (check: Check, measured: Measurements, applies: (subject: OutageResult) => boolean) => readonly Judged[];
 
 const judges: Readonly<Record<Check['kind'], Judge>> = {

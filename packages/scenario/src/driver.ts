@@ -54,8 +54,11 @@ export interface Driver {
   wait(limitMs: number, isDone?: () => boolean): Promise<void>;
   /** Reports the existing objects before it resolves, in the order of `observedResources`, and then every change. */
   observe(listener: (observation: Observation) => void): Promise<Disposable>;
-  /** Rejects with a `ScenarioError` if the action names something that does not exist. */
-  perform(action: Action): Promise<Performed>;
+  /**
+   * Rejects with a `ScenarioError` if the action names something that does not exist. `forMs` is the time after which
+   * the scenario will heal the fault; without it, the fault lasts until the end.
+   */
+  perform(action: Action, forMs?: number): Promise<Performed>;
 }
 
 /** Stops a scenario. Its faults are healed, and its report has the grade F. */

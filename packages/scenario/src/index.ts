@@ -34,7 +34,10 @@ export {
   type Report,
   type WorkloadResult,
 } from './report.ts';
-export { type RunOptions, runScenario } from './run-scenario.ts';
+export { type BoundedScenario, drillCeilingKey, drillLabel, parseCeiling, withinCeiling } from './ceiling.ts';
+export { type DrainedNodes, Drains, isMovable } from './drains.ts';
+export { effectText, podFaultEffect, type RealTime, realQuietMs, runningContainerIds, waitInRealTime } from './real-time.ts';
+export { actionKindsOf, type RunOptions, runScenario } from './run-scenario.ts';
 export {
   type Action,
   type ApplyMode,

@@ -167,7 +167,7 @@ function readLimits(field: Field): Limits {
   };
 }
 
-function readNodeLimit(field: Field): number | string {
+export function readNodeLimit(field: Field): number | string {
   if (typeof field.value === 'number') return field.integer(0, 1_000_000);
   return /^(100|\d\d?)%$/.test(String(field.value)) ? field.text() : field.fail('a number or a percentage such as 35%');
 }

@@ -1,6 +1,6 @@
 import { unreachable, zoneLabel } from '@berth/api';
 import { actionOfFault, Chaos } from './chaos.ts';
-import { gradeOf, judge } from './checks.ts';
+import { exceededLimit, gradeOf, judge } from './checks.ts';
 import { type Driver, type Performed, ScenarioAborted, type StepEffect } from './driver.ts';
 import { ScenarioError } from './field-reader.ts';
 import { Observer } from './observer.ts';
@@ -12,12 +12,18 @@ export interface RunOptions {
   readonly settleLimitMs?: number;
   /** Leaves the lasting faults in place after the run. For a fork, which is discarded. */
   readonly keepsFaults?: boolean;
+  /** Aborts as soon as a check with the severity `failure` has exceeded its limit. */
+  readonly abortsOnFailedCheck?: boolean;
+  /** Further findings at the end, before the faults are healed. */
+  findings?(): readonly Finding[];
   /** Called for each effect as it happens. */
   onEffect?(effect: StepEffect, atMs: number): void;
 }
 
 /** How long chaos waits for the cluster to become healthy after a round. */
 const recoveryLimitMs = 300_000;
+/** How often the checks are applied during a run that aborts on a failed one. */
+const checkIntervalMs = 500;
 
 /**
  * Runs the steps, waits until the cluster has settled, and applies the checks. Rejects with a `ScenarioError` before the
@@ -38,7 +44,12 @@ export async function runScenario(driver: Driver, scenario: Scenario, options: R
   }
 }
 
-function actionKindsOf(step: Step): readonly Action['kind'][] {
+/** Converts a number or a percentage of the cluster's nodes to a number. */
+export function nodesAllowed(limit: number | string, nodeCount: number): number {
+  return typeof limit === 'number' ? limit : Math.floor((Number.parseInt(limit, 10) * nodeCount) / 100);
+}
+
+export function actionKindsOf(step: Step): readonly Action['kind'][] {
   if (step.kind === 'chaos') return step.faults.map((fault) => actionOfFault[fault]);
   return step.kind === 'action' ? [step.action.kind] : [];
 }
@@ -99,7 +110,7 @@ class ScenarioRun {
         own.push({ check: 'write', severity: 'failure', subject, message: `${subject}: ${detail}`, lasting: 1 });
     const measured = this.observer.measurements(this.#driver.nowMs());
     const judged = judge(checks, measured, limits);
-    const findings = [...own, ...judged.findings];
+    const findings = [...own, ...(this.#options.findings?.() ?? []), ...judged.findings];
     const durationMs = Math.round(this.#elapsedMs);
     return {
       effects: this.#effects,
@@ -121,7 +132,7 @@ class ScenarioRun {
   async #take(step: Step): Promise<void> {
     switch (step.kind) {
       case 'action': {
-        const fault = await this.#perform(step.action);
+        const fault = await this.#perform(step.action, step.forMs);
         if (step.forMs === undefined) return;
         await this.#wait(step.forMs);
         return await this.#heal(fault);
@@ -137,7 +148,7 @@ class ScenarioRun {
     }
   }
 
-  async #perform(action: Action): Promise<ActiveFault> {
+  async #perform(action: Action, forMs: number | undefined): Promise<ActiveFault> {
     const nodes = this.#nodesOf(action);
     const affected = new Set([...this.#affectedNodes(), ...nodes]).size;
     if (affected > this.#nodesMax())
@@ -145,7 +156,7 @@ class ScenarioRun {
         `the faults would affect ${counted(affected, 'node')}; limits.nodes allows ${this.#nodesMax()}`,
       );
     const atMs = this.#elapsedMs;
-    const fault = { performed: await this.#driver.perform(action), nodes };
+    const fault = { performed: await this.#driver.perform(action, forMs), nodes };
     if (fault.performed.heal !== undefined) this.#faults.add(fault);
     for (const effect of fault.performed.effects) this.#record(effect, atMs);
     return fault;
@@ -165,9 +176,22 @@ class ScenarioRun {
     this.#options.onEffect?.(effect, atMs);
   }
 
+  /** `Driver.wait`, with the checks applied meanwhile if a failed one aborts the run. */
+  async #watch(limitMs: number, isDone?: () => boolean): Promise<void> {
+    const driver = this.#driver;
+    if (this.#options.abortsOnFailedCheck !== true) return await driver.wait(limitMs, isDone);
+    const { checks, limits } = this.#scenario;
+    const endMs = this.#elapsedMs + limitMs;
+    do {
+      await driver.wait(Math.min(checkIntervalMs, endMs - this.#elapsedMs), isDone);
+      const failure = exceededLimit(checks, this.observer.measurements(driver.nowMs()), limits);
+      if (failure !== undefined) throw new ScenarioAborted(`the check ${failure.check} failed for ${failure.subject}`);
+    } while (this.#elapsedMs < endMs && isDone?.() !== true);
+  }
+
   async #wait(durationMs: number): Promise<void> {
     const remainingMs = this.#remainingMs;
-    await this.#driver.wait(Math.max(0, Math.min(durationMs, remainingMs)));
+    await this.#watch(Math.max(0, Math.min(durationMs, remainingMs)));
     if (durationMs > remainingMs)
       throw new ScenarioAborted(
         `the steps take longer than limits.duration (${durationText(this.#scenario.limits.durationMs ?? 0)})`,
@@ -184,7 +208,7 @@ class ScenarioRun {
     const quietInMs = (): number => Math.max(this.observer.changedMs, this.#actedMs) + driver.quietMs - this.#elapsedMs;
     const isHealthy = (): boolean => this.#isHealthy() && driver.isBusy?.() !== true;
     while (this.#elapsedMs < endMs && !(quietInMs() <= 0 && isHealthy()))
-      await driver.wait(Math.min(endMs - this.#elapsedMs, Math.max(1_000, quietInMs())));
+      await this.#watch(Math.min(endMs - this.#elapsedMs, Math.max(1_000, quietInMs())));
     return quietInMs() <= 0;
   }
 
@@ -199,10 +223,10 @@ class ScenarioRun {
       const { namespaces } = this.#scenario.limits;
       const scope = { namespaces, nodes: nodes.sort(), nodesMax: this.#nodesMax() - affected.size };
       const faults: ActiveFault[] = [];
-      for (const action of this.#chaos.round(step, this.observer, scope)) faults.push(await this.#perform(action));
+      for (const action of this.#chaos.round(step, this.observer, scope)) faults.push(await this.#perform(action, step.everyMs));
       await this.#wait(step.everyMs);
       for (const fault of faults) await this.#heal(fault);
-      await driver.wait(Math.max(0, Math.min(recoveryLimitMs, this.#remainingMs)), () => this.#isHealthy());
+      await this.#watch(Math.max(0, Math.min(recoveryLimitMs, this.#remainingMs)), () => this.#isHealthy());
       if (!this.#isHealthy()) throw new ScenarioAborted('the cluster did not become healthy after a round of chaos');
     }
   }
@@ -224,9 +248,6 @@ class ScenarioRun {
   }
 
   #nodesMax(): number {
-    const { nodes = Number.POSITIVE_INFINITY } = this.#scenario.limits;
-    return typeof nodes === 'number'
-      ? nodes
-      : Math.floor((Number.parseInt(nodes, 10) * this.observer.nodes.size) / 100);
+    return nodesAllowed(this.#scenario.limits.nodes ?? Number.POSITIVE_INFINITY, this.observer.nodes.size);
   }
 }

@@ -88,6 +88,7 @@ const podRules: readonly AnnotationRule[] = [
     oneOf('OnFailure'),
     'The container counts as complete and ready once it has exited with code 0.',
   ),
+  state('berth.dev/cordoned-by-drill', ['Node'], 'The UID of the drill that has cordoned the node.'),
   option(
     'berth.dev/depends-on',
     pod,

@@ -11,6 +11,7 @@ import type { GetOptions } from './get-options.ts';
 import { historyCommands } from './history-commands.ts';
 import type { LogsOptions } from './logs.ts';
 import { placementCommands } from './placement-commands.ts';
+import { drillCommand } from './drill-command.ts';
 import { planCommands } from './plan-commands.ts';
 import type { StatusOptions } from './status.ts';
 import { streamCommands } from './stream-commands.ts';
@@ -31,6 +32,7 @@ export function objectCommands(berth: Command, commands: ObjectCommands): void {
   placementCommands(berth, commands);
   addWriting(berth, commands);
   planCommands(berth, commands);
+  drillCommand(berth.command('drill'), commands);
 }
 
 function addReading(berth: Command, { terminal, withClient, world }: ObjectCommands): void {

@@ -1,3 +1,5 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import type { World } from '@berth/world';
 import type { ApiClient } from '../client/api-client.ts';
 import { signal, terminate } from '../machine/launched-process.ts';
@@ -33,9 +35,10 @@ import {
 import { buildHelloImage, deployHello, helloIngressUrl, helloUrl } from './demo/deploy-hello.ts';
 import type { Fleet, LinkQuality, RouterSettings } from './fleet.ts';
 import { blocksInUse, type ClusterNetworks, freeNetworks } from './free-networks.ts';
+import { hostEngineSocket, killOneContainer } from './host-engine.ts';
 import { isolatedFleet } from './isolated/isolated-fleet.ts';
 import { localFleet } from './local-fleet.ts';
-import { expectNetworksFree, freeNumber, isolatedClusters, networksOf, plainClusters } from './machine-footprint.ts';
+import { expectNetworksFree, footprintOf, freeNumber, isolatedClusters, networksOf, plainClusters } from './machine-footprint.ts';
 
 const stopGraceMs = 5_000;
 
@@ -204,6 +207,24 @@ export async function freeze(context: DevContext, name: string, wanted: 'frozen'
     await fleet.thaw(host);
     if (stops) signal(launched, 'SIGCONT');
   }
+}
+
+/** Suspends or resumes only a host's Berth process. Its containers keep running. */
+export async function silence(context: DevContext, name: string, wanted: 'silent' | 'running'): Promise<void> {
+  await using _ = await clusterLock(context);
+  const { state } = locate(context, name);
+  const launched = runningProcess(state, name);
+  if (launched === undefined) return;
+  signal(launched, wanted === 'silent' ? 'SIGSTOP' : 'SIGCONT');
+  // On an isolated host, the parent has stopped itself with its child.
+  const [, parent] = /^PPid:\s*([1-9]\d*)$/m.exec(readFileSync(`/proc/${launched.pid}/status`, 'utf8')) ?? [];
+  if (wanted === 'running' && state.plan.isolated && parent !== undefined) process.kill(Number(parent), 'SIGCONT');
+}
+
+export async function killContainer(context: DevContext, nodeName: string, containerId: string): Promise<void> {
+  const { plan } = locate(context, nodeName).state;
+  const socket = plan.isolated ? join(footprintOf(plan).runDirectory, nodeName, 'docker.sock') : hostEngineSocket();
+  await killOneContainer(socket, containerId);
 }
 
 export async function link(context: DevContext, from: number, to: number, quality: LinkQuality): Promise<void> {

@@ -34,6 +34,10 @@ export async function eachContainer(
   );
 }
 
+export async function killOneContainer(socketPath: string, containerId: string): Promise<void> {
+  await new Docker({ socketPath }).getContainer(containerId).kill().catch(unlessSettled);
+}
+
 /** The label on every image that Berth builds. Its value is the purpose: `sandbox`, `demo` or `elevation`. */
 export const imageLabel = 'berth.dev/image';
 

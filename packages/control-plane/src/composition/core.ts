@@ -23,6 +23,7 @@ import { loadBalancerPorts, serviceAddressOwners } from '../authz/service-addres
 import { serverList } from '../cluster/server-list.ts';
 import { conversionWebhook } from '../custom-resources/conversion-webhook.ts';
 import { serveDefinitions } from '../custom-resources/served-definitions.ts';
+import { drillAdmission } from '../drill/drill-admission.ts';
 import { dnsSettingsAdmission } from '../gateway/dns-settings.ts';
 import { AdmissionFailures } from '../health/admission-failures.ts';
 import { healthReportTimes } from '../health/health-report-times.ts';
@@ -113,6 +114,7 @@ export function openCore(store: Store, world: World, ports: CorePorts): Core & A
       certificateRequests({ authorize, issuer: signer.issuer, registrar: signer.registrar, world }),
       podCertificates({ authorize, world }),
       trustBundles(authorize),
+      drillAdmission({ cache, authorize, newest }),
       serviceAddressOwners({ cache, newest, authorize, servers: () => serverList(store, self), podCidr, serviceCidr }),
       dnsSettingsAdmission(clusterDomain),
       policyWarnings,

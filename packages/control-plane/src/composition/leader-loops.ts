@@ -3,6 +3,7 @@ import { CertificateManager } from '../acme/certificate-manager.ts';
 import { whileLeader } from '../loops/while-leader.ts';
 import { startCoreLoops } from './core-loops.ts';
 import type { ServerContext } from './server-context.ts';
+import { startDrills } from './server-drills.ts';
 import type { ServerNodes } from './server-nodes.ts';
 import type { ServerState } from './server-state.ts';
 
@@ -37,6 +38,8 @@ export function startLeaderLoops(context: ServerContext, state: ServerState, nod
     tasks.use(whileLeader(store, (fence) => new CertificateManager({ ...acme, fence })));
     return tasks;
   };
+  // A running drill must outlast a restart of the other tasks.
+  const drills = startDrills(state, nodes);
   let loops = start();
   let last = trust.trusted;
   const following = trust.onChange(async () => {
@@ -48,6 +51,7 @@ export function startLeaderLoops(context: ServerContext, state: ServerState, nod
   return {
     async [Symbol.asyncDispose]() {
       following[Symbol.dispose]();
+      await drills[Symbol.asyncDispose]();
       await loops[Symbol.asyncDispose]();
     },
   };

@@ -1,3 +1,4 @@
+import { drillProvider } from '../drill/drill-provider.ts';
 import { routeInputs, routeTable } from '@berth/controllers';
 import { proxyProvider } from '../ingress/proxy-provider.ts';
 import { overlayProvider } from '../overlay/overlay-provider.ts';
@@ -13,4 +14,5 @@ export const sectionProviders: readonly OpenSectionProvider[] = [
   ({ cache }) => new PolicyProvider(cache),
   volumeTaskProvider,
   proxyProvider({ routeTable, routeInputs }),
+  drillProvider,
 ];

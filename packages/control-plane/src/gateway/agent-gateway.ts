@@ -18,7 +18,7 @@ import { isMarkedLost } from './pod-status-merge.ts';
 import { PodStatusWriter } from './pod-status-writer.ts';
 import { endWithStatus } from './rpc-caller.ts';
 import { ServerRoster } from './server-roster.ts';
-import { admitAgent, type Rejected } from './session-admission.ts';
+import { admitAgent, isSilenced, type Rejected } from './session-admission.ts';
 import { TunnelBroker, type TunnelCall, unreachable } from './tunnel-broker.ts';
 
 export interface AgentGatewayOptions extends NodeFeedsOptions {
@@ -197,6 +197,7 @@ export class AgentGateway implements AsyncDisposable {
     // Not logged, because agents retry constantly during quorum loss.
     if (impairment !== undefined && hello.hasSession === true)
       return endWithStatus(call, status.UNAVAILABLE, impairment);
+    if (isSilenced(hello, cache)) return endWithStatus(call, status.UNAVAILABLE, 'a drill has silenced this node');
     let confirmed = 0;
     const session: AgentSession = new AgentSession({
       call,

@@ -1,4 +1,5 @@
-import type { Node } from '@berth/api';
+import { activeDrillFaults, type Node, resources } from '@berth/api';
+import type { ObjectCache } from '@berth/registry';
 import type { agentV1, serverV1 } from '@berth/wire';
 import type { World } from '@berth/world';
 import { status } from '@grpc/grpc-js';
@@ -29,6 +30,12 @@ export interface AdmissionOptions {
 const protocolVersion = 1;
 /** Limited because the IDs of all nodes are sent to the other servers in one message. */
 const processIdLengthMax = 64;
+
+/** Whether the agent says that a drill silences it, and that fault is still active. */
+export function isSilenced({ silencedBy }: agentV1.Hello, cache: Pick<ObjectCache, 'of'>): boolean {
+  if (silencedBy === undefined) return false;
+  return activeDrillFaults(cache.of(resources.drills).list()).some(({ id }) => id === silencedBy);
+}
 
 /**
  * Identifies the caller by its already verified certificate and validates its hello. The stream is left paused, so that

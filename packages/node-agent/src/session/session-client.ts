@@ -27,6 +27,9 @@ const shortMs = 2000;
 const connectMsMin = 1000;
 const connectMsMax = 8000;
 
+/** A silenced agent first asks for a session after this time, by which all servers know the fault. */
+const silenceMsMin = 1000;
+
 /**
  * With an impaired server, the command line's servers are tried only after this many rounds. Elections finish sooner.
  */
@@ -94,6 +97,8 @@ export class SessionClient implements AsyncDisposable {
   /** The addresses of servers for which an expired or not yet valid certificate was already logged. */
   readonly #outOfDate = new Set<string>();
   #startedMs = 0;
+  /** The id of the drill's fault that silences this agent. */
+  #silencedBy: string | undefined;
 
   constructor(options: SessionClientOptions) {
     this.#options = options;
@@ -133,6 +138,18 @@ export class SessionClient implements AsyncDisposable {
   /** Address of the server that holds our session. */
   get server(): string | undefined {
     return this.#current?.session.address;
+  }
+
+  /** Ends the session for a drill. Servers reject a new one until the drill or this agent ends the silence. */
+  silence(faultId: string, isSilent: boolean): void {
+    if (isSilent) {
+      this.#silencedBy = faultId;
+      this.#backoffMs = silenceMsMin;
+      this.#current?.session.close();
+    } else if (this.#silencedBy === faultId) {
+      this.#silencedBy = undefined;
+      this.#changed();
+    }
   }
 
   /** Sends queued reports until the connection applies backpressure. */
@@ -245,6 +262,7 @@ export class SessionClient implements AsyncDisposable {
       hello: {
         ...handlers.hello(),
         hasSession,
+        ...(this.#silencedBy === undefined ? {} : { silencedBy: this.#silencedBy }),
         processAgeMs: Math.round(world.clock.monotonicMs() - this.#startedMs),
         wasWelcomed: this.#wasWelcomed,
         isDuplicate: this.#rejection !== undefined,
@@ -299,6 +317,7 @@ export class SessionClient implements AsyncDisposable {
     }
     const { log, reports, world } = this.#options;
     this.#isRemoved = false;
+    this.#silencedBy = undefined;
     this.#wasWelcomed = true;
     this.#outOfDate.clear();
     this.#opening = undefined;

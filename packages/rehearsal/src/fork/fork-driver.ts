@@ -3,6 +3,8 @@ import { defaultTimings } from '@berth/controllers';
 import {
   type Action,
   counted,
+  Drains,
+  podFaultEffect,
   type Driver,
   type Finding,
   type Observation,
@@ -12,7 +14,7 @@ import {
   type StepEffect,
   type Target,
 } from '@berth/scenario';
-import { Drain } from './drain.ts';
+import { drainedNodes } from './drain.ts';
 import type { Fork } from './fork.ts';
 import { addNodeLike, type Machines, machinesOf, modelContext, setPower } from './machines.ts';
 import { ObjectWrites } from './object-writes.ts';
@@ -27,7 +29,7 @@ export class ForkDriver implements Driver {
   readonly objects: ObjectWrites;
   readonly #fork: Fork;
   readonly #listeners = new Set<(observation: Observation) => void>();
-  readonly #drains: { readonly subject: string; readonly drain: Drain }[] = [];
+  readonly #drains = new Drains();
 
   /** `namespace` is for objects that name none. */
   constructor(fork: Fork, namespace = 'default') {
@@ -40,12 +42,7 @@ export class ForkDriver implements Driver {
 
   /** The drains that have not finished. */
   get findings(): readonly Finding[] {
-    return this.#drains.flatMap(({ drain: { rejection, remaining }, subject }): readonly Finding[] => {
-      const message = `${subject} still has ${counted(remaining.length, 'pod')}${rejection === '' ? '' : `: ${rejection}`}`;
-      return remaining.length === 0
-        ? []
-        : [{ check: 'write', severity: 'failure', subject, message, lasting: remaining.length }];
-    });
+    return this.#drains.findings;
   }
 
   unsupported(kind: Action['kind']): string | undefined {
@@ -57,7 +54,7 @@ export class ForkDriver implements Driver {
   }
 
   isBusy(): boolean {
-    return this.#drains.some(({ drain }) => drain.remaining.length > 0);
+    return this.#drains.isBusy;
   }
 
   nowMs(): number {
@@ -140,15 +137,8 @@ export class ForkDriver implements Driver {
 
   async #drain(target: Target): Promise<Performed> {
     const { nodes } = machinesOf(this.#fork, target);
-    const drain = new Drain(
-      this.#fork,
-      nodes.map(({ name }) => name),
-    );
-    const subject = `${target.kind} ${target.name}`;
-    const detail = this.#sizeOf({ nodes, servers: [] });
-    this.#drains.push({ subject: `the drained ${subject}`, drain });
-    await drain.start();
-    return { effects: [{ kind: 'fault', subject: `${subject} drained`, detail }], heal: () => drain.cancel() };
+    const names = nodes.map(({ name }) => name);
+    return await this.#drains.start(target, this.#sizeOf({ nodes, servers: [] }), drainedNodes(this.#fork, names));
   }
 
   /** Healing restores only the machines that this fault took down. */
@@ -196,8 +186,7 @@ export class ForkDriver implements Driver {
         .get(pod.spec.nodeName ?? '')
         ?.pods.get(pod.metadata.uid)
         ?.restart();
-    const subject = `pod/${namespace}/${name} ${kind === 'deletePod' ? 'deleted' : 'killed'}`;
-    return { effects: [{ kind: 'fault', subject, detail: `on ${pod.spec.nodeName ?? 'no node'}` }] };
+    return { effects: [podFaultEffect(kind, pod)] };
   }
 
   #sizeOf({ nodes, servers }: Machines): string {

@@ -148,7 +148,14 @@ export interface Hello {
     | boolean
     | undefined;
   /** Absent from older agents. They get no sections, and only complete network tables. */
-  features?: AgentFeatures | undefined;
+  features?:
+    | AgentFeatures
+    | undefined;
+  /**
+   * The id of a drill's fault that silences the agent. The server returns UNAVAILABLE while that fault is active, so an
+   * aborted drill ends the silence. The agent omits the field after the fault's deadline.
+   */
+  silencedBy?: string | undefined;
 }
 
 export interface AgentFeatures {
@@ -1331,6 +1338,7 @@ function createBaseHello(): Hello {
     wasWelcomed: undefined,
     isDuplicate: undefined,
     features: undefined,
+    silencedBy: undefined,
   };
 }
 
@@ -1371,6 +1379,9 @@ export const Hello: MessageFns<Hello> = {
     }
     if (message.features !== undefined) {
       AgentFeatures.encode(message.features, writer.uint32(162).fork()).join();
+    }
+    if (message.silencedBy !== undefined) {
+      writer.uint32(882).string(message.silencedBy);
     }
     return writer;
   },
@@ -1482,6 +1493,14 @@ export const Hello: MessageFns<Hello> = {
             }
 
             message.features = AgentFeatures.decode(reader, reader.uint32());
+            continue;
+          }
+          case 110: {
+            if (tag !== 882) {
+              break;
+            }
+
+            message.silencedBy = reader.string();
             continue;
           }
         }

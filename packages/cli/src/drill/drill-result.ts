@@ -1,0 +1,69 @@
+import { type Check, type CheckResult, durationText, type Grade, type Report, type WorkloadResult } from '@berth/scenario';
+import { findingLines } from '../plan/plan-text.ts';
+import { formatTable } from '../terminal/table.ts';
+import type { Terminal } from '../terminal/terminal.ts';
+
+export type DrillTarget = 'fork' | 'local' | 'cluster';
+
+/** The output of `berth drill -o json`. */
+export interface DrillResult {
+  readonly name: string;
+  readonly on: DrillTarget;
+  /** That of the measurement, or on a fork that of the prediction. */
+  readonly grade: Grade;
+  readonly predicted: Report;
+  /** Absent on a fork. */
+  readonly measured?: Report;
+}
+
+export const drillExitCodes = { passed: 0, failed: 1, notRun: 2, aborted: 3 } as const;
+
+export function exitCodeOf(report: Report): number {
+  if (report.findings.some(({ check }) => check === 'aborted')) return drillExitCodes.aborted;
+  return report.grade === 'A' || report.grade === 'B' ? drillExitCodes.passed : drillExitCodes.failed;
+}
+
+const checkNames: Readonly<Record<Check['kind'], string>> = {
+  recovered: 'recovered',
+  endpointGap: 'endpoint gap',
+  budgetsHold: 'budget not met',
+  scheduled: 'pending',
+  quorumHolds: 'no leader',
+};
+
+/** The checks and the workloads, predicted beside measured, then the findings and the grade. */
+export function drillLines(styles: Pick<Terminal, 'style'>, result: DrillResult): readonly string[] {
+  const { grade, measured, predicted } = result;
+  const reports = measured === undefined ? [predicted] : [predicted, measured];
+  const headings = ['PREDICTED', 'MEASURED'].slice(0, reports.length);
+  const checks = predicted.checks.map(({ kind, limitMs, name, namespace }, index) => [
+    `${checkNames[kind]} ${[namespace ?? [], name ?? []].flat().join('/')}`.trim(),
+    limitMs === undefined ? '-' : durationText(limitMs),
+    ...reports.map((report) => checkText(report.checks[index])),
+  ]);
+  const ids = [...new Set(reports.flatMap(({ workloads }) => workloads.map(({ id }) => id)))].sort();
+  const workloads = ids.map((id) => [
+    id,
+    ...reports.map((report) => workloadText(report.workloads.find((each) => each.id === id))),
+  ]);
+  const sections = [
+    formatTable([['CHECK', 'LIMIT', ...headings], ...checks]),
+    workloads.length === 0 ? [] : formatTable([['WORKLOAD', ...headings], ...workloads]),
+    (measured ?? predicted).findings.flatMap((finding) => findingLines(styles, finding)),
+    [styles.style('bold', `Grade ${grade}${measured === undefined ? '' : ` (predicted: ${predicted.grade})`}`)],
+  ];
+  return sections.filter(({ length }) => length > 0).flatMap((lines) => ['', ...lines]);
+}
+
+function checkText(check: CheckResult | undefined): string {
+  if (check === undefined) return '-';
+  const time = check.measuredMs === undefined ? 'until the end' : durationText(check.measuredMs);
+  return check.holds ? time : `${time} ${check.severity === 'failure' ? 'FAIL' : 'WARN'}`;
+}
+
+function workloadText(workload: WorkloadResult | undefined): string {
+  if (workload === undefined) return 'unaffected';
+  const { desired, longestMs, lowest, openSinceMs, readyAtEnd } = workload;
+  const end = openSinceMs === undefined ? `after ${durationText(longestMs)}` : 'at the end';
+  return `lowest ${lowest}, ${readyAtEnd}/${desired} ${end}`;
+}

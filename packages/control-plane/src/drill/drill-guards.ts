@@ -1,0 +1,77 @@
+import { type Drill, isNodeReady, resources, zoneLabel } from '@berth/api';
+import type { ObjectCache } from '@berth/registry';
+import {
+  type BoundedScenario,
+  counted,
+  drillCeilingKey,
+  drillLabel,
+  isMovable,
+  parseCeiling,
+  parseDrill,
+  ScenarioError,
+  type Target,
+  withinCeiling,
+} from '@berth/scenario';
+
+const { configMaps, namespaces, nodes, pods } = resources;
+
+/**
+ * The scenario of a drill within the cluster's present ceiling. Throws a `ScenarioError` if drills are off, if it goes
+ * beyond the ceiling, or if one of its namespaces has not opted in.
+ */
+export function permittedScenario(cache: ObjectCache, { metadata, spec }: Drill): BoundedScenario {
+  const written = parseDrill({ apiVersion: 'berth.dev/v1', kind: 'Drill', metadata, spec });
+  const ceiling = cache.of(configMaps).get(drillCeilingKey);
+  if (ceiling === undefined)
+    throw new ScenarioError('drills are off in this cluster; an administrator allows them with "berth drill ceiling"');
+  const scenario = withinCeiling(written, parseCeiling(ceiling.data), cache.of(nodes).list().length);
+  const closed = scenario.limits.namespaces.find((name) => !hasOptedIn(cache, name));
+  if (closed !== undefined)
+    throw new ScenarioError(`the namespace ${closed} has not opted in to drills with the label ${drillLabel}=allowed`);
+  return scenario;
+}
+
+/** Throws a `ScenarioError` if a step names a pod or node that does not exist, or one that it may not affect. */
+export function expectTargets(cache: ObjectCache, { limits, steps }: BoundedScenario): void {
+  for (const [index, step] of steps.entries()) {
+    if (step.kind !== 'action') continue;
+    const { action } = step;
+    const reject = (why: string): never => {
+      throw new ScenarioError(`spec.steps[${index}]: ${why}`);
+    };
+    if ('pod' in action && cache.of(pods).get(`${action.namespace}/${action.pod}`) === undefined)
+      reject(`pod ${action.namespace}/${action.pod} not found`);
+    if (!('target' in action)) continue;
+    const names = nodesOfTarget(cache, action.target);
+    if (names.length === 0) reject(`${action.target.kind} "${action.target.name}" not found`);
+    if (names.length > limits.nodes)
+      reject(`it affects ${counted(names.length, 'node')}, and the limit is ${limits.nodes}`);
+    for (const reason of names.flatMap((name) => whyIneligible(cache, name) ?? [])) reject(reason);
+  }
+}
+
+export function nodesOfTarget(cache: ObjectCache, { kind, name }: Target): readonly string[] {
+  return cache
+    .of(nodes)
+    .list()
+    .filter(({ metadata }) => (kind === 'zone' ? metadata.labels?.[zoneLabel] : metadata.name) === name)
+    .map(({ metadata }) => metadata.name);
+}
+
+/** Undefined if the node is ready and all its pods, except those of DaemonSets, have opted in. */
+export function whyIneligible(cache: ObjectCache, name: string): string | undefined {
+  const node = cache.of(nodes).get(name);
+  if (node === undefined || !isNodeReady(node)) return `node ${name} is not eligible: it is not ready`;
+  const closed = cache
+    .of(pods)
+    .by('node', name)
+    .find((pod) => isMovable(pod) && !hasOptedIn(cache, pod.metadata.namespace ?? ''));
+  return (
+    closed &&
+    `node ${name} is not eligible: it runs a pod of the namespace ${closed.metadata.namespace}, which lacks the label ${drillLabel}=allowed`
+  );
+}
+
+function hasOptedIn(cache: ObjectCache, namespace: string): boolean {
+  return cache.of(namespaces).get(namespace)?.metadata.labels?.[drillLabel] === 'allowed';
+}
