@@ -1,14 +1,13 @@
 import type { DrillFault } from '@berth/api';
 import { VirtualWorld } from '@berth/world';
 import { expect, test } from 'vitest';
-import type { Log } from '../src/logging/log.ts';
+import { silentLog as log } from '../src/logging/log.ts';
 import { followDrills } from '../src/session/drill-faults.ts';
 import { NodeSections } from '../src/session/node-sections.ts';
 
 function agent() {
   const world = new VirtualWorld({ seed: 1 });
   const ignore = (): void => undefined;
-  const log = { info: ignore, warn: ignore, error: ignore } as unknown as Log;
   const seen = { killed: [] as string[], report: '' };
   const sectionReport = ({ json }: { readonly json: string }): void => {
     seen.report = json;

@@ -157,13 +157,13 @@ test('Ctrl-C heals the faults of a local drill', async () => {
 });
 
 test('30 scenarios are run and compared with their predictions', async () => {
-  const { planForks, readSource } = await loadForks();
+  const { forkStateOf, planForks, readSource } = await loadForks();
   const host = { mayWrite: async () => true, onRun: () => undefined, settleLimitMs: 60_000 };
   const totals = { ran: 0, matched: 0, onTime: 0, sameVerdict: 0 };
   for (const { spec, title } of scenarios) {
     const request = parsePlanRequest(spec);
     using cleanup = new DisposableStack();
-    const state = await readSource(await clusterSource(client.withRetries(realWorld), {}, cleanup));
+    const state = forkStateOf(await readSource(await clusterSource(client.withRetries(realWorld), {}, cleanup)));
     const predicted = (await planForks(state, request, host)).runs[0] ?? expect.unreachable();
     const driver = new LocalDriver({ dev, client, terminal, signal: new AbortController().signal });
     const measured = await runScenario(driver, request, { findings: () => driver.drains.findings });
