@@ -23,7 +23,9 @@ beforeAll(async () => {
     world.run(core.registry.create(kind, namespace, object, modelContext));
   const cordon = (name: string, unschedulable: boolean) =>
     world.run(core.registry.patch(nodes, { name }, 'object', merge({ spec: { unschedulable } }), modelContext));
-  await create(namespaces as never, undefined, { metadata: { name: 'shop', labels: { 'berth.dev/drills': 'allowed' } } });
+  await create(namespaces as never, undefined, {
+    metadata: { name: 'shop', labels: { 'berth.dev/drills': 'allowed' } },
+  });
   await create(namespaces as never, undefined, { metadata: { name: 'bank' } });
   await create(configMaps as never, 'kube-system', { metadata: ceilingName, data: { nodes: '34%', duration: '10m' } });
   await cordon('node-3', true);
@@ -145,7 +147,11 @@ test('the author needs the permission for each step, and nobody can write faults
   await expect(create(deletePod, { context })).rejects.toThrow('may not delete pods in the namespace shop');
   const metadata = { name: 'pods' };
   const rules = [{ apiGroups: [''], resources: ['pods'], verbs: ['list', 'delete'] }];
-  const binding = { metadata, roleRef: { kind: 'ClusterRole', ...metadata }, subjects: [{ kind: 'User', name: 'ada' }] };
+  const binding = {
+    metadata,
+    roleRef: { kind: 'ClusterRole', ...metadata },
+    subjects: [{ kind: 'User', name: 'ada' }],
+  };
   await world.run(registry.create(clusterRoles, undefined, { metadata, rules }, modelContext));
   await world.run(registry.create(clusterRoleBindings, undefined, binding, modelContext));
   await expect(create(drain('node-1'), { context })).rejects.toThrow('may not patch nodes');
@@ -206,7 +212,11 @@ test.each(interruptions)('a drill aborts and heals: %s', async (reason, interrup
   const cluster = await openCluster();
   await startFaults(cluster);
   await interrupt(cluster);
-  expect(await cluster.ended()).toMatchObject({ phase: 'Aborted', grade: 'F', message: expect.stringContaining(reason) });
+  expect(await cluster.ended()).toMatchObject({
+    phase: 'Aborted',
+    grade: 'F',
+    message: expect.stringContaining(reason),
+  });
   await expectHealed(cluster);
 });
 

@@ -61,7 +61,10 @@ export function withinCeiling(scenario: Scenario, ceiling: Ceiling, nodeCount: n
   if (nodesAllowed(nodes, nodeCount) > nodesAllowed(ceiling.nodes, nodeCount))
     reject('limits.nodes', `${nodes} is above the ceiling of ${ceiling.nodes}`);
   if (durationMs > ceiling.durationMs)
-    reject('limits.duration', `${durationText(durationMs)} is above the ceiling of ${durationText(ceiling.durationMs)}`);
+    reject(
+      'limits.duration',
+      `${durationText(durationMs)} is above the ceiling of ${durationText(ceiling.durationMs)}`,
+    );
   let stepsMs = 0;
   for (const [index, step] of scenario.steps.entries()) {
     for (const kind of actionKindsOf(step)) {

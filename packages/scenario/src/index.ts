@@ -1,4 +1,6 @@
+export { type BoundedScenario, drillCeilingKey, drillLabel, parseCeiling, withinCeiling } from './ceiling.ts';
 export { withFindings, withoutExistingProblems } from './checks.ts';
+export { type DrainedNodes, Drains, isMovable } from './drains.ts';
 export {
   type Driver,
   type Observation,
@@ -23,6 +25,14 @@ export {
   verdictOf,
 } from './plan.ts';
 export {
+  effectText,
+  podFaultEffect,
+  type RealTime,
+  realQuietMs,
+  runningContainerIds,
+  waitInRealTime,
+} from './real-time.ts';
+export {
   type CheckResult,
   counted,
   durationText,
@@ -34,9 +44,6 @@ export {
   type Report,
   type WorkloadResult,
 } from './report.ts';
-export { type BoundedScenario, drillCeilingKey, drillLabel, parseCeiling, withinCeiling } from './ceiling.ts';
-export { type DrainedNodes, Drains, isMovable } from './drains.ts';
-export { effectText, podFaultEffect, type RealTime, realQuietMs, runningContainerIds, waitInRealTime } from './real-time.ts';
 export { actionKindsOf, type RunOptions, runScenario } from './run-scenario.ts';
 export {
   type Action,

@@ -223,7 +223,8 @@ class ScenarioRun {
       const { namespaces } = this.#scenario.limits;
       const scope = { namespaces, nodes: nodes.sort(), nodesMax: this.#nodesMax() - affected.size };
       const faults: ActiveFault[] = [];
-      for (const action of this.#chaos.round(step, this.observer, scope)) faults.push(await this.#perform(action, step.everyMs));
+      for (const action of this.#chaos.round(step, this.observer, scope))
+        faults.push(await this.#perform(action, step.everyMs));
       await this.#wait(step.everyMs);
       for (const fault of faults) await this.#heal(fault);
       await this.#watch(Math.max(0, Math.min(recoveryLimitMs, this.#remainingMs)), () => this.#isHealthy());

@@ -115,12 +115,20 @@ test('every fault ends on time after all servers are killed', async () => {
       .filter((line) => line.includes(`"fault":"${metadata.uid}`) && line.includes(text))
       .map((line) => new Date((JSON.parse(line) as { time: string | number }).time).getTime());
   const { metadata } = await client.json<Drill>({ method: 'POST', path, body: drillOf('outage', { steps }) });
-  const [startedMs = 0] = await eventually('the silence starts', () => logged('starting a fault'), (times) => times.length > 0);
+  const [startedMs = 0] = await eventually(
+    'the silence starts',
+    () => logged('starting a fault'),
+    (times) => times.length > 0,
+  );
   expect((await nodeNamed('node-1')).spec.unschedulable).toBe(true);
   const servers = ['server-1', 'server-2', 'server-3'];
   for (const name of servers) await kill(dev, name);
   try {
-    const [endedMs = 0] = await eventually('the silence ends', () => logged('its deadline'), (times) => times.length > 0);
+    const [endedMs = 0] = await eventually(
+      'the silence ends',
+      () => logged('its deadline'),
+      (times) => times.length > 0,
+    );
     process.stdout.write(`a silence of 12000 ms ended after ${endedMs - startedMs} ms without servers\n`);
     expect(Math.abs(endedMs - startedMs - 12_000)).toBeLessThan(2_000);
   } finally {
@@ -132,7 +140,11 @@ test('every fault ends on time after all servers are killed', async () => {
     (drill) => drill.status?.phase !== 'Running',
   );
   expect(status).toMatchObject({ phase: 'Aborted', message: 'aborted: the leader changed' });
-  await eventually('node-1 is uncordoned', () => nodeNamed('node-1'), ({ spec }) => spec.unschedulable !== true);
+  await eventually(
+    'node-1 is uncordoned',
+    () => nodeNamed('node-1'),
+    ({ spec }) => spec.unschedulable !== true,
+  );
   await restoreWorkloads();
 });
 
@@ -140,7 +152,11 @@ test('deleting a Drill ends a silence before its deadline', async () => {
   const path = '/apis/berth.dev/v1/drills';
   const body = drillOf('deleted', { steps: [{ silence: { node: 'node-3' }, for: '9m' }] });
   await client.json({ method: 'POST', path, body });
-  await eventually('node-3 is lost', () => nodeNamed('node-3'), (node) => !isNodeReady(node));
+  await eventually(
+    'node-3 is lost',
+    () => nodeNamed('node-3'),
+    (node) => !isNodeReady(node),
+  );
   await client.json({ method: 'DELETE', path: `${path}/deleted` });
   await restoreWorkloads();
 });
@@ -149,7 +165,10 @@ test('Ctrl-C heals the faults of a local drill', async () => {
   const file = join(cluster.directory, '..', 'interrupted.json');
   writeFileSync(file, JSON.stringify(drillOf('interrupted', { steps: [{ lose: { node: 'node-3' }, for: '9m' }] })));
   const env = { ...process.env, ...cluster.environment };
-  const child = spawn(join(root, 'berth'), ['drill', file, '--on', 'local'], { env, stdio: ['ignore', 'ignore', 'pipe'] });
+  const child = spawn(join(root, 'berth'), ['drill', file, '--on', 'local'], {
+    env,
+    stdio: ['ignore', 'ignore', 'pipe'],
+  });
   child.stderr.on('data', (chunk: Buffer) => chunk.includes('node-3 lost: 1 node') && child.kill('SIGINT'));
   expect((await once(child, 'close'))[0]).toBe(3);
   expect((await cluster.host('node-3')).pid).toBeDefined();
@@ -173,7 +192,9 @@ test('30 scenarios are run and compared with their predictions', async () => {
     totals.matched += Number(differences.length === 0);
     totals.onTime += Number(isOnTime);
     totals.sameVerdict += Number(!differences.some((text) => text.startsWith('verdict')));
-    const times = [predicted, measured].map(({ workloads }) => workloads.map(({ name, longestMs }) => `${name}=${longestMs}`));
+    const times = [predicted, measured].map(({ workloads }) =>
+      workloads.map(({ name, longestMs }) => `${name}=${longestMs}`),
+    );
     process.stdout.write(
       `${JSON.stringify({ title, differences, isOnTime, times, totals, load: loadavg()[0]?.toFixed(1) })}\n`,
     );

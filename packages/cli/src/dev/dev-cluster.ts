@@ -38,7 +38,14 @@ import { blocksInUse, type ClusterNetworks, freeNetworks } from './free-networks
 import { hostEngineSocket, killOneContainer } from './host-engine.ts';
 import { isolatedFleet } from './isolated/isolated-fleet.ts';
 import { localFleet } from './local-fleet.ts';
-import { expectNetworksFree, footprintOf, freeNumber, isolatedClusters, networksOf, plainClusters } from './machine-footprint.ts';
+import {
+  expectNetworksFree,
+  footprintOf,
+  freeNumber,
+  isolatedClusters,
+  networksOf,
+  plainClusters,
+} from './machine-footprint.ts';
 
 const stopGraceMs = 5_000;
 

@@ -86,7 +86,9 @@ export async function setCeiling(client: ApiClient, terminal: Terminal, flags: C
   const { faults } = parseCeiling(data);
   const body = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name }, ...stored, data };
   if (isChanged)
-    await client.json(stored === undefined ? { method: 'POST', path: collection, body } : { method: 'PUT', path, body });
+    await client.json(
+      stored === undefined ? { method: 'POST', path: collection, body } : { method: 'PUT', path, body },
+    );
   for (const line of [`nodes=${data.nodes}`, `duration=${data.duration}`, `faults=${faults.join(',')}`])
     terminal.line(line);
   return 0;

@@ -1,4 +1,11 @@
-import { type Check, type CheckResult, durationText, type Grade, type Report, type WorkloadResult } from '@berth/scenario';
+import {
+  type Check,
+  type CheckResult,
+  durationText,
+  type Grade,
+  type Report,
+  type WorkloadResult,
+} from '@berth/scenario';
 import { findingLines } from '../plan/plan-text.ts';
 import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';

@@ -175,7 +175,8 @@ export class LocalDriver implements Driver {
     const heal = await applyToEach(this.#linksOf(action), ([from, to]) =>
       this.#hold(`${from}:${to}`, (cut) => link(this.#options.dev, from, to, { latencyMs: 0, lossPercent: 0, cut })),
     );
-    const subject = action.from === undefined ? `zone ${action.zone} cut off` : `link ${action.zone}:${action.from} cut`;
+    const subject =
+      action.from === undefined ? `zone ${action.zone} cut off` : `link ${action.zone}:${action.from} cut`;
     return { effects: [{ kind: 'fault', subject, detail: '' }], heal };
   }
 

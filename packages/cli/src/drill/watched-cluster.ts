@@ -90,7 +90,8 @@ export class WatchedCluster implements Disposable {
     while (!this.#stop.signal.aborted) {
       const asked = servers.map(async (server) => {
         const signal = this.#within(serverTimeoutMs);
-        if (!(await server.json<ServerList>({ path: '/berth/v1/servers', signal })).leader) throw new Error('no leader');
+        if (!(await server.json<ServerList>({ path: '/berth/v1/servers', signal })).leader)
+          throw new Error('no leader');
       });
       const hasLeader = await Promise.any(asked).then(
         () => true,

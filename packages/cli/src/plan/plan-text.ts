@@ -111,7 +111,11 @@ function effectLines(effects: readonly StepEffect[]): readonly string[] {
   return [...formatTable(rows), ...(unchanged === 0 ? [] : [`  = ${counted(unchanged, 'object')} unchanged`])];
 }
 
-export function findingLines({ style }: Styles, { advice, message, severity }: Finding, prefix = ''): readonly string[] {
+export function findingLines(
+  { style }: Styles,
+  { advice, message, severity }: Finding,
+  prefix = '',
+): readonly string[] {
   const label = { failure: style('red', 'FAIL'), warning: style('yellow', 'WARN'), existing: style('dim', 'NOTE') }[
     severity
   ];

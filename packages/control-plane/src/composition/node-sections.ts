@@ -1,5 +1,5 @@
-import { drillProvider } from '../drill/drill-provider.ts';
 import { routeInputs, routeTable } from '@berth/controllers';
+import { drillProvider } from '../drill/drill-provider.ts';
 import { proxyProvider } from '../ingress/proxy-provider.ts';
 import { overlayProvider } from '../overlay/overlay-provider.ts';
 import { poolAddressProvider } from '../overlay/pool-address-provider.ts';

@@ -1,4 +1,11 @@
-import { type Drill, type DrillStatus, drillCordonAnnotation, isDrillFinished, resources, type Stored } from '@berth/api';
+import {
+  type Drill,
+  type DrillStatus,
+  drillCordonAnnotation,
+  isDrillFinished,
+  resources,
+  type Stored,
+} from '@berth/api';
 import { messageOf } from '@berth/world';
 import type { DrillPorts } from './cluster-driver.ts';
 import { runDrill } from './drill-run.ts';
@@ -84,7 +91,8 @@ export class DrillLoop implements AsyncDisposable {
     for (const drill of open.filter((each) => !running.includes(each) && !this.#isOwn(each))) {
       const other = running[0] ?? open.find((each) => this.#isOwn(each));
       const message = `the drill ${other?.metadata.name} is running, and only one drill runs at a time`;
-      if (other !== undefined) await writeStatus(core, drill, undefined, finished(world, { phase: 'Rejected', message }));
+      if (other !== undefined)
+        await writeStatus(core, drill, undefined, finished(world, { phase: 'Rejected', message }));
       // A deleted drill may still be healing its faults. Its end starts another pass.
       else if (this.#run === undefined && !this.#stop.signal.aborted) this.#start(drill);
     }

@@ -55,7 +55,11 @@ export async function setCordon(core: DrillCore, name: string, drillUid: string,
       const { [drillCordonAnnotation]: owner, ...others } = node.metadata.annotations ?? {};
       if (isCordoned ? node.spec.unschedulable === true : owner !== drillUid) return undefined;
       const annotations = isCordoned ? { ...others, [drillCordonAnnotation]: drillUid } : others;
-      return { ...node, metadata: { ...node.metadata, annotations }, spec: { ...node.spec, unschedulable: isCordoned } };
+      return {
+        ...node,
+        metadata: { ...node.metadata, annotations },
+        spec: { ...node.spec, unschedulable: isCordoned },
+      };
     },
     drillWriteContext,
   );

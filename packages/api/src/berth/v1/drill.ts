@@ -100,7 +100,8 @@ const status: Message<DrillStatus> = message({
 
 const drillMessage: Message<Drill> = message({
   name: 'berth.v1.Drill',
-  description: 'Faults and checks that the leader runs once on this cluster. Deleting it aborts it and ends its faults.',
+  description:
+    'Faults and checks that the leader runs once on this cluster. Deleting it aborts it and ends its faults.',
   fields: {
     ...apiObjectFields,
     spec: required(json(2, 'The scenario: seed, steps, checks, limits and assume. It cannot be changed.')),
