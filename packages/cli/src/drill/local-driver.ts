@@ -214,7 +214,7 @@ export class LocalDriver implements Driver {
     });
   }
 
-  async #hitPod({ kind, namespace, pod: name }: Action & { readonly pod: string }): Promise<Performed> {
+  async #hitPod({ kind, namespace, pod: name }: Extract<Action, { readonly pod: string }>): Promise<Performed> {
     const path = `/api/v1/namespaces/${encodeURIComponent(namespace)}/pods/${encodeURIComponent(name)}`;
     const pod = await this.#client.json<Stored<Pod>>({ path });
     const containerIds = runningContainerIds(pod);

@@ -126,7 +126,7 @@ export class ClusterDriver implements Driver {
     );
     following.use(
       store.onLeadership(({ kind }) => {
-        if (this.#leader !== undefined && leaderName(this.#core) !== this.#leader) this.#hasLostLeader = true;
+        this.#hasLostLeader ||= this.#hasOtherLeader();
         listener({ kind: 'quorum', hasLeader: kind !== 'leaderless' });
       }),
     );
@@ -149,13 +149,17 @@ export class ClusterDriver implements Driver {
     }
   }
 
+  #hasOtherLeader(): boolean {
+    return this.#leader !== undefined && leaderName(this.#core) !== this.#leader;
+  }
+
   #abortReason(): string | undefined {
     const { cache } = this.#core;
     const { drill, signal } = this.#driven;
     const current = cache.of(drills).get(drill.metadata.name);
     if (current?.metadata.uid !== drill.metadata.uid || current.metadata.deletionTimestamp !== undefined)
       return 'the drill was deleted';
-    if (this.#hasLostLeader) return 'the leader changed';
+    if (this.#hasLostLeader || this.#hasOtherLeader()) return 'the leader changed';
     if (signal.aborted) return String(signal.reason);
     const lost = this.#ports.voters().find(({ isReachable }) => !isReachable);
     if (lost !== undefined) return `a real fault occurred: server ${lost.name} is unreachable`;
@@ -173,7 +177,7 @@ export class ClusterDriver implements Driver {
     }
   }
 
-  async #hitPod({ kind, namespace, pod: name }: Action & { readonly pod: string }): Promise<Performed> {
+  async #hitPod({ kind, namespace, pod: name }: Extract<Action, { readonly pod: string }>): Promise<Performed> {
     const { cache, registry } = this.#core;
     const pod = cache.of(pods).get(`${namespace}/${name}`);
     if (pod === undefined) throw new Error(`pod ${namespace}/${name} not found`);
