@@ -116,6 +116,17 @@ export {
   targetLocation,
   targetUrlError,
 } from './berth/v1/backup-target.ts';
+export {
+  activeDrillFaults,
+  type Drill,
+  type DrillAgentReport,
+  type DrillEffect,
+  type DrillFault,
+  type DrillStatus,
+  drillCordonAnnotation,
+  drillSection,
+  isDrillFinished,
+} from './berth/v1/drill.ts';
 export { type HealthReport, healthReportExpiryMs } from './berth/v1/health-report.ts';
 export {
   type BackupContents,

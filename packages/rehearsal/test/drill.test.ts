@@ -258,7 +258,7 @@ test.each([
   const { uid } = (await cluster.create(drain('node-1'))).object().metadata;
   const runner = { ...modelContext, cause: 'controller:drill' };
   const faults = [{ id: '1', type: 'Silence', node: 'node-1' }];
-  const status = { phase: 'Running', runner: 'server-3', leader, faults };
+  const status = { phase: 'Running', runner: 'server-3', leaders: [leader], faults };
   const cordon = { metadata: { annotations: { 'berth.dev/cordoned-by-drill': uid } }, spec: { unschedulable: true } };
   await world.run(registry.patch(drills, { name: 'drill' }, 'status', merge({ status }), runner));
   await world.run(registry.patch(nodes, { name: 'node-1' }, 'object', merge(cordon), runner));

@@ -91,6 +91,8 @@ test('one drill passes on a fork, on the local cluster and as a Drill object', a
     { killContainer: { pod: 'shop/db-0' } },
     { moveLeader: {} },
     { drain: { node: 'node-1' }, for: '3s' },
+    // On a real cluster, the second move is made by a runner that is no longer the leader.
+    { moveLeader: {} },
     { silence: { node: 'node-2' }, for: '6s' },
   ];
   const file = JSON.stringify(drillOf('basics', { steps, checks: [{ recovered: { within: '90s' } }] }));

@@ -235,12 +235,13 @@ export class ClusterDriver implements Driver {
   async #moveLeader(): Promise<Performed> {
     const names = this.#ports.voters().map(({ name }) => name);
     const next = names[(names.indexOf(this.#leader ?? '') + 1) % names.length] ?? '';
-    await this.#driven.update({ leader: next });
+    await this.#driven.update({ leaders: [this.#leader ?? '', next] });
     this.#leader = undefined;
     await this.#ports.transferLeadership(next);
     await this.wait(responseLimitMs, () => leaderName(this.#core) === next);
     if (leaderName(this.#core) !== next) throw new Error(`${next} did not become the leader`);
     this.#leader = next;
+    await this.#driven.update({ leaders: [next] });
     return { effects: [{ kind: 'fault', subject: 'leadership moved', detail: `to ${next}` }] };
   }
 

@@ -105,7 +105,7 @@ export class DrillLoop implements AsyncDisposable {
   /** Undefined while another server, which has moved the leadership here, runs the drill. */
   #whyAbandoned({ metadata, status }: Stored<Drill>): string | undefined {
     const { self, world } = this.#core;
-    if (status?.leader !== self.name || status.runner === self.name) return 'the leader changed';
+    if (status?.leaders?.includes(self.name) !== true || status.runner === self.name) return 'the leader changed';
     const nowMs = world.clock.monotonicMs();
     if (this.#remote.version !== metadata.resourceVersion)
       this.#remote = { version: metadata.resourceVersion, seenMs: nowMs };

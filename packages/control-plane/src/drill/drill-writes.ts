@@ -38,7 +38,7 @@ export async function writeStatus(
 
 /** Makes a final status, which has no faults. */
 export function finished({ clock }: World, result: DrillStatus): (status: DrillStatus) => DrillStatus {
-  return ({ faults: _faults, leader: _leader, updatedAt: _updatedAt, ...status }) => ({
+  return ({ faults: _faults, leaders: _leaders, updatedAt: _updatedAt, ...status }) => ({
     ...status,
     ...result,
     finishedAt: formatTime(clock.wallMs()),

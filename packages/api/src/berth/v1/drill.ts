@@ -44,7 +44,7 @@ export interface DrillStatus {
   readonly updatedAt?: string;
   readonly finishedAt?: string;
   readonly runner?: string;
-  readonly leader?: string;
+  readonly leaders?: readonly string[];
   readonly faults?: readonly DrillFault[];
   readonly effects?: readonly DrillEffect[];
   readonly report?: Readonly<Record<string, unknown>>;
@@ -91,7 +91,11 @@ const status: Message<DrillStatus> = message({
     updatedAt: time(5, 'When the runner last confirmed that it is running the drill.'),
     finishedAt: time(6, 'When the drill ended.'),
     runner: text(7, 'The server that runs the drill: the leader at its start.'),
-    leader: text(8, 'The server that is expected to lead. Any other leader aborts the drill.'),
+    leaders: texts(
+      8,
+      'The leader, and during a move also the next one. Any other leader aborts the drill.',
+      atomicList,
+    ),
     faults: list(9, 'The faults that agents are carrying out.', fault, atomicList),
     effects: list(10, 'The latest effects of a running drill.', effect, atomicList),
     report: json(11, 'The measurements, checks and findings.'),
