@@ -133,7 +133,7 @@ export class ClusterDriver implements Driver {
     return following;
   }
 
-  async perform(action: Action, forMs = Number.POSITIVE_INFINITY): Promise<Performed> {
+  async perform(action: Action, forMs: number = Number.POSITIVE_INFINITY): Promise<Performed> {
     try {
       await this.wait(0);
       // The write proves that no other leader has aborted the drill.
