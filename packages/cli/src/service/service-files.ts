@@ -31,7 +31,11 @@ const sections: Readonly<
 > = {
   server: {
     unit: ['Wants=network-online.target', 'After=network-online.target'],
-    service: ['TimeoutStopSec=20'],
+    service: [
+      'TimeoutStopSec=20',
+      '# After an upgrade, the launcher forwards SIGTERM. A second signal would cut the shutdown short.',
+      'KillMode=mixed',
+    ],
   },
   agent: {
     unit: ['Wants=network-online.target docker.service', 'After=network-online.target docker.service'],
