@@ -20,7 +20,11 @@ export function isDigest(text: unknown): text is string {
 }
 
 /** Runs a program and returns its output. The error of a failed program has the end of its standard error. */
-export async function runProgram(program: string, args: readonly string[], env = process.env): Promise<string> {
+export async function runProgram(
+  program: string,
+  args: readonly string[],
+  env: NodeJS.ProcessEnv = process.env,
+): Promise<string> {
   try {
     return (await promisify(execFile)(program, args, { env, timeout: 300_000, killSignal: 'SIGKILL' })).stdout;
   } catch (error) {

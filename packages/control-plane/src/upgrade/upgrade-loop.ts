@@ -72,7 +72,9 @@ async function prepareNode({ cache, log, registry }: UpgradeLoopOptions, reboot:
   const pods = cache
     .of(resources.pods)
     .list()
-    .filter(({ spec, status }) => spec.nodeName === name && !isFinalPhase(status?.phase))
+    .filter(({ spec }) => spec.nodeName === name)
+    // An evicted pod reaches its final phase before the agent has released its volumes.
+    .filter(({ metadata, status }) => metadata.deletionTimestamp !== undefined || !isFinalPhase(status?.phase))
     .filter(({ metadata }) =>
       metadata.ownerReferences?.some(({ controller, kind }) => controller && kind !== 'DaemonSet'),
     );
