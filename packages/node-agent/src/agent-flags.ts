@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { checkQualifiedName, parseIpv4, parseQuantity, regionLabel, type Taint, zoneLabel } from '@berth/api';
+import { checkQualifiedName, parseIpv4, parseQuantity, regionLabel, type Taint, wholeAmount, zoneLabel } from '@berth/api';
 import { Flags, type FlagTable, UsageError, usageText } from '@berth/flags';
 import { messageOf } from '@berth/world';
 import { type AgentOptions, logLevels } from './agent-options.ts';
@@ -57,6 +57,14 @@ export const agentFlags: FlagTable = {
   'pod-max-pids': {
     value: 'N',
     help: "maximum processes and threads of a pod; 0 for no limit (default: a quarter of the kernel's limit, at least 4096)",
+  },
+  'eviction-memory-available': {
+    value: 'AMOUNT',
+    help: 'available memory below which pods are evicted; off for never (default: 100Mi)',
+  },
+  'shutdown-grace-period': {
+    value: 'DURATION',
+    help: 'time for stopping all pods when the host shuts down; off to leave them to Docker (default: 1m)',
   },
   'verify-image-credentials': {
     value: '',
@@ -131,6 +139,8 @@ export function parseAgentOptions(args: readonly string[]): AgentOptions {
     podsMax: flags.integer('max-pods') ?? 110,
     ...(podPidsMax === undefined ? {} : { podPidsMax }),
     ...(flags.has('verify-image-credentials') ? { verifiesImageCredentials: true } : {}),
+    ...parseEvictionMemory(flags),
+    ...parseShutdownGrace(flags),
     imageCleaning: parseImageCleaning(flags),
     metricsListen,
     kubeletPort: kubeletPort === 0 ? undefined : kubeletPort,
@@ -207,6 +217,21 @@ function parseDevice(text: string): NamedDevice {
   )
     throw new UsageError(`--device must look like example.com/NAME=/dev/FILE[,/dev/FILE], got ${JSON.stringify(text)}`);
   return { resource, paths };
+}
+
+function parseEvictionMemory(flags: Flags): Pick<AgentOptions, 'evictionMemoryBytes'> {
+  const text = flags.raw('eviction-memory-available');
+  if (text === undefined) return {};
+  if (!/^(off|[1-9]\d{0,5}[MG]i?)$/.test(text))
+    throw new UsageError(
+      `--eviction-memory-available must be an amount such as 500Mi or 1Gi, or off, got ${JSON.stringify(text)}`,
+    );
+  return { evictionMemoryBytes: text === 'off' ? 0 : wholeAmount(text) };
+}
+
+function parseShutdownGrace(flags: Flags): Pick<AgentOptions, 'shutdownGraceMs'> {
+  const shutdownGraceMs = flags.raw('shutdown-grace-period') === 'off' ? 0 : flags.durationMs('shutdown-grace-period');
+  return shutdownGraceMs === undefined ? {} : { shutdownGraceMs };
 }
 
 function parseImageCleaning(flags: Flags): ImageCleaningOptions {

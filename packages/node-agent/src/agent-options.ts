@@ -37,6 +37,10 @@ export interface AgentOptions {
   readonly podsMax: number;
   /** The PID limit per pod. 0 means no limit; the default is a fraction of the host's limit. */
   readonly podPidsMax?: number;
+  /** Pods are evicted while less memory is available. 0 disables that; the default is 100 MiB. */
+  readonly evictionMemoryBytes?: number;
+  /** The time for stopping all pods when the host shuts down. 0 leaves them running; the default is a minute. */
+  readonly shutdownGraceMs?: number;
   /** A private image that is on the node is used only by pods that have credentials for it. */
   readonly verifiesImageCredentials?: boolean;
   readonly imageCleaning: ImageCleaningOptions;

@@ -19,6 +19,7 @@ import type { NodeFacts } from './node/node-status.ts';
 import { backupEndpoint } from './node-backups.ts';
 import { nodeEndpoints } from './node-endpoints.ts';
 import { describeNode } from './node-facts.ts';
+import { openMemoryGuard, shutDownNode } from './node-protection.ts';
 import { writeNodeRecord } from './node-record.ts';
 import { openNodeUpgrades } from './node-upgrades.ts';
 import { openVolumeCopies } from './node-volume-copies.ts';
@@ -40,6 +41,8 @@ export interface Agent extends AsyncDisposable {
   readonly metricsPort: number | undefined;
   /** The reasons why the agent is not ready, one sentence each; empty when it is ready. */
   notReady(): readonly string[];
+  /** Stops the node's pods, because the host shuts down. Dispose of the agent afterwards. */
+  shutDownNode(): Promise<void>;
 }
 
 /**
@@ -130,6 +133,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   const { sender } = stack.use(await openVolumeCopies({ ...linked, session, servers: () => servers.list.current }));
   const identity = () => identityRef.current;
   stack.use(openNodeUpgrades(options, { sections: work.sections, servers, identity, notReady, world, log }));
+  stack.use(openMemoryGuard(options, linked));
   const machine = stack.use(openHostLink({ ...linked, endpoints, sender }));
   stack.use(
     openServerLink({
@@ -172,7 +176,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     stop.abort();
     await running.disposeAsync();
   };
-  return { nodeName, clusterId, metricsPort: metricsServer?.port, notReady, [Symbol.asyncDispose]: dispose };
+  return { nodeName, clusterId, metricsPort: metricsServer?.port, notReady, shutDownNode: () => shutDownNode(options, linked), [Symbol.asyncDispose]: dispose };
 }
 
 /** Holds the node's identity, which is replaced when its certificate or the CA bundle changes. */

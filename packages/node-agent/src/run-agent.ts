@@ -3,10 +3,11 @@ import { scheduleCompileCacheFlush } from '@berth/world';
 import { startAgent } from './agent.ts';
 import { agentUsage, parseAgentOptions } from './agent-flags.ts';
 import type { AgentOptions } from './agent-options.ts';
+import { isHostShutdown } from './host/host-shutdown.ts';
 
 /**
- * The `berth agent` command. Runs until SIGTERM or SIGINT; the node's containers keep running afterwards. The exit code
- * is 0 after a clean shutdown, 1 if it could not start, and 2 for a usage error.
+ * The `berth agent` command. Runs until SIGTERM, SIGINT or SIGPWR. The node's containers keep running afterwards, unless
+ * the host shuts down. The exit code is 0 after a clean shutdown, 1 if it could not start, and 2 for a usage error.
  */
 export async function runAgent(args: readonly string[]): Promise<void> {
   if (args.includes('--help') || args.includes('-h')) {
@@ -25,9 +26,10 @@ async function runUntilStopped(options: AgentOptions): Promise<void> {
   const agent = await startAgent(options);
   process.stdout.write(`berth agent ${agent.nodeName} is running in cluster ${agent.clusterId}\n`);
   scheduleCompileCacheFlush();
-  await new Promise<void>((resolve) => {
-    for (const signal of ['SIGTERM', 'SIGINT'] as const) process.once(signal, () => resolve());
+  const received = await new Promise<NodeJS.Signals>((resolve) => {
+    for (const signal of ['SIGTERM', 'SIGINT', 'SIGPWR'] as const) process.once(signal, () => resolve(signal));
   });
+  if (await isHostShutdown(received)) await agent.shutDownNode();
   await agent[Symbol.asyncDispose]();
 }
 

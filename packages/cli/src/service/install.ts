@@ -100,6 +100,7 @@ export async function install(
   files.writeUnit(role, machine.program);
   files.writeFlags(role, stored);
   files.writeMountDependency(role, service.dataDir);
+  if (role === 'agent') files.writeShutdownOrder();
   await steps.run(`${unitName(role)} starts`, () => manager.start(role));
   await steps.run(`${service.name} is ready`, () =>
     waitFor(world, { what: `${service.name} becomes ready`, timeoutMs: startTimeoutMs }, async () =>

@@ -38,7 +38,7 @@ const sections: Readonly<
     ],
   },
   agent: {
-    unit: ['Wants=network-online.target docker.service', 'After=network-online.target docker.service'],
+    unit: ['Wants=network-online.target docker.service', 'After=network-online.target docker.service', '# At shutdown, the agent reports to the local server while it stops the pods.', 'After=berth-server.service'],
     service: [
       '# Containers belong to the engine, not to the agent: stopping it leaves them running.',
       'KillMode=process',
@@ -146,12 +146,23 @@ export class ServiceFiles {
     writeFileSync(path, `[Unit]\nRequiresMountsFor=${mountsOf(role, dataDir).replaceAll('%', '%%')}\n`);
   }
 
+  /** Keeps systemd from stopping Docker's containers at shutdown before the agent has stopped them in order. */
+  writeShutdownOrder(): void {
+    const path = this.#shutdownOrderPath();
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, `[Unit]\nBefore=${unitName('agent')}\n`);
+  }
+
   /** Removes all files of a service, and the settings directory with the last service. */
   remove(role: ServiceRole): void {
     rmSync(join(this.#directories.units, unitName(role)), { force: true });
     rmSync(this.#dropInPath(role), { force: true });
     removeEmptyDirectory(dirname(this.#dropInPath(role)));
     if (role === 'server') rmSync(markerPath(this.#directories.settings), { force: true });
+    else {
+      rmSync(this.#shutdownOrderPath(), { force: true });
+      removeEmptyDirectory(dirname(this.#shutdownOrderPath()));
+    }
     this.removeToken(role);
     rmSync(this.#flagsPath(role), { force: true });
     if (!serviceRoles.some((each) => existsSync(this.#flagsPath(each))))
@@ -160,6 +171,10 @@ export class ServiceFiles {
 
   #dropInPath(role: ServiceRole): string {
     return join(this.#directories.units, `${unitName(role)}.d`, 'data-dir.conf');
+  }
+
+  #shutdownOrderPath(): string {
+    return join(this.#directories.units, 'docker-.scope.d', 'berth.conf');
   }
 
   #flagsPath(role: ServiceRole): string {

@@ -47,6 +47,7 @@ export type NodeProblems = { readonly [Type in keyof typeof healthyConditions]?:
 /** The parts of the node status that change at run time. */
 export interface NodeHealth {
   readonly engineResponds: boolean;
+  readonly isShuttingDown?: boolean;
   readonly problems: NodeProblems;
   readonly images: readonly ImageRecord[];
   /** Absent while the agent does not listen there. */
@@ -92,12 +93,14 @@ function byName(a: string, b: string): number {
   return a < b ? -1 : Number(a > b);
 }
 
-/** The servers set Ready while the session is up. The agent reports it only when the engine is unreachable. */
-function nodeConditions({ engineResponds, problems }: NodeHealth): readonly NodeCondition[] {
+/** The servers set Ready while the session is up. The agent reports it only when the node cannot run pods. */
+function nodeConditions({ engineResponds, isShuttingDown, problems }: NodeHealth): readonly NodeCondition[] {
   const conditions = Object.entries(healthyConditions).map(([type, healthy]): NodeCondition => {
     const problem = problems[type as keyof NodeProblems];
     return { type, status: problem === undefined ? 'False' : 'True', ...(problem ?? healthy) };
   });
+  if (isShuttingDown === true)
+    return [...conditions, { type: 'Ready', status: 'False', reason: 'NodeShutdown', message: 'node is shutting down' }];
   if (engineResponds) return conditions;
   const message = 'the container engine is not responding';
   return [...conditions, { type: 'Ready', status: 'False', reason: 'EngineUnreachable', message }];

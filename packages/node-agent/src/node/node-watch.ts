@@ -7,6 +7,9 @@ const checkEveryMs = 10_000;
 const listImagesEveryMs = 60_000;
 /** The kubelet's threshold. */
 const memoryBytesMin = 100 * 2 ** 20;
+export const evictionMemoryBytesDefault: number = memoryBytesMin;
+/** `MemoryPressure` lasts this long after an eviction, so that the replacement is not scheduled to this node. */
+const pressureHoldMs = 300_000;
 /** Lower than the kubelet's threshold, because nothing is evicted here. */
 export const diskFreeShareMin = 0.03;
 const pidsFreeShareMin = 0.05;
@@ -38,6 +41,7 @@ export interface NodeWatchOptions {
 export class NodeWatch implements Disposable {
   readonly #options: NodeWatchOptions;
   readonly #timers = new DisposableStack();
+  #pressureHold: Disposable | undefined;
   #health: NodeHealth = { engineResponds: true, problems: {}, images: [] };
 
   constructor(options: NodeWatchOptions) {
@@ -48,6 +52,7 @@ export class NodeWatch implements Disposable {
 
   [Symbol.dispose](): void {
     this.#timers.dispose();
+    this.#pressureHold?.[Symbol.dispose]();
   }
 
   get health(): NodeHealth {
@@ -57,6 +62,18 @@ export class NodeWatch implements Disposable {
   engineResponds(engineResponds: boolean): void {
     this.#change({ engineResponds });
     if (engineResponds) void this.refresh();
+  }
+
+  shutsDown(): void {
+    this.#change({ isShuttingDown: true });
+  }
+
+  evictedForMemory(): void {
+    this.#pressureHold?.[Symbol.dispose]();
+    this.#pressureHold = this.#options.world.timers.after(pressureHoldMs, () => {
+      this.#pressureHold = undefined;
+    });
+    this.#change({ problems: { ...this.#health.problems, MemoryPressure: memoryPressure } });
   }
 
   listensAt(kubeletPort: number): void {
@@ -74,8 +91,9 @@ export class NodeWatch implements Disposable {
   async #check(): Promise<void> {
     const { disks, memoryAvailableBytes, pidsFreeShare, unresponsiveVolumes, volumeProblems } = this.#options;
     const { pressure, unresponsive } = await disks.check();
+    const isMemoryLow = ((await memoryAvailableBytes()) ?? memoryBytesMin) < memoryBytesMin;
     const problems: NodeProblems = {
-      MemoryPressure: ((await memoryAvailableBytes()) ?? memoryBytesMin) < memoryBytesMin ? memoryPressure : undefined,
+      MemoryPressure: isMemoryLow || this.#pressureHold !== undefined ? memoryPressure : undefined,
       DiskPressure: pressure,
       PIDPressure: (await pidsFreeShare()) < pidsFreeShareMin ? pidPressure : undefined,
       FileSystemUnresponsive: unresponsiveProblem([...unresponsive, ...unresponsiveVolumes()]),

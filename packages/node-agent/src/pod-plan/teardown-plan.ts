@@ -20,6 +20,8 @@ const settleMs = 100;
 
 /** The `status.reason` of a pod that its node evicted for exceeding a limit. */
 export const evicted = 'Evicted';
+/** The `status.reason` of a pod that was stopped because its host shut down. */
+export const terminated = 'Terminated';
 
 /** The deletion's grace period if the pod is being deleted, otherwise the spec's. An evicted pod has none. */
 export function podGraceMs(pod: Pod): number {

@@ -3,6 +3,7 @@ import { hostPortsOf, takenHostPort } from '../network/host-ports.ts';
 import type { PodPorts } from '../pod-model/pod-ports.ts';
 import type { PodSituation } from '../pod-model/pod-situation.ts';
 import { resizeRejection } from '../pod-model/resize-admission.ts';
+import type { ShutdownStep } from './pod-shutdown.ts';
 import { PodWorker } from './pod-worker.ts';
 
 export interface PodManagerOptions {
@@ -24,6 +25,7 @@ export class PodManager implements Disposable {
   /** Set once a server has sent the full pod list. From then on, containers without a worker are orphans. */
   #hasFullList = false;
   #closed = false;
+  #admitsPods = true;
 
   constructor(options: PodManagerOptions) {
     this.#options = options;
@@ -41,8 +43,23 @@ export class PodManager implements Disposable {
 
   assign(pod: Pod): void {
     const uid = pod.metadata.uid ?? '';
-    const rejection = this.#workers.has(uid) ? undefined : this.#rejectionOf(uid, pod);
+    const isKnown = this.#workers.has(uid);
+    const rejection = isKnown ? undefined : this.#rejectionOf(uid, pod);
     this.#worker(uid).assign(rejection === undefined ? pod : { ...pod, status: { ...pod.status, ...rejection } });
+    if (!isKnown && !this.#admitsPods) this.shutDown(uid, 'stop');
+  }
+
+  /** Pods that are assigned from now on do not start, because the host shuts down. */
+  stopAdmitting(): void {
+    this.#admitsPods = false;
+  }
+
+  shutDown(uid: string, step: ShutdownStep): void {
+    this.#workers.get(uid)?.shutDown(step);
+  }
+
+  isRunning(uid: string): boolean {
+    return this.#workers.get(uid)?.isRunning === true;
   }
 
   /** Evicts the pod from this node. */

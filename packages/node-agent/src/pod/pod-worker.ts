@@ -1,5 +1,5 @@
-import type { Pod, PodStatus } from '@berth/api';
-import { isMember } from '../pod-model/observed-container.ts';
+import { isFinalPhase, type Pod, type PodStatus } from '@berth/api';
+import { isMember, isRunningMember } from '../pod-model/observed-container.ts';
 import type { PodPorts } from '../pod-model/pod-ports.ts';
 import {
   isBeingDeleted,
@@ -14,6 +14,7 @@ import { podProgress } from '../pod-plan/pod-progress.ts';
 import { evicted } from '../pod-plan/teardown-plan.ts';
 import { podStatus } from '../status/pod-status.ts';
 import { adoptPod } from './adoption.ts';
+import { failsOnShutdown, podInShutdown, type ShutdownStep, shutdownMessage, stoppingStatus } from './pod-shutdown.ts';
 import { type AdmitResize, PodSizing } from './pod-sizing.ts';
 import { PodWorkerState } from './pod-worker-state.ts';
 import { recordRuns } from './run-tracking.ts';
@@ -53,6 +54,7 @@ export class PodWorker implements Disposable {
   #woken = false;
   #closed = false;
   #adopted = false;
+  #shutdown: ShutdownStep | undefined;
   readonly #reportedBackoffs = new Set<string>();
 
   constructor(options: PodWorkerOptions) {
@@ -103,6 +105,21 @@ export class PodWorker implements Disposable {
     this.#options.ports.events.emit(pod, event);
     const status = { ...pod.status, phase: 'Failed', reason: evicted, message };
     this.#goal = { kind: 'assigned', pod: { ...pod, status } };
+    this.wake();
+  }
+
+  /** Whether a container other than the sandbox runs. */
+  get isRunning(): boolean {
+    return this.#options.ports.containers.ofPod(this.#options.uid).filter(isMember).some(isRunningMember);
+  }
+
+  /** Stops the pod for the shutdown of the host. This worker never starts it again. */
+  shutDown(step: ShutdownStep): void {
+    const { pod } = this.#goal;
+    if (pod === undefined || (this.#shutdown === undefined && isFinalPhase(pod.status?.phase))) return;
+    const event = { type: 'Warning', container: '', role: 'container', reason: 'NodeShutdown' } as const;
+    if (this.#shutdown === undefined) this.#options.ports.events.emit(pod, { ...event, message: shutdownMessage });
+    this.#shutdown = step;
     this.wake();
   }
 
@@ -159,6 +176,8 @@ export class PodWorker implements Disposable {
     recordRuns(containers, this.#workerState, time);
     this.#trackServiceTraffic();
     this.#workerState.prune((id) => ports.containers.get(id) !== undefined);
+    if (this.#shutdown !== undefined && this.#goal.kind === 'assigned')
+      this.#goal = { kind: 'assigned', pod: podInShutdown(this.#goal.pod, this.#shutdown) };
     const situation = podSituation(uid, this.#goal, containers, this.#workerState, time);
     const plan = planPod(situation);
     if (isTerminating(situation)) this.#ending.abort();
@@ -207,7 +226,10 @@ export class PodWorker implements Disposable {
     if (goal.kind !== 'assigned') return;
     this.#reportBackoffs(situation, goal.pod);
     if (unreadTerminationMessages(situation).length > 0) return;
-    const status = podStatus(situation, goal.pod, this.#status, this.#options.hostIps());
+    const keepsPhase = this.#shutdown !== undefined && (this.isRunning || !failsOnShutdown(goal.pod));
+    const status = keepsPhase
+      ? stoppingStatus(this.#status, situation.wallMs)
+      : podStatus(situation, goal.pod, this.#status, this.#options.hostIps());
     const text = JSON.stringify(status);
     if (text === this.#statusText) return;
     this.#status = status;
@@ -228,7 +250,7 @@ export class PodWorker implements Disposable {
   /** Tracks whether a terminating pod still receives new connections. */
   #trackServiceTraffic(): void {
     const { uid, ports } = this.#options;
-    if (this.#goal.kind === 'gone' || !isBeingDeleted(this.#goal.pod)) return;
+    if (this.#goal.kind === 'gone' || !(isBeingDeleted(this.#goal.pod) || this.#shutdown !== undefined)) return;
     const nowMs = ports.world.clock.monotonicMs();
     this.#workerState.deletionSeenMs ??= nowMs;
     const addresses = ports.containers

@@ -8,7 +8,7 @@ import {
 } from '@berth/api';
 import type { PodWorkerStateView } from '../pod-model/pod-worker-state-view.ts';
 import type { PodProgress } from '../pod-plan/pod-progress.ts';
-import { evicted } from '../pod-plan/teardown-plan.ts';
+import { evicted, terminated } from '../pod-plan/teardown-plan.ts';
 import type { PodPhase } from './pod-phase.ts';
 
 interface Verdict {
@@ -71,7 +71,7 @@ function resizeVerdicts({ isSized, workerState, phase }: ConditionFacts): readon
 
 /** Lets controllers distinguish an eviction from a failure of the pod itself. */
 function evictionVerdicts({ pod: { status } }: ConditionFacts): readonly Verdict[] {
-  if (status?.reason !== evicted) return [];
+  if (status?.reason !== evicted && status?.reason !== terminated) return [];
   const message = status.message === undefined ? {} : { message: status.message };
   return [{ type: 'DisruptionTarget', status: 'True', reason: 'TerminationByKubelet', ...message }];
 }

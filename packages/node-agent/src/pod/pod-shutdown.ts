@@ -1,0 +1,40 @@
+import { formatTime, type Pod, type PodStatus } from '@berth/api';
+import { terminated } from '../pod-plan/teardown-plan.ts';
+
+/** How a pod is stopped for the shutdown of its host: with its own grace period, or at once. */
+export type ShutdownStep = 'stop' | 'kill';
+
+export const shutdownMessage = 'Pod was terminated in response to imminent node shutdown.';
+
+export function isDaemonPod({ metadata }: Pod): boolean {
+  return metadata.ownerReferences?.some(({ controller, kind }) => controller && kind === 'DaemonSet') === true;
+}
+
+/** Other pods keep their phase, so that they start again when the host is back. */
+export function failsOnShutdown(pod: Pod): boolean {
+  return pod.metadata.ownerReferences?.some(({ controller }) => controller) === true && !isDaemonPod(pod);
+}
+
+/** The pod as the planner must see it to stop its containers. */
+export function podInShutdown(pod: Pod, step: ShutdownStep): Pod {
+  const failed = { ...pod, status: { ...pod.status, phase: 'Failed', reason: terminated, message: shutdownMessage } };
+  if (step === 'stop') return failed;
+  const metadata = { ...pod.metadata, deletionGracePeriodSeconds: 0 };
+  return { ...failed, metadata, spec: { ...pod.spec, terminationGracePeriodSeconds: 0 } };
+}
+
+/** The last status, but not ready. A final phase would let a controller replace a pod that still runs. */
+export function stoppingStatus(last: PodStatus, wallMs: number): PodStatus {
+  const conditions = (last.conditions ?? []).map((condition) =>
+    condition.status === 'True' && (condition.type === 'Ready' || condition.type === 'ContainersReady')
+      ? {
+          ...condition,
+          status: 'False',
+          reason: 'NodeShutdown',
+          message: shutdownMessage,
+          lastTransitionTime: formatTime(wallMs),
+        }
+      : condition,
+  );
+  return { phase: 'Pending', ...last, conditions };
+}
