@@ -11,6 +11,7 @@ import type { CleanupFlags } from './commands/cleanup.ts';
 import { wholeNumber } from './commands/flag-values.ts';
 import { healthCommand } from './commands/health-command.ts';
 import { imageCommand } from './commands/image-command.ts';
+import { supportBundleCommand } from './commands/machine-commands.ts';
 import { memberCommand } from './commands/member-command.ts';
 import { networkCommand } from './commands/network-command.ts';
 import { nodeCommand } from './commands/node-command.ts';
@@ -101,6 +102,7 @@ export async function berthCommand(terminal: Terminal): Promise<Command> {
   addDevCommands(berth.command('dev'), terminal, devDirectoryPath);
   objectCommands(berth, commands);
   healthCommand(berth.command('health'), commands);
+  supportBundleCommand(berth, commands);
   stackCommand(berth.command('stack'), commands);
   imageCommand(berth.command('image'), commands);
   berth

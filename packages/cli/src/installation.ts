@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 /** The directory of the `berth` launcher: a checkout or the installed npm package. Ends with a slash. */
 export const installationDirectory: string = new URL('../../../', import.meta.url).pathname;
 /** An installed package runs compiled code; a checkout runs its sources. */
-const isInstalled = new URL('.', import.meta.url).pathname.endsWith('/lib/');
+export const isInstalled: boolean = new URL('.', import.meta.url).pathname.endsWith('/lib/');
 
 /** The path of the `berth` launcher, for starting processes that outlive this one. */
 export const berthProgram: string = `${installationDirectory}berth`;

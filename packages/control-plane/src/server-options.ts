@@ -76,6 +76,8 @@ export interface ServerOptions {
   readonly namespaceWriteBytesPerHour?: number;
   /** The scheduler profiles, which pods select with `spec.schedulerName`. */
   readonly schedulers: readonly SchedulerConfig[];
+  /** The interval in which the leader moves at most one pod to a better node. If absent, it moves none. */
+  readonly rebalanceEveryMs?: number;
 }
 
 /** Every flag of `berth server`. The help and the manual are generated from this table. */
@@ -154,6 +156,10 @@ export const serverFlags: FlagTable = {
     value: 'FILE',
     help: 'scheduler profiles, the same on all servers (default: default-scheduler with bin packing)',
   },
+  'rebalance-every': {
+    value: 'DURATION',
+    help: 'move at most one pod in this interval to a better node; the same on all servers (default: off)',
+  },
   tick: { value: 'DURATION', help: 'interval of the Raft clock (default: 50ms)' },
   heartbeat: { value: 'DURATION', help: "interval of the leader's heartbeats (default: 100ms)" },
   'election-timeout': {
@@ -210,6 +216,7 @@ export function parseServerOptions(argv: readonly string[], sources: OptionSourc
       metricsListen,
       snapshots: snapshotSchedule(flags, dataDir),
       namespaceWriteBytesPerHour: namespaceWriteLimit(flags),
+      rebalanceEveryMs: rebalanceInterval(flags),
       audit: auditSettings(flags, dataDir, sources),
       oidc: oidcSettings(flags, sources),
     }),
@@ -241,6 +248,12 @@ function joinOptions(flags: Flags, dataDir: string, { hasJoined, readFile }: Opt
   if (token === undefined)
     throw new UsageError('--join needs --token: create one with "berth token create --role server"');
   return { urls, token };
+}
+
+function rebalanceInterval(flags: Flags): number | undefined {
+  const everyMs = flags.text('rebalance-every') === 'off' ? undefined : flags.durationMs('rebalance-every');
+  if (everyMs !== undefined && everyMs < 10_000) throw new UsageError('--rebalance-every must be at least 10s, or off');
+  return everyMs;
 }
 
 function namespaceWriteLimit(flags: Flags): number | undefined {

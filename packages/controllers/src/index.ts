@@ -6,6 +6,7 @@ export { blocksOwnerDeletion, isOwnerGone } from './garbage-collector/assumption
 export { heldAddress, poolOf } from './load-balancer/pool-allocation.ts';
 export { poolCandidates } from './load-balancer/pool-candidates.ts';
 export { isBalanced } from './load-balancer/port-claims.ts';
+export { controllerOf } from './ownership.ts';
 export { wasReadyWhenDisconnected } from './pod-disconnection.ts';
 export type { RouteCompiler } from './proxy/proxy-service-controller.ts';
 export { listenPortOf, proxyServices } from './proxy/proxy-services.ts';

@@ -1,7 +1,15 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { checkQualifiedName, parseIpv4, parseQuantity, regionLabel, type Taint, wholeAmount, zoneLabel } from '@berth/api';
+import {
+  checkQualifiedName,
+  parseIpv4,
+  parseQuantity,
+  regionLabel,
+  type Taint,
+  wholeAmount,
+  zoneLabel,
+} from '@berth/api';
 import { Flags, type FlagTable, UsageError, usageText } from '@berth/flags';
 import { messageOf } from '@berth/world';
 import { type AgentOptions, logLevels } from './agent-options.ts';

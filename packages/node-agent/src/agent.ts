@@ -176,7 +176,14 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     stop.abort();
     await running.disposeAsync();
   };
-  return { nodeName, clusterId, metricsPort: metricsServer?.port, notReady, shutDownNode: () => shutDownNode(options, linked), [Symbol.asyncDispose]: dispose };
+  return {
+    nodeName,
+    clusterId,
+    metricsPort: metricsServer?.port,
+    notReady,
+    shutDownNode: () => shutDownNode(options, linked),
+    [Symbol.asyncDispose]: dispose,
+  };
 }
 
 /** Holds the node's identity, which is replaced when its certificate or the CA bundle changes. */

@@ -23,7 +23,10 @@ interface ProtectionContext {
 }
 
 /** Starts the eviction of pods under memory pressure, unless it is disabled. */
-export function openMemoryGuard(options: AgentOptions, { log, work, world }: ProtectionContext): Disposable | undefined {
+export function openMemoryGuard(
+  options: AgentOptions,
+  { log, work, world }: ProtectionContext,
+): Disposable | undefined {
   const { evictionMemoryBytes: thresholdBytes = evictionMemoryBytesDefault } = options;
   if (thresholdBytes === 0) return undefined;
   const { containers, podManager, usage, watch } = work;

@@ -7,7 +7,8 @@ import { aPod, FakeNode } from './support/fake-node.ts';
 const images = { sandbox: {}, web: {}, slow: { ignoresSignals: true } };
 
 function podOf(name: string, priority: number, image: string, kind?: string): Pod {
-  const ownerReferences = kind === undefined ? [] : [{ apiVersion: 'apps/v1', kind, name, uid: name, controller: true }];
+  const ownerReferences =
+    kind === undefined ? [] : [{ apiVersion: 'apps/v1', kind, name, uid: name, controller: true }];
   const spec = { priority, terminationGracePeriodSeconds: 600, containers: [{ name, image }] };
   return aPod(spec, { name, uid: name, ownerReferences });
 }
@@ -51,7 +52,11 @@ test('pods stop in order of priority, and those that ignore the signal are kille
   await node.world.advance(1_500);
   expect([state.isDone, signals(node).at(-1)]).toEqual([true, 'signal SIGKILL high/0']);
   for (const name of ['low', 'high']) {
-    expect(node.status(name)).toMatchObject({ phase: 'Failed', reason: 'Terminated', message: expect.stringContaining("node shutdown") });
+    expect(node.status(name)).toMatchObject({
+      phase: 'Failed',
+      reason: 'Terminated',
+      message: expect.stringContaining('node shutdown'),
+    });
     expect(condition(node, name, 'DisruptionTarget')?.status).toBe('True');
   }
 });

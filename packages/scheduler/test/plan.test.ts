@@ -121,3 +121,27 @@ test('a pod on a node that no longer suits it is moved whatever the gain', () =>
   expect(session.planMoves(limits).moves).toMatchObject([{ uid: 'p1', to: 'b1' }]);
   expect(decide(session).order).toEqual([]);
 });
+
+test('a lightly used node is emptied only if all its pods can move, and they do not move back', () => {
+  const packing = { ...limits, packBelowPercent: 25 };
+  const session = cluster(['a1', 'a2']);
+  session.upsertPod(owned('large', 'a1', { cpu: '3', owner: 'large' }));
+  for (const uid of ['p1', 'p2']) session.upsertPod(owned(uid, 'a2', { cpu: '200m', owner: uid }));
+  expect(session.planMoves(limits).moves).toEqual([]);
+  expect(session.planMoves({ ...packing, among: new Set(['p1']) }).moves).toEqual([]);
+  const { moves } = session.planMoves(packing);
+  expect(moves.map(({ to, uid }) => `${uid} ${to}`)).toEqual(['p1 a1', 'p2 a1']);
+  for (const { to, uid } of moves) session.upsertPod(owned(uid, to, { cpu: '200m', owner: uid }));
+  expect(session.planMoves(packing).moves).toEqual([]);
+});
+
+test('packing neither reduces the spread nor moves a pod whose replacement could return', () => {
+  const packing = { ...limits, packBelowPercent: 25 };
+  const spread = cluster(['a1', 'b1']);
+  spread.upsertPod(owned('large', 'a1', { cpu: '3', owner: 'large' }));
+  for (const name of ['a1', 'b1']) spread.upsertPod(owned(`on-${name}`, name, { cpu: '200m' }));
+  expect(spread.planMoves(packing).moves).toEqual([]);
+  const equal = cluster(['a1', 'a2']);
+  for (const name of ['a1', 'a2']) equal.upsertPod(owned(`on-${name}`, name, { cpu: '1', owner: name }));
+  expect(equal.planMoves(packing).moves).toEqual([]);
+});

@@ -1,12 +1,14 @@
 import type { Command } from 'commander';
 import { seconds } from './flag-values.ts';
+import { nodeAddCommand } from './machine-commands.ts';
 import type { DrainFlags } from './node-drain.ts';
 import type { NodeRemovalFlags } from './node-removal.ts';
 import type { ObjectCommands } from './object-commands.ts';
 
-/** `berth node drain|remove`. */
+/** `berth node add|drain|remove`. */
 export function nodeCommand(node: Command, { terminal, withClient, world }: ObjectCommands): void {
   node.description('manage the machines that run pods');
+  nodeAddCommand(node, { terminal, withClient, world });
   node
     .command('drain <name>')
     .description('cordon a node and evict its pods, respecting PodDisruptionBudgets')

@@ -3,10 +3,13 @@ import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 
 /** The response of `GET /berth/v1/rebalance`. */
-interface Plan {
+export interface Plan {
   readonly moves: readonly {
     readonly namespace: string;
     readonly name: string;
+    /** The UIDs of the pod and its controller. Older servers omit them. */
+    readonly uid?: string;
+    readonly owner?: string;
     readonly from: string;
     readonly to: string;
     readonly gain: number;
@@ -15,13 +18,19 @@ interface Plan {
   readonly isLimited: boolean;
 }
 
+export interface PlanFlags {
+  readonly moves?: number;
+  readonly gain?: number;
+  readonly pack?: number;
+}
+
 /** `berth rebalance --plan`: the moves in the order in which they would have to be made. */
 export async function rebalance(
   client: ApiClient,
   terminal: Terminal,
-  { moves, gain }: { readonly moves?: number; readonly gain?: number },
+  { moves, gain, pack }: PlanFlags,
 ): Promise<number> {
-  const plan = await client.json<Plan>({ path: '/berth/v1/rebalance', query: { moves, gain } });
+  const plan = await client.json<Plan>({ path: '/berth/v1/rebalance', query: { moves, gain, pack } });
   if (plan.moves.length === 0) terminal.line('no pods need to move');
   else {
     const rows = plan.moves.map((move) => [move.namespace, move.name, move.from, move.to, gainText(move.gain)]);

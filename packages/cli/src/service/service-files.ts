@@ -38,7 +38,12 @@ const sections: Readonly<
     ],
   },
   agent: {
-    unit: ['Wants=network-online.target docker.service', 'After=network-online.target docker.service', '# At shutdown, the agent reports to the local server while it stops the pods.', 'After=berth-server.service'],
+    unit: [
+      'Wants=network-online.target docker.service',
+      'After=network-online.target docker.service',
+      '# At shutdown, the agent reports to the local server while it stops the pods.',
+      'After=berth-server.service',
+    ],
     service: [
       '# Containers belong to the engine, not to the agent: stopping it leaves them running.',
       'KillMode=process',

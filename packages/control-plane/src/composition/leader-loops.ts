@@ -1,6 +1,8 @@
 import { defaultTimings } from '@berth/controllers';
 import { CertificateManager } from '../acme/certificate-manager.ts';
 import { whileLeader } from '../loops/while-leader.ts';
+import { PlacementQuestions } from '../scheduling/placement-questions.ts';
+import { RebalanceLoop } from '../scheduling/rebalance-loop.ts';
 import { startCoreLoops } from './core-loops.ts';
 import type { ServerContext } from './server-context.ts';
 import { startDrills } from './server-drills.ts';
@@ -36,6 +38,11 @@ export function startLeaderLoops(context: ServerContext, state: ServerState, nod
     const { cache, events, outbound, registry, store } = state;
     const acme = { cache, outbound, registry, world, log: context.log, recordEvent: events.record };
     tasks.use(whileLeader(store, (fence) => new CertificateManager({ ...acme, fence })));
+    const { rebalanceEveryMs: everyMs, schedulers } = options;
+    if (everyMs !== undefined) {
+      const questions = new PlacementQuestions({ cache, schedulers, timers: world.timers });
+      tasks.use(whileLeader(store, (fence) => new RebalanceLoop({ ...acme, everyMs, questions, fence })));
+    }
     return tasks;
   };
   // A running drill must outlast a restart of the other tasks.

@@ -2,7 +2,8 @@ import { badRequest, notFound, resources, unauthorized } from '@berth/api';
 import { type Explanation, type Suggestion, withVisiblePods } from '@berth/scheduler';
 import type { FastifyInstance } from 'fastify';
 import { stateOf } from '../http/request-state.ts';
-import type { PlacementQuestions } from '../scheduling/placement-questions.ts';
+import { evictablePods } from '../scheduling/evictable-pods.ts';
+import { gainDefault, type PlacementQuestions } from '../scheduling/placement-questions.ts';
 import type { HandlerDependencies } from './handler-dependencies.ts';
 import { shareHolderOf } from './request-shares.ts';
 import { Visibility } from './visibility.ts';
@@ -11,8 +12,6 @@ import { Visibility } from './visibility.ts';
 const nodesDefault = 20;
 const movesDefault = 10;
 const replicasDefault = 1_000;
-/** A tenth of the score range. A smaller gain is not worth evicting a pod. */
-const gainDefault = 100;
 
 /** The read-only routes for `berth explain` and `berth rebalance --plan`. They require authorization. */
 export function placementRoutes(
@@ -53,7 +52,12 @@ export function placementRoutes(
   app.get('/berth/v1/rebalance', async ({ query }) => {
     const movesMax = countIn(query, 'moves', movesDefault);
     const gainMin = countIn(query, 'gain', gainDefault);
-    const { revision, answer } = await questions.rebalance({ movesMax, gainMin });
+    const packBelowPercent = countIn(query, 'pack', 0);
+    if (packBelowPercent > 100) throw badRequest(`pack: must be a percentage from 0 to 100, got ${packBelowPercent}`);
+    const scope = (query as { readonly evictable?: string }).evictable === 'true' && {
+      among: evictablePods(server.cache),
+    };
+    const { revision, answer } = await questions.rebalance({ movesMax, gainMin, packBelowPercent, ...scope });
     return { revision, ...answer };
   });
 }

@@ -1,4 +1,5 @@
 import { type Pod, resources } from '@berth/api';
+import { controllerOf } from '@berth/controllers';
 import type { ObjectCache } from '@berth/registry';
 import {
   type DisruptionBudget,
@@ -23,6 +24,8 @@ const { pods } = resources;
 
 /** The number of objects loaded before yielding to other work. */
 const sliceLength = 500;
+/** A tenth of the score range. A smaller gain is not worth evicting a pod. */
+export const gainDefault = 100;
 
 export interface PlacementQuestionsOptions {
   readonly cache: Pick<ObjectCache, 'of' | 'revision'>;
@@ -41,6 +44,9 @@ export interface Answered<T> {
 export interface PlannedMove {
   readonly namespace: string;
   readonly name: string;
+  readonly uid: string;
+  /** The UID of the pod's controller. */
+  readonly owner: string;
   readonly from: string;
   readonly to: string;
   readonly gain: number;
@@ -72,9 +78,10 @@ export class PlacementQuestions {
   ): Promise<Answered<Omit<RebalancePlan, 'moves'> & { readonly moves: readonly PlannedMove[] }>> {
     const names = this.#namesOfPods();
     const { revision, answer } = await this.#ask((session) => session.planMoves(limits));
-    const moves = answer.moves.map(({ uid, ...move }) => {
-      const { namespace = '', name = '' } = names.get(uid) ?? {};
-      return { namespace, name, ...move };
+    const moves = answer.moves.map((move) => {
+      const metadata = names.get(move.uid) ?? {};
+      const { namespace = '', name = '' } = metadata;
+      return { namespace, name, owner: controllerOf({ metadata })?.uid ?? '', ...move };
     });
     return { revision, answer: { ...answer, moves } };
   }

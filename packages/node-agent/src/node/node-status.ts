@@ -100,7 +100,10 @@ function nodeConditions({ engineResponds, isShuttingDown, problems }: NodeHealth
     return { type, status: problem === undefined ? 'False' : 'True', ...(problem ?? healthy) };
   });
   if (isShuttingDown === true)
-    return [...conditions, { type: 'Ready', status: 'False', reason: 'NodeShutdown', message: 'node is shutting down' }];
+    return [
+      ...conditions,
+      { type: 'Ready', status: 'False', reason: 'NodeShutdown', message: 'node is shutting down' },
+    ];
   if (engineResponds) return conditions;
   const message = 'the container engine is not responding';
   return [...conditions, { type: 'Ready', status: 'False', reason: 'EngineUnreachable', message }];

@@ -4,6 +4,7 @@ import { type PodId, podState } from '../pod/pod-table.ts';
 import type { Budget, BudgetTable } from '../preemption/disruption-budget.ts';
 import { unfit } from '../ranking/facts-table.ts';
 import type { PodClass } from '../ranking/pod-class.ts';
+import { emptyingSteps, lightNodes, type Step } from './packing.ts';
 import { Simulation } from './simulation.ts';
 
 export interface RebalanceLimits {
@@ -11,6 +12,10 @@ export interface RebalanceLimits {
   readonly movesMax: number;
   /** The minimum score gain that justifies moving a pod. */
   readonly gainMin: number;
+  /** Nodes that are used less than this are emptied, also for a smaller gain. */
+  readonly packBelowPercent?: number;
+  /** If given, only the pods with these UIDs can move. */
+  readonly among?: ReadonlySet<string>;
 }
 
 export interface Move {
@@ -42,34 +47,47 @@ export function planMoves(
   isMovable: (pod: PodId) => boolean,
 ): RebalancePlan {
   using simulation = new Simulation(cluster);
-  const candidates = cluster.pods.ids().filter((pod) => isSettled(cluster, pod) && isMovable(pod));
+  const isCandidate = (pod: PodId): boolean =>
+    isSettled(cluster, pod) && isMovable(pod) && limits.among?.has(cluster.pods.uids[pod] as string) !== false;
+  const candidates = cluster.pods.ids().filter(isCandidate);
   const promising = candidates
     .map((pod) => ({ pod, gain: gainOf(cluster, pod, classOf).gain }))
     .filter(({ gain }) => gain >= limits.gainMin)
     .sort((left, right) => right.gain - left.gain || left.pod - right.pod);
-  const moves: Move[] = [];
+  const plan = { moves: [] as Move[], heldByBudgets: 0, isLimited: false };
   const spent = new Map<Budget, number>();
-  let heldByBudgets = 0;
-  let isLimited = false;
+  const stepOf = (pod: PodId): Step => ({ pod, ...gainOf(cluster, pod, classOf) });
+  const take = (within: Simulation, { pod, to }: Step): void => {
+    within.remove(pod);
+    within.place(pod, to, classOf(pod).chooseDevices(to));
+  };
+  const add = (step: Step): void => {
+    const { gain, pod, to } = step;
+    if (isHeld(cluster, budgets, pod, spent)) plan.heldByBudgets += 1;
+    else if (plan.moves.length === limits.movesMax) plan.isLimited = true;
+    else {
+      const from = cluster.nodes.nameOf(cluster.pods.slot[pod] as number);
+      plan.moves.push({ uid: cluster.pods.uids[pod] as string, from, to: cluster.nodes.nameOf(to), gain });
+      for (const budget of budgets.of(cluster.pods.labels[pod] as LabelSet))
+        spent.set(budget, (spent.get(budget) ?? 0) + 1);
+      take(simulation, step);
+    }
+  };
   for (const { pod } of promising) {
-    const { gain, to } = gainOf(cluster, pod, classOf);
-    if (gain < limits.gainMin) continue;
-    if (isHeld(cluster, budgets, pod, spent)) {
-      heldByBudgets += 1;
-      continue;
-    }
-    if (moves.length === limits.movesMax) {
-      isLimited = true;
-      break;
-    }
-    const from = cluster.nodes.nameOf(cluster.pods.slot[pod] as number);
-    moves.push({ uid: cluster.pods.uids[pod] as string, from, to: cluster.nodes.nameOf(to), gain });
-    for (const budget of budgets.of(cluster.pods.labels[pod] as LabelSet))
-      spent.set(budget, (spent.get(budget) ?? 0) + 1);
-    simulation.remove(pod);
-    simulation.place(pod, to, classOf(pod).chooseDevices(to));
+    if (plan.isLimited) return plan;
+    const step = stepOf(pod);
+    if (step.gain >= limits.gainMin) add(step);
   }
-  return { moves, heldByBudgets, isLimited };
+  for (const [slot, pods] of lightNodes(cluster, limits.packBelowPercent ?? 0)) {
+    if (plan.isLimited) return plan;
+    const name = cluster.nodes.nameOf(slot);
+    if (!pods.every(isCandidate) || plan.moves.some(({ to }) => to === name)) continue;
+    const steps = emptyingSteps(cluster, slot, pods, stepOf, take);
+    // A node that keeps one pod is not worth the evictions of the others.
+    if (pods.some((pod) => isHeld(cluster, budgets, pod, spent))) plan.heldByBudgets += steps.length;
+    else for (const step of steps) add(step);
+  }
+  return plan;
 }
 
 /** The score that a pod would gain from being rescheduled. The gain is maximal if the pod no longer fits its node. */

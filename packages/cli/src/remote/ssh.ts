@@ -1,0 +1,70 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { createInterface } from 'node:readline';
+import { Readable } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
+
+export interface SshOptions {
+  /** Values of `ssh -o`. */
+  readonly sshOption?: readonly string[];
+  /** The client; by default the `ssh` in the PATH. */
+  readonly sshProgram?: string;
+}
+
+interface ScriptOptions {
+  readonly input?: string | AsyncIterable<Buffer>;
+  readonly onLine?: (line: string) => void;
+}
+
+/** Only the end of a longer error output is reported. */
+const errorCharactersMax = 4_000;
+/** The exit code with which `ssh` reports its own errors. */
+const sshFailureCode = 255;
+
+/** Quotes a word for a POSIX shell. */
+export function quoted(word: string): string {
+  return `'${word.replaceAll("'", `'\\''`)}'`;
+}
+
+/** A machine that is reached with the system's `ssh`, so the user's configuration, keys and known hosts apply. */
+export class SshHost {
+  readonly destination: string;
+  readonly #options: SshOptions;
+
+  constructor(destination: string, options: SshOptions) {
+    if (!/^(\w[\w.@-]*@)?[\w:][\w.:-]*$/.test(destination))
+      throw new Error(`the SSH destination must look like USER@HOST or HOST, got ${JSON.stringify(destination)}`);
+    this.destination = destination;
+    this.#options = options;
+  }
+
+  /** Runs a shell script as root, through `sudo` for another user, and returns its output. `args` become `$1` and so on. */
+  async run(script: string, args: readonly string[] = [], { input = '', onLine }: ScriptOptions = {}): Promise<string> {
+    const { sshOption = [], sshProgram = 'ssh' } = this.#options;
+    const asRoot = 'if [ "$(id -u)" = 0 ]; then exec "$@"; else exec sudo -n "$@"; fi';
+    const command = ['sh', '-c', asRoot, 'sh', 'sh', '-ec', script, 'sh', ...args].map(quoted).join(' ');
+    const flags = sshOption.flatMap((option) => ['-o', option]);
+    const child = spawn(sshProgram, ['-T', ...flags, '--', this.destination, command]);
+    const lines: string[] = [];
+    let errors = '';
+    createInterface({ input: child.stdout }).on('line', (line) => {
+      lines.push(line);
+      onLine?.(line);
+    });
+    child.stderr.setEncoding('utf8').on('data', (text: string) => {
+      errors = (errors + text).slice(-errorCharactersMax);
+    });
+    // A script that fails does not read its input. Its own error is the one to report.
+    const sending = pipeline(Readable.from(input), child.stdin).then(
+      () => undefined,
+      (error: unknown) => error,
+    );
+    const [code] = await once(child, 'close').catch((error: Error) => {
+      throw new Error(`cannot run ${sshProgram}: ${error.message}`, { cause: error });
+    });
+    const cause = await sending;
+    if (code === 0) return lines.join('\n');
+    const what = code === sshFailureCode ? 'cannot connect to' : 'a command failed on';
+    throw new Error(`${what} ${this.destination}: ${errors.trim() || `exit code ${code}`}`, { cause });
+  }
+}
