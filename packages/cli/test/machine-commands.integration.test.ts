@@ -37,7 +37,7 @@ PATH=${root}/tools:/usr/bin:/bin exec sh -c "$3"`,
   script('tools/apt-get', `[ "$1" = update ] || install "$3" ${root}/tools/berth`);
   const berth = script(
     'package/berth',
-    `[ "$1" != --version ] || exec echo 1.2.3
+    `[ "$1" != version ] || exec echo Client: 1.2.3
 printf '%s\\n' "$@" > ${root}/arguments; for last; do :; done; cat "$last" > ${root}/token
 case "$*" in *--zone=fail*) echo "1 check failed" >&2; exit 1;; esac`,
   );

@@ -22,8 +22,9 @@ export function nodeAddCommand(node: Command, { terminal, withClient, world }: O
     .action(async (destination: string, agentFlags: readonly string[], flags: NodeAdditionFlags) =>
       withClient(async (client) => {
         const { addNode } = await import('../remote/node-addition.ts');
+        const { ownBuild } = await import('@berth/upgrade');
         const directory = isInstalled ? installationDirectory : undefined;
-        const local = { version: node.parent?.version() ?? '', directory };
+        const local = { version: ownBuild().version, directory };
         return addNode({ client, terminal, world, local }, destination, { ...flags, agentFlags });
       }),
     );
@@ -42,7 +43,8 @@ export function supportBundleCommand(berth: Command, { terminal, withClient }: O
       withClient(async (client) => {
         const { writeSupportBundle } = await import('../support/support-bundle.ts');
         const { localLogs } = await import('../support/service-logs.ts');
-        return writeSupportBundle({ client, terminal, version: berth.version() ?? '', localLogs }, flags);
+        const { ownBuild } = await import('@berth/upgrade');
+        return writeSupportBundle({ client, terminal, version: ownBuild().version, localLogs }, flags);
       }),
     );
 }

@@ -32,7 +32,10 @@ const inspection = `PATH="$PATH:$1/bin"
 echo "berth-host=$(uname -n)"
 echo "berth-architecture=$(uname -m)"
 if [ -e /etc/berth/agent.env ]; then echo berth-agent=yes; fi
-if program=$(command -v berth); then echo "berth-program=$program"; echo "berth-version=$("$program" --version)"; fi`;
+if program=$(command -v berth); then
+  echo "berth-program=$program"
+  echo "berth-version=$("$program" version --client 2>/dev/null || "$program" --version)"
+fi`;
 
 const inTemporaryDirectory = `work=$(mktemp -d); trap 'rm -rf "$work"' EXIT`;
 const debianInstallation = `${inTemporaryDirectory}
@@ -57,7 +60,7 @@ export async function inspectMachine(host: SshHost, prefix: string): Promise<Rem
     architecture: architectures[value('architecture')] ?? value('architecture'),
     hasAgent: value('agent') !== '',
     program: value('program'),
-    version: value('version'),
+    version: value('version').replace('Client: ', ''),
   };
 }
 

@@ -72,9 +72,9 @@ export class RebalanceLoop implements AsyncDisposable {
     const { from, name, namespace, owner, to, uid } = move;
     const conditions = cache.of(resources.nodes).get(to)?.status?.conditions;
     if (this.#isYounger(conditions?.find(({ type }) => type === 'Ready')?.lastTransitionTime, nodeReadyMsMin)) return;
+    const known = new Set(pods.filter((pod) => controllerOf(pod)?.uid === owner).map(({ metadata }) => metadata.uid));
     const context = { requester, cause: 'controller:rebalance', fence };
     await registry.evict({ name, namespace }, { deleteOptions: { preconditions: { uid } } }, context);
-    const known = new Set(pods.filter((pod) => controllerOf(pod)?.uid === owner).map(({ metadata }) => metadata.uid));
     this.#evictions.set(owner, { node: from, known, atMs: world.clock.monotonicMs() });
     recordEvent({
       about: { apiVersion: 'v1', kind: 'Pod', name, namespace, uid },
