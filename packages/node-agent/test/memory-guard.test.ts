@@ -71,7 +71,11 @@ test('of the agents that share a machine, only one evicts if that frees enough m
   const lock = async (): Promise<Disposable | undefined> => {
     if (isLocked) return undefined;
     isLocked = true;
-    return { [Symbol.dispose]: () => void (isLocked = false) };
+    return {
+      [Symbol.dispose]() {
+        isLocked = false;
+      },
+    };
   };
   const availableBytes = async () => (names.every((name) => node.podManager.isRunning(name)) ? 50 : 250) * MiB;
   using guards = new DisposableStack();
