@@ -22,7 +22,7 @@ const errorCharactersMax = 4_000;
 const sshFailureCode = 255;
 
 /** Quotes a word for a POSIX shell. */
-export function quoted(word: string): string {
+function quoted(word: string): string {
   return `'${word.replaceAll("'", `'\\''`)}'`;
 }
 
