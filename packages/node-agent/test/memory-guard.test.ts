@@ -77,7 +77,13 @@ test('of the agents that share a machine, only one evicts if that frees enough m
       },
     };
   };
-  const availableBytes = async () => (names.every((name) => node.podManager.isRunning(name)) ? 50 : 250) * MiB;
+  // The memory is free a moment after the first eviction.
+  let freedAtMs = Number.POSITIVE_INFINITY;
+  const availableBytes = async (): Promise<number> => {
+    const nowMs = node.world.clock.monotonicMs();
+    if (evicted.length > 0) freedAtMs = Math.min(freedAtMs, nowMs + 500);
+    return (nowMs < freedAtMs ? 50 : 250) * MiB;
+  };
   using guards = new DisposableStack();
   for (const name of names) {
     const pods = () => node.podManager.reported().filter(({ pod }) => pod.metadata.name === name);

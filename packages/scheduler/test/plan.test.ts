@@ -144,4 +144,8 @@ test('packing neither reduces the spread nor moves a pod whose replacement could
   const equal = cluster(['a1', 'a2']);
   for (const name of ['a1', 'a2']) equal.upsertPod(owned(`on-${name}`, name, { cpu: '1', owner: name }));
   expect(equal.planMoves(packing).moves).toEqual([]);
+  // The large node is fuller, but not fuller than the small one with both the evicted pod and its replacement.
+  equal.upsertNode(node('a2', { zone: 'a', cpu: '64' }));
+  equal.upsertPod(pod('fixed', { cpu: '19', node: 'a2' }));
+  expect(equal.planMoves(packing).moves).toEqual([]);
 });
