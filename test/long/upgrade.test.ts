@@ -110,7 +110,7 @@ test('six nodes are upgraded with two slots under load: no request fails and no 
   });
   expect((await status()).upgrade).toMatchObject({ phase: 'completed', failures: {} });
   expect(Object.values(await versions())).toEqual(Array(9).fill('0.1.1+good'));
-}, 420_000);
+});
 
 test('with a build that fails on the third node, that node returns to the old one and the rest are untouched', async () => {
   const file = await makePackage('0.1.2+bad', 'node-3');
@@ -125,7 +125,7 @@ test('with a build that fails on the third node, that node returns to the old on
   expect(nodes.map((name) => found[name]?.split('+')[1])).toEqual(['bad', 'bad', 'good', 'good', 'good', 'good']);
   for (const name of nodes.slice(3))
     expect(cluster.logTail(name, 10_000).match(/is running in cluster/g)).toHaveLength(2);
-}, 420_000);
+});
 
 test('a node is drained before its reboot, starts with its upgraded build, and is uncordoned', async () => {
   const podsOnNode = () => cluster.kubectl.run('get', 'pods', '--field-selector=spec.nodeName=node-6', '-o', 'name');
@@ -147,4 +147,4 @@ test('a node is drained before its reboot, starts with its upgraded build, and i
     condition: ({ reboots }) => reboots[0]?.phase === 'done',
   });
   expect(machines.find(({ name }) => name === 'node-6')).toMatchObject({ isCordoned: false, version: '0.1.1+good' });
-}, 420_000);
+});

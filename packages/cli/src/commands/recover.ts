@@ -2,10 +2,10 @@ import { storeFolder } from '@berth/control-plane';
 import { chooseSurvivor, inspectMember, recoverMember, type Survivor } from '@berth/store';
 import type { World } from '@berth/world';
 import type { ApiClient } from '../client/api-client.ts';
+import { type MemberEntry, type MemberList, readMembers } from '../client/members.ts';
 import { confirmed } from '../terminal/confirmation.ts';
 import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';
-import { type MemberEntry, type MemberList, readMembers } from './member.ts';
 
 /** Servers that do not respond within this time count as lost. */
 const answerTimeoutMs = 3_000;

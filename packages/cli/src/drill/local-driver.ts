@@ -18,7 +18,7 @@ import {
 } from '@berth/scenario';
 import { messageOf } from '@berth/world';
 import type { ApiClient } from '../client/api-client.ts';
-import { readMembers } from '../commands/member.ts';
+import { readMembers } from '../client/members.ts';
 import { type ClusterPlan, type HostPlan, serversOf, zoneName } from '../dev/cluster-plan.ts';
 import { runningProcess } from '../dev/cluster-state.ts';
 import { type DevContext, kill, killContainer, link, silence, start, stateOf } from '../dev/dev-cluster.ts';
