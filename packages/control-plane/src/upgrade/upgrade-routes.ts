@@ -73,7 +73,7 @@ export function upgradeRoutes(app: FastifyInstance, context: UpgradeContext): vo
     return plan(context, withSlots(await record.state('linearizable'), fields), target);
   });
 
-  void app.register(async (uploads) => {
+  void app.register((uploads, _options, registered) => {
     uploads.addContentTypeParser('application/octet-stream', (_request, body, done) => done(null, body));
     uploads.put<DigestRoute>(`${packagesPath}:digest`, async ({ params, raw }) => {
       const digest = digestOf(params.digest);
@@ -82,6 +82,7 @@ export function upgradeRoutes(app: FastifyInstance, context: UpgradeContext): vo
       });
       return { digest };
     });
+    registered();
   });
 
   app.post(`${root}/apply`, async (request) => {
