@@ -80,7 +80,7 @@ async function openCluster({ runsDrills = true } = {}) {
     .of(pods)
     .by('node', 'node-1')
     .map(({ metadata }) => `shop/${metadata.name}`);
-  return { fork, world, registry, cache, faults, node, pod, create, ended, startLoop };
+  return { fork, world, registry, cache, faults, node, pod, create, ended, startLoop, ports };
 }
 
 type Cluster = Awaited<ReturnType<typeof openCluster>>;
@@ -177,6 +177,17 @@ test('no drill starts while a server is down', async () => {
   fork.servers.setPower(['server-3'], false);
   await create({ steps: [{ moveLeader: {} }] });
   expect(await ended()).toMatchObject({ phase: 'Rejected', message: expect.stringContaining('the quorum is at risk') });
+});
+
+test.each([
+  [5_000, 'all checks hold'],
+  [60_000, 'aborted: silence failed: the agent of node-1 is not connected, or too old for drills'],
+])('a silence waits for an agent that reports after %i ms', async (delayMs, message) => {
+  const { create, ended, ports, world } = await openCluster();
+  const reportsAtMs = world.nowMs + delayMs;
+  ports.agentReport = () => (world.nowMs < reportsAtMs ? undefined : {});
+  await create({ steps: [{ silence: { node: 'node-1' }, for: '1s' }] });
+  expect((await ended()).message).toBe(message);
 });
 
 test('chaos never chooses a node with a pod that has not opted in', async () => {

@@ -188,6 +188,7 @@ export class ClusterDriver implements Driver {
     }
     const containerIds = runningContainerIds(pod);
     if (containerIds.length === 0) throw new Error(`pod ${namespace}/${name} has no running container`);
+    await this.#awaitAgents([pod.spec.nodeName ?? '']);
     const fault = this.#fault('Kill', pod.spec.nodeName ?? '', { containerIds });
     const isReported = (): boolean => this.#ports.agentReport(fault.node)?.id === fault.id;
     await this.#setActive([fault], true);
@@ -217,6 +218,7 @@ export class ClusterDriver implements Driver {
   }
 
   async #silence(target: Target, forMs: number): Promise<Performed> {
+    await this.#awaitAgents(nodesOfTarget(this.#core.cache, target));
     const names = this.#eligibleNodes(target);
     const durationMs = Math.max(1, Math.round(Math.min(forMs, this.#endMs - this.nowMs())));
     const faults = names.map((name) => this.#fault('Silence', name, { durationMs }));
@@ -253,9 +255,14 @@ export class ClusterDriver implements Driver {
     return names;
   }
 
+  /** After a restart of the servers, a node counts as ready before its agent has connected again. */
+  async #awaitAgents(names: readonly string[]): Promise<void> {
+    const missing = () => names.find((name) => this.#ports.agentReport(name) === undefined);
+    await this.wait(responseLimitMs, () => missing() === undefined);
+    if (missing() !== undefined) throw new Error(`the agent of ${missing()} is not connected, or too old for drills`);
+  }
+
   #fault(type: 'Kill' | 'Silence', node: string, fields: Partial<DrillFault>): DrillFault {
-    if (this.#ports.agentReport(node) === undefined)
-      throw new Error(`the agent of ${node} is not connected, or too old for drills`);
     return { ...fields, id: `${this.#driven.drill.metadata.uid}-${++this.#faultCount}`, type, node };
   }
 
