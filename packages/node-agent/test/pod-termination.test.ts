@@ -63,6 +63,18 @@ test('a pod that is still a service endpoint is stopped only after it has been r
   expect(node.engine.calls).toContain('signal SIGTERM web/0');
 });
 
+test('a pod that has just become ready is stopped only after all nodes have seen its deletion', async () => {
+  await using node = new FakeNode();
+  const pod = await node.run(aPod());
+  node.confirmedRevision = 8;
+  node.podManager.assign(deleted({ ...pod, metadata: { ...pod.metadata, resourceVersion: '9' } }, 30));
+  await node.world.advance(300);
+  expect(node.engine.calls).not.toContain('signal SIGTERM web/0');
+  node.confirmedRevision = 9;
+  await node.world.advance(110);
+  expect(node.engine.calls).toContain('signal SIGTERM web/0');
+});
+
 test('a pod that is never removed from its service is stopped after five seconds', async () => {
   await using node = new FakeNode();
   const pod = await node.run(aPod());

@@ -104,9 +104,11 @@ export interface PodCgroups {
   remove(uid: string): Promise<void>;
 }
 
-/** Whether this host's service rules still send new connections to a pod's address. */
 export interface ServedAddresses {
+  /** Whether any node may still send new connections to a pod's address. */
   isServed(podIp: string): boolean;
+  /** Whether all nodes have applied the state of this store revision. */
+  isConfirmed(revision: number): boolean;
 }
 
 export interface AddressReservation extends Disposable {

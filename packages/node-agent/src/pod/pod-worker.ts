@@ -1,4 +1,4 @@
-import { isFinalPhase, type Pod, type PodStatus } from '@berth/api';
+import { isFinalPhase, type Pod, type PodStatus, parseTime } from '@berth/api';
 import { isMember, isRunningMember } from '../pod-model/observed-container.ts';
 import type { PodPorts } from '../pod-model/pod-ports.ts';
 import {
@@ -256,8 +256,12 @@ export class PodWorker implements Disposable {
     const addresses = ports.containers
       .ofPod(uid)
       .flatMap(({ identity }) => (identity.role === 'sandbox' ? [identity.podIp] : []));
-    if (addresses.some((address) => address !== '' && ports.served.isServed(address)))
-      this.#workerState.lastServedMs = nowMs;
+    const isServed = addresses.some((address) => address !== '' && ports.served.isServed(address));
+    // A pod that has just become ready may be in an EndpointSlice that this node has not received yet.
+    const isArriving =
+      isNewlyReady(this.#status, ports.world.clock.wallMs()) &&
+      !ports.served.isConfirmed(Number(this.#goal.pod.metadata.resourceVersion ?? 0));
+    if (isServed || isArriving) this.#workerState.lastServedMs = nowMs;
   }
 
   #adoptOnce(): void {
@@ -287,4 +291,12 @@ export class PodWorker implements Disposable {
         ? undefined
         : this.#options.ports.world.timers.after(Math.max(1, Math.ceil(wakeAtMs - nowMs)), () => this.wake());
   }
+}
+
+/** The time in which a ready pod reaches the Service rules of its own node, with a wide margin. */
+const newlyReadyMs = 10_000;
+
+function isNewlyReady({ conditions }: PodStatus, wallMs: number): boolean {
+  const ready = conditions?.find(({ status, type }) => type === 'Ready' && status === 'True');
+  return wallMs - (parseTime(ready?.lastTransitionTime ?? '') ?? 0) < newlyReadyMs;
 }

@@ -19,18 +19,23 @@ export class EndpointDrain implements ServedAddresses {
   /** Addresses that this node has removed from its rules, and that other nodes may still use. */
   readonly #removals = new Map<string, { readonly revision: number; readonly atMs: number }>();
   #serverConfirms = false;
+  #confirmedRevision = 0;
 
   constructor(options: EndpointDrainOptions) {
     this.#options = options;
   }
 
-  /** Asking about a removed address also requests the confirmation of the other nodes. */
   isServed(podIp: string): boolean {
     if (this.#ready.has(podIp)) return true;
     const removal = this.#removals.get(podIp);
-    if (removal === undefined || !this.#serverConfirms) return false;
-    this.#options.reports.barrier(removal.revision);
-    return true;
+    return removal !== undefined && !this.isConfirmed(removal.revision);
+  }
+
+  /** Requests the confirmation if it is missing. A server of an earlier release gives none, so none is awaited. */
+  isConfirmed(revision: number): boolean {
+    if (revision <= this.#confirmedRevision || !this.#serverConfirms) return true;
+    this.#options.reports.barrier(revision);
+    return false;
   }
 
   welcomed({ confirmsBarriers }: agentV1.Welcome): void {
@@ -53,6 +58,6 @@ export class EndpointDrain implements ServedAddresses {
 
   /** Call when the server confirms that all nodes have applied the revision. */
   confirmed({ revision }: sectionV1.NetworkBarrier): void {
-    for (const [ip, removal] of this.#removals) if (removal.revision <= revision) this.#removals.delete(ip);
+    this.#confirmedRevision = Math.max(this.#confirmedRevision, revision);
   }
 }

@@ -28,6 +28,7 @@ export class FakeNode implements AsyncDisposable {
   readonly hooks: string[] = [];
   /** The addresses that are service endpoints. */
   readonly served: Set<string> = new Set();
+  confirmedRevision: number = Number.POSITIVE_INFINITY;
   restarts = 0;
   /** The memory usage of every container. */
   memoryBytes = 0;
@@ -143,7 +144,10 @@ export class FakeNode implements AsyncDisposable {
         reserve: async () => ({ podIp: `10.244.0.${++addresses}`, [Symbol.dispose]: () => undefined }),
         attach: async () => undefined,
       },
-      served: { isServed: (address) => this.served.has(address) },
+      served: {
+        isServed: (address) => this.served.has(address),
+        isConfirmed: (revision) => revision <= this.confirmedRevision,
+      },
       images: {
         ensure: async (_pod, { spec }) => {
           if ((await engine.inspectImage(spec.image ?? '')) === undefined)
