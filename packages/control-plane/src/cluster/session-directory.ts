@@ -50,7 +50,7 @@ export class SessionDirectory {
   }
 
   /**
-   * Records that a lost node became `Ready` again. If no session is reported, a server has one that it cannot report,
+   * Records that a lost node reports its `Ready` condition again. If no session is reported, a server has one that it cannot report,
    * so the timeout restarts.
    */
   noteReady(nodeName: string): void {

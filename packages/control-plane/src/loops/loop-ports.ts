@@ -15,7 +15,7 @@ export interface NodeSessions {
   get(nodeName: string): NodeSession | undefined;
   /** Since when at least one agent has been connected without interruption. Undefined while none is connected. */
   readonly connectedSinceMs: number | undefined;
-  /** Called when a node's `Ready` condition changes from `Unknown` to `True`. */
+  /** Called when a node's `Ready` condition changes from `Unknown` to a value that its agent reports. */
   noteReady?(nodeName: string): void;
   /** Called with the name of a node whose `connected` has changed. */
   onChange(listener: (nodeName: string) => void): Disposable;

@@ -138,7 +138,7 @@ function isReturnOfNode({ after, before, resource }: ObjectChange): boolean {
   const [was, is] = [before, after].map(
     (node) => (node as Node | undefined)?.status?.conditions?.find(({ type }) => type === 'Ready')?.status,
   );
-  return was === 'Unknown' && is === 'True';
+  return was === 'Unknown' && (is === 'True' || is === 'False');
 }
 
 function offerToAll(loops: readonly ControlLoop[], change: Parameters<ControlLoop['offer']>[0]): void {
