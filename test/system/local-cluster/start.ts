@@ -124,7 +124,10 @@ export function start(cluster: Cluster, printed: () => string): void {
     });
     const ours = sockets.split('\n').filter((line) => pids.some((pid) => line.includes(`pid=${pid},`)));
     const addresses = ours.map((line) => line.split(/ +/)[3] ?? '');
-    const services = addresses.filter((address) => !address.endsWith(':53'));
+    // External load balancers expect plain HTTP at a Service's health check port, which reports only a count of endpoints.
+    const query = 'jsonpath={.items[*].spec.healthCheckNodePort}';
+    const plainPorts = ['53', ...(await cluster.kubectl.run('get', 'services', '-A', '-o', query)).trim().split(' ')];
+    const services = addresses.filter((address) => !plainPorts.some((port) => address.endsWith(`:${port}`)));
     expect(services.length).toBeGreaterThanOrEqual(9);
     for (const address of services) {
       const plain = await attempt('curl', ['--silent', '--max-time', '5', `http://${address}/readyz`]);

@@ -34,7 +34,7 @@ const creatable = kinds.filter(({ verbs }) => verbs.includes('create'));
 test.each(creatable.map((kind): [string, Kind] => [`${kind.apiVersion} ${kind.kind}`, kind]))(
   'an incomplete %s is stored or rejected, and never causes a server error',
   async (_name, kind) => {
-    const name = sampleName(kind, `a-${kind.version}${kind.group}`);
+    const name = sampleName(kind, `a-${kind.version}${kind.group}`.replaceAll('.', '-'));
     const metadata = { name };
     const path = pathOf(kind);
     const faults: unknown[] = [];
