@@ -12,7 +12,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { packFiles, unpackFiles } from '../src/commands/file-archive.ts';
+import { packFiles, unpackFiles } from '../src/machine/file-archive.ts';
 
 test('a directory is copied with its contents, executable bits, symlinks and empty entries', async () => {
   await using temporary = await mkdtempDisposable(join(tmpdir(), 'file-archive-'));

@@ -4,8 +4,8 @@ import { pipeline } from 'node:stream/promises';
 import type { ApiClient } from '../client/api-client.ts';
 import { containerFor, podOf } from '../client/pod-choice.ts';
 import { type PodCommandRequest, startPodCommand } from '../client/pod-command.ts';
+import { packFiles, unpackFiles } from '../machine/file-archive.ts';
 import type { Terminal } from '../terminal/terminal.ts';
-import { packFiles, unpackFiles } from './file-archive.ts';
 
 export interface CopyOptions {
   readonly namespace?: string;

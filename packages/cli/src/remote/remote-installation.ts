@@ -1,5 +1,5 @@
 import { createReadStream, statSync } from 'node:fs';
-import { packFiles } from '../commands/file-archive.ts';
+import { packFiles } from '../machine/file-archive.ts';
 import type { SshHost } from './ssh.ts';
 
 export interface RemoteMachine {
