@@ -29,7 +29,8 @@ export class SpdyClient implements StreamClient {
     this.#connection = new SpdyConnection(socket, (stream) => {
       const type = stream.headers['streamtype'] as StreamType;
       this.#streams.set(channelOf[type], stream);
-      if (expected.every((name) => this.#streams.has(channelOf[name]))) this.#complete.resolve();
+      // As in Kubernetes, only the number counts: some clients request a terminal, and open stderr instead of resize.
+      if (this.#streams.size >= expected.length) this.#complete.resolve();
     });
     void this.#connection.ended.then(() => this.#complete.resolve());
   }
