@@ -36,7 +36,8 @@ afterAll(async () => {
 /** Cyclonus exits with 0 even if cases fail, so the result comes from its JUnit file. */
 async function runCases(tags: readonly string[]): Promise<{ cases: number; failures: number }> {
   const results = join(directory, `${tags[0]}.xml`);
-  const selection = [...protocols, '--include', tags.join(), '--image-registry', 'berth.test'];
+  // In Kubernetes, no policy blocks a pod's connections to itself.
+  const selection = [...protocols, '--ignore-loopback', '--include', tags.join(), '--image-registry', 'berth.test'];
   const timing = [
     '--perturbation-wait-seconds',
     '1',
