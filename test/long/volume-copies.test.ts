@@ -52,7 +52,7 @@ describe('an interrupted move', () => {
     copying: ({ move }) => move?.phase === 'Copying',
     stopping: ({ move }) => move?.phase === 'Stopping',
     verifying: ({ move }) => move?.phase === 'Verifying',
-    'removing the old copy': ({ obsolete }) => obsolete !== undefined,
+    'removing the source': ({ obsolete }) => obsolete !== undefined,
   };
   const cases = Object.keys(steps).flatMap((step) =>
     ['source', 'target', 'leader'].map((victim) => [victim, step] as const),
@@ -86,7 +86,7 @@ describe('an interrupted move', () => {
       expect(reached.signal.aborted).toBe(true);
       await cluster.start(host?.name ?? '');
       await database.untilWriting(target);
-      await untilCopies('the old copy is removed', (copies) => Object.keys(copies).length === 0);
+      await untilCopies('the source is removed', (copies) => Object.keys(copies).length === 0);
       expect(await database.inVolume(checksums)).toBe(files);
       await expectAllRows(since);
     },
@@ -192,7 +192,7 @@ describe('a standby copy', () => {
     expect(await cluster.berth('volume', 'list')).not.toContain('ORPHANED');
   });
 
-  test('a data center is lost for good: the standby serves, and has lost no more than its interval', async () => {
+  test('a data center is lost permanently: the standby serves, and has lost no more than its interval', async () => {
     await annotate(`standby-interval=${intervalSeconds}s`, 'failover-after-');
     const first = await untilCopies('there is a standby copy', (copies) => copies.standby?.complete !== undefined);
     const { standby } = await untilCopies(

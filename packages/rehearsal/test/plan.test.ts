@@ -71,7 +71,7 @@ test('the advice for pending pods is enough nodes, and one fewer is not', async 
   expect([await gradeWith(Number(count)), await gradeWith(Number(count) - 1)]).toEqual(['A', 'F']);
 });
 
-test('a rollout uses the times of the previous image, unless told otherwise', async () => {
+test('a rollout uses the times of the previous image, unless the scenario assumes others', async () => {
   const containers = [{ name: 'api', image: 'api:42' }];
   const steps = [
     apply({

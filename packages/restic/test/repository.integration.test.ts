@@ -48,7 +48,7 @@ test('a full target is named at once, and its earlier backup stays restorable', 
   expect(await readlink(join(path, 'restored/data/link'))).toBe('/etc');
 });
 
-test('a machine without restic is told which package to install', async () => {
+test('without restic, the error names the package to install', async () => {
   await using directory = await temporaryDirectory('restic');
   const { stdout: shell } = await run('sh', ['-c', 'command -v sh']);
   await symlink(shell.trim(), join(directory.path, 'sh'));

@@ -45,7 +45,7 @@ export function finished({ clock }: World, result: DrillStatus): (status: DrillS
   });
 }
 
-/** Cordons a node for a drill or undoes that. A node that somebody else has cordoned is left alone. */
+/** Cordons a node for a drill, or uncordons it. A node that was cordoned for another reason is left alone. */
 export async function setCordon(core: DrillCore, name: string, drillUid: string, isCordoned: boolean): Promise<void> {
   await core.registry.modify(
     resources.nodes,

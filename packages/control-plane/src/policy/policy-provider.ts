@@ -24,7 +24,7 @@ export class PolicyProvider implements SectionProvider<PolicySectionEntry> {
   readonly #sections = new Map<string, PolicySection>();
   #cluster: CachedPolicyCluster;
   #resolver: PolicyResolver;
-  /** Whether the nodes were last told that there are enforced policies, so that new pods wait for their entries. */
+  /** Whether the last section announced enforced policies, so that new pods wait for their entries. */
   #podsWait = false;
 
   constructor(cache: ObjectCache) {

@@ -9,7 +9,7 @@ const progressPrefix = `${prefix}servers/`;
 
 type UpgradeStore = Pick<Store, 'range' | 'txn' | 'watch'>;
 
-/** The stored state of upgrades. It is not an API object, because whoever writes it can run programs on every machine. */
+/** The stored state of upgrades. It is not an API object, because its writer can run programs on every machine. */
 export class UpgradeRecord extends SharedRecord<UpgradeState> {
   readonly #store: UpgradeStore;
 

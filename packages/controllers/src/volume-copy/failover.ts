@@ -35,7 +35,7 @@ export function isGivenUp(
   return claim.metadata.annotations?.[failoverFromAnnotation] === nodeName;
 }
 
-/** Locks the volume, and withdraws every task that would read its old copy. */
+/** Locks the volume, and withdraws every task that would read its source directory. */
 export function failoverStart({ copies, volume }: ClaimedVolume, { attempt: _, ...standby }: VolumeStandby): Write {
   const obsolete = [...(copies.obsolete ?? []), ...(copies.move === undefined ? [] : [copies.move.target])];
   return copiesWrite(volume, { move: undefined, standby: { ...standby, isFailingOver: true }, obsolete });

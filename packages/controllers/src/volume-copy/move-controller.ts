@@ -36,7 +36,7 @@ const recheckMs = 1_000;
 
 /**
  * Moves local volumes to the node that a claim's annotation asks for. The key is the claim with the request; the state
- * of the move is in each PersistentVolume. Until the write that switches a volume, its old copy is the valid one.
+ * of the move is in each PersistentVolume. Until the write that switches a volume, its source is the valid copy.
  */
 export const volumeMoveController: Controller = {
   name: 'volume-move',

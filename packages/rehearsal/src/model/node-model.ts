@@ -70,7 +70,7 @@ export class NodeModel implements Disposable {
     for (const node of this.nodes.values()) this.#updateSession(node, node.isConnected && !isNewTerm);
   }
 
-  /** `isReported`: the leader has been told that this node is connected. Without a leader, sessions stay as they are. */
+  /** `isReported`: a server has reported the session of this node. Without a leader, sessions stay as they are. */
   #updateSession(node: ModelledNode, isReported: boolean): void {
     if (this.#servers.leader === undefined) return;
     const report = (connected: boolean): void =>
