@@ -1,3 +1,4 @@
+import { blindMutants } from './blind-mutants.ts';
 import type { Mutant } from './mutant.ts';
 
 type Replacement = readonly [file: string, find: string, replace: string];
@@ -100,4 +101,4 @@ const plantedBugs: readonly Mutant[] = [
 ];
 
 /** The bugs that the simulation of the whole cluster must find. */
-export const clusterMutants: readonly Mutant[] = [...formerBugs, ...plantedBugs];
+export const clusterMutants: readonly Mutant[] = [...formerBugs, ...plantedBugs, ...blindMutants];
