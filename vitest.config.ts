@@ -27,7 +27,7 @@ const integrationTests = [
   'packages/node-agent/test/engine/**/*.test.ts',
   'packages/simulation/test/**/*.test.ts',
   'packages/store/test/{embedded,etcd,snapshot}/**/*.test.ts',
-  'test/{packaging,repository}/**/*.test.ts',
+  'test/{dashboard,packaging,repository}/**/*.test.ts',
 ];
 
 /** The settings of both the unit and the integration tests. */

@@ -1,6 +1,6 @@
 import type { Browser } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect, inject, test } from 'vitest';
-import { closePages, openBrowser, openPage, visit } from '../system/support/dashboard-page.ts';
+import { closePages, openBrowser, openPage, visit } from '../dashboard/support/dashboard-page.ts';
 import { type HollowFleet, openHollowFleet } from '../system/support/hollow-fleet.ts';
 import { record, reportTimes } from '../system/support/measured-times.ts';
 

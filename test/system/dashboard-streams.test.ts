@@ -1,7 +1,7 @@
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { accessibilityViolations, openBrowser, openPage } from '../dashboard/support/dashboard-page.ts';
 import { openDashboardHost, token } from './support/dashboard-host.ts';
-import { accessibilityViolations, openBrowser, openPage } from './support/dashboard-page.ts';
 
 let host: Awaited<ReturnType<typeof openDashboardHost>>;
 let browser: Browser;

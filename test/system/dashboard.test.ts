@@ -1,6 +1,12 @@
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
-import { accessibilityViolations, closePages, openBrowser, openPage, visit } from './support/dashboard-page.ts';
+import {
+  accessibilityViolations,
+  closePages,
+  openBrowser,
+  openPage,
+  visit,
+} from '../dashboard/support/dashboard-page.ts';
 import { type HollowFleet, openHollowFleet } from './support/hollow-fleet.ts';
 
 const strategic = { 'content-type': 'application/strategic-merge-patch+json' };

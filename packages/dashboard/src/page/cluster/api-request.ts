@@ -25,6 +25,7 @@ export interface RequestOptions {
   readonly method?: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
   readonly body?: unknown;
   readonly contentType?: string;
+  readonly accept?: string;
   readonly signal?: AbortSignal;
 }
 
@@ -40,12 +41,12 @@ export function onSessionExpired(listener: SessionListener): () => void {
 /** Sends a request to the server that served the page. Throws `ApiError` or `ServerUnreachable`. */
 export async function apiRequest<T>(
   path: string,
-  { body, contentType, method = 'GET', signal }: RequestOptions = {},
+  { accept = 'application/json', body, contentType, method = 'GET', signal }: RequestOptions = {},
 ): Promise<T> {
   const response = await send(path, {
     method,
     headers: {
-      accept: 'application/json',
+      accept,
       ...(body === undefined ? {} : { 'content-type': contentType ?? 'application/json' }),
     },
     ...(body === undefined ? {} : { body: JSON.stringify(body) }),

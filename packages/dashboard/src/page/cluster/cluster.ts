@@ -1,44 +1,47 @@
-import { type KindName, type ObjectOf, pathOfKind } from './kinds.ts';
+import type { ApiObject, Stored } from '@berth/api';
+import { noNamespace } from '../model/api-kind.ts';
+import type { UserRules } from '../model/permission.ts';
+import { apiRequest } from './api-request.ts';
 import { LiveObjects } from './live-objects.ts';
-import type { Detail } from './object-pages.ts';
+import type { Selection } from './object-pages.ts';
 import type { ObjectSource } from './object-source.ts';
 import { PastObjects } from './past-objects.ts';
+import { SharedQuery } from './shared-query.ts';
 
 /** The present, or a time in the retained history. */
 export type Moment = { readonly kind: 'now' } | { readonly kind: 'past'; readonly atMs: number };
 
+type AnyObject = Stored<ApiObject>;
+
 /** The number of past states cached for each kind, so that dragging the time slider back and forth is fast. */
 const pastMax = 12;
+/** Beyond this number of cached selections, the oldest ones without subscribers are dropped. */
+const selectionsMax = 100;
+const rulesRefreshMs = 60_000;
 
-/** The cached objects of one API path. */
-class KnownObjects<K extends KindName> {
-  readonly #path: string;
-  readonly #detail: Detail;
-  readonly #live: LiveObjects<ObjectOf<K>>;
-  readonly #past = new Map<number, PastObjects<ObjectOf<K>>>();
-  #latest: ObjectSource<ObjectOf<K>>;
+/** The cached objects of one selection. */
+class KnownObjects {
+  readonly live: LiveObjects<AnyObject>;
+  readonly #selection: Selection;
+  readonly #past = new Map<number, PastObjects<AnyObject>>();
+  #latest: ObjectSource<AnyObject>;
 
-  constructor(path: string, detail: Detail) {
-    this.#path = path;
-    this.#detail = detail;
-    this.#live = new LiveObjects(path, detail);
-    this.#latest = this.#live;
+  constructor(selection: Selection) {
+    this.#selection = selection;
+    this.live = new LiveObjects(selection);
+    this.#latest = this.live;
   }
 
   /** The previous objects stay visible until a past state has loaded. */
-  at(moment: Moment): ObjectSource<ObjectOf<K>> {
-    this.#latest = moment.kind === 'now' ? this.#live : this.#pastAt(moment.atMs);
+  at(moment: Moment): ObjectSource<AnyObject> {
+    this.#latest = moment.kind === 'now' ? this.live : this.#pastAt(moment.atMs);
     return this.#latest;
   }
 
-  stop(): void {
-    this.#live.stop();
-  }
-
-  #pastAt(atMs: number): PastObjects<ObjectOf<K>> {
+  #pastAt(atMs: number): PastObjects<AnyObject> {
     const known = this.#past.get(atMs);
     if (known !== undefined) return known;
-    const past = new PastObjects<ObjectOf<K>>(this.#path, this.#detail, atMs, this.#latest.read().items);
+    const past = new PastObjects<AnyObject>(this.#selection, atMs, this.#latest.read().items);
     this.#past.set(atMs, past);
     const [oldest] = this.#past.keys();
     if (this.#past.size > pastMax && oldest !== undefined) this.#past.delete(oldest);
@@ -46,29 +49,39 @@ class KnownObjects<K extends KindName> {
   }
 }
 
-type KnownKinds = { [K in KindName]?: Map<string, KnownObjects<K>> };
-
-/** The page's cache of cluster objects. */
+/** The page's cache of what the signed-in user sees and may do. */
 export class Cluster {
-  readonly #known: KnownKinds = {};
+  readonly #known = new Map<string, KnownObjects>();
+  readonly #rules = new Map<string, SharedQuery<UserRules>>();
 
-  /** The source for all objects of a kind, in one namespace or in all. */
-  source<K extends KindName>(
-    kind: K,
-    namespace: string | undefined,
-    moment: Moment,
-    detail: Detail = 'whole',
-  ): ObjectSource<ObjectOf<K>> {
-    const path = pathOfKind(kind, namespace);
-    const key = `${detail} ${path}`;
-    const ofKind: Map<string, KnownObjects<K>> = this.#known[kind] ?? new Map<string, KnownObjects<K>>();
-    this.#known[kind] = ofKind as KnownKinds[K];
-    const known = ofKind.get(key) ?? new KnownObjects<K>(path, detail);
-    ofKind.set(key, known);
+  source(selection: Selection, moment: Moment): ObjectSource<AnyObject> {
+    const { detail = 'whole', fieldSelector = '', labelSelector = '', path } = selection;
+    const key = JSON.stringify([path, detail, labelSelector, fieldSelector]);
+    const known = this.#known.get(key) ?? new KnownObjects(selection);
+    // A Map keeps the order of insertion, so the selections that were used last come last.
+    this.#known.delete(key);
+    for (const [other, { live }] of this.#known) {
+      if (this.#known.size < selectionsMax) break;
+      if (!live.isFollowing) this.#known.delete(other);
+    }
+    this.#known.set(key, known);
     return known.at(moment);
   }
 
-  stop(): void {
-    for (const ofKind of Object.values(this.#known)) for (const known of ofKind.values()) known.stop();
+  /** The user's rules in a namespace, or those of their ClusterRoleBindings alone. */
+  rules(namespace: string = noNamespace): SharedQuery<UserRules> {
+    const query = this.#rules.get(namespace) ?? new SharedQuery(() => reviewRules(namespace), rulesRefreshMs);
+    this.#rules.set(namespace, query);
+    return query;
   }
+
+  stop(): void {
+    for (const { live } of this.#known.values()) live.stop();
+  }
+}
+
+async function reviewRules(namespace: string): Promise<UserRules> {
+  const path = '/apis/authorization.k8s.io/v1/selfsubjectrulesreviews';
+  const body = { apiVersion: 'authorization.k8s.io/v1', kind: 'SelfSubjectRulesReview', spec: { namespace } };
+  return (await apiRequest<{ readonly status: UserRules }>(path, { method: 'POST', body })).status;
 }

@@ -1,6 +1,6 @@
 import { type ApiObject, parseExactJson, type Stored } from '@berth/api';
 import { ApiError, openSocket } from './api-request.ts';
-import { type Detail, listPages } from './object-pages.ts';
+import { listPages, type Selection, selectorQuery } from './object-pages.ts';
 import { type ObjectSource, type Objects, Published } from './object-source.ts';
 
 /** Changes within this interval are rendered together. */
@@ -16,8 +16,7 @@ interface WatchEvent<T> {
 
 /** The objects of an API path, kept up to date by list and watch while there are subscribers. */
 export class LiveObjects<T extends Stored<ApiObject>> implements ObjectSource<T> {
-  readonly #path: string;
-  readonly #detail: Detail;
+  readonly #selection: Selection;
   readonly #published = new Published<T>({ items: [], state: 'loading' });
   #objects = new Map<string, T>();
   #revision = '';
@@ -25,9 +24,12 @@ export class LiveObjects<T extends Stored<ApiObject>> implements ObjectSource<T>
   #lingering: ReturnType<typeof setTimeout> | undefined;
   #following: AbortController | undefined;
 
-  constructor(path: string, detail: Detail) {
-    this.#path = path;
-    this.#detail = detail;
+  constructor(selection: Selection) {
+    this.#selection = selection;
+  }
+
+  get isFollowing(): boolean {
+    return this.#following !== undefined;
   }
 
   read(): Objects<T> {
@@ -74,7 +76,7 @@ export class LiveObjects<T extends Stored<ApiObject>> implements ObjectSource<T>
   async #list(signal: AbortSignal): Promise<void> {
     const objects = new Map<string, T>();
     // Read the server's local state, which works without a quorum. The watch delivers what is missing.
-    for await (const { items, metadata } of listPages<T>(this.#path, this.#detail, { resourceVersion: '0' }, signal)) {
+    for await (const { items, metadata } of listPages<T>(this.#selection, { resourceVersion: '0' }, signal)) {
       for (const item of items) objects.set(item.metadata.uid, item);
       this.#revision = metadata.resourceVersion ?? '';
       // On the first load, show partial results instead of waiting for all pages.
@@ -89,7 +91,7 @@ export class LiveObjects<T extends Stored<ApiObject>> implements ObjectSource<T>
   /** Resolves when the watch closes, to whether it had opened. */
   #watch(signal: AbortSignal): Promise<boolean> {
     const query = { watch: 'true', allowWatchBookmarks: 'true', resourceVersion: this.#revision };
-    const socket = openSocket(this.#path, query);
+    const socket = openSocket(this.#selection.path, { ...query, ...selectorQuery(this.#selection) });
     const { promise, resolve } = Promise.withResolvers<boolean>();
     const leave = (): void => socket.close();
     let wasOpen = false;

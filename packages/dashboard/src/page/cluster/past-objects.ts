@@ -1,5 +1,5 @@
 import type { ApiObject, Stored } from '@berth/api';
-import { type Detail, listPages } from './object-pages.ts';
+import { listPages, type Selection } from './object-pages.ts';
 import { type ObjectSource, type Objects, Published } from './object-source.ts';
 
 /**
@@ -7,15 +7,13 @@ import { type ObjectSource, type Objects, Published } from './object-source.ts';
  * stay visible.
  */
 export class PastObjects<T extends Stored<ApiObject>> implements ObjectSource<T> {
-  readonly #path: string;
-  readonly #detail: Detail;
+  readonly #selection: Selection;
   readonly #at: string;
   readonly #published: Published<T>;
   #pending: AbortController | undefined;
 
-  constructor(path: string, detail: Detail, atMs: number, before: readonly T[]) {
-    this.#path = path;
-    this.#detail = detail;
+  constructor(selection: Selection, atMs: number, before: readonly T[]) {
+    this.#selection = selection;
     this.#at = new Date(atMs).toISOString();
     this.#published = new Published<T>({ items: before, state: 'loading' });
   }
@@ -41,7 +39,7 @@ export class PastObjects<T extends Stored<ApiObject>> implements ObjectSource<T>
     this.#pending = pending;
     const items: T[] = [];
     try {
-      for await (const page of listPages<T>(this.#path, this.#detail, { at: this.#at }, pending.signal))
+      for await (const page of listPages<T>(this.#selection, { at: this.#at }, pending.signal))
         items.push(...page.items);
       this.#published.publish({ items, state: 'current' });
     } catch (error) {

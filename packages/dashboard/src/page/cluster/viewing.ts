@@ -1,7 +1,8 @@
-import { type Context, createContext, useContext, useEffect, useState, useSyncExternalStore } from 'react';
+import type { ApiObject, Stored } from '@berth/api';
+import { type Context, createContext, useCallback, useContext, useEffect, useState, useSyncExternalStore } from 'react';
 import type { Cluster, Moment } from './cluster.ts';
-import type { KindName, ObjectOf } from './kinds.ts';
-import type { Detail } from './object-pages.ts';
+import { type KindName, type ObjectOf, pathOfKind } from './kinds.ts';
+import type { Detail, Selection } from './object-pages.ts';
 import type { Objects } from './object-source.ts';
 
 /** The cluster, time and namespace that the whole page shows. */
@@ -22,12 +23,20 @@ export function useViewing(): Viewing {
 
 /** All objects of a kind at the selected time. Summaries have only the fields that the fleet view shows. */
 export function useObjects<K extends KindName>(kind: K, detail: Detail = 'whole'): Objects<ObjectOf<K>> {
-  const { cluster, moment, namespace } = useViewing();
-  const source = cluster.source(kind, namespace, moment, detail);
-  return useSyncExternalStore(
-    (listener) => source.subscribe(listener),
-    () => source.read(),
-  );
+  return useObjectsAt({ path: pathOfKind(kind, useViewing().namespace), detail });
+}
+
+const nothing: Objects<never> = { items: [], state: 'current' };
+
+/** The objects of a collection path or a selection, at the selected time. Without one, nothing is requested. */
+export function useObjectsAt<T extends Stored<ApiObject>>(selection: string | Selection | undefined): Objects<T> {
+  const { cluster, moment } = useViewing();
+  const source =
+    selection === undefined
+      ? undefined
+      : cluster.source(typeof selection === 'string' ? { path: selection } : selection, moment);
+  const subscribe = useCallback((listener: () => void) => source?.subscribe(listener) ?? (() => undefined), [source]);
+  return useSyncExternalStore(subscribe, () => (source?.read() ?? nothing) as Objects<T>);
 }
 
 const tickMs = 5_000;

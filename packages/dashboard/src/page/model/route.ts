@@ -1,5 +1,17 @@
-/** The five views, in the order of the navigation. */
-export const viewNames = ['fleet', 'applications', 'rollouts', 'why', 'timeline'] as const;
+/** The views, in the order of the navigation. */
+export const viewNames = [
+  'fleet',
+  'map',
+  'applications',
+  'rollouts',
+  'resources',
+  'metrics',
+  'network',
+  'backups',
+  'why',
+  'timeline',
+  'editor',
+] as const;
 export type ViewName = (typeof viewNames)[number];
 
 /** The view state, stored in the URL so that bookmarks, links and the Back button work. */

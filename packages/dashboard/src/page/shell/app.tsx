@@ -1,25 +1,15 @@
-import {
-  type ComponentType,
-  lazy,
-  type ReactElement,
-  Suspense,
-  useCallback,
-  useEffect,
-  useMemo,
-  useState,
-} from 'react';
+import { type ReactElement, Suspense, useCallback, useEffect, useMemo, useState } from 'react';
 import { onSessionExpired } from '../cluster/api-request.ts';
 import { Cluster, type Moment } from '../cluster/cluster.ts';
 import { parseMoment, printMoment } from '../cluster/moment.ts';
 import { type SessionUser, signIn, signOut, takeLinkCode, whoAmI } from '../cluster/session.ts';
 import { type Viewing, ViewingProvider } from '../cluster/viewing.ts';
-import { FleetView } from '../fleet/fleet-view.tsx';
-import type { ViewName } from '../model/route.ts';
 import { TimeSlider } from '../timeline/time-slider.tsx';
 import { Loading } from './notice.tsx';
 import { PageFrame } from './page-frame.tsx';
-import { type Routing, useRouting } from './routing.ts';
+import { useRouting } from './routing.ts';
 import { SignIn } from './sign-in.tsx';
+import { views } from './views.ts';
 
 type Access =
   | { readonly kind: 'loading' }
@@ -93,7 +83,11 @@ function SignedIn({ onSignOut, sessionUser }: { readonly sessionUser: SessionUse
   useEffect(() => {
     document.documentElement.dataset['moment'] = moment.kind;
   }, [moment.kind]);
-  const View = views[route.view];
+  const { Component: View, title } = views[route.view] ?? views.fleet;
+  const selected = route.chosen[2] ?? route.chosen.at(-1);
+  useEffect(() => {
+    document.title = [selected, title, 'Berth'].filter(Boolean).join(' · ');
+  }, [selected, title]);
   return (
     <ViewingProvider value={viewing}>
       <PageFrame routing={routing} sessionUser={sessionUser} onSignOut={onSignOut}>
@@ -114,19 +108,4 @@ function SignedIn({ onSignOut, sessionUser }: { readonly sessionUser: SessionUse
 
 function momentAt(atMs: number | undefined): Moment {
   return atMs === undefined ? { kind: 'now' } : { kind: 'past', atMs };
-}
-
-type View = ComponentType<{ readonly routing: Routing }>;
-
-/** The fleet view is the start page; the other views are loaded on demand. */
-const views: Readonly<Record<ViewName, View>> = {
-  fleet: FleetView,
-  applications: later(async () => (await import('../applications/applications-view.tsx')).ApplicationsView),
-  rollouts: later(async () => (await import('../rollouts/rollouts-view.tsx')).RolloutsView),
-  why: later(async () => (await import('../why/why-view.tsx')).WhyView),
-  timeline: later(async () => (await import('../timeline/timeline-view.tsx')).TimelineView),
-};
-
-function later(load: () => Promise<View>): View {
-  return lazy(async () => ({ default: await load() }));
 }

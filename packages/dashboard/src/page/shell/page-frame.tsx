@@ -1,19 +1,13 @@
 import { type ReactElement, type ReactNode, useEffect } from 'react';
+import { usePermissions } from '../cluster/permissions.ts';
 import type { SessionUser } from '../cluster/session.ts';
 import { useObjects } from '../cluster/viewing.ts';
 import { byName } from '../model/fleet.ts';
-import { type ViewName, viewNames } from '../model/route.ts';
+import { viewNames } from '../model/route.ts';
 import { Outage } from './outage.tsx';
 import type { Routing } from './routing.ts';
+import { views } from './views.ts';
 import { Wordmark } from './wordmark.tsx';
-
-const titles: Readonly<Record<ViewName, string>> = {
-  fleet: 'Fleet',
-  applications: 'Applications',
-  rollouts: 'Rollouts',
-  why: 'Why',
-  timeline: 'Timeline',
-};
 
 interface PageFrameProps {
   readonly routing: Routing;
@@ -24,7 +18,7 @@ interface PageFrameProps {
 
 /** The header and navigation around every view. */
 export function PageFrame({ children, onSignOut, sessionUser, routing }: PageFrameProps): ReactElement {
-  const { href, route } = routing;
+  const { href } = routing;
   const { namespaces = [] } = sessionUser;
   const [, ofAccount] = /^system:serviceaccount:([^:]+):/.exec(sessionUser.user) ?? [];
   const own = namespaces.find((name) => name === ofAccount) ?? namespaces[0] ?? ofAccount;
@@ -37,17 +31,6 @@ export function PageFrame({ children, onSignOut, sessionUser, routing }: PageFra
         <a href={href({ view: 'fleet', chosen: [] })} aria-label="Berth home">
           <Wordmark />
         </a>
-        <nav aria-label="Views">
-          {viewNames.map((view) => (
-            <a
-              key={view}
-              href={href({ view, chosen: [] })}
-              {...(view === route.view ? { 'aria-current': 'page' as const } : {})}
-            >
-              {titles[view]}
-            </a>
-          ))}
-        </nav>
         <NamespaceChoice routing={routing} bound={namespaces} />
         <details className="person">
           <summary>{sessionUser.user}</summary>
@@ -60,6 +43,7 @@ export function PageFrame({ children, onSignOut, sessionUser, routing }: PageFra
             </button>
           </div>
         </details>
+        <Navigation routing={routing} />
       </header>
       <Outage />
       {own === undefined ? null : <OwnNamespace own={own} routing={routing} />}
@@ -70,10 +54,28 @@ export function PageFrame({ children, onSignOut, sessionUser, routing }: PageFra
   );
 }
 
+/** The views that the user's role allows. */
+function Navigation({ routing: { href, route } }: { readonly routing: Routing }): ReactElement {
+  const can = usePermissions(route.namespace);
+  return (
+    <nav aria-label="Views">
+      {viewNames.map((name) => {
+        const view = views[name];
+        if (view === undefined || (can !== undefined && view.needs?.some(can) === false)) return null;
+        return (
+          <a key={name} href={href({ view: name, chosen: [] })} aria-current={name === route.view ? 'page' : undefined}>
+            {view.title}
+          </a>
+        );
+      })}
+    </nav>
+  );
+}
+
 /** Redirects a user who may not see all namespaces to one of their own. */
 function OwnNamespace({ own, routing: { go, route } }: { readonly own: string; readonly routing: Routing }): null {
-  const { state } = useObjects('pods', 'summary');
-  const isLost = state === 'denied' && route.namespace === undefined;
+  const can = usePermissions(undefined);
+  const isLost = can?.({ verb: 'list', group: '', resource: 'pods' }) === false && route.namespace === undefined;
   useEffect(() => {
     if (isLost) go({ namespace: own, view: route.view === 'fleet' ? 'applications' : route.view }, { replace: true });
   });

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
-import { source as axeSource } from 'axe-core';
+import axe from 'axe-core';
 import { type Browser, chromium, type Page } from 'playwright-core';
-import type { HollowFleet } from './hollow-fleet.ts';
+import type { HollowFleet } from '../../system/support/hollow-fleet.ts';
 
 /** An accessibility violation reported by axe. */
 interface AxeViolation {
@@ -56,7 +56,7 @@ export async function visit(
 export async function accessibilityViolations(page: Page): Promise<readonly string[]> {
   // Use evaluate, because the content security policy allows only the page's own scripts.
   const violations = await page.evaluate<readonly AxeViolation[]>(
-    `(async () => { const module = { exports: {} }; ${axeSource}; return (await (module.exports.run ?? axe.run)(document)).violations; })()`,
+    `(async () => { const module = { exports: {} }; ${axe.source}; return (await (module.exports.run ?? axe.run)(document)).violations; })()`,
   );
   return violations.flatMap(({ id, nodes }) =>
     nodes.map(

@@ -1,0 +1,43 @@
+import { type ComponentType, lazy } from 'react';
+import { FleetView } from '../fleet/fleet-view.tsx';
+import type { Permission } from '../model/permission.ts';
+import type { ViewName } from '../model/route.ts';
+import type { Routing } from './routing.ts';
+
+type ViewComponent = ComponentType<{ readonly routing: Routing }>;
+
+export interface View {
+  /** The label in the navigation. */
+  readonly title: string;
+  readonly Component: ViewComponent;
+  /** The navigation offers the view only to users who have one of these permissions, in the chosen namespace. */
+  readonly needs?: readonly Permission[];
+}
+
+const listNodes: Permission = { verb: 'list', group: '', resource: 'nodes' };
+
+/** The fleet view is the start page; the other views are loaded on demand. */
+export const views: Readonly<Partial<Record<ViewName, View>>> & { readonly fleet: View } = {
+  fleet: { title: 'Fleet', Component: FleetView, needs: [listNodes] },
+
+  applications: {
+    title: 'Applications',
+    Component: later(async () => (await import('../applications/applications-view.tsx')).ApplicationsView),
+  },
+
+  rollouts: {
+    title: 'Rollouts',
+    Component: later(async () => (await import('../rollouts/rollouts-view.tsx')).RolloutsView),
+  },
+
+  why: { title: 'Why', Component: later(async () => (await import('../why/why-view.tsx')).WhyView) },
+
+  timeline: {
+    title: 'Timeline',
+    Component: later(async () => (await import('../timeline/timeline-view.tsx')).TimelineView),
+  },
+};
+
+function later(load: () => Promise<ViewComponent>): ViewComponent {
+  return lazy(async () => ({ default: await load() }));
+}
