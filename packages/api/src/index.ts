@@ -162,6 +162,8 @@ export {
   backupExcludeAnnotation,
   backupHooksOf,
   lastBackupAnnotation,
+  lastBackupBytesAnnotation,
+  lastBackupErrorAnnotation,
   lastBackupOf,
   lastBackupTimeAnnotation,
   type RestoreSource,
@@ -451,6 +453,11 @@ export {
   proxyStatusOf,
   servingProxyOf,
 } from './ingress/proxy-status.ts';
+export {
+  type RouteCertificate,
+  type RouteCertificateList,
+  routeCertificatesPath,
+} from './ingress/route-certificates.ts';
 export type * from './ingress/route-table.ts';
 export { JsonPathError, parseJsonPath, parseTemplate } from './json-path/json-path.ts';
 export { templateText, valuesAt, valueText } from './json-path/path-values.ts';
@@ -543,6 +550,15 @@ export {
   relayAnnotation,
   rotateKeysAnnotation,
 } from './network/overlay.ts';
+export {
+  areNodesSites,
+  type SiteMember,
+  type SiteNetwork,
+  type SitePath,
+  type SitePathState,
+  siteNetworkPath,
+  sitePaths,
+} from './network/site-network.ts';
 export {
   type ConnectionEnd,
   type NearestRule,

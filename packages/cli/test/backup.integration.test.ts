@@ -103,6 +103,7 @@ test('a backup of the cluster copies the volumes between their hooks, and plain 
   expect(output()).toContain('backup all completed: stored the state, the keys and 2 volumes');
   expect([exitCode, await rowsIn(shopData)]).toEqual([0, 'shop 2']);
   expect(lastBackupOf(await admin.json({ path: claimPath('data') }))?.name).toBe('all');
+  expect(Number((await annotationsOf(claimPath('data')))['berth.dev/last-backup-bytes'])).toBeGreaterThan(0);
   const access = { url: pathIn('target'), password: 'right', credentials: {} };
   const target = new OpenedTarget(
     '',

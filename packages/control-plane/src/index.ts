@@ -28,6 +28,7 @@ export { writeReport } from './gateway/report-write.ts';
 export { assignCaller } from './gateway/rpc-caller.ts';
 export type { Outbound } from './http/outbound-port.ts';
 export { type JoinClusterOptions, JoinError, type Joined, joinCluster } from './join/join-client.ts';
+export type { ModelledNetwork } from './overlay/network-status-route.ts';
 export { printKubeconfig } from './pki/kubeconfig.ts';
 export { createCertificateRequest, generateKeyPair } from './pki/x509.ts';
 export {

@@ -46,6 +46,8 @@ export interface NodeNetworkStatus extends AgentNetworkStatus {
 export interface NetworkStatus {
   readonly overlay: 'on' | 'off';
   readonly relays: readonly string[];
+  /** Present on a fork or simulated cluster, whose paths and latencies are modelled. */
+  readonly simulated?: true;
   readonly nodes: readonly NodeNetworkStatus[];
   /** The number of nodes that were left out because the response is limited. */
   readonly omitted: number;

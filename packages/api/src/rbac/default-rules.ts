@@ -111,10 +111,10 @@ export const plainRules: Readonly<Record<string, readonly PolicyRule[]>> = {
   'berth:health-viewer': [onPaths('/berth/v1/health')],
   // The responses contain only what the user may read. A POST tries a connection, which also needs `pods/exec`.
   'berth:policy-viewer': [
-    onPaths('/berth/v1/network/policies'),
+    onPaths('/berth/v1/network/policies', '/berth/v1/network/certificates'),
     { nonResourceURLs: ['/berth/v1/network/can-reach'], verbs: ['get', 'post'] },
   ],
-  'berth:network-viewer': [onPaths('/berth/v1/network')],
+  'berth:network-viewer': [onPaths('/berth/v1/network', '/berth/v1/network/sites')],
   'system:auth-delegator': [
     on('authentication.k8s.io', ['tokenreviews'], ['create']),
     on('authorization.k8s.io', ['subjectaccessreviews'], ['create']),

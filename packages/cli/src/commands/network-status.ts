@@ -37,7 +37,7 @@ export async function showNetworkStatus(
   return Number(status.nodes.some(isFailing));
 }
 
-export function networkStatusLines({ overlay, relays, nodes, omitted }: NetworkStatus): readonly string[] {
+export function networkStatusLines({ overlay, relays, nodes, omitted, simulated }: NetworkStatus): readonly string[] {
   const summary =
     overlay === 'off'
       ? 'The overlay is off: nodes use plain routes. Switch it on with "berth network set overlay=on".'
@@ -58,7 +58,7 @@ export function networkStatusLines({ overlay, relays, nodes, omitted }: NetworkS
   ]);
   if (omitted > 0) notes.push(`${omitted} more nodes are not shown; name one with "berth network status NODE"`);
   const blocks = [
-    [summary],
+    simulated ? [summary, 'The paths and their round trips are simulated.'] : [summary],
     formatTable([['NODE', 'ZONE', 'WIREGUARD', 'NAT', 'POOL ADDRESSES'], ...nodeRows]),
     pairRows.length === 0
       ? []

@@ -5,6 +5,8 @@ import {
   type BackupStatus,
   formatTime,
   lastBackupAnnotation,
+  lastBackupBytesAnnotation,
+  lastBackupErrorAnnotation,
   lastBackupTimeAnnotation,
   resources,
   type Stored,
@@ -33,6 +35,8 @@ const attemptsMax = 3;
 const parallelNamespaces = 3;
 const progressIntervalMs = 2_000;
 const failuresShownMax = 5;
+/** A longer reason is shortened in the claim's annotation. */
+const reasonLengthMax = 1_024;
 
 type Outcome = Pick<BackupStatus, 'message' | 'phase' | 'warning'>;
 
@@ -207,20 +211,38 @@ export class BackupRun {
     };
     const ended = await Promise.allSettled(Array.from({ length: parallelNamespaces }, work));
     for (const each of ended) if (each.status === 'rejected') throw each.reason;
-    return { volumes: results.flatMap(({ volumes }) => volumes), failed: results.flatMap(({ failed }) => failed) };
+    const failed = results.flatMap((result) => result.failed);
+    for (const volume of failed)
+      await this.#annotateClaim(volume, { [lastBackupErrorAnnotation]: volume.reason.slice(0, reasonLengthMax) });
+    return { volumes: results.flatMap(({ volumes }) => volumes), failed };
+  }
+
+  /** Never rejects: the claim may have been deleted meanwhile, or a webhook may reject the change. */
+  async #annotateClaim(
+    {
+      claim: name,
+      claimUid,
+      namespace,
+    }: { readonly claim: string; readonly claimUid?: string; readonly namespace: string },
+    values: Readonly<Record<string, string | undefined>>,
+  ): Promise<void> {
+    const { persistentVolumeClaims } = resources;
+    const claim = this.#context.dependencies.cache.of(persistentVolumeClaims).get(`${namespace}/${name}`);
+    if (claim === undefined || claim.metadata.uid !== (claimUid ?? claim.metadata.uid)) return;
+    await this.#writer.annotate(persistentVolumeClaims, claim, values).catch(() => undefined);
   }
 
   async #finish(target: OpenedTarget, manifest: Manifest, startedMs: number): Promise<Outcome> {
-    const { cache, saveState } = this.#context.dependencies;
+    const { saveState } = this.#context.dependencies;
     const { metadata, spec } = this.#backup;
     const time = formatTime(startedMs);
-    const marks = { [lastBackupAnnotation]: metadata.name, [lastBackupTimeAnnotation]: time };
-    for (const { claim: name, claimUid, namespace } of manifest.volumes) {
-      const claim = cache.of(resources.persistentVolumeClaims).get(`${namespace}/${name}`);
-      // The claim may be deleted meanwhile, or a webhook may reject the change.
-      if (claim?.metadata.uid === claimUid)
-        await this.#writer.annotate(resources.persistentVolumeClaims, claim, marks).catch(() => undefined);
-    }
+    for (const volume of manifest.volumes)
+      await this.#annotateClaim(volume, {
+        [lastBackupAnnotation]: metadata.name,
+        [lastBackupTimeAnnotation]: time,
+        [lastBackupBytesAnnotation]: String(volume.bytes),
+        [lastBackupErrorAnnotation]: undefined,
+      });
     const isComplete = manifest.failed.length === 0;
     const warning = await this.#updateSchedule(target, isComplete ? time : undefined).then(
       () => undefined,

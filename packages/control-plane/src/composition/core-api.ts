@@ -1,6 +1,7 @@
 import { resources } from '@berth/api';
 import { PageFiles } from '@berth/dashboard';
 import type { FastifyInstance } from 'fastify';
+import { certificateRoute } from '../acme/certificate-route.ts';
 import type { ApiAuthenticator } from '../authn/authentication.ts';
 import { FailureLimiter } from '../authn/failure-limiter.ts';
 import { issuerRoutes } from '../authn/issuer-routes.ts';
@@ -13,7 +14,9 @@ import { browserSessionStore } from '../browser/session-store.ts';
 import { serverRoutes } from '../cluster/server-routes.ts';
 import { clusterHealthRoutes } from '../health/cluster-health-routes.ts';
 import type { ControlPlaneMonitor } from '../health/control-plane-monitor.ts';
-import { networkStatusRoute } from '../overlay/network-status-route.ts';
+import { type ModelledNetwork, networkStatusRoute } from '../overlay/network-status-route.ts';
+import { siteNetworkRoute } from '../overlay/site-network-route.ts';
+import { policyRoutes } from '../policy/policy-routes.ts';
 import { type ApiServer, createApiServer } from '../rest/api-server.ts';
 import type { ExportedTimings } from '../rest/export/export-format.ts';
 import { exportRoutes, type Planner } from '../rest/export/export-routes.ts';
@@ -40,6 +43,8 @@ export interface CoreApiPorts
   readonly timings: ExportedTimings;
   /** If absent, `POST /berth/v1/plan` responds with 501. */
   readonly planner: Planner | undefined;
+  /** Only a fork has it. */
+  readonly network?: ModelledNetwork;
   /** The routes that only this kind of server has. */
   extend(authenticate: Authenticate): RouteExtension;
 }
@@ -97,7 +102,11 @@ function coreRoutes(app: FastifyInstance, server: HandlerDependencies, core: Cor
     kinds: registry.kinds,
     pods: cache.of(resources.pods),
   });
-  networkStatusRoute(app, { cache, openStream: server.openStream, world });
+  const network = { cache, openStream: server.openStream, world, modelled: ports.network };
+  networkStatusRoute(app, network);
+  siteNetworkRoute(app, network);
+  policyRoutes(app, server, ports.network);
+  certificateRoute(app, server);
   issuerRoutes(app, { tokens, apiAddress: self.apiAddress });
   placementRoutes(app, server, new PlacementQuestions({ cache, schedulers, timers }));
   exportRoutes(app, server, { ...ports, settings: core.settings, caBundle: core.signer.trusted }, ports.planner);

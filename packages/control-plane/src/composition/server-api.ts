@@ -16,7 +16,6 @@ import { joinTokenStore } from '../join/join-token-store.ts';
 import { tokenRoutes } from '../join/token-routes.ts';
 import { userRoutes } from '../join/user-routes.ts';
 import type { CaRotation } from '../pki/ca-rotation.ts';
-import { policyRoutes } from '../policy/policy-routes.ts';
 import type { ApiServer } from '../rest/api-server.ts';
 import { caRoutes } from '../rest/ca-routes.ts';
 import type { ApiServerOptions, RouteExtension, TlsOptions } from '../rest/server-options.ts';
@@ -117,7 +116,6 @@ function serverOnlyRoutes(
       volumeCopyRoute(app, { authenticate, openStream, store });
     },
     guarded(app, server) {
-      policyRoutes(app, server);
       tokenRoutes(app, { tokenStore: tokens, clock: world.clock });
       userRoutes(app, { issuer: () => trust.issuer, clock: world.clock, ...identities });
       caRoutes(app, {

@@ -1,4 +1,12 @@
-import { type AgentNetworkStatus, type NetworkStatus, type NodeNetworkStatus, notFound } from '@berth/api';
+import {
+  type AgentNetworkStatus,
+  type NetworkStatus,
+  type NodeNetworkStatus,
+  networkSettings,
+  networkSettingsKey,
+  notFound,
+  resources,
+} from '@berth/api';
 import { type ObjectCache, type Query, queryText } from '@berth/registry';
 import { messageOf, type World } from '@berth/world';
 import type { FastifyInstance } from 'fastify';
@@ -8,11 +16,19 @@ import { connectToTarget } from '../streams/proxy/target-connection.ts';
 import { overlayOf } from './overlay-provider.ts';
 
 /** The response grows with the square of the node count. Further nodes are counted in `omitted`. */
-const statusNodesMax = 100;
+export const statusNodesMax = 100;
 const timeoutMs = 5000;
 const responseBytesMax = 2 ** 20;
 
+/** Takes the place of the agents on a fork. */
+export interface ModelledNetwork {
+  relays(): readonly string[];
+  isConnected(nodeName: string): boolean;
+  statusOf(nodeName: string): AgentNetworkStatus;
+}
+
 export interface NetworkStatusOptions {
+  readonly modelled: ModelledNetwork | undefined;
   readonly cache: Pick<ObjectCache, 'of'>;
   readonly openStream: OpenStream;
   readonly world: World;
@@ -21,7 +37,7 @@ export interface NetworkStatusOptions {
 /** `GET /berth/v1/network[?node=NAME]`: the paths between nodes, which their agents measure and nothing stores. */
 export function networkStatusRoute(app: FastifyInstance, options: NetworkStatusOptions): void {
   app.get('/berth/v1/network', async (request): Promise<NetworkStatus> => {
-    const { settings, members } = overlayOf(options.cache);
+    const { members } = overlayOf(options.cache);
     const wanted = queryText(request.query as Query, 'node');
     const selected = members
       .filter(({ name }) => wanted === undefined || name === wanted)
@@ -29,15 +45,36 @@ export function networkStatusRoute(app: FastifyInstance, options: NetworkStatusO
     if (wanted !== undefined && selected.length === 0) throw notFound({ group: '', resource: 'nodes' }, wanted);
     const nodes = await Promise.all(
       selected.slice(0, statusNodesMax).map(async ({ name, zone, facts }): Promise<NodeNetworkStatus> => {
-        const status = await askAgent(options, name).catch((error: unknown) => {
-          return { problems: [], peers: [], addresses: [], error: messageOf(error) };
-        });
+        const status = await agentStatus(options, name);
         return { name, zone, behindNat: facts?.isBehindNat === true, ...status };
       }),
     );
-    const overlay = settings.overlay === 'on' ? 'on' : 'off';
-    return { overlay, relays: settings.relays, nodes, omitted: selected.length - nodes.length };
+    return { ...overlayFacts(options), nodes, omitted: selected.length - nodes.length };
   });
+}
+
+export function overlayFacts({
+  cache,
+  modelled,
+}: NetworkStatusOptions): Pick<NetworkStatus, 'overlay' | 'relays' | 'simulated'> {
+  const { settings } = overlayOf(cache);
+  const overlay = settings.overlay === 'on' ? 'on' : 'off';
+  if (modelled === undefined) return { overlay, relays: settings.relays };
+  return { overlay, relays: overlay === 'on' ? modelled.relays() : [], simulated: true };
+}
+
+/** Never rejects: without a status, the result has an `error`. */
+export async function agentStatus(
+  options: NetworkStatusOptions,
+  nodeName: string,
+): Promise<AgentNetworkStatus & Pick<NodeNetworkStatus, 'error'>> {
+  const empty = { problems: [], peers: [], addresses: [] };
+  const { cache, modelled } = options;
+  if (modelled === undefined)
+    return await askAgent(options, nodeName).catch((error: unknown) => ({ ...empty, error: messageOf(error) }));
+  if (!modelled.isConnected(nodeName)) return { ...empty, error: 'the agent is not connected' };
+  const { overlay } = networkSettings(cache.of(resources.configMaps).get(networkSettingsKey));
+  return overlay === 'on' ? modelled.statusOf(nodeName) : empty;
 }
 
 async function askAgent({ openStream, world }: NetworkStatusOptions, nodeName: string): Promise<AgentNetworkStatus> {

@@ -25,18 +25,34 @@ export interface NodeAnswer {
   readonly deniedIn: (namespace: string) => readonly DeniedFlow[];
 }
 
+/** The nodes of a fork. A connected one counts as having applied the policies. */
+export interface ModelledNodes {
+  isConnected(nodeName: string): boolean;
+}
+
 /** Asks agents about the policies in their kernels. An instance serves one request. */
 export class PolicyAgents {
   readonly #server: { readonly openStream: OpenStream; readonly world: World };
   readonly #resolver: PolicyResolver;
+  readonly #modelled: ModelledNodes | undefined;
 
-  constructor(server: { readonly openStream: OpenStream; readonly world: World }, cluster: PolicyCluster) {
+  constructor(
+    server: { readonly openStream: OpenStream; readonly world: World },
+    cluster: PolicyCluster,
+    modelled?: ModelledNodes,
+  ) {
+    this.#modelled = modelled;
     this.#server = server;
     this.#resolver = new PolicyResolver(cluster);
   }
 
   /** Never rejects. */
   async stateOf(name: string): Promise<NodeAnswer> {
+    if (this.#modelled !== undefined)
+      return {
+        node: { name, state: this.#modelled.isConnected(name) ? 'applied' : 'unreachable' },
+        deniedIn: () => [],
+      };
     const wanted = createHash('sha256')
       .update(policySectionText(this.#resolver.sectionOf(name)))
       .digest('hex');

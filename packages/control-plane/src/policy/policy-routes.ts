@@ -5,7 +5,7 @@ import type { HandlerDependencies } from '../rest/handler-dependencies.ts';
 import { shareHolderOf } from '../rest/request-shares.ts';
 import { canReach, type PolicyRequest } from './can-reach.ts';
 import { ConnectionEnds } from './connection-ends.ts';
-import { type NodeAnswer, PolicyAgents } from './policy-agents.ts';
+import { type ModelledNodes, type NodeAnswer, PolicyAgents } from './policy-agents.ts';
 import { PolicyViewer } from './policy-viewer.ts';
 
 const nodesAtOnce = 32;
@@ -13,7 +13,7 @@ const nodesAtOnce = 32;
 const flowsMax = 1000;
 
 /** The routes of `berth network can-reach` and `berth network policies`. Each authorizes the objects that it reads. */
-export function policyRoutes(app: FastifyInstance, server: HandlerDependencies): void {
+export function policyRoutes(app: FastifyInstance, server: HandlerDependencies, modelled?: ModelledNodes): void {
   const answer = async <T>(
     request: FastifyRequest,
     respond: (parts: PolicyRequest, parameter: (name: string) => string) => Promise<T>,
@@ -25,7 +25,11 @@ export function policyRoutes(app: FastifyInstance, server: HandlerDependencies):
     const { revision } = await server.store.range({ from: '/', consistency: { kind: 'linearizable' } });
     await server.cache.waitFor(revision);
     const ends = new ConnectionEnds(server.cache);
-    const parts = { ends, viewer: new PolicyViewer(server, requester), agents: new PolicyAgents(server, ends.cluster) };
+    const parts = {
+      ends,
+      viewer: new PolicyViewer(server, requester),
+      agents: new PolicyAgents(server, ends.cluster, modelled),
+    };
     const query = new URL(request.url, 'http://server').searchParams;
     return await respond(parts, (name) => query.get(name) ?? '');
   };

@@ -54,11 +54,11 @@ export class ServerModel implements Disposable {
 
   /** Whether an agent in this zone reaches the leader, or a server that does. */
   reachesLeader(zone: string): boolean {
-    return this.servers.some((server) => this.#isLinked(zone, server.zone) && this.isFollowing(server));
+    return this.servers.some((server) => this.isLinked(zone, server.zone) && this.isFollowing(server));
   }
 
   isFollowing({ isUp, zone }: ModelledServer): boolean {
-    return isUp && this.#leader !== undefined && this.#isLinked(zone, this.#leader.zone);
+    return isUp && this.#leader !== undefined && this.isLinked(zone, this.#leader.zone);
   }
 
   setPower(names: readonly string[], isUp: boolean): void {
@@ -84,14 +84,14 @@ export class ServerModel implements Disposable {
     this.#election?.[Symbol.dispose]();
   }
 
-  #isLinked(from: string, to: string): boolean {
+  isLinked(from: string, to: string): boolean {
     if (from === to || this.#cuts.size === 0) return true;
     return ![linkKey(from, to), linkKey(from, everyZone), linkKey(to, everyZone)].some((key) => this.#cuts.has(key));
   }
 
   #hasQuorum(candidate: ModelledServer): boolean {
     const voters = this.servers.filter(({ role }) => role === 'voter');
-    const reached = voters.filter(({ isUp, zone }) => isUp && this.#isLinked(candidate.zone, zone));
+    const reached = voters.filter(({ isUp, zone }) => isUp && this.isLinked(candidate.zone, zone));
     return reached.includes(candidate) && reached.length > voters.length / 2;
   }
 

@@ -4,6 +4,7 @@ import { Field, ScenarioError } from '@berth/scenario';
 import type { Fork } from '../fork/fork.ts';
 import { machinesOf, setPower, zonesOf } from '../fork/machines.ts';
 import type { NodePower } from '../model/modelled-node.ts';
+import { NetworkModel } from '../model/network-model.ts';
 
 /** The response of `GET` and `POST /berth/v1/simulation`. */
 export interface SimulationStatus {
@@ -45,6 +46,7 @@ export async function serveFork(fork: Fork, options: ForkServerOptions): Promise
     await openForkApi(core, {
       ...options,
       usage,
+      network: new NetworkModel(fork.model, servers),
       schedulers,
       timings,
       ...(options.kind === 'fork'
