@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Clock } from './clock.ts';
 import { EventQueue } from './event-queue.ts';
@@ -88,12 +89,12 @@ export class VirtualWorld implements World {
     const endUs = Math.round((this.nowMs + limitMs) * 1000);
     this.#runs++;
     try {
-      for (await nextTurn(); !isDone(); await nextTurn()) {
-        if (this.#runDue(endUs)) continue;
+      return await repeatInTurns(() => {
+        if (isDone()) return true;
+        if (this.#runDue(endUs)) return undefined;
         if (Number.isFinite(endUs)) queue.advanceTo(endUs);
         return false;
-      }
-      return true;
+      });
     } finally {
       const pacing = this.#pacing;
       if (pacing !== undefined) pacing.offsetMs = queue.nowUs / 1000 - pacing.real.clock.monotonicMs();
@@ -163,6 +164,29 @@ export class VirtualWorld implements World {
     while (this.#pacing === pacing && this.#runs === 0 && this.#runDue(this.nowMs * 1000)) await nextTurn();
     this.#setAlarm({ isOutdated: true });
   }
+}
+
+/** Node.js settles all promises between two immediates, so one iteration of the event loop can run several events. */
+const turnsPerIteration = 32;
+
+/** Calls `step`, each time after all promises of the previous call have settled, until it returns a result. */
+function repeatInTurns<T>(step: () => T | undefined): Promise<T> {
+  return new Promise((resolve, reject) => {
+    let isOver = false;
+    const turn = (): void => {
+      if (isOver) return;
+      isOver = true;
+      try {
+        const result = step();
+        isOver = result !== undefined;
+        if (result === undefined) setImmediate(turn);
+        else resolve(result);
+      } catch (error) {
+        reject(error);
+      }
+    };
+    for (let count = 0; count < turnsPerIteration; count++) setImmediate(turn);
+  });
 }
 
 /** Builds all timers on one-shot timers. A simulated process wraps `after`, so that its timers end when it dies. */
