@@ -19,7 +19,8 @@ usage: npm run sim -- --cluster [OPTION]
   --minutes M       search for this long instead
   --keep-going      continue the search after a failure
   --short           draw short scenarios, as the tests do
-  --hashes          print the hash of every seed
+  --hashes FILE     write the hash of every seed to this file
+  --verify FILE     run the seeds of such a file again, in reverse order, and compare their hashes
   --seed N          run one seed twice, and check that both hashes are equal
   --shrink SEED     minimize the scenario of a failing seed; the scenario goes to standard output
   --replay FILE     run a scenario file; may be given several times
@@ -73,6 +74,7 @@ async function runCluster(values: ReturnType<typeof parse>['values'], from: numb
   if (values.seed !== undefined) return commands.runClusterSeed(wholeNumber('--seed', values.seed), options);
   if (values.shrink !== undefined) return commands.shrinkClusterSeed(wholeNumber('--shrink', values.shrink), options);
   if (values.replay !== undefined) return commands.replayScenarios(values.replay, options);
+  if (values.verify !== undefined) return commands.verifyHashes(values.verify);
   const isTimed = values.minutes !== undefined;
   return commands.searchCluster({
     ...options,
@@ -80,7 +82,7 @@ async function runCluster(values: ReturnType<typeof parse>['values'], from: numb
     seeds: wholeNumber('--search', values.search ?? (isTimed ? '1000000000' : '100')),
     minutes: positive('--minutes', values.minutes ?? '1000000'),
     keepsGoing: values['keep-going'] === true,
-    printsHashes: values.hashes === true,
+    hashFile: values.hashes,
   });
 }
 
@@ -100,7 +102,8 @@ function parse() {
         cluster: { type: 'boolean' },
         minutes: { type: 'string' },
         'keep-going': { type: 'boolean' },
-        hashes: { type: 'boolean' },
+        hashes: { type: 'string' },
+        verify: { type: 'string' },
         replay: { type: 'string', multiple: true },
         short: { type: 'boolean' },
         trace: { type: 'boolean' },

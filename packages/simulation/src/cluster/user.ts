@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { ApiError, type Kind, resources } from '@berth/api';
 import type { Registry, WriteContext } from '@berth/registry';
 import { SeededRandom } from '@berth/world';
@@ -108,14 +109,22 @@ export class User {
   /** Retries until the request succeeds or fails with one of the accepted HTTP codes. Rejects if it is invalid. */
   async #request(send: (registry: Registry) => Promise<unknown>, ...accepted: readonly number[]): Promise<void> {
     const { timers } = this.#cluster.environment.virtual;
+    const abandoned: Promise<unknown>[] = [];
     for (; ; await timers.sleep(retryMs)) {
       const { process, running } = this.#random.pick(this.#cluster.servers);
       if (process === undefined || running?.core.cache.synced !== true) continue;
       const response = process.later(1, () => send(running.core.registry)).then(() => 'done');
       const outcome: unknown = await Promise.race([response, timers.sleep(timeoutMs)]).catch((error: unknown) => error);
-      if (outcome === 'done' || (outcome instanceof ApiError && accepted.includes(outcome.code))) return;
+      if (outcome === undefined) abandoned.push(endOf(response, process.died));
+      if (outcome === 'done' || (outcome instanceof ApiError && accepted.includes(outcome.code))) break;
       if (outcome === undefined) continue;
       if (!(outcome instanceof ApiError && (outcome.code >= 500 || [409, 429].includes(outcome.code)))) throw outcome;
     }
+    // A server continues with a request whose client has given up, so it could overwrite the next change.
+    await Promise.all(abandoned);
   }
+}
+
+function endOf(response: Promise<unknown>, died: AbortSignal): Promise<unknown> {
+  return died.aborted ? Promise.resolve() : Promise.race([response.catch(() => undefined), once(died, 'abort')]);
 }

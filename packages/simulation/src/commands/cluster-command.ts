@@ -1,4 +1,4 @@
-import { readFile } from 'node:fs/promises';
+import { appendFile, readFile, writeFile } from 'node:fs/promises';
 import { messageOf } from '@berth/world';
 import { type ClusterResult, runScenario } from '../cluster/cluster-run.ts';
 import { invariantNames, type Violation } from '../cluster/invariants/violation.ts';
@@ -22,8 +22,8 @@ export interface ClusterSearch extends ClusterOptions {
   readonly minutes: number;
   /** Continues after a failure. */
   readonly keepsGoing: boolean;
-  /** Prints the hash of every seed. */
-  readonly printsHashes: boolean;
+  /** Gets a line with the hash of every seed, for `verifyHashes`. */
+  readonly hashFile: string | undefined;
 }
 
 function describe({ atMs, invariant, message }: Violation): string {
@@ -41,18 +41,19 @@ export async function searchCluster({
   isShort,
   keepsGoing,
   minutes,
-  printsHashes,
+  hashFile,
   seeds,
 }: ClusterSearch): Promise<number> {
   const endMs = performance.now() + minutes * 60_000;
   let [count, failures, simulatedMs] = [0, 0, 0];
   const summary = (): string =>
     `${counted(count, 'seed')} from ${from}, ${counted(failures, 'failure')}: ${Math.round(simulatedMs / 1000)} simulated seconds in ${Math.round(cpuSeconds())} CPU seconds`;
+  if (hashFile !== undefined) await writeFile(hashFile, '');
   while (count < seeds && performance.now() < endMs && (failures === 0 || keepsGoing)) {
     const seed = from + count++;
     const result = await runScenario(generateScenario(seed, { isShort }));
     simulatedMs += result.simulatedMs;
-    if (printsHashes) print(`seed ${seed} has the hash ${result.hash}`);
+    if (hashFile !== undefined) await appendFile(hashFile, `${seed} ${isShort ? 'short' : 'full'} ${result.hash}\n`);
     if (result.violation !== undefined) {
       failures++;
       print(`seed ${seed} violates ${describe(result.violation)}`);
@@ -64,6 +65,52 @@ export async function searchCluster({
   }
   print(summary());
   return failures === 0 ? 0 : 1;
+}
+
+/** Runs the seeds of a hash file again, the last one first, so that a seed that depends on earlier ones differs. */
+export async function verifyHashes(file: string): Promise<number> {
+  let entries: readonly HashEntry[];
+  try {
+    entries = parseHashes(await readFile(file, 'utf8'));
+  } catch (error) {
+    printProgress(`${file}: ${messageOf(error)}`);
+    return 2;
+  }
+  let [count, differences, escapes] = [0, 0, 0];
+  const summary = (): string =>
+    `${counted(count, 'seed')} repeated, ${counted(differences, 'difference')}, ${counted(escapes, 'escape')} in ${Math.round(cpuSeconds())} CPU seconds`;
+  for (const { hash: expected, isShort, seed } of entries.toReversed()) {
+    const { hash, violation } = await runScenario(generateScenario(seed, { isShort }));
+    if (hash !== expected) {
+      differences++;
+      print(`seed ${seed} has the hash ${hash} instead of ${expected}`);
+    }
+    if (violation?.invariant === 0) {
+      escapes++;
+      print(`seed ${seed} violates ${describe(violation)}`);
+    }
+    if (++count % progressSeeds === 0) printProgress(summary());
+  }
+  print(summary());
+  return differences + escapes === 0 ? 0 : 1;
+}
+
+interface HashEntry {
+  readonly seed: number;
+  readonly isShort: boolean;
+  readonly hash: string;
+}
+
+function parseHashes(text: string): HashEntry[] {
+  return text
+    .trimEnd()
+    .split('\n')
+    .map((line, index) => {
+      const [, seed, length, hash] = /^(\d+) (short|full) ([0-9a-f]{16})$/.exec(line) ?? [];
+      if (hash === undefined)
+        throw new Error(`line ${index + 1} must have a seed, "short" or "full", and a hash, got "${line}"`);
+      return { seed: Number(seed), isShort: length === 'short', hash };
+    });
 }
 
 /** Runs a seed twice, and compares the hashes. */

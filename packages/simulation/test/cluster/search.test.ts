@@ -1,5 +1,7 @@
 import { execFile } from 'node:child_process';
 import { readdirSync } from 'node:fs';
+import { mkdtempDisposable, readFile, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 
@@ -17,14 +19,18 @@ function simulate(...args: string[]): Promise<{ readonly code: unknown; readonly
 }
 
 test.concurrent('ten seeds keep all invariants, and another process repeats their hashes', { timeout }, async () => {
-  const [all, last] = await Promise.all([
-    simulate('--short', '--hashes', '--search', '10'),
-    simulate('--short', '--hashes', '--search', '1', '--from', '10'),
-  ]);
-  expect(all).toEqual({ code: 0, output: expect.stringContaining('10 seeds from 1, 0 failures') });
-  const hashes = (output: string): string[] => output.match(/(?<=has the hash )\w+/g) ?? [];
-  expect(new Set(hashes(all.output)).size).toBe(10);
-  expect(hashes(last.output)).toEqual(hashes(all.output).slice(-1));
+  await using directory = await mkdtempDisposable(join(tmpdir(), 'berth-hashes-'));
+  const file = join(directory.path, 'hashes.txt');
+  const search = await simulate('--short', '--hashes', file, '--search', '10');
+  expect(search).toEqual({ code: 0, output: expect.stringContaining('10 seeds from 1, 0 failures') });
+  const lines = (await readFile(file, 'utf8')).trimEnd().split('\n');
+  expect(new Set(lines.map((line) => line.split(' ')[2])).size).toBe(10);
+
+  await writeFile(file, `2 short 0000000000000000\n${lines.at(-1)}\n`);
+  const { code, output } = await simulate('--verify', file);
+  expect(output).toContain(`seed 2 has the hash ${lines[1]?.split(' ')[2]} instead of 0000000000000000`);
+  expect(output).toContain('2 seeds repeated, 1 difference, 0 escapes');
+  expect(code).toBe(1);
 });
 
 test.concurrent('the scenarios that found bugs keep all invariants', { timeout }, async () => {

@@ -34,6 +34,7 @@ const dataDirectory = '/data';
 const tls = { ca: '', cert: '', key: '' };
 const caBundle = 'simulated CA';
 const threadDelayMs = 0.05;
+const defaultObjectControllers = new Set(['default-roles', 'default-flows', 'local-api-services']);
 const shortLog = {
   log: { checkpointEntries: 20, trailingEntries: 5, snapshotChunkBytes: 32 * 1024 },
   retention: { historyMs: 20_000 },
@@ -132,6 +133,10 @@ export class ServerHost implements ClusterHost {
     startCoreLoops(core, {
       sessions: directory,
       usage,
+      adapt: (controller) =>
+        scenario.settings.hasDefaultObjects || !defaultObjectControllers.has(controller.name)
+          ? controller
+          : { ...controller, watches: [], initialKeys: [] },
       timings: { lostPodLifetimeMs: scenario.settings.lostPodLifetimeMs },
       // As in a real server, except that the first start counts as long ago, so that early faults are noticed.
       agentsExpectedFromMs: world.clock.monotonicMs() + (this.#hasRun ? 2 * defaultTimings.newLeaderGraceMs : 0),

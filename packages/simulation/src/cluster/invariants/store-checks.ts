@@ -24,6 +24,8 @@ export class StoreChecks {
   readonly #terms = new Map<number, { first: number; last: number }>();
   /** Acknowledged writes whose revision no watch has delivered yet. */
   #acknowledged: { readonly revision: number; readonly puts: readonly (readonly [string, number])[] }[] = [];
+  /** The revision at which each cache was last compared. */
+  readonly #comparedAt = new WeakMap<ObjectCache, number>();
   /** The cause of each acknowledged revision, for traces. */
   readonly causes: Map<number, string> = new Map();
 
@@ -85,6 +87,8 @@ export class StoreChecks {
   /** A cache can be compared only while it is at the latest revision. */
   checkCache(server: string, cache: ObjectCache): void {
     if (!cache.synced || cache.revision !== this.#state.revision) return;
+    if (this.#comparedAt.get(cache) === cache.revision) return;
+    this.#comparedAt.set(cache, cache.revision);
     for (const [resource, index] of this.#state.indexes) {
       const [cached, stored] = [cache.of(resource).list(), index.list()];
       const isEqual = stored.every(

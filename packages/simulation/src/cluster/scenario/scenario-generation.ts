@@ -38,6 +38,7 @@ function drawSettings(random: SeededRandom): Settings {
     tickMs: random.pick([50, 100, 100]),
     hasShortLog: random.chance(0.4),
     lostPodLifetimeMs: random.pick([15_000, 600_000, 600_000]),
+    hasDefaultObjects: random.chance(0.1),
     isCompared: random.chance(0.2),
   };
 }

@@ -23,6 +23,8 @@ export interface Settings {
   /** The store keeps few log entries and little history, so that lagging servers need snapshots and watches expire. */
   readonly hasShortLog: boolean;
   readonly lostPodLifetimeMs: number;
+  /** The servers create their default roles, flow schemas and APIServices, which takes a fifth of a run's writes. */
+  readonly hasDefaultObjects: boolean;
   /** Whether the result is compared with that of a second run without faults. */
   readonly isCompared: boolean;
 }
@@ -41,6 +43,7 @@ export const plainSettings: Settings = {
   tickMs: 100,
   hasShortLog: false,
   lostPodLifetimeMs: 600_000,
+  hasDefaultObjects: false,
   isCompared: false,
 };
 
