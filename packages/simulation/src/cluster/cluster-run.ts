@@ -119,6 +119,9 @@ class ClusterRun {
     this.#user.deleteNamespaces();
     const before = { namespaces, keys, agentTimers: idleAgentTimers };
     await this.#until('after the deletion of the namespaces', () => leftovers(this.#expectation, before));
+    // Node.js keeps every signal from `AbortSignal.any` that has a listener, and with it the whole run.
+    for (const node of this.#cluster.nodes) node.kill();
+    await this.#runFor(0);
   }
 
   get #expectation(): Expectation {
