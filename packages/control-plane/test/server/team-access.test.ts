@@ -244,6 +244,7 @@ describe('a team with the role admin in its namespace', () => {
         "GET /berth/v1/health 200",
         "GET /berth/v1/history 200",
         "GET /berth/v1/network/can-reach 400",
+        "GET /berth/v1/network/certificates 200",
         "GET /berth/v1/network/policies 200",
         "GET /berth/v1/session 200",
         "GET /berth/v1/streams/x 401",
