@@ -656,6 +656,22 @@ export type * from './rbac/v1/role-binding.ts';
 export type * from './rbac/v1/subject.ts';
 export type { DeviceTaintRule, DeviceTaintRuleSpec } from './resource/v1/device-taint-rule.ts';
 export * as resources from './resources.ts';
+export { claimRestoration } from './restore/claim-restoration.ts';
+export { jobRestoration, jobResultOf } from './restore/job-restoration.ts';
+export {
+  type ComparedObject,
+  desiredState,
+  forCreation,
+  forUpdate,
+  kindOf,
+  managingOwner,
+  ownersOf,
+  specOf,
+  withSpec,
+} from './restore/restorable-object.ts';
+export { type Restoration, writeRestoration } from './restore/restoration.ts';
+export { findObject, patchForRestore, type RestoreClient } from './restore/restore-client.ts';
+export { planRestoration, restoreObstacle } from './restore/restore-plan.ts';
 export type * from './scheduling/v1/priority-class.ts';
 export { systemPriorities } from './scheduling/v1/priority-class.ts';
 export { base64Decode, base64Encode } from './schema/base64.ts';
@@ -733,6 +749,7 @@ export {
 } from './text/ipv4.ts';
 export { type LinearPattern, linearPattern } from './text/linear-pattern.ts';
 export { checkDnsSubdomain, checkQualifiedName } from './text/name-format.ts';
+export { nameRank, searchWords } from './text/name-match.ts';
 export { generatedName, nameSuffix, nameSuffixLength } from './text/name-suffix.ts';
 export { pemBlocks, pemText } from './text/pem-blocks.ts';
 export { formatMicroTime, formatTime, parseTime } from './text/time.ts';

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { localVolumeLocation, type PersistentVolume, type PersistentVolumeClaim } from '@berth/api';
+import { localVolumeLocation, type PersistentVolume, type PersistentVolumeClaim, patchForRestore } from '@berth/api';
 import type { ServerEnvironment } from '@berth/control-plane';
 import { eventually } from '@berth/testing';
 import { realWorld } from '@berth/world';
@@ -11,7 +11,6 @@ import type { RunningPod } from '../../node-agent/src/backup/backup-hooks.ts';
 import { VolumeTasks } from '../../node-agent/src/backup/volume-tasks.ts';
 import { PodDirectories } from '../../node-agent/src/volume/pod-directories.ts';
 import type { ApiClient } from '../src/client/api-client.ts';
-import { mergePatch } from '../src/restore/restoration.ts';
 
 export const run: typeof execFile.__promisify__ = promisify(execFile);
 
@@ -64,7 +63,9 @@ export class BackupNodes {
     await mkdir(directory, { recursive: true, mode: 0o750 });
     await writeFile(join(directory, 'rows'), rows);
     const annotations = { 'folder.berth.dev/made': '2026-01-01T00:00:00Z' };
-    await mergePatch(client, `/api/v1/persistentvolumes/${directory.split('/').at(-1)}`, { metadata: { annotations } });
+    await patchForRestore(client, `/api/v1/persistentvolumes/${directory.split('/').at(-1)}`, {
+      metadata: { annotations },
+    });
     return directory;
   }
 

@@ -3,10 +3,12 @@ import { chmod, mkdir, readFile, rename, stat, writeFile } from 'node:fs/promise
 import { join } from 'node:path';
 import {
   type Backup,
+  findObject,
   type HealthResponse,
   lastBackupOf,
   type PersistentVolumeClaim,
   type Pod,
+  patchForRestore,
   type Secret,
   type StoredBackup,
 } from '@berth/api';
@@ -20,7 +22,6 @@ import { type NamespaceRestoreFlags, restoreNamespace } from '../src/backup/name
 import { setTarget } from '../src/backup/targets.ts';
 import { ApiClient } from '../src/client/api-client.ts';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';
-import { findObject, mergePatch } from '../src/restore/restoration.ts';
 import { BackupNodes, filesIn, run } from './backup-fixture.ts';
 import { useCheapKeys } from './cheap-restic-keys.ts';
 import { recordingTerminal } from './cluster-fixture.ts';
@@ -181,7 +182,7 @@ test('a source that was issued for another namespace does not fill a claim', asy
   const source = JSON.parse((await annotationsOf(claimPath('copy', 'bank')))['berth.dev/restore-from'] ?? '') as object;
   const { metadata } = await admin.json<PersistentVolumeClaim>({ path: claimPath('data') });
   const annotations = { 'berth.dev/restore-from': JSON.stringify({ ...source, replaces: metadata.uid }) };
-  await mergePatch(team, claimPath('data'), { metadata: { annotations } });
+  await patchForRestore(team, claimPath('data'), { metadata: { annotations } });
   await until(async () => 'berth.dev/restore-error' in (await annotationsOf(claimPath('data'))));
   expect((await annotationsOf(claimPath('data')))['berth.dev/restore-error']).toContain(
     'was not issued for this claim',

@@ -60,6 +60,7 @@ export const defaultClusterRoles: readonly ClusterRole[] = [
 
 const boundGroups: Readonly<Record<string, readonly string[]>> = {
   'berth:timeline-viewer': ['system:authenticated'],
+  'berth:search-viewer': ['system:authenticated'],
   'berth:export-viewer': ['system:authenticated'],
   'cluster-admin': ['system:masters'],
   'system:basic-user': ['system:authenticated'],

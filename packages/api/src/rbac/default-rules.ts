@@ -102,6 +102,8 @@ const writeEvents = [on('', ['events'], ['create', 'patch', 'update']), on('even
 export const plainRules: Readonly<Record<string, readonly PolicyRule[]>> = {
   // The timeline shows each user only the objects that they may list.
   'berth:timeline-viewer': [onPaths('/berth/v1/history')],
+  // The search finds only the objects that the user may list.
+  'berth:search-viewer': [onPaths('/berth/v1/search')],
   // An export holds only the objects that the user may list.
   'berth:export-viewer': [onPaths('/berth/v1/export')],
   'berth:capacity-viewer': [onPaths('/berth/v1/export/capacity')],

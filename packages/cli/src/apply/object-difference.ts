@@ -1,11 +1,6 @@
-import { formatYaml } from '@berth/api';
+import { type ComparedObject, formatYaml } from '@berth/api';
 import { createTwoFilesPatch } from 'diff';
 import type { Terminal } from '../terminal/terminal.ts';
-
-export interface ComparedObject {
-  readonly metadata: Readonly<Record<string, unknown>> & { readonly name: string };
-  readonly [field: string]: unknown;
-}
 
 const lastAppliedAnnotation = 'kubectl.kubernetes.io/last-applied-configuration';
 /** The number of context lines around each difference. */

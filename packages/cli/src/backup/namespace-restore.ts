@@ -1,21 +1,27 @@
 import {
   type BackupContents,
   backupExcludeAnnotation,
+  type ComparedObject,
+  claimRestoration,
+  findObject,
+  forCreation,
+  forUpdate,
+  jobRestoration,
+  jobResultOf,
+  kindOf,
   type PersistentVolumeClaim,
+  type Restoration,
   restoreErrorAnnotation,
   restoreFromAnnotation,
   restoreProgressAnnotation,
   withoutVolumeState,
+  withSpec,
 } from '@berth/api';
 import type { World } from '@berth/world';
-import type { ComparedObject } from '../apply/object-difference.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { discover, type ResourceInfo, targetOf } from '../client/resources.ts';
-import { claimRestoration } from '../restore/claim-restoration.ts';
-import { jobRestoration, resultOf } from '../restore/job-restoration.ts';
 import { contentOf, type PastObject } from '../restore/namespace-content.ts';
-import { forCreation, forUpdate, kindOf, withSpec } from '../restore/restorable-object.ts';
-import { findObject, objectPath, type Restoration, titleOf } from '../restore/restoration.ts';
+import { objectPath, type TargetRestoration, titleOf } from '../restore/restoration.ts';
 import { writeAll } from '../restore/restore.ts';
 import { confirmed } from '../terminal/confirmation.ts';
 import type { Terminal } from '../terminal/terminal.ts';
@@ -119,9 +125,9 @@ function renamedNamespace({ namespace }: BackupContents, name: string): object {
 }
 
 interface Plan {
-  readonly restorations: Restoration[];
+  readonly restorations: TargetRestoration[];
   /** The claims that get data. */
-  readonly filled: Restoration[];
+  readonly filled: TargetRestoration[];
   readonly uids: Map<unknown, unknown>;
   readonly lines: string[];
 }
@@ -147,7 +153,8 @@ async function plan(
   let kept = 0;
   for (const { past, target } of contentOf(objects).objects) {
     const title = titleOf(target);
-    const present = await findObject(client, objectPath(target));
+    const path = objectPath(target);
+    const present = await findObject(client, path);
     const isClaim = kindOf(past) === 'PersistentVolumeClaim';
     const source =
       isClaim && Object.hasOwn(contents.sources, claim ?? target.name)
@@ -167,12 +174,12 @@ async function plan(
     }
     const restoration = await planned(
       client,
-      { past, target, present, desired: present === undefined ? forCreation(past) : forUpdate(past, present) },
+      { past, path, present, desired: present === undefined ? forCreation(past) : forUpdate(past, present) },
       source,
       Object.hasOwn(contents.failed, target.name),
     );
-    result.restorations.push(restoration);
-    if (source !== undefined) result.filled.push(restoration);
+    result.restorations.push({ ...restoration, target });
+    if (source !== undefined) result.filled.push({ ...restoration, target });
     result.lines.push(
       `${title} will be ${present === undefined ? 'created' : 'overwritten'}${restoration.note === undefined ? '' : `: ${restoration.note}`}`,
     );
@@ -188,7 +195,7 @@ async function planned(
   hasFailed: boolean,
 ): Promise<Restoration> {
   const { desired, past, present } = plain;
-  if (kindOf(past) === 'Job') return resultOf(past) === undefined ? plain : await jobRestoration(client, plain);
+  if (kindOf(past) === 'Job') return jobResultOf(past) === undefined ? plain : await jobRestoration(client, plain);
   if (kindOf(past) !== 'PersistentVolumeClaim') return plain;
   const annotationsOf = ({ metadata }: ComparedObject) =>
     metadata['annotations'] as Readonly<Record<string, string>> | undefined;
@@ -247,7 +254,7 @@ async function awaitData(
   client: ApiClient,
   terminal: Terminal,
   world: World,
-  filled: readonly Restoration[],
+  filled: readonly TargetRestoration[],
   podWaitMs: number,
 ): Promise<boolean> {
   const progress = progressLines(terminal, world);

@@ -1,8 +1,14 @@
 import { readFile } from 'node:fs/promises';
-import { type BackupTarget, clusterBackupNamespace, targetLocation, targetUrlError } from '@berth/api';
+import {
+  type BackupTarget,
+  clusterBackupNamespace,
+  findObject,
+  patchForRestore,
+  targetLocation,
+  targetUrlError,
+} from '@berth/api';
 import { credentialKeys, type RepositoryAccess } from '@berth/restic';
 import type { ApiClient } from '../client/api-client.ts';
-import { findObject, mergePatch } from '../restore/restoration.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 
 export interface AccessFlags {
@@ -91,7 +97,7 @@ export async function setTarget(
 }
 
 export async function enableTarget(client: ApiClient, terminal: Terminal, name: string): Promise<number> {
-  await mergePatch(client, `${backupApi}/backuptargets/${encodeURIComponent(name)}`, { spec: { readOnly: null } });
+  await patchForRestore(client, `${backupApi}/backuptargets/${encodeURIComponent(name)}`, { spec: { readOnly: null } });
   terminal.line(`backup target ${name} accepts backups`);
   return 0;
 }

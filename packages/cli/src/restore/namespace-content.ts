@@ -1,7 +1,6 @@
-import type { ComparedObject } from '../apply/object-difference.ts';
+import { type ComparedObject, kindOf, managingOwner, specOf } from '@berth/api';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import { discover, pathOf, type ResourceInfo, type Target } from '../client/resources.ts';
-import { controllerOf, kindOf, specOf } from './restorable-object.ts';
 
 export interface PastObject {
   readonly target: Target;
@@ -79,7 +78,7 @@ function skipReason(object: ComparedObject, all: readonly PastObject[]): string 
   const byControlPlane = 'the control plane creates it again';
   if (object.metadata['deletionTimestamp'] !== undefined) return 'it was being deleted at that time';
   if (kind === 'ConfigMap' && name === 'kube-root-ca.crt') return byControlPlane;
-  if (controllerOf(object) !== undefined && !dataKinds.has(kind)) return 'its controller creates it again if needed';
+  if (managingOwner(object) !== undefined && !dataKinds.has(kind)) return 'its controller creates it again if needed';
   if (kind === 'Lease') return 'its holder acquires it again';
   if (kind === 'Backup') return 'it would run again';
   if (kind === 'HealthReport') return 'its health check reports again';

@@ -1,14 +1,21 @@
-import { type ComparedObject, objectDiff, printDiff } from '../apply/object-difference.ts';
+import {
+  type ComparedObject,
+  desiredState,
+  findObject,
+  ownersOf,
+  patchForRestore,
+  planRestoration,
+  restoreObstacle,
+  writeRestoration,
+} from '@berth/api';
+import { objectDiff, printDiff } from '../apply/object-difference.ts';
 import { type ApiClient, ApiFailure, failureLine } from '../client/api-client.ts';
 import { localTime } from '../client/point-in-time.ts';
 import { discover, selectionsOf, type Target } from '../client/resources.ts';
 import { confirmed } from '../terminal/confirmation.ts';
 import type { Terminal } from '../terminal/terminal.ts';
-import { claimRestoration } from './claim-restoration.ts';
-import { jobRestoration } from './job-restoration.ts';
 import { contentAt, type NamespaceContent, type PastObject } from './namespace-content.ts';
-import { controllerOf, desiredState, forCreation, forUpdate, kindOf, ownersOf } from './restorable-object.ts';
-import { findObject, mergePatch, objectPath, type Restoration, titleOf, writeObject } from './restoration.ts';
+import { objectPath, type TargetRestoration, titleOf } from './restoration.ts';
 
 export interface RestoreOptions {
   readonly namespace?: string;
@@ -39,16 +46,18 @@ export async function restore(
   if (options.content === true)
     for (const { target } of named) contents.push(await contentAt(client, options.at, target.name));
   const failures = contents.flatMap(({ unreadable }) => unreadable);
-  const restorations: Restoration[] = [];
+  const restorations: TargetRestoration[] = [];
   const uids = new Map<unknown, unknown>();
   for (const object of [...named, ...contents.flatMap(({ objects }) => objects)]) {
-    const present = await findObject(client, objectPath(object.target));
-    const obstacle = obstacleOf(object, present, named.includes(object));
+    const path = objectPath(object.target);
+    const present = await findObject(client, path);
+    const obstacle = restoreObstacle(object.past, present, { isWithOwner: !named.includes(object) });
     if (obstacle !== undefined && named.includes(object)) throw new Error(`${titleOf(object.target)} ${obstacle}`);
     if (obstacle !== undefined) failures.push(`${titleOf(object.target)} ${obstacle}`);
     else {
       if (present !== undefined) uids.set(object.past.metadata['uid'], present.metadata['uid']);
-      const restoration = await planned(client, object, present, options);
+      const planned = await planRestoration(client, { path, past: object.past, present }, options);
+      const restoration = { ...planned, target: object.target };
       if (preview(terminal, restoration, options)) restorations.push(restoration);
     }
   }
@@ -81,31 +90,8 @@ async function namedObjects(
   );
 }
 
-function obstacleOf({ past }: PastObject, present: ComparedObject | undefined, isNamed: boolean): string | undefined {
-  if (present?.metadata['deletionTimestamp'] !== undefined) return 'is being deleted: try again when it is gone';
-  const owner = isNamed && kindOf(past) !== 'PersistentVolumeClaim' ? controllerOf(present ?? past) : undefined;
-  if (owner === undefined) return undefined;
-  return `is managed by ${owner.kind.toLowerCase()}/${owner.name}, which would change it back: restore that instead`;
-}
-
-async function planned(
-  client: ApiClient,
-  { past, target }: PastObject,
-  present: ComparedObject | undefined,
-  { rerunJobs }: RestoreOptions,
-): Promise<Restoration> {
-  const plain = {
-    target,
-    past,
-    present,
-    desired: present === undefined ? forCreation(past) : forUpdate(past, present),
-  };
-  if (kindOf(past) === 'PersistentVolumeClaim') return await claimRestoration(client, plain);
-  return kindOf(past) === 'Job' && rerunJobs !== true ? await jobRestoration(client, plain) : plain;
-}
-
 /** Prints what would change. False when nothing would. */
-function preview(terminal: Terminal, restoration: Restoration, { at, content }: RestoreOptions): boolean {
+function preview(terminal: Terminal, restoration: TargetRestoration, { at, content }: RestoreOptions): boolean {
   const { desired, note, present, target } = restoration;
   const title = titleOf(target);
   const label = /^\d+$/.test(at) ? `revision ${at}` : localTime(at);
@@ -134,12 +120,12 @@ function printSkipped(terminal: Terminal, contents: readonly NamespaceContent[])
 export async function writeAll(
   client: ApiClient,
   terminal: Terminal,
-  restorations: readonly Restoration[],
+  restorations: readonly TargetRestoration[],
   uids: Map<unknown, unknown>,
-  isRequired: (restoration: Restoration) => boolean = () => false,
+  isRequired: (restoration: TargetRestoration) => boolean = () => false,
 ): Promise<readonly string[]> {
   const failures: string[] = [];
-  const attempt = async ({ target }: Restoration, work: () => Promise<string | undefined>): Promise<void> => {
+  const attempt = async ({ target }: TargetRestoration, work: () => Promise<string | undefined>): Promise<void> => {
     const failure = await work().catch((error: unknown) => {
       if (error instanceof ApiFailure) return failureLine(error);
       throw error;
@@ -148,7 +134,7 @@ export async function writeAll(
   };
   for (const restoration of restorations) {
     await attempt(restoration, async () => {
-      const { outcome, written } = await writeObject(client, restoration);
+      const { outcome, written } = await writeRestoration(client, restoration);
       uids.set(restoration.past.metadata['uid'], written.metadata['uid']);
       terminal.line(`${titleOf(restoration.target)} ${outcome}`);
       return await restoration.complete?.(written);
@@ -158,13 +144,13 @@ export async function writeAll(
   }
   // Owners may be created after their dependents, so the references are set last.
   for (const restoration of restorations) {
-    const { past, present, target } = restoration;
+    const { past, path, present } = restoration;
     const ownerReferences = ownersOf(past).flatMap((owner) =>
       uids.has(owner.uid) ? [{ ...owner, uid: uids.get(owner.uid) }] : [],
     );
     if (present !== undefined || ownerReferences.length === 0 || !uids.has(past.metadata['uid'])) continue;
     await attempt(restoration, async () => {
-      await mergePatch(client, objectPath(target), { metadata: { ownerReferences } });
+      await patchForRestore(client, path, { metadata: { ownerReferences } });
       return undefined;
     });
   }

@@ -1,5 +1,6 @@
+import type { ComparedObject } from '@berth/api';
 import type { LiveObject } from '../apply/apply.ts';
-import { type ComparedObject, objectDiff, printDiff } from '../apply/object-difference.ts';
+import { objectDiff, printDiff } from '../apply/object-difference.ts';
 import { isVersion } from './content-versions.ts';
 import { knownNodes } from './image-inspection.ts';
 import { applyObject, hasNamespace, manifestOf, nameOf, type StackContext } from './stack-objects.ts';

@@ -1,11 +1,12 @@
-import { type IncludeObject, type Kind, notAcceptable } from '@berth/api';
-import { type Moment, type Query, queryText, type Requester } from '@berth/registry';
+import { type Kind, notAcceptable } from '@berth/api';
+import { type Moment, type Query, queryFlag, queryText, type Requester } from '@berth/registry';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { BodyText } from '../http/body-text.ts';
 import type { ResourcePath } from '../http/resource-path.ts';
 import { negotiateFormat, type ResponseFormat, responseMediaTypes } from '../http/response-format.ts';
 import type { HandlerDependencies } from './handler-dependencies.ts';
 import type { ReadScope } from './read-scope.ts';
+import type { RowObject } from './responses/object-table.ts';
 import { acceptAsJson } from './responses/protobuf-response.ts';
 
 /** An authenticated and authorized resource request. */
@@ -47,7 +48,8 @@ export function nameOf(call: ApiCall): string {
   return name;
 }
 
-export function includedObject(query: Query): IncludeObject {
+export function includedObject(query: Query): RowObject {
   const asked = queryText(query, 'includeObject');
-  return asked === 'None' || asked === 'Object' ? asked : 'Metadata';
+  if (asked === 'None' || asked === 'Object') return asked;
+  return queryFlag(query, 'summary') === true ? 'Summary' : 'Metadata';
 }

@@ -23,6 +23,7 @@ import { type RequestHooks, requestHooks } from './request-hooks.ts';
 import { resourceRoutes } from './resource-routes.ts';
 import { sendError } from './responses/error-response.ts';
 import { compressForBrowsers, sendInChunks } from './responses/large-response.ts';
+import { searchRoutes } from './search/search-routes.ts';
 import { type ApiServerOptions, defaultLimits, type ServerLimits, type TlsOptions } from './server-options.ts';
 import { serverVersion } from './server-version.ts';
 import { EventEncodings } from './watch/event-encoding.ts';
@@ -155,6 +156,7 @@ async function guardedRoutes(
   healthMetricsRoute(app, options.readiness);
   openApiRoutes(app, kinds, extensions);
   timelineRoutes(app, server);
+  searchRoutes(app, server);
   await options.extend?.guarded?.(app, server);
   await app.register(scoped(async (proxied) => proxyRoutes(proxied, server)));
   await app.register(scoped(async (resources) => resourceRoutes(resources, server)));

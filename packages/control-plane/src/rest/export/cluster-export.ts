@@ -1,20 +1,10 @@
-import {
-  formatQuantity,
-  isFinalPhase,
-  type Kind,
-  type Node,
-  type Pod,
-  podAmounts,
-  resourceAmount,
-  resources,
-  storedKinds,
-} from '@berth/api';
+import { formatQuantity, isFinalPhase, type Node, type Pod, podAmounts, resourceAmount, resources } from '@berth/api';
 import { decodeStored, parseStorageKey, type Requester, storageRange } from '@berth/registry';
 import { type KeyRange, type KeyValue, prefixRange, type Revision, revision } from '@berth/store';
-import { grantsOf } from '../../authz/role-grants.ts';
 import { readServerRecords } from '../../cluster/server-records.ts';
 import type { UsageDirectory } from '../../usage/usage-directory.ts';
 import type { HandlerDependencies } from '../handler-dependencies.ts';
+import { readableResources } from '../readable-resources.ts';
 import { serverVersion } from '../server-version.ts';
 import { Visibility } from '../visibility.ts';
 import { blankSecret, type ClusterExport, type ExportedValue, type ExportHeader } from './export-format.ts';
@@ -34,7 +24,7 @@ export interface ExportRequest {
 
 type Server = Pick<HandlerDependencies, 'authorize' | 'cache' | 'clusterInfo' | 'registry' | 'store' | 'world'>;
 
-const { events, namespaces, nodes, pods, secrets } = resources;
+const { namespaces, nodes, pods, secrets } = resources;
 
 /** The permission to see nodes and the total requests on each, without seeing the pods. */
 const capacityPath = '/berth/v1/export/capacity';
@@ -119,37 +109,6 @@ export async function exportCluster(
     objects: hasCapacity ? [...objects, ...hidden.nodes.map(capacityOnly)] : objects,
     deletedPods: await deletedPods(server, visibility, moment.revision),
   };
-}
-
-/** For each stored resource, where the user may list it as it was at this revision. It does not depend on which objects exist. */
-async function readableResources(
-  { cache, registry }: Server,
-  visibility: Visibility,
-  requester: Requester,
-  at: Revision,
-): Promise<ReadonlyMap<string, 'all' | readonly string[]>> {
-  const mayList = async ({ resource }: Kind, namespace?: string): Promise<boolean> => {
-    const scope = await visibility.scopeOf(resource, namespace === undefined ? {} : { namespace });
-    return scope !== undefined && (await scope.limitAfter(at)) === undefined;
-  };
-  const readable = new Map<string, 'all' | readonly string[]>();
-  let bound: readonly string[] | undefined;
-  for (const kind of storedKinds(registry.kinds.all)) {
-    if (kind.resource === events.resource || !kind.verbs.includes('watch')) continue;
-    if (await mayList(kind)) {
-      readable.set(kind.resource, 'all');
-      continue;
-    }
-    bound ??= cache
-      .of(namespaces)
-      .list()
-      .map(({ metadata }) => metadata.name)
-      .filter((name) => grantsOf(cache, requester, name).some(({ isEverywhere }) => !isEverywhere));
-    const allowed: string[] = [];
-    for (const namespace of kind.namespaced ? bound : []) if (await mayList(kind, namespace)) allowed.push(namespace);
-    readable.set(kind.resource, allowed);
-  }
-  return readable;
 }
 
 async function serversOf({ clusterInfo, store }: Server): Promise<ExportHeader['servers']> {

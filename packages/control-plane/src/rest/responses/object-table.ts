@@ -2,6 +2,9 @@ import { columnDefinitions, type IncludeObject, type Kind, type TableRow, tableR
 import type { StoredObject } from '@berth/registry';
 import type { MetaVersion } from '../../http/response-format.ts';
 
+/** What a row carries besides its cells. `Summary` is only the metadata that identifies the object. */
+export type RowObject = IncludeObject | 'Summary';
+
 /** What `kubectl get` prints: the server decides the columns and formats the cells. */
 export function tableOf(
   kind: Kind,
@@ -22,11 +25,18 @@ export function rowOf(
   kind: Kind,
   version: MetaVersion,
   object: StoredObject,
-  include: IncludeObject,
+  include: RowObject,
   nowMs: number,
 ): TableRow {
-  if (include !== 'Metadata') return tableRow(kind, object, nowMs, include);
-  return { ...tableRow(kind, object, nowMs, 'None'), object: partialOf(object, version) };
+  if (include === 'None' || include === 'Object') return tableRow(kind, object, nowMs, include);
+  const partial = include === 'Summary' ? identityOf(object) : partialOf(object, version);
+  return { ...tableRow(kind, object, nowMs, 'None'), object: partial };
+}
+
+/** Without annotations, which can be large and can repeat the values of a Secret. */
+function identityOf({ metadata }: StoredObject): object {
+  const { creationTimestamp, deletionTimestamp, name, namespace, uid } = metadata;
+  return { metadata: { name, namespace, uid, creationTimestamp, deletionTimestamp } };
 }
 
 /** The PartialObjectMetadata form, which metadata-only informers request. */

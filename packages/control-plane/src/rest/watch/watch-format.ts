@@ -1,9 +1,9 @@
-import type { IncludeObject, Kind } from '@berth/api';
+import type { Kind } from '@berth/api';
 import type { Transition } from '@berth/registry';
 import { framed } from '@berth/registry';
 import type { World } from '@berth/world';
 import type { MetaVersion, ResponseFormat } from '../../http/response-format.ts';
-import { partialOf, rowOf, tableOf } from '../responses/object-table.ts';
+import { partialOf, type RowObject, rowOf, tableOf } from '../responses/object-table.ts';
 import type { EventFormat } from './event-encoding.ts';
 
 /** Encodes the events, bookmarks and final error of a watch, as one JSON document per line. */
@@ -13,7 +13,7 @@ export interface WatchFormat extends EventFormat {
   error(status: unknown): Buffer;
 }
 
-export function watchFormat(kind: Kind, form: ResponseFormat, included: IncludeObject, world: World): WatchFormat {
+export function watchFormat(kind: Kind, form: ResponseFormat, included: RowObject, world: World): WatchFormat {
   switch (form.kind) {
     case 'object':
       return objectFormat(kind);
@@ -58,7 +58,7 @@ function metadataFormat(version: MetaVersion): WatchFormat {
 }
 
 /** Every line includes the column definitions, so that watchers can share it even as their first event. */
-function tableFormat(kind: Kind, version: MetaVersion, included: IncludeObject, world: World): WatchFormat {
+function tableFormat(kind: Kind, version: MetaVersion, included: RowObject, world: World): WatchFormat {
   const encode = (transition: Transition): Buffer => {
     const object = transition.object();
     const row = rowOf(kind, version, object, included, world.clock.wallMs());

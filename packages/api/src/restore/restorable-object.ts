@@ -1,8 +1,12 @@
-import type { ComparedObject } from '../apply/object-difference.ts';
-
 type Fields = Readonly<Record<string, unknown>>;
 
-export interface OwnerReference {
+/** An object of any kind, as a client reads it. */
+export interface ComparedObject {
+  readonly metadata: Fields & { readonly name: string };
+  readonly [field: string]: unknown;
+}
+
+interface OwnerReference {
   readonly apiVersion: string;
   readonly kind: string;
   readonly name: string;
@@ -41,7 +45,7 @@ export function ownersOf({ metadata }: ComparedObject): readonly OwnerReference[
   return (metadata['ownerReferences'] ?? []) as readonly OwnerReference[];
 }
 
-export function controllerOf(object: ComparedObject): OwnerReference | undefined {
+export function managingOwner(object: ComparedObject): OwnerReference | undefined {
   return ownersOf(object).find(({ controller }) => controller === true);
 }
 

@@ -1,11 +1,10 @@
-import type { PersistentVolume } from '@berth/api';
-import type { ComparedObject } from '../apply/object-difference.ts';
-import { type ApiClient, ApiFailure } from '../client/api-client.ts';
-import { specOf, withSpec } from './restorable-object.ts';
-import { findObject, mergePatch, type Restoration } from './restoration.ts';
+import type { PersistentVolume } from '../core/v1/persistent-volume.ts';
+import { type ComparedObject, specOf, withSpec } from './restorable-object.ts';
+import type { Restoration } from './restoration.ts';
+import { findObject, isFailure, patchForRestore, type RestoreClient } from './restore-client.ts';
 
 /** Binds a deleted claim to its volume again if the volume was retained. Otherwise the claim is created unbound. */
-export async function claimRestoration(client: ApiClient, plain: Restoration): Promise<Restoration> {
+export async function claimRestoration(client: RestoreClient, plain: Restoration): Promise<Restoration> {
   const { desired, past, present } = plain;
   const volumeName = specOf(past)['volumeName'] as string | undefined;
   if (volumeName === undefined || (present !== undefined && specOf(present)['volumeName'] !== volumeName)) {
@@ -47,7 +46,7 @@ export async function claimRestoration(client: ApiClient, plain: Restoration): P
     async complete({ metadata }: ComparedObject) {
       if (claimRef === undefined) return undefined;
       try {
-        await mergePatch(client, path, {
+        await patchForRestore(client, path, {
           metadata: { uid },
           spec: { claimRef: { uid: metadata['uid'], resourceVersion: null } },
         });
@@ -61,5 +60,5 @@ export async function claimRestoration(client: ApiClient, plain: Restoration): P
 }
 
 function isForbidden(error: unknown): boolean {
-  return error instanceof ApiFailure && error.code === 403;
+  return isFailure(error) && error.code === 403;
 }

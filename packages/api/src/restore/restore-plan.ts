@@ -1,0 +1,32 @@
+import { claimRestoration } from './claim-restoration.ts';
+import { jobRestoration } from './job-restoration.ts';
+import { type ComparedObject, forCreation, forUpdate, kindOf, managingOwner } from './restorable-object.ts';
+import type { Restoration } from './restoration.ts';
+import type { RestoreClient } from './restore-client.ts';
+
+/**
+ * Why an object cannot be restored, as the rest of a sentence that begins with its name. An object that is restored
+ * together with its owner may have a controller.
+ */
+export function restoreObstacle(
+  past: ComparedObject,
+  present: ComparedObject | undefined,
+  { isWithOwner = false }: { readonly isWithOwner?: boolean } = {},
+): string | undefined {
+  if (present?.metadata['deletionTimestamp'] !== undefined) return 'is being deleted: try again when it is gone';
+  const owner = isWithOwner || kindOf(past) === 'PersistentVolumeClaim' ? undefined : managingOwner(present ?? past);
+  if (owner === undefined) return undefined;
+  return `is managed by ${owner.kind.toLowerCase()}/${owner.name}, which would change it back: restore that instead`;
+}
+
+/** Decides what to write, without writing anything. */
+export async function planRestoration(
+  client: RestoreClient,
+  object: Pick<Restoration, 'path' | 'past' | 'present'>,
+  { rerunJobs }: { readonly rerunJobs?: boolean } = {},
+): Promise<Restoration> {
+  const { past, present } = object;
+  const plain = { ...object, desired: present === undefined ? forCreation(past) : forUpdate(past, present) };
+  if (kindOf(past) === 'PersistentVolumeClaim') return await claimRestoration(client, plain);
+  return kindOf(past) === 'Job' && rerunJobs !== true ? await jobRestoration(client, plain) : plain;
+}
