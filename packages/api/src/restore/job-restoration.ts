@@ -17,7 +17,7 @@ export async function jobRestoration(client: RestoreClient, plain: Restoration):
   return {
     ...plain,
     desired: withSpec(desired, { suspend: true }),
-    note: `the Job is restored as ${result} and does not run again (--rerun-jobs would run it)`,
+    note: `the Job is restored as ${result} and does not run again`,
     async complete({ metadata: { uid } }) {
       try {
         await patchForRestore(client, `${path}/status`, { metadata: { uid }, status: last['status'] });

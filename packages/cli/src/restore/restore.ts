@@ -100,7 +100,8 @@ function preview(terminal: Terminal, restoration: TargetRestoration, { at, conte
   if (content === true && present === undefined) terminal.line(`${title} will be created`);
   else if (lines.length === 0) terminal.line(`${title} is unchanged`);
   else printDiff(terminal, lines);
-  if (note !== undefined) terminal.line(`  ${terminal.style('yellow', 'Note:')} ${note}`);
+  const option = target.resource.kind === 'Job' ? ' (--rerun-jobs would run it)' : '';
+  if (note !== undefined) terminal.line(`  ${terminal.style('yellow', 'Note:')} ${note}${option}`);
   return lines.length > 0 || restoration.complete !== undefined;
 }
 

@@ -4,12 +4,15 @@ import { parseExactJson, type Status } from '@berth/api';
 export class ApiError extends Error {
   readonly code: number;
   readonly reason: string;
+  /** The fields that the server rejected. */
+  readonly causes: NonNullable<NonNullable<Status['details']>['causes']>;
 
-  constructor(code: number, { message, reason }: Status) {
+  constructor(code: number, { details, message, reason }: Status) {
     super(message ?? `the server responded with ${code}`);
     this.name = 'ApiError';
     this.code = code;
     this.reason = reason ?? 'Unknown';
+    this.causes = details?.causes ?? [];
   }
 }
 
@@ -39,10 +42,15 @@ export function onSessionExpired(listener: SessionListener): () => void {
 }
 
 /** Sends a request to the server that served the page. Throws `ApiError` or `ServerUnreachable`. */
-export async function apiRequest<T>(
+export async function apiRequest<T>(path: string, options: RequestOptions = {}): Promise<T> {
+  return await bodyOf<T>(await apiResponse(path, options));
+}
+
+/** Like `apiRequest`, for callers that need the headers or read the body as a stream. */
+export async function apiResponse(
   path: string,
   { accept = 'application/json', body, contentType, method = 'GET', signal }: RequestOptions = {},
-): Promise<T> {
+): Promise<Response> {
   const response = await send(path, {
     method,
     headers: {
@@ -52,12 +60,20 @@ export async function apiRequest<T>(
     ...(body === undefined ? {} : { body: JSON.stringify(body) }),
     ...(signal === undefined ? {} : { signal }),
   });
-  const text = await response.text().catch((error: unknown) => {
+  if (response.ok) return response;
+  if (response.status === 401) for (const leave of sessionListeners) leave();
+  throw new ApiError(response.status, statusIn(await textOf(response)));
+}
+
+export async function bodyOf<T>(response: Response): Promise<T> {
+  const text = await textOf(response);
+  return (text === '' ? undefined : parseExactJson(text)) as T;
+}
+
+function textOf(response: Response): Promise<string> {
+  return response.text().catch((error: unknown) => {
     throw new ServerUnreachable(error);
   });
-  if (response.ok) return (text === '' ? undefined : parseExactJson(text)) as T;
-  if (response.status === 401) for (const leave of sessionListeners) leave();
-  throw new ApiError(response.status, statusIn(text));
 }
 
 async function send(path: string, init: RequestInit): Promise<Response> {

@@ -26,23 +26,32 @@ interface Known {
 
 const nothing: Known = { items: [], before: undefined, isRead: false };
 
-/** The changes up to the selected time, newest first. In the present, it polls for new ones. */
-export function useChanges(by: string | undefined): Changes {
-  const { moment, namespace } = useViewing();
+/**
+ * The changes up to the selected time, newest first: those of the object at an API path, or else those of the chosen
+ * namespace. In the present, it polls for new ones.
+ */
+export function useChanges(by: string | undefined, objectPath?: string): Changes {
+  const { moment, namespace: chosen } = useViewing();
+  const namespace = objectPath === undefined ? chosen : undefined;
   const [known, setKnown] = useState<Known>(nothing);
   const [problem, setProblem] = useState<string>();
   const until = moment.kind === 'now' ? undefined : new Date(moment.atMs).toISOString();
   const read = useCallback(
-    (query: Readonly<Record<string, string>>, signal?: AbortSignal): Promise<ChangeList> => {
+    async (query: Readonly<Record<string, string>>, signal?: AbortSignal): Promise<ChangeList> => {
       const parameters = new URLSearchParams({
         limit: String(pageLength),
         ...(namespace === undefined ? {} : { namespace }),
         ...(by === undefined ? {} : { by }),
+        ...(objectPath === undefined ? {} : { history: 'true' }),
         ...query,
       });
-      return apiRequest<ChangeList>(`/berth/v1/history?${parameters}`, signal === undefined ? {} : { signal });
+      const path = `${objectPath ?? '/berth/v1/history'}?${parameters}`;
+      const list = await apiRequest<ChangeList>(path, signal === undefined ? {} : { signal });
+      // An extension server ignores the parameter and returns the object.
+      if (!Array.isArray(list.items)) throw new Error('The server of this kind keeps no history.');
+      return list;
     },
-    [by, namespace],
+    [by, namespace, objectPath],
   );
   useEffect(() => {
     const cleanup = new AbortController();
@@ -59,8 +68,12 @@ export function useChanges(by: string | undefined): Changes {
       before === undefined
         ? undefined
         : async () => {
-            const list = await read({ before: String(before) });
-            setKnown((last) => ({ ...last, items: [...last.items, ...list.items], before: list.before }));
+            try {
+              const list = await firstChanges(read, { before: String(before) });
+              setKnown((last) => ({ ...last, items: [...last.items, ...list.items], before: list.before }));
+            } catch (error) {
+              setProblem(error instanceof Error ? error.message : String(error));
+            }
           },
   };
 }
@@ -68,8 +81,8 @@ export function useChanges(by: string | undefined): Changes {
 type Read = (query: Readonly<Record<string, string>>, signal?: AbortSignal) => Promise<ChangeList>;
 
 /** A page is empty if the server's scan found no matching change, so continue with the next page. */
-async function firstChanges(read: Read, until: string | undefined, signal: AbortSignal): Promise<ChangeList> {
-  let list = await read(until === undefined ? {} : { until }, signal);
+async function firstChanges(read: Read, query: Parameters<Read>[0], signal?: AbortSignal): Promise<ChangeList> {
+  let list = await read(query, signal);
   while (list.items.length === 0 && list.before !== undefined)
     list = await read({ before: String(list.before) }, signal);
   return list;
@@ -86,7 +99,7 @@ async function follow(
   while (!signal.aborted) {
     try {
       if (newest === undefined) {
-        const { before, items } = await firstChanges(read, until, signal);
+        const { before, items } = await firstChanges(read, until === undefined ? {} : { until }, signal);
         setKnown({ items, before, isRead: true });
         newest = items[0]?.revision;
       } else {
