@@ -12,14 +12,15 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   scheduler: ['api'],
   proxy: ['api'],
   controllers: ['api', 'proxy'],
-  compose: ['api'],
+  client: ['api'],
+  compose: ['api', 'client'],
   flags: ['api'],
   restic: ['api', 'world'],
   upgrade: ['api', 'world'],
   scenario: ['api'],
   store: ['raft', 'wire', 'world'],
   registry: ['api', 'store', 'world'],
-  dashboard: ['api'],
+  dashboard: ['api', 'client', 'compose', 'scenario'],
   'control-plane': [
     'api',
     'controllers',
@@ -59,6 +60,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   ],
   cli: [
     'api',
+    'client',
     'compose',
     'control-plane',
     'node-agent',
@@ -111,7 +113,7 @@ test.each(Object.entries(mayImport))('%s imports only what lies below it', (name
 const calculating: Readonly<Record<string, readonly string[]>> = { api: ['re2js'] };
 
 /** They calculate: everything else comes to them as an argument. */
-const pure = ['api', 'raft', 'scheduler', 'proxy', 'controllers', 'compose', 'scenario'];
+const pure = ['api', 'raft', 'scheduler', 'proxy', 'controllers', 'client', 'compose', 'scenario'];
 
 test.each(pure)('%s is pure: no input, output, clock or randomness', (name) => {
   const forbidden =

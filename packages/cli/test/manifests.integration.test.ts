@@ -4,9 +4,9 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
+import { parseManifests } from '@berth/client';
 import { expect, test } from 'vitest';
 import { loadManifests, type ManifestChoice } from '../src/client/manifest-files.ts';
-import { parseManifests } from '../src/client/manifests.ts';
 
 test('multiple documents are read in order, skipping empty ones and flattening Lists', () => {
   const content = `---

@@ -10,7 +10,7 @@ import { localImage } from '../src/image/local-images.ts';
 import type { NodeImages } from '../src/image/node-images.ts';
 import { measure, outgoingCopy } from '../src/stack/directory-copies.ts';
 import { buildImages } from '../src/stack/image-builds.ts';
-import type { StackContext } from '../src/stack/stack-objects.ts';
+import type { StackContext } from '../src/stack/stack-context.ts';
 import { recordingTerminal } from './cluster-fixture.ts';
 
 const digest = `sha256:${'d'.repeat(64)}`;

@@ -2,7 +2,7 @@ import { type Dependency, serviceLabel, type Workload } from '@berth/compose';
 import { expect, test } from 'vitest';
 import type { ApiRequest } from '../src/client/api-client.ts';
 import { rollOut } from '../src/stack/rollout.ts';
-import type { StackContext } from '../src/stack/stack-objects.ts';
+import type { StackContext } from '../src/stack/stack-context.ts';
 
 const rolledBack = { conditions: [{ type: 'RolledBack', status: 'True', message: 'Crash: revision 2 failed' }] };
 const statuses = {

@@ -1,13 +1,13 @@
 import { connect, createServer, type Socket } from 'node:net';
 import type { Pod } from '@berth/api';
+import { checkStackName, serviceState } from '@berth/compose';
 import { freePort } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { deploy } from '../src/stack/deploy.ts';
-import { serviceState } from '../src/stack/service-state.ts';
 import { showChanges } from '../src/stack/stack-changes.ts';
-import type { StackContext } from '../src/stack/stack-objects.ts';
-import { checkStackName, convertStack, readStack } from '../src/stack/stack-project.ts';
+import type { StackContext } from '../src/stack/stack-context.ts';
+import { convertStack, readStack } from '../src/stack/stack-project.ts';
 import { removeStack } from '../src/stack/stack-removal.ts';
 import { listStacks, showStack } from '../src/stack/stack-tables.ts';
 import { type ClusterFixture, openCluster, type RecordingTerminal, recordingTerminal } from './cluster-fixture.ts';

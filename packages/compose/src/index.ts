@@ -8,6 +8,57 @@ export { type ServiceImage, type Stack, type StackService, stackOf } from './con
 export type { DirectoryCopy, Handover } from './convert/stack-storage.ts';
 export type { Condition, Dependency } from './convert/start-order.ts';
 export { type Workload, withPodAnnotations, withTemplate } from './convert/workloads.ts';
+export {
+  type Content,
+  contentKey,
+  contentsOf,
+  isContent,
+  isVersion,
+  plainKey,
+  type VersionedContents,
+  withContentVersions,
+} from './deploy/content-versions.ts';
+export { type DeployContext, type DeployingProgram, type Login, type ReadStack } from './deploy/deploy-context.ts';
+export { type ImageInspections, type InspectionRequest, inspectImages } from './deploy/image-inspection.ts';
+export { accountPullSecrets, type RegistryAuth, registryAuth, registryOfServer } from './deploy/registry-auth.ts';
+export { rollbackOf, type ServiceState, serviceState } from './deploy/service-state.ts';
+export { isPolicy, managedKinds, mayWritePolicies } from './deploy/stack-kinds.ts';
+export { checkStackName } from './deploy/stack-name.ts';
+export {
+  applyObject,
+  beginRemoval,
+  created,
+  hasNamespace,
+  manifestOf,
+  nameOf,
+  objectsOf,
+  removeObject,
+  replaceableKinds,
+  resourceOf,
+  type StackObject,
+  selectorOf,
+  targetOfObject,
+} from './deploy/stack-objects.ts';
+export {
+  objectsIn,
+  objectsOfNewStack,
+  type PlanOptions,
+  planStack,
+  repositoryOf,
+  type StackPlan,
+} from './deploy/stack-plan.ts';
+export { releaseExternal, removals, surplusObjects, unusedContents } from './deploy/stack-pruning.ts';
+export { type LiveService, liveServices } from './deploy/stack-view.ts';
+export {
+  createNamespace,
+  finishDeploy,
+  inStartOrder,
+  missingObjects,
+  patchWorkload,
+  rejectForeignObjects,
+  restartPods,
+  writeStack,
+} from './deploy/stack-writes.ts';
 export { type Problem, Problems, problemText } from './document/problems.ts';
 export { type KeySupport, keyRows } from './keys/key-support.ts';
 export { configKeys, networkKeys, projectKeys, secretKeys, volumeKeys } from './keys/project-keys.ts';

@@ -26,8 +26,10 @@ await build({
     modulePreload: false,
     reportCompressedSize: false,
     license: { fileName: licencesName },
-    // The page needs only a few functions of the API package, so tree-shake the rest.
-    rolldownOptions: { treeshake: { moduleSideEffects: (id) => !id.includes('/packages/api/') } },
+    // The page needs only a few functions of Berth's other packages, so tree-shake the rest.
+    rolldownOptions: {
+      treeshake: { moduleSideEffects: (id) => !/\/packages\/(?:api|client|compose|scenario)\//.test(id) },
+    },
   },
 });
 for (const font of [

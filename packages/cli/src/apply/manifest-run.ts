@@ -1,7 +1,6 @@
+import { discover, type Manifest, type Target, targetOf } from '@berth/client';
 import { type ApiClient, ApiFailure, failureLine, ServerUnreachable } from '../client/api-client.ts';
 import { loadManifests, type ManifestChoice } from '../client/manifest-files.ts';
-import type { Manifest } from '../client/manifests.ts';
-import { discover, type Target, targetOf } from '../client/resources.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 
 /** The manifest sources and the namespace for their objects. */

@@ -17,9 +17,9 @@ import {
   withoutVolumeState,
   withSpec,
 } from '@berth/api';
+import { discover, type ResourceInfo, targetOf } from '@berth/client';
 import type { World } from '@berth/world';
 import type { ApiClient } from '../client/api-client.ts';
-import { discover, type ResourceInfo, targetOf } from '../client/resources.ts';
 import { contentOf, type PastObject } from '../restore/namespace-content.ts';
 import { objectPath, type TargetRestoration, titleOf } from '../restore/restoration.ts';
 import { writeAll } from '../restore/restore.ts';

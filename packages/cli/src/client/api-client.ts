@@ -4,31 +4,12 @@ import type { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import type { ConnectionOptions } from 'node:tls';
 import { parseExactJson, type StatusReasonInfo, statusReasons } from '@berth/api';
+import { ApiFailure, type FailureCause, type JsonRequest } from '@berth/client';
 import { CertificateTrust, type World } from '@berth/world';
 import { WebSocket } from 'ws';
 import type { ClusterAccess } from './kubeconfig.ts';
 
-/** One validation error of a rejected object. */
-export interface FailureCause {
-  /** The field path, such as `spec.containers[0].image`. */
-  readonly field?: string;
-  readonly message?: string;
-}
-
-/** A non-2xx response, built from the server's Status or else from the response body. */
-export class ApiFailure extends Error {
-  readonly code: number;
-  readonly reason: string;
-  readonly causes: readonly FailureCause[];
-
-  constructor(code: number, reason: string, message: string, causes: readonly FailureCause[] = []) {
-    super(message);
-    this.name = 'ApiFailure';
-    this.code = code;
-    this.reason = reason;
-    this.causes = causes;
-  }
-}
+export { ApiFailure };
 
 /** The server did not respond at all, so further requests are likely to fail too. */
 export class ServerUnreachable extends Error {}
@@ -41,13 +22,7 @@ export function isTransient(error: unknown): error is Error {
   return error instanceof ApiFailure && error.reason !== 'InternalError' && facts[error.reason]?.retry === true;
 }
 
-export interface ApiRequest {
-  readonly method?: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
-  readonly path: string;
-  readonly query?: Readonly<Record<string, string | number | boolean | undefined>>;
-  readonly accept?: string;
-  readonly contentType?: string;
-  readonly body?: unknown;
+export interface ApiRequest extends JsonRequest {
   /** A streamed body of any length, instead of `body`. The response may arrive before the stream ends. */
   readonly stream?: Readable;
   readonly signal?: AbortSignal;

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import { decodeYamlText, YamlError } from '@berth/api';
+import { type Manifest, parseManifests, placeText } from '@berth/client';
 import { messageOf } from '@berth/world';
-import { type Manifest, parseManifests, placeText } from './manifests.ts';
 
 /** The values of the flags `-f`, `-R` and `-k`. */
 export interface ManifestChoice {

@@ -1,7 +1,7 @@
 import type { LabelSelector, Pod } from '@berth/api';
+import { discover, pathOf, resolveResource } from '@berth/client';
 import type { Terminal } from '../terminal/terminal.ts';
 import type { ApiClient } from './api-client.ts';
-import { discover, pathOf, resolveResource } from './resources.ts';
 
 interface PodOwner {
   readonly spec?: { readonly selector?: LabelSelector | Readonly<Record<string, string>> };

@@ -1,7 +1,7 @@
+import { discover, pathOf, qualifiedName, selectionsOf, type Target } from '@berth/client';
 import { type ManifestRun, runManifests } from '../apply/manifest-run.ts';
 import { type ApiClient, ApiFailure, failureLine } from '../client/api-client.ts';
 import { lines } from '../client/lines.ts';
-import { discover, pathOf, qualifiedName, selectionsOf, type Target } from '../client/resources.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 
 export interface DeleteOptions extends ManifestRun {

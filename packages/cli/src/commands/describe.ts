@@ -1,7 +1,7 @@
 import { formatAge } from '@berth/api';
+import { discover, pathOf, type ResourceInfo, selectionsOf } from '@berth/client';
 import type { World } from '@berth/world';
 import { type ApiClient, ApiFailure, failureLine } from '../client/api-client.ts';
-import { discover, pathOf, type ResourceInfo, selectionsOf } from '../client/resources.ts';
 import { cellText } from '../terminal/plain-text.ts';
 import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';

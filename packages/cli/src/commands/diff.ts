@@ -1,11 +1,10 @@
 import type { ComparedObject } from '@berth/api';
+import { applyOne, discover, pathOf, qualifiedName, selectionsOf } from '@berth/client';
 import type { World } from '@berth/world';
-import { applyOne } from '../apply/apply.ts';
 import { type ManifestRun, runManifests } from '../apply/manifest-run.ts';
 import { objectDiff, printDiff } from '../apply/object-difference.ts';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import { localTime } from '../client/point-in-time.ts';
-import { discover, pathOf, qualifiedName, selectionsOf } from '../client/resources.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 
 export interface DiffOptions {

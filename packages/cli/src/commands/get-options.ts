@@ -1,5 +1,5 @@
+import type { ResourceInfo } from '@berth/client';
 import type { ApiClient } from '../client/api-client.ts';
-import type { ResourceInfo } from '../client/resources.ts';
 
 export interface GetOptions {
   readonly namespace?: string;

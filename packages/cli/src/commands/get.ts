@@ -1,13 +1,6 @@
 import { formatYaml } from '@berth/api';
+import { discover, pathOf, qualifiedName, type ResourceInfo, type Selection, selectionsOf } from '@berth/client';
 import { type ApiClient, ApiFailure, failureLine } from '../client/api-client.ts';
-import {
-  discover,
-  pathOf,
-  qualifiedName,
-  type ResourceInfo,
-  type Selection,
-  selectionsOf,
-} from '../client/resources.ts';
 import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { type GetOptions, namespaceOf } from './get-options.ts';

@@ -1,6 +1,6 @@
 import type { HealthReport } from '@berth/api';
+import { discover, resolveResource } from '@berth/client';
 import type { ApiClient } from '../client/api-client.ts';
-import { discover, resolveResource } from '../client/resources.ts';
 
 type Spec = HealthReport['spec'];
 

@@ -1,7 +1,7 @@
 import type { ChangeRecord } from '@berth/api';
+import { discover, pathOf, type ResourceInfo, selectionsOf } from '@berth/client';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import { localTime } from '../client/point-in-time.ts';
-import { discover, pathOf, type ResourceInfo, selectionsOf } from '../client/resources.ts';
 import { cellText } from '../terminal/plain-text.ts';
 import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';

@@ -1,4 +1,4 @@
-import type { ResourceInfo } from '../client/resources.ts';
+import type { ResourceInfo } from '@berth/client';
 import { cellText } from '../terminal/plain-text.ts';
 
 /** The server's human-readable rendering of objects: `meta.k8s.io/v1 Table`. */

@@ -2,11 +2,11 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import type { Pod } from '@berth/api';
+import { discover, pathOf, resolveResource } from '@berth/client';
 import { SpdyConnection } from '@berth/wire';
 import { createWebSocketStream } from 'ws';
 import type { ApiClient } from '../client/api-client.ts';
 import { podOf, podPath } from '../client/pod-choice.ts';
-import { discover, pathOf, resolveResource } from '../client/resources.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 
 export interface PortForwardOptions {

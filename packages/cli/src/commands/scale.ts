@@ -1,5 +1,5 @@
+import { discover, pathOf, qualifiedName, selectionsOf } from '@berth/client';
 import type { ApiClient } from '../client/api-client.ts';
-import { discover, pathOf, qualifiedName, selectionsOf } from '../client/resources.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 
 /** `berth scale deployment/web --replicas 5`, or `berth scale deployment web …`. */

@@ -1,7 +1,8 @@
+import type { ReadStack } from '@berth/compose';
 import { type Command, InvalidArgumentError } from 'commander';
+import type { StackContext } from '../stack/stack-context.ts';
 import type { StackLogsOptions } from '../stack/stack-logs.ts';
-import type { StackContext } from '../stack/stack-objects.ts';
-import type { ProjectFlags, ReadStack } from '../stack/stack-project.ts';
+import type { ProjectFlags } from '../stack/stack-project.ts';
 import { collected, seconds, wholeNumber } from './flag-values.ts';
 import type { ObjectCommands } from './object-commands.ts';
 
@@ -38,7 +39,7 @@ export function stackCommand(stack: Command, commands: ObjectCommands): void {
   stack.description('deploy and manage applications defined in Compose files');
   const withStack: WithStack = (name, flags, work) =>
     withClient(async (client) => {
-      const { namespaceOf } = await import('../stack/stack-objects.ts');
+      const { namespaceOf } = await import('../stack/stack-context.ts');
       const namespace = await namespaceOf(client, name, flags.namespace);
       return work({ client, terminal, world, stack: name, namespace });
     });
@@ -68,8 +69,9 @@ function addFileCommands(stack: Command, { terminal }: ObjectCommands, withStack
     work: (context: StackContext, read: ReadStack) => Promise<number>,
   ) =>
     withStack(name, flags, async (context) => {
-      const { checkStackName, readStack } = await import('../stack/stack-project.ts');
-      const { areLocal, knownNodes } = await import('../stack/image-inspection.ts');
+      const { checkStackName } = await import('@berth/compose');
+      const { readStack } = await import('../stack/stack-project.ts');
+      const { areLocal, knownNodes } = await import('../stack/local-plan.ts');
       checkStackName(name);
       const { client, namespace, world } = context;
       const hasLocalNodes = areLocal(await knownNodes({ client: client.withRetries(world), namespace }));

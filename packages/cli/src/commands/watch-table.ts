@@ -1,7 +1,7 @@
 import { parseExactJson } from '@berth/api';
+import { pathOf, type Selection } from '@berth/client';
 import type { ApiClient } from '../client/api-client.ts';
 import { lines } from '../client/lines.ts';
-import { pathOf, type Selection } from '../client/resources.ts';
 import { columnWidths, formatRow } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { type GetOptions, namespaceOf } from './get-options.ts';

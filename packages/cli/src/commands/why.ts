@@ -1,7 +1,7 @@
 import type { ChangeRecord } from '@berth/api';
+import { discover, pathOf, selectionsOf } from '@berth/client';
 import type { ApiClient } from '../client/api-client.ts';
 import { localTime } from '../client/point-in-time.ts';
-import { discover, pathOf, selectionsOf } from '../client/resources.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { changeText, objectText, writerText } from './change-text.ts';
 

@@ -1,9 +1,7 @@
+import { applyOne, discover, type ManifestObject, pathOf, resolveResource, targetOf } from '@berth/client';
 import type { Action, Manifest, Observation, StepEffect } from '@berth/scenario';
 import type { World } from '@berth/world';
-import { applyOne } from '../apply/apply.ts';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
-import type { ManifestObject } from '../client/manifests.ts';
-import { discover, pathOf, resolveResource, targetOf } from '../client/resources.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 
 export interface ObjectStepContext {

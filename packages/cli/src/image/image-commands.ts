@@ -1,11 +1,13 @@
 import { type ImageNode, imageNamespace, type ListedImage, namespaceImage } from '@berth/api';
+import { inParallel } from '@berth/client';
+import { repositoryOf } from '@berth/compose';
 import type { World } from '@berth/world';
 import type { ApiClient } from '../client/api-client.ts';
 import { cellText } from '../terminal/plain-text.ts';
 import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';
-import { inParallel, megabytes, outgoingImage, sendImages } from './image-transfer.ts';
-import { docker, localImage, repositoryOf, shortId } from './local-images.ts';
+import { megabytes, outgoingImage, sendImages } from './image-transfer.ts';
+import { docker, localImage, shortId } from './local-images.ts';
 import { clusterImages, isForbidden, NamespaceImages, type NodeImages } from './node-images.ts';
 
 export interface ImageFlags {

@@ -1,5 +1,6 @@
 import { pipeline, type Readable, Transform } from 'node:stream';
 import type { ImageNode } from '@berth/api';
+import { inParallel } from '@berth/client';
 import type { World } from '@berth/world';
 import { terminalSteps } from '../terminal/steps.ts';
 import type { Terminal } from '../terminal/terminal.ts';
@@ -50,22 +51,6 @@ export async function sendImages(
     const names = away.map(({ name }) => name).join(', ');
     terminal.error(`Warning: no images were sent to ${names} (not ready); run this command again when that changes`);
   }
-}
-
-/** Works on at most `limit` items at a time. After a failure, work in progress finishes and no more is started. */
-export async function inParallel<T>(
-  items: readonly T[],
-  limit: number,
-  work: (item: T) => Promise<void>,
-): Promise<void> {
-  const waiting = [...items];
-  const failures: unknown[] = [];
-  const worker = async (): Promise<void> => {
-    for (let next = waiting.shift(); next !== undefined && failures.length === 0; next = waiting.shift())
-      await work(next).catch((error: unknown) => failures.push(error));
-  };
-  await Promise.all(Array.from({ length: limit }, worker));
-  if (failures.length > 0) throw failures[0];
 }
 
 async function send(

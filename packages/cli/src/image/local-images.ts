@@ -48,11 +48,6 @@ export function savedImage(name: string): Readable {
   return archive;
 }
 
-/** The name without its tag and digest. The port of a registry is not a tag. */
-export function repositoryOf(image: string): string {
-  return image.replace(/@.*$/, '').replace(/:[^:/]*$/, '');
-}
-
 const shortIdLength = 12;
 
 export function shortId(id: string): string {

@@ -1,9 +1,8 @@
 import type { ApiObject } from '@berth/api';
+import { applyOne, type ManifestObject } from '@berth/client';
 import { type PlanRequest, parsePlanRequest } from '@berth/scenario';
-import { applyOne } from '../apply/apply.ts';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import { loadManifests, type ManifestChoice } from '../client/manifest-files.ts';
-import type { ManifestObject } from '../client/manifests.ts';
 import type { ProjectFlags } from '../stack/stack-project.ts';
 import type { PlanContext, SourceFlags } from './fork-source.ts';
 
@@ -106,14 +105,13 @@ async function stackSteps(
   stack: string,
   flags: PlanFlags,
 ): Promise<readonly object[]> {
-  const [{ readStack }, { areLocal, knownNodes }, { hasNamespace, namespaceOf }, plans, { removals }] =
-    await Promise.all([
-      import('../stack/stack-project.ts'),
-      import('../stack/image-inspection.ts'),
-      import('../stack/stack-objects.ts'),
-      import('../stack/stack-plan.ts'),
-      import('../stack/stack-pruning.ts'),
-    ]);
+  const [{ readStack }, { areLocal, knownNodes, planLocally }, { namespaceOf }, compose] = await Promise.all([
+    import('../stack/stack-project.ts'),
+    import('../stack/local-plan.ts'),
+    import('../stack/stack-context.ts'),
+    import('@berth/compose'),
+  ]);
+  const { hasNamespace, objectsIn, objectsOfNewStack, removals } = compose;
   const namespace =
     client === undefined ? (flags.namespace ?? stack) : await namespaceOf(client, stack, flags.namespace);
   const nodes = client === undefined ? undefined : await knownNodes({ client, namespace });
@@ -127,14 +125,14 @@ async function stackSteps(
   });
   if (client === undefined || !(await hasNamespace({ client, namespace }))) {
     const created = { apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } };
-    return [{ apply: { objects: [created] } }, apply(plans.objectsOfNewStack(read))];
+    return [{ apply: { objects: [created] } }, apply(objectsOfNewStack(read))];
   }
   const context = { client, terminal, world, stack, namespace };
-  const plan = await plans.planStack(context, read, { nodes: nodes ?? [], registryAuth: true });
+  const plan = await planLocally(context, read, { nodes: nodes ?? [], registryAuth: true });
   if (plan === undefined) throw new Error('the Compose files have errors');
   const surplus = await removals(context, plan);
   return [
-    apply(plans.objectsIn(plan)),
+    apply(objectsIn(plan)),
     ...surplus.map(({ kind, metadata }) => ({ delete: `${kind}/${namespace}/${metadata.name}` })),
   ];
 }
@@ -147,7 +145,7 @@ export async function askWebhooks(
   { client, terminal, world }: Context & { readonly client: ApiClient },
   request: PlanRequest,
 ): Promise<{ readonly request: PlanRequest; readonly rejections: readonly string[] }> {
-  const { targetOfObject } = await import('../stack/stack-objects.ts');
+  const { targetOfObject } = await import('@berth/compose');
   const { kindOfObject } = await import('@berth/api');
   const rejections: string[] = [];
   const reviewed = async (object: ManifestObject): Promise<ManifestObject> => {

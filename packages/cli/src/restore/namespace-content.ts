@@ -1,6 +1,6 @@
 import { type ComparedObject, kindOf, managingOwner, specOf } from '@berth/api';
+import { discover, pathOf, type ResourceInfo, type Target } from '@berth/client';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
-import { discover, pathOf, type ResourceInfo, type Target } from '../client/resources.ts';
 
 export interface PastObject {
   readonly target: Target;

@@ -1,5 +1,5 @@
 import type { Restoration } from '@berth/api';
-import { pathOf, qualifiedName, type Target } from '../client/resources.ts';
+import { pathOf, qualifiedName, type Target } from '@berth/client';
 
 /** A restoration with the resource and name by which commands print its object. */
 export interface TargetRestoration extends Restoration {

@@ -8,10 +8,10 @@ import {
   restoreObstacle,
   writeRestoration,
 } from '@berth/api';
+import { discover, selectionsOf, type Target } from '@berth/client';
 import { objectDiff, printDiff } from '../apply/object-difference.ts';
 import { type ApiClient, ApiFailure, failureLine } from '../client/api-client.ts';
 import { localTime } from '../client/point-in-time.ts';
-import { discover, selectionsOf, type Target } from '../client/resources.ts';
 import { confirmed } from '../terminal/confirmation.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { contentAt, type NamespaceContent, type PastObject } from './namespace-content.ts';

@@ -1,21 +1,8 @@
 import { startDependencies } from '@berth/api';
-import { objectName, type Workload } from '@berth/compose';
-import { pathOf } from '../client/resources.ts';
+import { type LiveService, liveServices, objectName } from '@berth/compose';
 import { type FollowedService, rollOut } from './rollout.ts';
 import { exitCodes, reportRollout, type WaitOptions } from './rollout-report.ts';
-import { manifestOf, type StackContext, targetOfObject } from './stack-objects.ts';
-import { type LiveService, liveServices } from './stack-view.ts';
-
-export async function patchWorkload(
-  { client, namespace }: StackContext,
-  workload: Workload,
-  subresource: string,
-  body: object,
-): Promise<void> {
-  const { name, resource } = targetOfObject(manifestOf(workload), namespace);
-  const path = pathOf(resource, namespace, name) + subresource;
-  await client.json({ method: 'PATCH', path, contentType: 'application/merge-patch+json', body });
-}
+import { type StackContext } from './stack-context.ts';
 
 export async function deployedServices(context: StackContext): Promise<ReadonlyMap<string, LiveService>> {
   const live = await liveServices(context);

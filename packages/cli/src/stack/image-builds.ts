@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process';
 import { namespaceImage } from '@berth/api';
-import type { BuildPlan } from '@berth/compose';
-import { docker, type LocalImage, localImage, repositoryOf, shortId } from '../image/local-images.ts';
-import type { StackContext } from './stack-objects.ts';
+import { type BuildPlan, repositoryOf } from '@berth/compose';
+import { docker, type LocalImage, localImage, shortId } from '../image/local-images.ts';
+import type { StackContext } from './stack-context.ts';
 
 /** An image that a deploy has built. */
 export interface BuiltImage {

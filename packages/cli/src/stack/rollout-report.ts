@@ -1,6 +1,7 @@
 import { type Ingress, resources, type Service } from '@berth/api';
+import { objectsOf, type StackObject, selectorOf } from '@berth/compose';
 import type { RolloutResult } from './rollout.ts';
-import { objectsOf, type StackContext, type StackObject, selectorOf } from './stack-objects.ts';
+import { type StackContext } from './stack-context.ts';
 
 export interface WaitOptions {
   readonly wait: boolean;

@@ -1,11 +1,16 @@
 import { monitorSeconds, waitsForWorkloads } from '@berth/api';
-import type { StackService } from '@berth/compose';
+import {
+  inStartOrder,
+  type LiveService,
+  liveServices,
+  type ServiceState,
+  type StackService,
+  serviceState,
+} from '@berth/compose';
 import { isTransient } from '../client/api-client.ts';
 import { type ProgressRow, progressDisplay } from '../terminal/progress-display.ts';
-import { type ServiceState, serviceState } from './service-state.ts';
+import type { StackContext } from './stack-context.ts';
 import { logTail } from './stack-logs.ts';
-import type { StackContext } from './stack-objects.ts';
-import { type LiveService, liveServices } from './stack-view.ts';
 
 export interface RolloutResult {
   readonly outcome: 'ready' | 'failed' | 'rolledBack' | 'timedOut';
@@ -35,18 +40,6 @@ const rollbackGraceMs = 30_000;
 
 const settled: ReadonlySet<Step> = new Set<Step>(['ready', 'failed', 'rolled back', 'blocked']);
 const givenUp: ReadonlySet<Step> = new Set<Step>(['failed', 'rolling back', 'rolled back', 'blocked']);
-
-/** Sorts services so that each comes after its dependencies. */
-export function inStartOrder<T extends FollowedService>(services: readonly T[]): readonly T[] {
-  const seen = new Set<T>();
-  const visit = (service: T): readonly T[] => {
-    if (seen.has(service)) return [];
-    seen.add(service);
-    const needed = services.filter(({ name }) => service.waitsFor.some((each) => each.service === name));
-    return [...needed.flatMap(visit), service];
-  };
-  return services.flatMap(visit);
-}
 
 /**
  * Watches services until all are ready or have failed. It writes nothing, because the controllers enforce the start

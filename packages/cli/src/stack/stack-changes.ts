@@ -1,12 +1,19 @@
 import type { ComparedObject } from '@berth/api';
-import type { LiveObject } from '../apply/apply.ts';
+import type { LiveObject } from '@berth/client';
+import {
+  applyObject,
+  hasNamespace,
+  isVersion,
+  manifestOf,
+  nameOf,
+  objectsIn,
+  objectsOfNewStack,
+  type ReadStack,
+  removals,
+} from '@berth/compose';
 import { objectDiff, printDiff } from '../apply/object-difference.ts';
-import { isVersion } from './content-versions.ts';
-import { knownNodes } from './image-inspection.ts';
-import { applyObject, hasNamespace, manifestOf, nameOf, type StackContext } from './stack-objects.ts';
-import { objectsIn, objectsOfNewStack, planStack } from './stack-plan.ts';
-import type { ReadStack } from './stack-project.ts';
-import { removals } from './stack-pruning.ts';
+import { knownNodes, planLocally } from './local-plan.ts';
+import type { StackContext } from './stack-context.ts';
 
 /**
  * `berth stack diff`: shows what `deploy` would change, using a server-side dry run. Exit code 1 if there are changes.
@@ -21,7 +28,7 @@ export async function showChanges(
     for (const object of objectsOfNewStack(read)) terminal.line(`${nameOf(object, context)} is new`);
     return 1;
   }
-  const plan = await planStack(context, read, { nodes: (await knownNodes(context)) ?? [], registryAuth });
+  const plan = await planLocally(context, read, { nodes: (await knownNodes(context)) ?? [], registryAuth });
   if (plan === undefined) return 1;
   let changes = 0;
   const show = (title: string, before: LiveObject | undefined, after: LiveObject): void => {

@@ -1,13 +1,11 @@
 import { type Event, type Pod, resources } from '@berth/api';
-import { objectName } from '@berth/compose';
+import { pathOf } from '@berth/client';
+import { liveServices, objectName, resourceOf, type ServiceState } from '@berth/compose';
 import { type ApiClient, ApiFailure, isTransient } from '../client/api-client.ts';
 import { lines } from '../client/lines.ts';
 import { podPath } from '../client/pod-choice.ts';
-import { pathOf } from '../client/resources.ts';
 import type { Style } from '../terminal/plain-text.ts';
-import type { ServiceState } from './service-state.ts';
-import { resourceOf, type StackContext } from './stack-objects.ts';
-import { liveServices } from './stack-view.ts';
+import { type StackContext } from './stack-context.ts';
 
 export interface StackLogsOptions {
   readonly follow?: boolean;

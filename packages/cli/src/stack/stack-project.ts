@@ -4,11 +4,13 @@ import { buffer } from 'node:stream/consumers';
 import { formatYaml } from '@berth/api';
 import {
   type ClusterFacts,
+  checkStackName,
   type FileKind,
   loadProject,
   Problems,
   type ProjectFiles,
   problemText,
+  type ReadStack,
   type Stack,
   stackOf,
 } from '@berth/compose';
@@ -25,13 +27,6 @@ export interface ProjectFlags {
 }
 
 const fileBytesMax = 16 * 1024 * 1024;
-const nameForm = /^[a-z0-9](?:[-a-z0-9]{0,51}[a-z0-9])?$/;
-
-/** A stack as its files alone describe it. */
-export interface ReadStack extends Stack {
-  /** Converts the stack again for a cluster. Prints any errors and returns undefined in that case. */
-  convertFor(cluster: ClusterFacts): Stack | undefined;
-}
 
 interface ReadOptions {
   readonly hasLocalNodes: boolean;
@@ -99,17 +94,6 @@ export async function convertStack(name: string, flags: ProjectFlags, terminal: 
       .trimEnd(),
   );
   return 0;
-}
-
-/** A stack name must be valid as a namespace and as a label value. */
-export function checkStackName(name: string): void {
-  if (nameForm.test(name)) return;
-  const near = name
-    .toLowerCase()
-    .replaceAll(/[^a-z0-9]+/g, '-')
-    .replaceAll(/^-|-$/g, '');
-  const hint = nameForm.test(near) ? `, e.g. ${near}` : '';
-  throw new Error(`a stack name must consist of lowercase letters, digits and hyphens${hint}; got "${name}"`);
 }
 
 function projectFiles(typed: Uint8Array | undefined): ProjectFiles {

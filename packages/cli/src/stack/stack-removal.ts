@@ -1,21 +1,21 @@
 import { resources } from '@berth/api';
-import { stackLabel } from '@berth/compose';
-import { ApiFailure } from '../client/api-client.ts';
-import { discover, pathOf, qualifiedName } from '../client/resources.ts';
-import { isForbidden } from '../image/node-images.ts';
-import { isVersion } from './content-versions.ts';
-import { isPolicy, managedKinds } from './stack-kinds.ts';
+import { discover, found, pathOf, qualifiedName } from '@berth/client';
 import {
   beginRemoval,
-  found,
+  isPolicy,
+  isVersion,
+  managedKinds,
   nameOf,
   objectsOf,
   removeObject,
-  type StackContext,
   type StackObject,
   selectorOf,
+  stackLabel,
   targetOfObject,
-} from './stack-objects.ts';
+} from '@berth/compose';
+import { ApiFailure } from '../client/api-client.ts';
+import { isForbidden } from '../image/node-images.ts';
+import { type StackContext } from './stack-context.ts';
 
 /**
  * `berth stack rm`: deletes everything except the volumes, unless `--volumes` is set. Also deletes the namespace if the

@@ -1,12 +1,18 @@
 import { lastApplied } from '@berth/api';
-import type { Workload } from '@berth/compose';
-import type { ManifestObject } from '../client/manifests.ts';
-import { awaitServices, deployedServices, followed, patchWorkload, serviceNamed } from './deployed-services.ts';
-import { inStartOrder } from './rollout.ts';
+import type { ManifestObject } from '@berth/client';
+import {
+  applyObject,
+  inStartOrder,
+  type LiveService,
+  removeObject,
+  restartPods,
+  serviceState,
+  targetOfObject,
+  type Workload,
+} from '@berth/compose';
+import { awaitServices, deployedServices, followed, serviceNamed } from './deployed-services.ts';
 import type { WaitOptions } from './rollout-report.ts';
-import { serviceState } from './service-state.ts';
-import { applyObject, removeObject, type StackContext, targetOfObject } from './stack-objects.ts';
-import type { LiveService } from './stack-view.ts';
+import { type StackContext } from './stack-context.ts';
 
 /** `berth stack restart`: replaces the pods of the named services, or of all but completed Jobs, at the pace of an update. */
 export async function restartStack(
@@ -29,12 +35,6 @@ export async function restartStack(
     context.terminal.line(`${name} restarted`);
   }
   return await awaitServices(given, services, options);
-}
-
-/** As `kubectl rollout restart` does it. A later deploy keeps the annotation. */
-export async function restartPods(context: StackContext, workload: Workload): Promise<void> {
-  const annotations = { 'kubectl.kubernetes.io/restartedAt': new Date(context.world.clock.wallMs()).toISOString() };
-  await patchWorkload(context, workload, '', { spec: { template: { metadata: { annotations } } } });
 }
 
 async function runAgain(context: StackContext, job: Workload): Promise<void> {

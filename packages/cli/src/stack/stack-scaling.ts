@@ -1,9 +1,8 @@
 import { resources } from '@berth/api';
-import { anonymousVolumeAnnotation, type Workload } from '@berth/compose';
-import { awaitServices, deployedServices, followed, patchWorkload, serviceNamed } from './deployed-services.ts';
+import { anonymousVolumeAnnotation, type LiveService, objectsOf, patchWorkload, type Workload } from '@berth/compose';
+import { awaitServices, deployedServices, followed, serviceNamed } from './deployed-services.ts';
 import type { WaitOptions } from './rollout-report.ts';
-import { objectsOf, type StackContext } from './stack-objects.ts';
-import type { LiveService } from './stack-view.ts';
+import { type StackContext } from './stack-context.ts';
 
 export interface ScaleOptions extends WaitOptions {
   /** Multiplies the replicas of all services. */

@@ -1,12 +1,21 @@
 import { formatAge, podSummary, resources, type Service } from '@berth/api';
-import { serviceLabel, stackLabel, type Workload } from '@berth/compose';
-import { pathOf } from '../client/resources.ts';
+import { pathOf } from '@berth/client';
+import {
+  type LiveService,
+  liveServices,
+  objectsOf,
+  resourceOf,
+  type StackObject,
+  selectorOf,
+  serviceLabel,
+  serviceState,
+  stackLabel,
+  type Workload,
+} from '@berth/compose';
 import { isForbidden } from '../image/node-images.ts';
 import { cellText } from '../terminal/plain-text.ts';
 import { formatTable } from '../terminal/table.ts';
-import { serviceState } from './service-state.ts';
-import { objectsOf, resourceOf, type StackContext, type StackObject, selectorOf } from './stack-objects.ts';
-import { type LiveService, liveServices } from './stack-view.ts';
+import { type StackContext } from './stack-context.ts';
 
 type ListContext = Pick<StackContext, 'client' | 'terminal' | 'world'>;
 

@@ -1,6 +1,6 @@
 import { type ApiObject, type ConfigMap, deepEqual, type PodSpec, type Secret, type Volume } from '@berth/api';
-import { type Workload, withPodAnnotations, withTemplate } from '@berth/compose';
-import type { World } from '@berth/world';
+import { type Workload, withPodAnnotations, withTemplate } from '../convert/workloads.ts';
+import type { DeployContext } from './deploy-context.ts';
 
 export type Content = (ConfigMap | Secret) & ApiObject;
 
@@ -58,7 +58,7 @@ export interface VersionedContents {
 export function withContentVersions(
   workloads: readonly Workload[],
   { present, wanted }: { readonly wanted: readonly Content[]; readonly present: readonly Content[] },
-  { random }: Pick<World, 'random'>,
+  { random }: DeployContext['world'],
 ): VersionedContents {
   const versions = new Map<string, Content>();
   const versionOf = (own: Content): Content => {

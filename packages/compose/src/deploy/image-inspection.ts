@@ -1,31 +1,9 @@
-import { networkInterfaces } from 'node:os';
 import type { ImageInspection, ImageNode, InspectedImage, Pod } from '@berth/api';
-import { type ImageFacts, imageFactsAnnotation, type ServiceImage, type StackService } from '@berth/compose';
-import { inParallel } from '../image/image-transfer.ts';
-import { localImage } from '../image/local-images.ts';
-import { isForbidden, NamespaceImages } from '../image/node-images.ts';
-import { terminalSteps } from '../terminal/steps.ts';
-import type { StackContext } from './stack-objects.ts';
+import { inParallel } from '@berth/client';
+import { type ImageFacts, imageFactsAnnotation } from '../convert/cluster-facts.ts';
+import type { ServiceImage, StackService } from '../convert/stack.ts';
+import type { DeployingProgram } from './deploy-context.ts';
 import type { LiveService } from './stack-view.ts';
-
-/** The nodes of the cluster; undefined if the user may not list them. */
-export async function knownNodes({
-  client,
-  namespace,
-}: Pick<StackContext, 'client' | 'namespace'>): Promise<readonly ImageNode[] | undefined> {
-  try {
-    return await new NamespaceImages(client, namespace).nodes();
-  } catch (error) {
-    if (isForbidden(error)) return undefined;
-    throw error;
-  }
-}
-
-/** Whether all nodes are on this machine. Nodes that are cordoned or not ready count: they may come back. */
-export function areLocal(nodes: readonly ImageNode[] | undefined): boolean {
-  const own = new Set(Object.values(networkInterfaces()).flatMap((all) => (all ?? []).map(({ address }) => address)));
-  return nodes?.every(({ address }) => address === '' || own.has(address)) === true;
-}
 
 export interface InspectionRequest {
   readonly services: readonly StackService[];
@@ -55,8 +33,8 @@ const imagesAtOnce = 3;
 const nodesMax = 10;
 
 /** Inspects every image on the nodes that run it, or on others, and has one of them pull it if needed. */
-export async function inspectImages(context: StackContext, request: InspectionRequest): Promise<ImageInspections> {
-  const inspector = new Inspector(context, request);
+export async function inspectImages(program: DeployingProgram, request: InspectionRequest): Promise<ImageInspections> {
+  const inspector = new Inspector(program, request);
   const images = new Map<string, ImageFacts>();
   const failures = new Map<string, string>();
   const newer = new Map<string, string>();
@@ -99,16 +77,14 @@ function recordedFacts(live: LiveService | undefined, image: string): ImageFacts
 /** Asks each node about each image at most once. */
 class Inspector {
   readonly unreachableNodes = new Set<string>();
-  readonly #context: StackContext;
+  readonly #program: DeployingProgram;
   readonly #request: InspectionRequest;
-  readonly #images: NamespaceImages;
   readonly #answers = new Map<string, InspectedImage | undefined>();
   readonly #pulled = new Set<string>();
 
-  constructor(context: StackContext, request: InspectionRequest) {
-    this.#context = context;
+  constructor(program: DeployingProgram, request: InspectionRequest) {
+    this.#program = program;
     this.#request = request;
-    this.#images = new NamespaceImages(context.client, context.namespace);
   }
 
   /** Rejects with the reason when no node has the image or can pull it. */
@@ -151,25 +127,20 @@ class Inspector {
     if (!isReady) this.unreachableNodes.add(node);
     let answer: InspectedImage | undefined;
     if (!this.unreachableNodes.has(node)) {
-      answer = await this.#images.inspect(node, { name, pull: 'never', pullSecrets }).catch(() => {
+      answer = await this.#program.inspectImage(node, { name, pull: 'never', pullSecrets }).catch(() => {
         this.unreachableNodes.add(node);
         return undefined;
       });
     }
     // An old agent on this machine shares its engine.
-    if (isReady && this.unreachableNodes.has(node) && areLocal(nodes))
-      answer = await localImage(name).catch(() => undefined);
+    if (isReady && this.unreachableNodes.has(node))
+      answer = await this.#program.localImage?.(name).catch(() => undefined);
     this.#answers.set(key, answer);
     return answer;
   }
 
   async #pull(node: string, inspection: ImageInspection, timeoutMs: number): Promise<InspectedImage | undefined> {
-    const { terminal, world } = this.#context;
-    const late = new AbortController();
-    using _limit = world.timers.after(timeoutMs, () => late.abort());
-    const answer = await terminalSteps(terminal, world.clock).run(`pull ${inspection.name} on ${node}`, () =>
-      this.#images.inspect(node, inspection, late.signal),
-    );
+    const answer = await this.#program.inspectImage(node, inspection, timeoutMs);
     this.#answers.set(`${node} ${inspection.name}`, answer);
     return answer;
   }

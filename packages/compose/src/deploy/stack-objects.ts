@@ -1,20 +1,20 @@
 import { type ApiObject, type Kind, kindOfObject, resources } from '@berth/api';
-import { stackLabel } from '@berth/compose';
-import type { World } from '@berth/world';
-import { type Applied, applyOne, type LiveObject } from '../apply/apply.ts';
-import { type ApiClient, ApiFailure, type ApiRequest } from '../client/api-client.ts';
-import type { ManifestObject } from '../client/manifests.ts';
-import { pathOf, qualifiedName, type ResourceInfo, type Target } from '../client/resources.ts';
-import type { Terminal } from '../terminal/terminal.ts';
-
-/** A stack's name and namespace, and the dependencies of its commands. */
-export interface StackContext {
-  readonly client: ApiClient;
-  readonly terminal: Terminal;
-  readonly world: World;
-  readonly stack: string;
-  readonly namespace: string;
-}
+import {
+  ApiFailure,
+  type Applied,
+  applyOne,
+  found,
+  type JsonClient,
+  type JsonRequest,
+  type LiveObject,
+  type ManifestObject,
+  pathOf,
+  qualifiedName,
+  type ResourceInfo,
+  type Target,
+} from '@berth/client';
+import { stackLabel } from '../convert/object-parts.ts';
+import type { DeployContext } from './deploy-context.ts';
 
 /** An object as it is in the cluster. */
 export interface StackObject extends ManifestObject {
@@ -60,7 +60,7 @@ export function targetOfObject({ apiVersion, kind, metadata }: ManifestObject, n
 }
 
 /** `deployment.apps/web`. */
-export function nameOf(object: ApiObject, { namespace }: Pick<StackContext, 'namespace'>): string {
+export function nameOf(object: ApiObject, { namespace }: Pick<DeployContext, 'namespace'>): string {
   const { name, resource } = targetOfObject(manifestOf(object), namespace);
   return `${qualifiedName(resource)}/${name}`;
 }
@@ -68,27 +68,13 @@ export function nameOf(object: ApiObject, { namespace }: Pick<StackContext, 'nam
 export async function hasNamespace({
   client,
   namespace,
-}: Pick<StackContext, 'client' | 'namespace'>): Promise<boolean> {
+}: Pick<DeployContext, 'client' | 'namespace'>): Promise<boolean> {
   return (await found(client, `/api/v1/namespaces/${namespace}`)) !== undefined;
-}
-
-/**
- * The namespace of a stack: the given one, or else the stack name. A user without access to that namespace gets the one
- * of the current context.
- */
-export async function namespaceOf(client: ApiClient, stack: string, named: string | undefined): Promise<string> {
-  if (named !== undefined) return named;
-  const isAllowed = (namespace: string): Promise<boolean> =>
-    hasNamespace({ client, namespace }).then(
-      () => true,
-      (error: unknown) => !(error instanceof ApiFailure && error.code === 403),
-    );
-  return !(await isAllowed(stack)) && (await isAllowed(client.namespace)) ? client.namespace : stack;
 }
 
 /** All objects of a kind; those of one stack with `labelSelector`. */
 export async function objectsOf<T extends StackObject>(
-  { client, namespace }: Pick<StackContext, 'client' | 'namespace'>,
+  { client, namespace }: Pick<DeployContext, 'client' | 'namespace'>,
   kind: Kind,
   labelSelector?: string,
 ): Promise<readonly T[]> {
@@ -103,7 +89,7 @@ export function selectorOf(stack: string): string {
 
 /** Applies an object. If an immutable field changed, such as a Job's template, the object is deleted and recreated. */
 export async function applyObject(
-  { client, namespace, terminal, world }: StackContext,
+  { client, namespace, terminal, world }: DeployContext,
   object: ManifestObject,
   options: { readonly dryRun: boolean },
 ): Promise<Applied> {
@@ -124,7 +110,7 @@ export async function applyObject(
 
 /** Replaces the whole object, because a last-applied annotation would duplicate all its data. */
 async function replaceContent(
-  client: ApiClient,
+  client: JsonClient,
   target: Target,
   object: ManifestObject,
   { dryRun }: { readonly dryRun: boolean },
@@ -144,17 +130,8 @@ async function replaceContent(
   return { outcome: isSame ? 'unchanged' : 'configured', before, after };
 }
 
-export async function found<T>(client: ApiClient, path: string): Promise<T | undefined> {
-  try {
-    return await client.json<T>({ path });
-  } catch (error) {
-    if (error instanceof ApiFailure && error.code === 404) return undefined;
-    throw error;
-  }
-}
-
 /** Creates an object. Returns undefined if it already exists. */
-export async function created<T>(client: ApiClient, request: ApiRequest): Promise<T | undefined> {
+export async function created<T>(client: JsonClient, request: JsonRequest): Promise<T | undefined> {
   try {
     return await client.json<T>({ ...request, method: 'POST' });
   } catch (error) {
@@ -167,7 +144,7 @@ const pollIntervalMs = 100;
 
 /** Deletes an object and its dependents, and waits until it is gone. */
 export async function removeObject(
-  { client, world }: Pick<StackContext, 'client' | 'world'>,
+  { client, world }: Pick<DeployContext, 'client' | 'world'>,
   target: Target,
 ): Promise<void> {
   const path = pathOf(target.resource, target.namespace, target.name);
@@ -179,7 +156,7 @@ export async function removeObject(
 }
 
 /** Requests deletion, ignoring objects that are already deleted or replaced. */
-export async function beginRemoval(client: ApiClient, path: string, body: object = {}): Promise<void> {
+export async function beginRemoval(client: JsonClient, path: string, body: object = {}): Promise<void> {
   try {
     await client.json({ method: 'DELETE', path, body });
   } catch (error) {

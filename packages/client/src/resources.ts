@@ -1,4 +1,4 @@
-import type { ApiClient } from './api-client.ts';
+import type { JsonClient } from './json-client.ts';
 import type { ManifestObject } from './manifests.ts';
 
 /** A resource as discovery describes it. */
@@ -52,7 +52,7 @@ interface Discovered {
 const aggregated = 'application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList';
 
 /** Everything the server serves, core group first. */
-export async function discover(client: ApiClient): Promise<readonly ResourceInfo[]> {
+export async function discover(client: JsonClient): Promise<readonly ResourceInfo[]> {
   const answers = await Promise.all(
     ['/api', '/apis'].map((path) => client.json<Discovered>({ path, accept: aggregated })),
   );

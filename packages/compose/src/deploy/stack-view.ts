@@ -10,10 +10,12 @@ import {
   type ReplicaSet,
   resources,
 } from '@berth/api';
-import { serviceLabel, type Workload } from '@berth/compose';
-import { pathOf } from '../client/resources.ts';
+import { pathOf } from '@berth/client';
+import { serviceLabel } from '../convert/object-parts.ts';
+import type { Workload } from '../convert/workloads.ts';
+import type { DeployContext } from './deploy-context.ts';
 import { rollbackOf } from './service-state.ts';
-import { resourceOf, type StackContext, selectorOf } from './stack-objects.ts';
+import { resourceOf, selectorOf } from './stack-objects.ts';
 
 /** A service as it is in the cluster, by the name of its workload. */
 export interface LiveService {
@@ -27,7 +29,7 @@ const hashLabel = 'pod-template-hash';
 const revisionLabel = 'controller-revision-hash';
 
 export async function liveServices(
-  context: Pick<StackContext, 'client' | 'namespace' | 'stack'>,
+  context: Pick<DeployContext, 'client' | 'namespace' | 'stack'>,
 ): Promise<ReadonlyMap<string, LiveService>> {
   const [deployments, daemonSets, jobs, replicaSets, revisions, pods] = await Promise.all([
     listOf<Deployment>(context, resources.deployments),
@@ -55,7 +57,7 @@ export async function liveServices(
 }
 
 async function listOf<T>(
-  { client, namespace, stack }: Pick<StackContext, 'client' | 'namespace' | 'stack'>,
+  { client, namespace, stack }: Pick<DeployContext, 'client' | 'namespace' | 'stack'>,
   kind: Kind,
 ): Promise<readonly T[]> {
   const path = pathOf(resourceOf(kind), namespace);

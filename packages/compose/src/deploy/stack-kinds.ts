@@ -1,15 +1,16 @@
 import { type Kind, resources } from '@berth/api';
-import { replaceableKinds, type StackContext } from './stack-objects.ts';
+import type { DeployContext } from './deploy-context.ts';
+import { replaceableKinds } from './stack-objects.ts';
 
 const { ingresses, networkPolicies } = resources;
 
 /** An administrator may reserve NetworkPolicies for themselves. The user's stacks then have none. */
-export function mayWritePolicies(context: Pick<StackContext, 'client' | 'namespace'>): Promise<boolean> {
+export function mayWritePolicies(context: Pick<DeployContext, 'client' | 'namespace'>): Promise<boolean> {
   return mayCreate(context, networkPolicies);
 }
 
 async function mayCreate(
-  { client, namespace }: Pick<StackContext, 'client' | 'namespace'>,
+  { client, namespace }: Pick<DeployContext, 'client' | 'namespace'>,
   { group, plural }: Kind,
 ): Promise<boolean> {
   const resourceAttributes = { verb: 'create', group, resource: plural, namespace };
@@ -22,7 +23,7 @@ async function mayCreate(
 }
 
 /** The kinds that this user's deploys create and delete, except volumes. */
-export async function managedKinds(context: StackContext): Promise<readonly Kind[]> {
+export async function managedKinds(context: DeployContext): Promise<readonly Kind[]> {
   const [hasIngresses, hasPolicies] = await Promise.all([mayCreate(context, ingresses), mayWritePolicies(context)]);
   return [...(hasIngresses ? [ingresses] : []), ...replaceableKinds, ...(hasPolicies ? [networkPolicies] : [])];
 }

@@ -1,19 +1,20 @@
 import { type ApiObject, type ImageNode, namespaceImage, type PersistentVolumeClaim, resources } from '@berth/api';
-import { type ClusterFacts, type Stack, withPodAnnotations } from '@berth/compose';
-import { repositoryOf } from '../image/local-images.ts';
+import type { ClusterFacts, ImageFacts } from '../convert/cluster-facts.ts';
+import type { Stack } from '../convert/stack.ts';
+import { withPodAnnotations } from '../convert/workloads.ts';
 import { type Content, isContent, withContentVersions } from './content-versions.ts';
-import type { BuiltImage } from './image-builds.ts';
+import type { DeployContext, DeployingProgram, ReadStack } from './deploy-context.ts';
 import { type ImageInspections, inspectImages } from './image-inspection.ts';
 import { accountPullSecrets, registryAuth } from './registry-auth.ts';
 import { isPolicy, mayWritePolicies } from './stack-kinds.ts';
-import { objectsOf, type StackContext, type StackObject } from './stack-objects.ts';
-import type { ReadStack } from './stack-project.ts';
+import { objectsOf, type StackObject } from './stack-objects.ts';
 import { type LiveService, liveServices } from './stack-view.ts';
 
 export interface PlanOptions {
+  readonly program: DeployingProgram;
   readonly nodes: readonly ImageNode[];
   /** Absent when nothing is built: services then keep the images that were built last. */
-  readonly built?: ReadonlyMap<string, BuiltImage>;
+  readonly built?: ReadonlyMap<string, { readonly reference: string; readonly image: ImageFacts }>;
   /** Whether the user's `docker login` is stored for the pods. */
   readonly registryAuth: boolean;
   /** If absent, no images are pulled. */
@@ -33,19 +34,19 @@ const imageIdAnnotation = 'berth.dev/image-id';
  * in that case.
  */
 export async function planStack(
-  context: StackContext,
+  context: DeployContext,
   read: ReadStack,
   options: PlanOptions,
 ): Promise<StackPlan | undefined> {
-  const { nodes, pullTimeoutMs } = options;
+  const { nodes, program, pullTimeoutMs } = options;
   const live = await liveServices(context);
   const references = builtReferences(context, read, live, options.built);
   const names = read.services.flatMap(({ images }) => images.map(({ name }) => name));
   // A built image needs credentials only if it is in a registry, where its digest names it.
   const pulled = names.filter((name) => references.get(name)?.includes('@') ?? true);
-  const auth = options.registryAuth ? await registryAuth(context, pulled) : undefined;
+  const auth = options.registryAuth ? await registryAuth(context, program, pulled) : undefined;
   const secrets = [...(auth === undefined ? [] : [auth.secret]), ...(await accountPullSecrets(context))];
-  const inspections = await inspectImages(context, {
+  const inspections = await inspectImages(program, {
     services: read.services,
     live,
     nodes,
@@ -105,7 +106,7 @@ function deployedWorkloads(live: ReadonlyMap<string, LiveService>): ClusterFacts
 }
 
 function imageFacts(
-  { terminal }: StackContext,
+  { terminal }: DeployContext,
   { failures, images }: ImageInspections,
   { built, pullTimeoutMs }: PlanOptions,
 ): ClusterFacts['images'] {
@@ -125,7 +126,7 @@ function imageFacts(
 
 /** Without a build, uses the images that are running, because only a build can show whether they would change. */
 function builtReferences(
-  { namespace }: StackContext,
+  { namespace }: DeployContext,
   { builds, services }: Stack,
   live: ReadonlyMap<string, LiveService>,
   built: PlanOptions['built'],
@@ -141,6 +142,11 @@ function builtReferences(
     }
   }
   return references;
+}
+
+/** The name without its tag and digest. The port of a registry is not a tag. */
+export function repositoryOf(image: string): string {
+  return image.replace(/@.*$/, '').replace(/:[^:/]*$/, '');
 }
 
 export function objectsIn({ services, shared }: Stack): readonly ApiObject[] {

@@ -1,21 +1,15 @@
 import { type ApiObject, kindOfName, type PodTemplateSpec, resources } from '@berth/api';
-import { type Stack, serviceLabel, stackLabel } from '@berth/compose';
-import { pathOf } from '../client/resources.ts';
+import { found, pathOf } from '@berth/client';
+import { serviceLabel, stackLabel } from '../convert/object-parts.ts';
+import type { Stack } from '../convert/stack.ts';
 import { contentKey, contentsOf, isContent, isVersion } from './content-versions.ts';
+import type { DeployContext } from './deploy-context.ts';
 import { managedKinds } from './stack-kinds.ts';
-import {
-  found,
-  nameOf,
-  objectsOf,
-  resourceOf,
-  type StackContext,
-  type StackObject,
-  selectorOf,
-} from './stack-objects.ts';
+import { nameOf, objectsOf, resourceOf, type StackObject, selectorOf } from './stack-objects.ts';
 import { objectsIn } from './stack-plan.ts';
 
 /** Objects of the stack that the file no longer has. Volumes, external objects and the services of other profiles are not among them. */
-export async function surplusObjects(context: StackContext, stack: Stack): Promise<readonly StackObject[]> {
+export async function surplusObjects(context: DeployContext, stack: Stack): Promise<readonly StackObject[]> {
   const wanted = new Set(objectsIn(stack).map((object) => nameOf(object, context)));
   const present = await Promise.all(
     (await managedKinds(context)).map((kind) => objectsOf(context, kind, selectorOf(context.stack))),
@@ -28,7 +22,7 @@ export async function surplusObjects(context: StackContext, stack: Stack): Promi
 }
 
 /** What a deploy would delete and report. */
-export async function removals(context: StackContext, stack: Stack): Promise<readonly StackObject[]> {
+export async function removals(context: DeployContext, stack: Stack): Promise<readonly StackObject[]> {
   const surplus = (await surplusObjects(context, stack)).filter((object) => !isVersion(object));
   return [...surplus.filter((object) => !isContent(object)), ...(await unusedContents(context, surplus))];
 }
@@ -43,7 +37,7 @@ const { controllerRevisions, daemonSets, deployments, jobs, pods, replicaSets } 
 
 /** The ConfigMaps and Secrets among `objects` that no pod needs, and no revision that a rollback could return to. */
 export async function unusedContents<T extends ApiObject>(
-  context: StackContext,
+  context: DeployContext,
   objects: readonly T[],
 ): Promise<readonly T[]> {
   const contents = objects.filter((object) => isContent(object));
@@ -60,7 +54,7 @@ export async function unusedContents<T extends ApiObject>(
  * Removes the stack label from objects that the stack created and the file now marks as external, so that `rm` keeps
  * them.
  */
-export async function releaseExternal(context: StackContext, { external }: Stack): Promise<void> {
+export async function releaseExternal(context: DeployContext, { external }: Stack): Promise<void> {
   const { client, namespace, stack, terminal } = context;
   for (const { kind, name } of external) {
     const known = kindOfName(kind);

@@ -1,5 +1,5 @@
 import type { ContainerStatus, Job, Pod } from '@berth/api';
-import type { Workload } from '@berth/compose';
+import type { Workload } from '../convert/workloads.ts';
 
 /** The rollout state of a service. */
 export interface ServiceState {

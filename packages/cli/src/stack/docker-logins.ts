@@ -1,0 +1,71 @@
+import { execFile } from 'node:child_process';
+import { readFile } from 'node:fs/promises';
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import { type Login, registryOfServer } from '@berth/compose';
+import type { StackContext } from './stack-context.ts';
+
+type Logins = Readonly<Record<string, Login>>;
+
+interface DockerConfig {
+  readonly auths?: Logins;
+  readonly credsStore?: string;
+  readonly credHelpers?: Readonly<Record<string, string>>;
+}
+
+/** A credential helper may ask the user to unlock a key chain. */
+const helperTimeoutMs = 60_000;
+
+/** The user's `docker login` for these registries. */
+export async function ownLogins(
+  { terminal }: StackContext,
+  wanted: ReadonlySet<string>,
+): Promise<readonly (readonly [string, Login])[]> {
+  const path = join(process.env['DOCKER_CONFIG'] || join(homedir(), '.docker'), 'config.json');
+  const text = await readFile(path, 'utf8').catch(() => '{}');
+  const config = parseConfig(text);
+  if (config === undefined)
+    terminal.error(`Warning: ${path} is not valid JSON, so its registry credentials are not used`);
+  const { auths = {}, credHelpers = {}, credsStore } = config ?? {};
+  const logins: (readonly [string, Login])[] = [];
+  for (const server of Object.keys({ ...auths, ...credHelpers })) {
+    if (!wanted.has(registryOfServer(server))) continue;
+    const helper = credHelpers[server] ?? credsStore;
+    const auth = await (helper ? askHelper(helper, server) : Promise.resolve(authOf(auths[server]))).catch(
+      (error: Error) => {
+        terminal.error(`Warning: docker-credential-${helper} has no credentials for ${server}: ${error.message}`);
+      },
+    );
+    if (auth) logins.push([server, { auth }]);
+  }
+  return logins;
+}
+
+/** Registries that issue identity tokens accept them as the password. */
+function authOf({ auth = '', identitytoken }: Login = {}): string {
+  const [username] = Buffer.from(auth, 'base64').toString().split(':');
+  return identitytoken ? Buffer.from(`${username}:${identitytoken}`).toString('base64') : auth;
+}
+
+/** Azure's registry, the usual issuer of identity tokens, expects this user name with them. */
+const tokenUser = '00000000-0000-0000-0000-000000000000';
+
+async function askHelper(helper: string, server: string): Promise<string> {
+  const { promise, reject, resolve } = Promise.withResolvers<string>();
+  const child = execFile(`docker-credential-${helper}`, ['get'], { timeout: helperTimeoutMs }, (error, stdout) =>
+    error === null ? resolve(stdout) : reject(new Error(stdout.trim() || error.message.trim())),
+  );
+  child.stdin?.on('error', () => undefined).end(server);
+  const answer = parseConfig(await promise) as { readonly Username?: string; readonly Secret?: string } | undefined;
+  if (answer?.Secret === undefined) throw new Error('its response contains no secret');
+  const username = answer.Username === '<token>' ? tokenUser : answer.Username;
+  return Buffer.from(`${username}:${answer.Secret}`).toString('base64');
+}
+
+function parseConfig(text: string): DockerConfig | undefined {
+  try {
+    return (JSON.parse(text) as DockerConfig | null) ?? undefined;
+  } catch {
+    return undefined;
+  }
+}

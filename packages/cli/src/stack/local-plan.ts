@@ -1,0 +1,50 @@
+import { networkInterfaces } from 'node:os';
+import type { ImageNode } from '@berth/api';
+import { type DeployingProgram, type PlanOptions, planStack, type ReadStack, type StackPlan } from '@berth/compose';
+import { localImage } from '../image/local-images.ts';
+import { isForbidden, NamespaceImages } from '../image/node-images.ts';
+import { terminalSteps } from '../terminal/steps.ts';
+import { ownLogins } from './docker-logins.ts';
+import type { StackContext } from './stack-context.ts';
+
+/** The nodes of the cluster; undefined if the user may not list them. */
+export async function knownNodes({
+  client,
+  namespace,
+}: Pick<StackContext, 'client' | 'namespace'>): Promise<readonly ImageNode[] | undefined> {
+  try {
+    return await new NamespaceImages(client, namespace).nodes();
+  } catch (error) {
+    if (isForbidden(error)) return undefined;
+    throw error;
+  }
+}
+
+/** Whether all nodes are on this machine. Nodes that are cordoned or not ready count: they may come back. */
+export function areLocal(nodes: readonly ImageNode[] | undefined): boolean {
+  const own = new Set(Object.values(networkInterfaces()).flatMap((all) => (all ?? []).map(({ address }) => address)));
+  return nodes?.every(({ address }) => address === '' || own.has(address)) === true;
+}
+
+/** Plans a deploy with the engine and the registry credentials of this machine. */
+export function planLocally(
+  context: StackContext,
+  read: ReadStack,
+  options: Omit<PlanOptions, 'program'>,
+): Promise<StackPlan | undefined> {
+  const { client, namespace, terminal, world } = context;
+  const images = new NamespaceImages(client, namespace);
+  const program: DeployingProgram = {
+    async inspectImage(node, inspection, timeoutMs) {
+      if (timeoutMs === undefined) return await images.inspect(node, inspection);
+      const late = new AbortController();
+      using _limit = world.timers.after(timeoutMs, () => late.abort());
+      return await terminalSteps(terminal, world.clock).run(`pull ${inspection.name} on ${node}`, () =>
+        images.inspect(node, inspection, late.signal),
+      );
+    },
+    logins: (registries) => ownLogins(context, registries),
+    ...(areLocal(options.nodes) && { localImage }),
+  };
+  return planStack(context, read, { ...options, program });
+}

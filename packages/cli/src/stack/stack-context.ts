@@ -1,0 +1,26 @@
+import { ApiFailure } from '@berth/client';
+import { type DeployContext, hasNamespace } from '@berth/compose';
+import type { World } from '@berth/world';
+import type { ApiClient } from '../client/api-client.ts';
+import type { Terminal } from '../terminal/terminal.ts';
+
+/** A stack's name and namespace, and the dependencies of its commands. */
+export interface StackContext extends DeployContext {
+  readonly client: ApiClient;
+  readonly terminal: Terminal;
+  readonly world: World;
+}
+
+/**
+ * The namespace of a stack: the given one, or else the stack name. A user without access to that namespace gets the one
+ * of the current context.
+ */
+export async function namespaceOf(client: ApiClient, stack: string, named: string | undefined): Promise<string> {
+  if (named !== undefined) return named;
+  const isAllowed = (namespace: string): Promise<boolean> =>
+    hasNamespace({ client, namespace }).then(
+      () => true,
+      (error: unknown) => !(error instanceof ApiFailure && error.code === 403),
+    );
+  return !(await isAllowed(stack)) && (await isAllowed(client.namespace)) ? client.namespace : stack;
+}

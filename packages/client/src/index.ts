@@ -1,0 +1,15 @@
+export { type Applied, type ApplyCommand, type ApplyOutcome, applyOne, type LiveObject } from './apply.ts';
+export { ApiFailure, type FailureCause, found, type JsonClient, type JsonRequest } from './json-client.ts';
+export { type Manifest, type ManifestObject, parseManifests, placeText } from './manifests.ts';
+export { inParallel } from './parallel-work.ts';
+export {
+  discover,
+  pathOf,
+  qualifiedName,
+  type ResourceInfo,
+  resolveResource,
+  type Selection,
+  selectionsOf,
+  type Target,
+  targetOf,
+} from './resources.ts';

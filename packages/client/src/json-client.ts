@@ -1,0 +1,46 @@
+/** One validation error of a rejected object. */
+export interface FailureCause {
+  /** The field path, such as `spec.containers[0].image`. */
+  readonly field?: string;
+  readonly message?: string;
+}
+
+/** A non-2xx response, built from the server's Status or else from the response body. */
+export class ApiFailure extends Error {
+  readonly code: number;
+  readonly reason: string;
+  readonly causes: readonly FailureCause[];
+
+  constructor(code: number, reason: string, message: string, causes: readonly FailureCause[] = []) {
+    super(message);
+    this.name = 'ApiFailure';
+    this.code = code;
+    this.reason = reason;
+    this.causes = causes;
+  }
+}
+
+export interface JsonRequest {
+  readonly method?: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
+  readonly path: string;
+  readonly query?: Readonly<Record<string, string | number | boolean | undefined>>;
+  readonly accept?: string;
+  readonly contentType?: string;
+  readonly body?: unknown;
+}
+
+/** A connection to the API, as the `berth` command and the dashboard provide it. */
+export interface JsonClient {
+  /** The parsed JSON response; throws `ApiFailure` for a non-2xx status. */
+  json<T>(request: JsonRequest): Promise<T>;
+}
+
+/** Undefined if the object does not exist. */
+export async function found<T>(client: JsonClient, path: string): Promise<T | undefined> {
+  try {
+    return await client.json<T>({ path });
+  } catch (error) {
+    if (error instanceof ApiFailure && error.code === 404) return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,41 @@
+import type { ImageInspection, InspectedImage } from '@berth/api';
+import type { JsonClient } from '@berth/client';
+import type { ClusterFacts } from '../convert/cluster-facts.ts';
+import type { Stack } from '../convert/stack.ts';
+
+/** A stack's name and namespace, and the ports through which it is deployed. */
+export interface DeployContext {
+  readonly client: JsonClient;
+  /** `line` reports a change, and `error` a warning. */
+  readonly terminal: { line(text: string): void; error(text: string): void };
+  readonly world: {
+    readonly clock: { wallMs(): number };
+    readonly timers: { sleep(ms: number): Promise<void> };
+    readonly random: { uuid(): string };
+  };
+  readonly stack: string;
+  readonly namespace: string;
+}
+
+/** A stack as its files alone describe it. */
+export interface ReadStack extends Stack {
+  /** Converts the stack again for a cluster. Reports any errors and returns undefined in that case. */
+  convertFor(cluster: ClusterFacts): Stack | undefined;
+}
+
+/** An entry of Docker's `config.json`. */
+export interface Login {
+  /** base64 of `username:password`. */
+  readonly auth?: string;
+  readonly identitytoken?: string;
+}
+
+/** The steps of a deploy that differ between the `berth` command and the dashboard. */
+export interface DeployingProgram {
+  /** Undefined when the node does not have the image. `timeoutMs` is given if the node is asked to pull it. */
+  inspectImage(node: string, inspection: ImageInspection, timeoutMs?: number): Promise<InspectedImage | undefined>;
+  /** The image in this machine's engine. Absent unless all nodes use that engine. */
+  localImage?(name: string): Promise<InspectedImage | undefined>;
+  /** The user's own credentials for these registries, by server. */
+  logins?(registries: ReadonlySet<string>): Promise<readonly (readonly [string, Login])[]>;
+}

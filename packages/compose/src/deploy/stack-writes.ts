@@ -1,0 +1,222 @@
+import {
+  type ApiObject,
+  autoRollbackAnnotation,
+  deepEqual,
+  kindOfName,
+  type PodTemplateSpec,
+  volumeHandoverAnnotation,
+} from '@berth/api';
+import { found, type LiveObject, pathOf } from '@berth/client';
+import type { ExpectedObject } from '../convert/expected-objects.ts';
+import { stackLabel } from '../convert/object-parts.ts';
+import type { Stack, StackService } from '../convert/stack.ts';
+import type { Workload } from '../convert/workloads.ts';
+import { contentKey, contentsOf, isContent, isVersion, plainKey } from './content-versions.ts';
+import type { DeployContext } from './deploy-context.ts';
+import { serviceState } from './service-state.ts';
+import { isPolicy, managedKinds } from './stack-kinds.ts';
+import {
+  applyObject,
+  created,
+  manifestOf,
+  nameOf,
+  objectsOf,
+  removeObject,
+  resourceOf,
+  targetOfObject,
+} from './stack-objects.ts';
+import { objectsIn, type StackPlan } from './stack-plan.ts';
+import { surplusObjects, unusedContents } from './stack-pruning.ts';
+
+interface WaitOptions {
+  /** Whether the caller waits for the rollout before it calls `finishDeploy`. */
+  readonly wait: boolean;
+}
+
+/** Validates and writes a plan. Returns the objects that may be written only after a successful rollout. */
+export async function writeStack(
+  context: DeployContext,
+  plan: StackPlan,
+  options: WaitOptions,
+): Promise<readonly ApiObject[]> {
+  const unchanged = await checkPlan(context, plan);
+  await remove(
+    context,
+    (await surplusObjects(context, plan)).filter((object) => !isContent(object)),
+  );
+  const deferred = await applyShared(context, plan, options);
+  await applyWorkloads(context, plan, { ...options, unchanged });
+  return deferred;
+}
+
+/** Writes the deferred objects, and deletes the configs and secrets that nothing uses any more. */
+export async function finishDeploy(
+  context: DeployContext,
+  plan: StackPlan,
+  deferred: readonly ApiObject[],
+): Promise<void> {
+  for (const object of deferred) await write(context, object);
+  await remove(context, await unusedContents(context, await surplusObjects(context, plan)));
+}
+
+/** Validates every object with a dry run. Returns the names of the workloads whose pod template is unchanged. */
+async function checkPlan(context: DeployContext, plan: StackPlan): Promise<ReadonlySet<string>> {
+  const templateOf = (object: LiveObject | undefined) =>
+    (object?.['spec'] as { readonly template?: PodTemplateSpec } | undefined)?.template;
+  const unchanged = new Set<string>();
+  for (const object of objectsIn(plan)) {
+    const { after, before } = await applyObject(context, manifestOf(object), { dryRun: true });
+    if (templateOf(before) !== undefined && deepEqual(templateOf(before), templateOf(after)))
+      unchanged.add(after.metadata.name);
+  }
+  return unchanged;
+}
+
+export async function createNamespace({ client, namespace, stack }: DeployContext): Promise<void> {
+  const metadata = { name: namespace, labels: { [stackLabel]: stack } };
+  await created(client, { path: '/api/v1/namespaces', body: { apiVersion: 'v1', kind: 'Namespace', metadata } });
+}
+
+export async function missingObjects(
+  context: DeployContext,
+  expected: readonly ExpectedObject[],
+): Promise<readonly string[]> {
+  const lines: string[] = [];
+  for (const { command, kind, name, path } of expected) {
+    const known = kindOfName(kind);
+    const at = known === undefined ? undefined : pathOf(resourceOf(known), context.namespace, name);
+    if (at !== undefined && (await found(context.client, at)) === undefined)
+      lines.push(`${path} is external, and ${kind} ${name} does not exist; create it first: ${command}`);
+  }
+  return lines;
+}
+
+/** Throws if an object with one of the stack's names exists but does not belong to the stack. */
+export async function rejectForeignObjects(context: DeployContext, stack: Stack): Promise<void> {
+  const wanted = new Set([
+    ...objectsIn(stack).map((object) => nameOf(object, context)),
+    `secret/${context.stack}-registry-auth`,
+  ]);
+  for (const kind of await managedKinds(context)) {
+    for (const object of await objectsOf(context, kind)) {
+      const owner = object.metadata.labels?.[stackLabel];
+      if (owner === context.stack || !wanted.has(nameOf(object, context))) continue;
+      const whose = owner === undefined ? 'does not belong to a stack' : `belongs to the stack ${owner}`;
+      throw new Error(
+        `${nameOf(object, context)} in the namespace ${context.namespace} ${whose}: use another namespace with -n`,
+      );
+    }
+  }
+}
+
+async function remove(context: DeployContext, objects: readonly ApiObject[]): Promise<void> {
+  // Delete concurrently: a pod keeps running until the pods that depend on it are gone.
+  for (const group of [objects.filter((object) => !isPolicy(object)), objects.filter(isPolicy)])
+    await Promise.all(
+      group.map((object) => removeObject(context, targetOfObject(manifestOf(object), context.namespace))),
+    );
+  for (const object of objects)
+    if (!isVersion(object)) context.terminal.line(`${nameOf(object, context)} deleted: it is no longer in the file`);
+}
+
+async function write(context: DeployContext, object: ApiObject): Promise<void> {
+  const { outcome } = await applyObject(context, manifestOf(object), { dryRun: false });
+  if (outcome === 'unchanged' || isVersion(object)) return;
+  const isLogin = 'type' in object && object.type === 'kubernetes.io/dockerconfigjson';
+  const note = isLogin ? ' from your `docker login`; `--no-registry-auth` keeps that out of the namespace' : '';
+  context.terminal.line(`${nameOf(object, context)} ${outcome}${note}`);
+}
+
+/**
+ * Writes the shared objects and returns those that must wait until after the rollout. Pods mount immutable versions,
+ * and the object with the plain name shows the content in use, so it is deferred if the update may be rolled back. Pods
+ * from the first Berth release mount it directly, and a rollback to them needs it unchanged even with `--no-wait`.
+ */
+async function applyShared(
+  context: DeployContext,
+  plan: StackPlan,
+  { wait }: WaitOptions,
+): Promise<readonly ApiObject[]> {
+  const versions = plan.shared.filter(isVersion);
+  const held = plan.services.flatMap(({ workload }) => {
+    const { annotations, name = '' } = workload.metadata;
+    const live = plan.live.get(name)?.workload;
+    if (annotations?.[autoRollbackAnnotation] === undefined || live === undefined) return [];
+    const mounted = new Set(wait ? contentsOf(workload.spec.template.spec) : []);
+    const plain = versions.filter((version) => mounted.has(contentKey(version))).map(plainKey);
+    return [...plain, ...contentsOf({ containers: [], volumes: live.spec.template.spec?.volumes ?? [] })];
+  });
+  const { later = [], now = [] } = Object.groupBy(plan.shared, (object) =>
+    held.includes(contentKey(object)) && !isVersion(object) ? 'later' : 'now',
+  );
+  for (const object of now) await write(context, object);
+  return later;
+}
+
+/** A dependency is written before the services that wait for it, so that they do not take its old state for the new one. */
+async function applyWorkloads(
+  context: DeployContext,
+  plan: StackPlan,
+  { unchanged, wait }: WaitOptions & { readonly unchanged: ReadonlySet<string> },
+): Promise<void> {
+  const { client, namespace, terminal } = context;
+  for (const [pod, own] of Map.groupBy(plan.handovers, (handover) => handover.pod)) {
+    const value = JSON.stringify(own.map(({ container, image, path }) => ({ container, path, image })));
+    const body = { metadata: { annotations: { [volumeHandoverAnnotation]: value } } };
+    const path = `/api/v1/namespaces/${namespace}/pods/${pod}`;
+    await client.json({ method: 'PATCH', path, contentType: 'application/merge-patch+json', body });
+    terminal.line(`pod/${pod} hands ${own.map((each) => each.path).join(', ')} over to a claim when it stops`);
+  }
+  const isRetried = ({ isServer, workload }: StackService): boolean => {
+    const { name = '' } = workload.metadata;
+    const live = plan.live.get(name);
+    if (live === undefined || !unchanged.has(name)) return false;
+    const { isCompleted, isRolledBack, phase } = serviceState(live.workload, live.pods);
+    return phase === 'failed' || isRolledBack || (isServer && isCompleted && workload.kind === 'Job');
+  };
+  // The slow part comes first, so that an interruption is unlikely to fall between the writes below.
+  const replaced = plan.services.filter(
+    (service) =>
+      service.workload.kind === 'Job' && (isRetried(service) || !unchanged.has(service.workload.metadata.name ?? '')),
+  );
+  await Promise.all(
+    replaced.map(({ workload }) => removeObject(context, targetOfObject(manifestOf(workload), namespace))),
+  );
+  for (const service of inStartOrder(plan.services)) {
+    const { workload } = service;
+    const { outcome } = await applyObject(context, manifestOf(workload), { dryRun: false });
+    if (isRetried(service) && workload.kind !== 'Job') await restartPods(context, workload);
+    if (isRetried(service))
+      terminal.line(`${nameOf(workload, context)} is unchanged but was not running: it is started again`);
+    else if (!wait) terminal.line(`${nameOf(workload, context)} ${outcome}`);
+  }
+}
+
+/** Sorts services so that each comes after its dependencies. */
+export function inStartOrder<T extends Pick<StackService, 'name' | 'waitsFor'>>(services: readonly T[]): readonly T[] {
+  const seen = new Set<T>();
+  const visit = (service: T): readonly T[] => {
+    if (seen.has(service)) return [];
+    seen.add(service);
+    const needed = services.filter(({ name }) => service.waitsFor.some((each) => each.service === name));
+    return [...needed.flatMap(visit), service];
+  };
+  return services.flatMap(visit);
+}
+
+/** As `kubectl rollout restart` does it. A later deploy keeps the annotation. */
+export async function restartPods(context: DeployContext, workload: Workload): Promise<void> {
+  const annotations = { 'kubectl.kubernetes.io/restartedAt': new Date(context.world.clock.wallMs()).toISOString() };
+  await patchWorkload(context, workload, '', { spec: { template: { metadata: { annotations } } } });
+}
+
+export async function patchWorkload(
+  { client, namespace }: DeployContext,
+  workload: Workload,
+  subresource: string,
+  body: object,
+): Promise<void> {
+  const { name, resource } = targetOfObject(manifestOf(workload), namespace);
+  const path = pathOf(resource, namespace, name) + subresource;
+  await client.json({ method: 'PATCH', path, contentType: 'application/merge-patch+json', body });
+}
