@@ -1,6 +1,8 @@
 export { type Applied, type ApplyCommand, type ApplyOutcome, applyOne, type LiveObject } from './apply.ts';
+export { cordon, evict, isUnmanaged, podsToMove } from './eviction.ts';
 export { ApiFailure, type FailureCause, found, type JsonClient, type JsonRequest } from './json-client.ts';
 export { type Manifest, type ManifestObject, parseManifests, placeText } from './manifests.ts';
+export { volumesOnlyOn } from './node-data.ts';
 export { inParallel } from './parallel-work.ts';
 export {
   discover,

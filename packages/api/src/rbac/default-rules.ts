@@ -180,6 +180,8 @@ export const nodeImageRules: readonly PolicyRule[] = [
   { apiGroups: [nodeImages.group], resources: ['nodeimages/inspect', 'nodeimages/load'], verbs: ['create'] },
 ];
 
+export const namespacePlanRules: readonly PolicyRule[] = [on('berth.dev', ['plans'], ['create'])];
+
 const gatewayGroup = 'gateway.networking.k8s.io';
 const gatewayPlurals = [
   'backendtlspolicies',

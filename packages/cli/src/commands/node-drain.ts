@@ -1,8 +1,7 @@
 import { localVolumeLocation, type PersistentVolume, type PersistentVolumeClaim } from '@berth/api';
-import { type ApiClient, ApiFailure } from '../client/api-client.ts';
+import { cordon, evict, isUnmanaged, podsToMove, volumesOnlyOn } from '@berth/client';
 import { claimPath, ifStatus, itemsOf, type VolumeContext } from '../volume/volume-access.ts';
 import { moveAway } from '../volume/volume-requests.ts';
-import { volumesOnlyOn } from './node-data.ts';
 
 export interface DrainFlags {
   readonly moveVolumes: boolean;
@@ -11,23 +10,12 @@ export interface DrainFlags {
   readonly force: boolean;
 }
 
-interface Pod {
-  readonly metadata: {
-    readonly name: string;
-    readonly namespace: string;
-    readonly deletionTimestamp?: string;
-    readonly ownerReferences?: readonly { readonly kind: string; readonly controller?: boolean }[];
-  };
-}
-
 const pollIntervalMs = 1_000;
 
 /** `berth node drain`. Volumes move first, one at a time, because their pods should run while they are copied. */
 export async function drainNode(context: VolumeContext, name: string, flags: DrainFlags): Promise<number> {
   const { client, terminal } = context;
-  const bare = (await podsToMove(client, name)).filter(
-    ({ metadata }) => metadata.ownerReferences?.some(({ controller }) => controller) !== true,
-  );
+  const bare = (await podsToMove(client, name)).filter(isUnmanaged);
   if (bare.length > 0 && !flags.force) {
     const titles = bare.map(({ metadata }) => `${metadata.namespace}/${metadata.name}`).join(', ');
     throw new Error(
@@ -67,15 +55,6 @@ async function moveVolumes(context: VolumeContext, nodeName: string, timeoutMs: 
   }
 }
 
-async function cordon(client: ApiClient, name: string): Promise<void> {
-  await client.json({
-    method: 'PATCH',
-    path: `/api/v1/nodes/${encodeURIComponent(name)}`,
-    contentType: 'application/merge-patch+json',
-    body: { spec: { unschedulable: true } },
-  });
-}
-
 /** Cordons the node and evicts its pods until only DaemonSet pods remain. */
 export async function evictPods(
   context: VolumeContext,
@@ -109,30 +88,5 @@ export async function evictPods(
       );
     }
     await timers.sleep(pollIntervalMs);
-  }
-}
-
-async function podsToMove(client: ApiClient, nodeName: string): Promise<readonly Pod[]> {
-  const query = { fieldSelector: `spec.nodeName=${nodeName}` };
-  const { items } = await client.json<{ readonly items: readonly Pod[] }>({ path: '/api/v1/pods', query });
-  return items.filter(
-    ({ metadata }) =>
-      metadata.ownerReferences?.some(({ controller, kind }) => controller && kind === 'DaemonSet') !== true,
-  );
-}
-
-/** Returns why the eviction is blocked, or undefined if the pod was evicted or no longer exists. */
-async function evict(client: ApiClient, { metadata: { name, namespace } }: Pod): Promise<string | undefined> {
-  try {
-    await client.json({
-      method: 'POST',
-      path: `/api/v1/namespaces/${namespace}/pods/${name}/eviction`,
-      body: { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name, namespace } },
-    });
-    return undefined;
-  } catch (error) {
-    if (error instanceof ApiFailure && error.code === 404) return undefined;
-    if (error instanceof ApiFailure && error.code === 429) return error.message;
-    throw error;
   }
 }

@@ -1,9 +1,9 @@
+import { volumesOnlyOn } from '@berth/client';
 import type { World } from '@berth/world';
 import type { ApiClient } from '../client/api-client.ts';
 import type { JoinToken } from '../client/token.ts';
 import { confirmed } from '../terminal/confirmation.ts';
 import type { Terminal } from '../terminal/terminal.ts';
-import { volumesOnlyOn } from './node-data.ts';
 import { evictPods } from './node-drain.ts';
 
 export interface NodeRemovalFlags {

@@ -92,11 +92,11 @@ export async function runPlan(
 export const serverPlanner: Planner = (bytes, request, caller) => {
   const memoryMib = Math.max(
     128,
-    Math.min(defaultPlanLimits.memoryMib, Math.floor(process.availableMemory() / 2 ** 21)),
+    Math.min((caller.limits ?? defaultPlanLimits).memoryMib, Math.floor(process.availableMemory() / 2 ** 21)),
   );
   return runPlan({ kind: 'export', bytes }, request, {
     ...caller,
     isBackground: true,
-    limits: { memoryMib, isPerRun: false },
+    limits: { ...caller.limits, memoryMib, isPerRun: false },
   });
 };

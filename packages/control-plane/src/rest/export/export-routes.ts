@@ -15,6 +15,7 @@ import type { HandlerDependencies } from '../handler-dependencies.ts';
 import { shareHolderOf } from '../request-shares.ts';
 import { type ExportSettings, exportCluster } from './cluster-export.ts';
 import { encodeExport } from './export-format.ts';
+import { type NamespacePlanLimits, NamespacePlanQueue, namespacePlanLimits } from './namespace-plan-queue.ts';
 
 /**
  * Runs a plan in another process. Rejects with a `ScenarioError` if the request cannot run. It is a port because the
@@ -23,7 +24,11 @@ import { encodeExport } from './export-format.ts';
 export type Planner = (
   exported: Uint8Array,
   request: PlanRequest,
-  caller: { readonly signal: AbortSignal; mayWrite(access: Access): Promise<boolean> },
+  caller: {
+    readonly signal: AbortSignal;
+    readonly limits?: NamespacePlanLimits;
+    mayWrite(access: Access): Promise<boolean>;
+  },
 ) => Promise<PlanResult>;
 
 /** One user gets at most half of the exports. A plan uses a whole core and much memory, so a server runs one at a time. */
@@ -32,7 +37,7 @@ const concurrentPlansMax = 1;
 /** A client that reads nothing of an export for this long is disconnected. */
 const stalledMs = 60_000;
 
-/** `GET /berth/v1/export` and `POST /berth/v1/plan`. Both see only what the user may list. */
+/** `GET /berth/v1/export`, `POST /berth/v1/plan` and the plans of a namespace. All see only what the user may list. */
 export function exportRoutes(
   app: FastifyInstance,
   server: HandlerDependencies,
@@ -41,6 +46,7 @@ export function exportRoutes(
 ): void {
   const exports = new SharedCapacity(concurrentExportsMax);
   const plans = new SharedCapacity(concurrentPlansMax);
+  const namespacePlans = new NamespacePlanQueue(server.world.timers);
   const exportFor = async (request: FastifyRequest, withSecrets: readonly string[]): Promise<Iterable<Uint8Array>> => {
     const { requester } = stateOf(request);
     if (requester === undefined) throw unauthorized();
@@ -62,22 +68,30 @@ export function exportRoutes(
     return reply.type('application/x-ndjson').send(Readable.from(lines, { objectMode: false }));
   });
 
-  app.post('/berth/v1/plan', async (request) => {
+  const runPlan = async (request: FastifyRequest, namespace: string | undefined): Promise<PlanResult> => {
     const { holds, requester } = stateOf(request);
     if (requester === undefined) throw unauthorized();
     if (planner === undefined)
       throw notImplemented('this server was not started by the berth command, so it runs no plans');
     try {
-      const plan = parsePlanRequest(request.body);
-      using _plan = take(plans, request, 'plans');
+      const plan = { ...parsePlanRequest(request.body), ...(namespace !== undefined && { namespace }) };
+      using _plan =
+        namespace === undefined
+          ? take(plans, request, 'plans')
+          : await namespacePlans.enter({ holder: shareHolderOf(request).name, namespace }, holds.signal);
+      const limits = namespace === undefined ? {} : { limits: namespacePlanLimits };
       const exported = Buffer.concat([...(await exportFor(request, secretNamespacesOf(plan)))]);
       const mayWrite = async (access: Access): Promise<boolean> =>
         (await server.authorize(requester, access, 'cached')).allowed;
-      return await planner(exported, plan, { signal: holds.signal, mayWrite });
+      return await planner(exported, plan, { signal: holds.signal, mayWrite, ...limits });
     } catch (error) {
       throw error instanceof ScenarioError ? badRequest(error.message) : error;
     }
-  });
+  };
+  app.post('/berth/v1/plan', (request) => runPlan(request, undefined));
+  app.post<{ Params: { namespace: string } }>('/apis/berth.dev/v1/namespaces/:namespace/plans', (request) =>
+    runPlan(request, request.params.namespace),
+  );
 }
 
 function take(capacity: SharedCapacity, request: FastifyRequest, what: string): Disposable {

@@ -1,8 +1,8 @@
 import { formatTime, hostnameLabel, type Node, type PersistentVolume, volumeCopiesOf } from '@berth/api';
-import { type ApiClient, ApiFailure } from '../client/api-client.ts';
+import { ApiFailure, type JsonClient } from './json-client.ts';
 
 /** The persistent volumes that only this node can reach, each as a line that names its claim and size. */
-export async function volumesOnlyOn(client: ApiClient, nodeName: string): Promise<readonly string[]> {
+export async function volumesOnlyOn(client: JsonClient, nodeName: string): Promise<readonly string[]> {
   const { items } = await client.json<{ readonly items: readonly PersistentVolume[] }>({
     path: '/api/v1/persistentvolumes',
   });
@@ -20,7 +20,7 @@ export async function volumesOnlyOn(client: ApiClient, nodeName: string): Promis
     });
 }
 
-async function hostnameOf(client: ApiClient, nodeName: string): Promise<string> {
+async function hostnameOf(client: JsonClient, nodeName: string): Promise<string> {
   try {
     const { metadata } = await client.json<Node>({ path: `/api/v1/nodes/${encodeURIComponent(nodeName)}` });
     return metadata.labels?.[hostnameLabel] ?? nodeName;

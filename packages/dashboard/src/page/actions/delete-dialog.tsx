@@ -1,0 +1,56 @@
+import type { ReactElement } from 'react';
+import { ApiError, apiRequest } from '../cluster/api-request.ts';
+import { deletionConsequences } from '../cluster/deletion-consequences.ts';
+import { useApiKinds } from '../cluster/discovery.ts';
+import { usePermissions } from '../cluster/permissions.ts';
+import { useTask } from '../cluster/use-task.ts';
+import { objectPath } from '../model/api-kind.ts';
+import { Dialog } from '../shell/dialog.tsx';
+import type { ActionDialogProps } from './action-subject.ts';
+import { Confirmation, ConsequenceList } from './confirmation.tsx';
+
+/** Says what a deletion would remove, and then deletes exactly the object that was shown. */
+export function DeleteDialog({ kind, object, onClose, routing }: ActionDialogProps): ReactElement {
+  const { name, namespace, uid } = object.metadata;
+  const isNamespace = kind.id === 'namespaces';
+  const kinds = useApiKinds();
+  const can = usePermissions(isNamespace ? name : namespace);
+  const check = useTask(kinds && can && uid, (signal) =>
+    deletionConsequences({ kind, object, kinds: kinds ?? [], can: can ?? (() => false), signal }),
+  );
+  const losesData =
+    check.kind === 'failed' || (check.kind === 'done' && check.value.some(({ isDataLoss }) => isDataLoss));
+  const remove = async (): Promise<void> => {
+    const body = { preconditions: { uid }, propagationPolicy: 'Background' };
+    await apiRequest(objectPath(kind, namespace, name), { method: 'DELETE', body }).catch((error: unknown) => {
+      if (error instanceof ApiError && error.code === 409 && /uid/i.test(error.message))
+        throw new Error(`Nothing was deleted, because ${name} has been replaced by another object of the same name.`);
+      if (!(error instanceof ApiError) || error.code !== 404) throw error;
+    });
+    onClose();
+    const { chosen, view } = routing.route;
+    if (chosen.includes(name)) routing.go({ chosen: view === 'resources' ? [kind.id] : [] });
+  };
+  return (
+    <Dialog title={`Delete ${kind.kind} ${name}`} onClose={onClose}>
+      <Confirmation
+        label="Delete"
+        isReady={check.kind !== 'running'}
+        nameToType={isNamespace || losesData ? name : undefined}
+        act={remove}
+        onCancel={onClose}
+      >
+        <div role="status">
+          {check.kind === 'running' && <p>Checking what will be lost…</p>}
+          {check.kind === 'failed' && <p className="fault">What will be lost is unknown: {check.message}</p>}
+          {check.kind === 'done' &&
+            (check.value.length === 0 ? (
+              <p>No other object is deleted.</p>
+            ) : (
+              <ConsequenceList consequences={check.value} />
+            ))}
+        </div>
+      </Confirmation>
+    </Dialog>
+  );
+}
