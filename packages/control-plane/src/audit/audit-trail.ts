@@ -29,7 +29,7 @@ export interface AuditTrailOptions {
 type Stage = 'ResponseStarted' | 'ResponseComplete';
 
 /** Resources that carry credentials. They are logged at most at the Metadata level, regardless of the policy. */
-const confidential: ReadonlySet<string> = new Set(['secrets', 'serviceaccounts/token', 'tokenreviews']);
+const confidential: ReadonlySet<string> = new Set(['plans', 'secrets', 'serviceaccounts/token', 'tokenreviews']);
 
 /** The maximum length of a valid name. Longer names are truncated. */
 const sentNameLengthMax = 253;
