@@ -18,7 +18,7 @@ export {
   type VersionedContents,
   withContentVersions,
 } from './deploy/content-versions.ts';
-export { type DeployContext, type DeployingProgram, type Login, type ReadStack } from './deploy/deploy-context.ts';
+export type { DeployContext, DeployingProgram, Login, ReadStack } from './deploy/deploy-context.ts';
 export { type ImageInspections, type InspectionRequest, inspectImages } from './deploy/image-inspection.ts';
 export { accountPullSecrets, type RegistryAuth, registryAuth, registryOfServer } from './deploy/registry-auth.ts';
 export { rollbackOf, type ServiceState, serviceState } from './deploy/service-state.ts';

@@ -2,7 +2,7 @@ import { startDependencies } from '@berth/api';
 import { type LiveService, liveServices, objectName } from '@berth/compose';
 import { type FollowedService, rollOut } from './rollout.ts';
 import { exitCodes, reportRollout, type WaitOptions } from './rollout-report.ts';
-import { type StackContext } from './stack-context.ts';
+import type { StackContext } from './stack-context.ts';
 
 export async function deployedServices(context: StackContext): Promise<ReadonlyMap<string, LiveService>> {
   const live = await liveServices(context);

@@ -1,7 +1,7 @@
 import { type Ingress, resources, type Service } from '@berth/api';
 import { objectsOf, type StackObject, selectorOf } from '@berth/compose';
 import type { RolloutResult } from './rollout.ts';
-import { type StackContext } from './stack-context.ts';
+import type { StackContext } from './stack-context.ts';
 
 export interface WaitOptions {
   readonly wait: boolean;

@@ -5,7 +5,7 @@ import { type ApiClient, ApiFailure, isTransient } from '../client/api-client.ts
 import { lines } from '../client/lines.ts';
 import { podPath } from '../client/pod-choice.ts';
 import type { Style } from '../terminal/plain-text.ts';
-import { type StackContext } from './stack-context.ts';
+import type { StackContext } from './stack-context.ts';
 
 export interface StackLogsOptions {
   readonly follow?: boolean;

@@ -15,7 +15,7 @@ import {
 } from '@berth/compose';
 import { ApiFailure } from '../client/api-client.ts';
 import { isForbidden } from '../image/node-images.ts';
-import { type StackContext } from './stack-context.ts';
+import type { StackContext } from './stack-context.ts';
 
 /**
  * `berth stack rm`: deletes everything except the volumes, unless `--volumes` is set. Also deletes the namespace if the

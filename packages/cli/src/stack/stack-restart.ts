@@ -12,7 +12,7 @@ import {
 } from '@berth/compose';
 import { awaitServices, deployedServices, followed, serviceNamed } from './deployed-services.ts';
 import type { WaitOptions } from './rollout-report.ts';
-import { type StackContext } from './stack-context.ts';
+import type { StackContext } from './stack-context.ts';
 
 /** `berth stack restart`: replaces the pods of the named services, or of all but completed Jobs, at the pace of an update. */
 export async function restartStack(

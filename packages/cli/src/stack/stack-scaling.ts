@@ -2,7 +2,7 @@ import { resources } from '@berth/api';
 import { anonymousVolumeAnnotation, type LiveService, objectsOf, patchWorkload, type Workload } from '@berth/compose';
 import { awaitServices, deployedServices, followed, serviceNamed } from './deployed-services.ts';
 import type { WaitOptions } from './rollout-report.ts';
-import { type StackContext } from './stack-context.ts';
+import type { StackContext } from './stack-context.ts';
 
 export interface ScaleOptions extends WaitOptions {
   /** Multiplies the replicas of all services. */

@@ -15,7 +15,7 @@ import {
 import { isForbidden } from '../image/node-images.ts';
 import { cellText } from '../terminal/plain-text.ts';
 import { formatTable } from '../terminal/table.ts';
-import { type StackContext } from './stack-context.ts';
+import type { StackContext } from './stack-context.ts';
 
 type ListContext = Pick<StackContext, 'client' | 'terminal' | 'world'>;
 

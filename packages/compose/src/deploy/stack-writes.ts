@@ -2,6 +2,7 @@ import {
   type ApiObject,
   autoRollbackAnnotation,
   deepEqual,
+  formatMicroTime,
   kindOfName,
   type PodTemplateSpec,
   volumeHandoverAnnotation,
@@ -206,7 +207,7 @@ export function inStartOrder<T extends Pick<StackService, 'name' | 'waitsFor'>>(
 
 /** As `kubectl rollout restart` does it. A later deploy keeps the annotation. */
 export async function restartPods(context: DeployContext, workload: Workload): Promise<void> {
-  const annotations = { 'kubectl.kubernetes.io/restartedAt': new Date(context.world.clock.wallMs()).toISOString() };
+  const annotations = { 'kubectl.kubernetes.io/restartedAt': formatMicroTime(context.world.clock.wallMs()) };
   await patchWorkload(context, workload, '', { spec: { template: { metadata: { annotations } } } });
 }
 
