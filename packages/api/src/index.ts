@@ -508,6 +508,20 @@ export { partialObjectMetadata } from './meta/v1/partial-object-metadata.ts';
 export type { Status } from './meta/v1/status.ts';
 export { status as statusMessage } from './meta/v1/status.ts';
 export type { Cell, Table, TableColumnDefinition, TableRow } from './meta/v1/table.ts';
+export {
+  type Consumer,
+  type ConsumersResponse,
+  type HistoryColumns,
+  type HistoryFrame,
+  type RolloutMark,
+  type RouteHistoryResponse,
+  type TrafficColumn,
+  trafficColumns,
+  type UsageColumn,
+  type UsageHistoryResponse,
+  usageColumns,
+  usageHistoryPath,
+} from './metrics/usage-history.ts';
 export { type NodeMetrics, nodeMetrics } from './metrics/v1beta1/node-metrics.ts';
 export { type PodMetrics, podMetrics } from './metrics/v1beta1/pod-metrics.ts';
 export {

@@ -57,3 +57,5 @@ export {
 export { runServer } from './server-process.ts';
 export type { KnownUsage } from './usage/usage-directory.ts';
 export { UsageDirectory } from './usage/usage-directory.ts';
+export type { RouteBackend } from './usage-history/traffic-sampler.ts';
+export { UsageHistory } from './usage-history/usage-history.ts';

@@ -31,10 +31,12 @@ import { EndpointDrain } from './session/endpoint-drain.ts';
 import { EventReports } from './session/event-reports.ts';
 import { NodeSections } from './session/node-sections.ts';
 import type { ReportQueue } from './session/report-queue.ts';
+import { ActivityMeter } from './usage/activity-meter.ts';
 import { DiskGuard } from './usage/disk-guard.ts';
 import { diskUse } from './usage/disk-use.ts';
 import { ProbeTiming } from './usage/probe-timing.ts';
 import { type AddressedPod, fetchText, SeriesReader } from './usage/series-reader.ts';
+import { StorageStats } from './usage/storage-stats.ts';
 import { UsageMeter } from './usage/usage-meter.ts';
 import { PodCertificateManager, type RequestCertificate } from './volume/pod-certificate-manager.ts';
 import { HostPodFiles } from './volume/pod-files.ts';
@@ -163,6 +165,14 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
   });
   const seriesReader = new SeriesReader({ pods: () => runningPods(podManager), fetchText, clock: world.clock });
   const groups = new CgroupUsage(host.commands);
+  const activity = new ActivityMeter({
+    containers: () => containers.existing(),
+    pods: () => podManager.pods(),
+    // These measurements never stop, so counting the files of a volume may take only a hundredth of the time.
+    storage: new StorageStats({ ...diskContext, config, world, restPerWork: 99 }),
+    clock: world.clock,
+    log,
+  });
   const meter = new UsageMeter({
     source: groups,
     containers: () => containers.existing(),
@@ -175,7 +185,7 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
     }),
     world,
     log,
-    onUsage: (usage) => reports.usage(usage),
+    onUsage: (usage) => reports.usage(activity.addTo(usage)),
   });
   stack.use(imageCleaner);
   // Disposed of in reverse order and in one tick, so that none of them calls another that has already stopped.

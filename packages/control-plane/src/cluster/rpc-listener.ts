@@ -2,8 +2,9 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import type { Socket } from 'node:net';
 import { agentV1, grpcNetwork, type RpcNetwork, serverV1 } from '@berth/wire';
 import type { World } from '@berth/world';
-import type { handleUnaryCall, ServerCredentials } from '@grpc/grpc-js';
+import { type handleUnaryCall, type ServerCredentials, status } from '@grpc/grpc-js';
 import type { AgentGateway } from '../gateway/agent-gateway.ts';
+import { callerOf } from '../gateway/rpc-caller.ts';
 import { OpenConnections } from '../http/open-connections.ts';
 import type { RpcAuthenticator } from './rpc-authenticator.ts';
 import type { ServerService } from './server-service.ts';
@@ -23,6 +24,8 @@ export interface RpcListenerOptions {
   readonly reviewKubeletRequest: handleUnaryCall<agentV1.KubeletRequest, agentV1.KubeletRequestReview>;
   readonly servers: Omit<ServerService, keyof Disposable>;
   readonly checkHealth: handleUnaryCall<serverV1.CheckHealthRequest, serverV1.CheckHealthResponse>;
+  /** Absent if the server keeps no usage history. */
+  readUsageHistory?(request: serverV1.UsageHistoryRequest): serverV1.UsageHistoryResponse | undefined;
   readonly world: World;
 }
 
@@ -62,6 +65,7 @@ export async function openRpcListener(options: RpcListenerOptions): Promise<RpcL
     locateNode: authenticator.unary(servers.locateNode),
     askNode: authenticator.unary(servers.askNode),
     shareUsage: authenticator.unary(servers.shareUsage),
+    readUsageHistory: authenticator.unary(usageHistoryHandler(options)),
     shareReports: authenticator.unary(servers.shareReports),
     awaitApplied: authenticator.unary(servers.awaitApplied),
     checkHealth: authenticator.unary(options.checkHealth),
@@ -88,6 +92,16 @@ export async function openRpcListener(options: RpcListenerOptions): Promise<RpcL
       });
       await closed;
     },
+  };
+}
+
+function usageHistoryHandler({
+  readUsageHistory,
+}: RpcListenerOptions): handleUnaryCall<serverV1.UsageHistoryRequest, serverV1.UsageHistoryResponse> {
+  return (call, respond) => {
+    if (callerOf(call)?.identity.kind !== 'server')
+      return respond({ code: status.PERMISSION_DENIED, details: 'for servers only' });
+    respond(null, readUsageHistory?.(call.request) ?? { page: undefined, isComplete: false });
   };
 }
 

@@ -22,6 +22,7 @@ import type { ExportedTimings } from '../rest/export/export-format.ts';
 import { exportRoutes, type Planner } from '../rest/export/export-routes.ts';
 import type { HandlerDependencies } from '../rest/handler-dependencies.ts';
 import { customMetricsRoutes } from '../rest/metrics/custom-metrics-routes.ts';
+import { usageHistoryRoutes } from '../rest/metrics/usage-history-routes.ts';
 import { usageRoutes } from '../rest/metrics/usage-routes.ts';
 import { placementRoutes } from '../rest/placement-routes.ts';
 import type { ApiServerOptions, RouteExtension } from '../rest/server-options.ts';
@@ -29,6 +30,8 @@ import type { SchedulerConfig } from '../scheduling/placement-engine.ts';
 import { PlacementQuestions } from '../scheduling/placement-questions.ts';
 import { CustomMetrics } from '../usage/custom-metrics.ts';
 import type { UsageDirectory } from '../usage/usage-directory.ts';
+import { HistoryQueries } from '../usage-history/history-queries.ts';
+import type { UsageHistory } from '../usage-history/usage-history.ts';
 import type { Core } from './core.ts';
 
 export interface CoreApiPorts
@@ -38,6 +41,7 @@ export interface CoreApiPorts
   > {
   readonly authenticator: ApiAuthenticator;
   readonly usage: UsageDirectory;
+  readonly usageHistory: UsageHistory;
   readonly monitor: Pick<ControlPlaneMonitor, 'check'>;
   readonly schedulers: readonly SchedulerConfig[];
   readonly timings: ExportedTimings;
@@ -96,6 +100,7 @@ function coreRoutes(app: FastifyInstance, server: HandlerDependencies, core: Cor
   serverRoutes(app, { store, self });
   clusterHealthRoutes(app, { cache, authorize, monitor, clock, clusterId: store.clusterId, serverName: self.name });
   usageRoutes(app, { cache, directory: usage, clock });
+  usageHistoryRoutes(app, { queries: new HistoryQueries(ports.usageHistory, cache), authorize, kinds: registry.kinds });
   customMetricsRoutes(app, {
     metrics: new CustomMetrics(cache, usage),
     authorize,

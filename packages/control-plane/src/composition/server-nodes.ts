@@ -21,12 +21,15 @@ import type { OpenStream } from '../http/stream-port.ts';
 import type { OpenTunnel } from '../http/tunnel-port.ts';
 import { writeNetworkFacts } from '../overlay/network-facts-writer.ts';
 import type { UsageDirectory } from '../usage/usage-directory.ts';
+import type { HistoryRecovery } from '../usage-history/history-recovery.ts';
+import type { UsageHistory } from '../usage-history/usage-history.ts';
 import { standbyMetrics } from '../volume-copy/standby-metrics.ts';
 import { recordVolumeTasks } from '../volume-copy/volume-task-section.ts';
 import { openGatewayCore } from './gateway-core.ts';
 import type { ServerContext } from './server-context.ts';
 import { openHealth } from './server-health.ts';
 import type { ServerState } from './server-state.ts';
+import { openUsageHistory } from './server-usage-history.ts';
 
 /** The node-facing parts that the rest of a server uses. */
 export interface ServerNodes {
@@ -34,6 +37,7 @@ export interface ServerNodes {
   readonly directory: SessionDirectory;
   /** Resource usage of all nodes and pods, regardless of which server their agents are connected to. */
   readonly usage: UsageDirectory;
+  readonly usageHistory: UsageHistory;
   /** The section reports of all nodes, and the barrier that waits until all nodes have applied a revision. */
   readonly feeds: Pick<NodeFeeds, 'reports' | 'awaitAllNodes'>;
   readonly openTunnel: OpenTunnel;
@@ -54,6 +58,8 @@ export async function openNodes(
   const { identityCache } = identities;
   const clients = starting.use(new ServerClients(grpcChannelCredentials(certificate, identityCache)));
   const monitor = openHealth(context, state, clients, starting);
+  // The listener accepts calls before the history exists.
+  let recovery: HistoryRecovery | undefined;
   const { gateway, directory, usage, clocks, otherGateways } = await openGatewayCore(
     {
       store,
@@ -76,10 +82,13 @@ export async function openNodes(
         requestPodCertificate: podCertificateHandler({ cache, registry }),
         ...kubeletCalls(context, state, starting),
         checkHealth: checkHealthHandler(() => monitor.ownProblems()),
+        readUsageHistory: (request) => recovery?.respond(request),
       },
     },
     starting,
   );
+  const recording = openUsageHistory(context, state, { clients, gateway, otherGateways, usage }, starting);
+  ({ recovery } = recording);
   monitor.add(clockCheck(clocks));
   const isConnected = (nodeName: string) => gateway.hasSession(nodeName);
   starting.use(writeNetworkFacts({ cache, registry, reports: gateway.feeds.reports, isConnected, world, log }));
@@ -94,6 +103,7 @@ export async function openNodes(
   return {
     directory,
     usage,
+    usageHistory: recording.history,
     feeds: gateway.feeds,
     exchange,
     monitor,

@@ -82,7 +82,7 @@ function resourceLabels(path: ResourcePath): Omit<RequestLabels, 'verb'> {
 }
 
 function nonResourceTarget(method: string, path: string): RequestTarget {
-  const equivalent = method === 'GET' ? explainedPod(path) : undefined;
+  const equivalent = method === 'GET' ? (explainedPod(path) ?? measuredObjects(path)) : undefined;
   return {
     attributes: { verb: method.toLowerCase(), path },
     ...(equivalent === undefined ? {} : { equivalent }),
@@ -96,6 +96,19 @@ function explainedPod(path: string): Access | undefined {
   const [, namespace, name] = /^\/berth\/v1\/explain\/([-a-z0-9]+)\/([-.a-z0-9]+)\/?$/.exec(path) ?? [];
   if (namespace === undefined || name === undefined) return undefined;
   return { verb: 'get', path, resource: { group: '', version: 'v1', plural: 'pods', namespace, name } };
+}
+
+/** The history of usage needs the permission that `kubectl top` needs for the same pods or node. */
+function measuredObjects(path: string): Access | undefined {
+  const [, scope, name, ...rest] = /^\/berth\/v1\/usage((?:\/[a-z0-9][-.a-z0-9]*)+)\/?$/.exec(path)?.[1]?.split('/') ?? [];
+  const pods = { group: 'metrics.k8s.io', version: 'v1beta1', plural: 'pods' };
+  if (scope === 'cluster') return { verb: 'list', path, resource: pods };
+  if (name === undefined) return undefined;
+  if (scope === 'nodes') return { verb: 'get', path, resource: { ...pods, plural: 'nodes', name } };
+  if (scope !== 'namespaces') return undefined;
+  const pod = rest[0] === 'pods' ? rest[1] : undefined;
+  const resource = { ...pods, namespace: name, ...(pod === undefined ? {} : { name: pod }) };
+  return { verb: pod === undefined ? 'list' : 'get', path, resource };
 }
 
 const verbByMethod: Readonly<Record<string, string>> = {

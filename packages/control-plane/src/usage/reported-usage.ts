@@ -1,8 +1,8 @@
-import { type Pod, resources, type Stored } from '@berth/api';
+import { type Pod, podClaims, resources, type Stored } from '@berth/api';
 import type { ObjectCache } from '@berth/registry';
 import type { agentV1 } from '@berth/wire';
 
-/** Filters an agent's usage report to its own node and the containers of the pods bound to it. */
+/** Filters an agent's usage report to its own node and the containers and claims of the pods bound to it. */
 export function reportedUsage(
   cache: Pick<ObjectCache, 'of'>,
   nodeName: string,
@@ -14,15 +14,23 @@ export function reportedUsage(
       .by('node', nodeName)
       .map((pod) => [pod.metadata.uid, pod]),
   );
-  const pods = usage.pods.flatMap(({ containers, uid }) => {
+  const pods = usage.pods.flatMap(({ activity, containers, uid }) => {
     const pod = own.get(uid);
     if (pod === undefined) return [];
     // Ignore duplicate entries.
     own.delete(uid);
     const names = containerNames(pod);
-    return [{ uid, containers: containers.filter(({ name }) => names.delete(name)) }];
+    const measured = { uid, containers: containers.filter(({ name }) => names.delete(name)) };
+    return [activity === undefined ? measured : { ...measured, activity: withOwnClaims(activity, pod) }];
   });
-  return { ...usage, pods, series: validSeries(cache, nodeName, usage.series) };
+  const ofNode = usage.activity === undefined ? {} : { activity: { ...usage.activity, volumes: [] } };
+  return { ...usage, ...ofNode, pods, series: validSeries(cache, nodeName, usage.series) };
+}
+
+function withOwnClaims(activity: agentV1.Activity, pod: Stored<Pod>): agentV1.Activity {
+  if (activity.volumes.length === 0) return activity;
+  const claims = new Set(podClaims(pod).map(({ name }) => name));
+  return { ...activity, volumes: activity.volumes.filter(({ claim }) => claims.delete(claim)) };
 }
 
 /** The agent enforces the same limits. */

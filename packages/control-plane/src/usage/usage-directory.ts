@@ -13,6 +13,11 @@ export interface KnownUsage {
   readonly pods: ReadonlyMap<string, readonly agentV1.ContainerUsage[]>;
   /** The metrics that pods expose, by pod UID. */
   readonly series: ReadonlyMap<string, readonly agentV1.Series[]>;
+  /** Network and volume usage, and CPU averages over a longer time. Agents of earlier releases report none. */
+  readonly activity?: {
+    readonly node: agentV1.Activity | undefined;
+    readonly pods: ReadonlyMap<string, agentV1.Activity | undefined>;
+  };
 }
 
 interface ReceivedUsage extends KnownUsage {
@@ -43,9 +48,9 @@ export class UsageDirectory implements Disposable {
   }
 
   /** Undefined if there is no recent report. */
-  get(nodeName: string): KnownUsage | undefined {
+  get(nodeName: string, ageMsMax: number = usageLifetimeMs): KnownUsage | undefined {
     const usage = this.#nodes.get(nodeName);
-    return usage !== undefined && this.#isRecent(usage) ? usage : undefined;
+    return usage !== undefined && this.#isRecent(usage, ageMsMax) ? usage : undefined;
   }
 
   /** Whether no node has a recent report. */
@@ -53,17 +58,18 @@ export class UsageDirectory implements Disposable {
     return !this.#nodes.values().some((usage) => this.#isRecent(usage));
   }
 
-  put(nodeName: string, { node, pods, series, takenAtMs }: agentV1.NodeUsage): void {
+  put(nodeName: string, { activity, node, pods, series, takenAtMs }: agentV1.NodeUsage): void {
     this.#nodes.set(nodeName, {
       takenAtMs,
       node,
       pods: new Map(pods.map(({ containers, uid }) => [uid, containers])),
       series: new Map(series.map(({ series: reported, uid }) => [uid, reported])),
+      activity: { node: activity, pods: new Map(pods.map((pod) => [pod.uid, pod.activity])) },
       receivedMs: this.#world.clock.monotonicMs(),
     });
   }
 
-  #isRecent({ receivedMs }: ReceivedUsage): boolean {
-    return this.#world.clock.monotonicMs() - receivedMs <= usageLifetimeMs;
+  #isRecent({ receivedMs }: ReceivedUsage, ageMsMax = usageLifetimeMs): boolean {
+    return this.#world.clock.monotonicMs() - receivedMs <= ageMsMax;
   }
 }

@@ -10,7 +10,7 @@ import { volumePath } from '../volume/pod-files.ts';
 /** A value is measured again when it is asked for after this time, as often as the kubelet does. */
 const freshMs = 60_000;
 /** Counting files takes at most a tenth of the time. */
-const restPerWork = 9;
+const restPerWorkDefault = 9;
 /** A scrape waits this long for values that were never measured. Later scrapes get the last value at once. */
 const firstValueWaitMs = 2_000;
 /** Values that were not requested for this long are dropped. */
@@ -41,6 +41,8 @@ export interface StorageStatsOptions {
   readonly directories: PodDirectories;
   readonly config: ConfigView;
   readonly world: World;
+  /** A value is kept at least this many times as long as it took to measure. */
+  readonly restPerWork?: number;
 }
 
 interface Measurement {
@@ -148,7 +150,8 @@ export class StorageStats {
   }
 
   async #cached<T>(key: string, measure: () => Promise<T>): Promise<T | undefined> {
-    const { clock, timers } = this.#options.world;
+    const { restPerWork = restPerWorkDefault, world } = this.#options;
+    const { clock, timers } = world;
     const nowMs = clock.monotonicMs();
     this.#prune(nowMs);
     const known = this.#measurements.get(key);

@@ -1,5 +1,5 @@
 import { type Endpoints, resources, type Stored } from '@berth/api';
-import { type Core, openCore, placeholderSigner, startCoreLoops, type UsageDirectory } from '@berth/control-plane';
+import { type Core, openCore, placeholderSigner, startCoreLoops } from '@berth/control-plane';
 import { type Controller, defaultTimings } from '@berth/controllers';
 import type { Assumption } from '@berth/scenario';
 import { type MemberAddress, memoryStore, revision } from '@berth/store';
@@ -26,7 +26,7 @@ export interface Fork extends AsyncDisposable {
   readonly core: Core;
   readonly model: NodeModel;
   readonly servers: ServerModel;
-  readonly usage: UsageDirectory;
+  readonly usage: ModelledUsage;
   readonly times: LearnedTimes;
   /** What the run would have involved but could not, with the number of occasions. */
   readonly skipped: Map<string, number>;

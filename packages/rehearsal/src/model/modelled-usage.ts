@@ -35,11 +35,19 @@ export class ModelledUsage extends UsageDirectory {
   }
 
   override get(nodeName: string): KnownUsage | undefined {
-    const node = this.#model.nodes.get(nodeName);
-    if (node?.isConnected !== true) return undefined;
+    if (this.#model.nodes.get(nodeName)?.isConnected !== true) return undefined;
     const takenAtMs = this.#world.clock.wallMs();
     const known = this.#known.get(nodeName);
     if (known !== undefined && takenAtMs - known.takenAtMs < windowMs) return known;
+    const usage = this.measure(nodeName, takenAtMs);
+    if (usage !== undefined) this.#known.set(nodeName, usage);
+    return usage;
+  }
+
+  /** What the pods that run now would use at any time. Clients of `get` are not affected. */
+  measure(nodeName: string, takenAtMs: number): KnownUsage | undefined {
+    const node = this.#model.nodes.get(nodeName);
+    if (node?.isConnected !== true) return undefined;
     const total = { ...nodeOverhead, windowMs };
     const running = node.pods.values().filter(({ isRunning }) => isRunning);
     const pods = running.map(({ pod }) => {
@@ -53,9 +61,7 @@ export class ModelledUsage extends UsageDirectory {
       });
       return [pod.metadata.uid, containers] as const;
     });
-    const usage = { takenAtMs, pods: new Map(pods), node: total, series: new Map() };
-    this.#known.set(nodeName, usage);
-    return usage;
+    return { takenAtMs, pods: new Map(pods), node: total, series: new Map() };
   }
 }
 
@@ -73,13 +79,15 @@ export function constantUsage({ header: { usage }, pods }: ForkState): UsageMode
   };
 }
 
+/** A number from 0 to 1 that depends only on the text. */
+export const fractionOf = (text: string): number => (Math.imul(hashText(text), 0x9e3779b1) >>> 0) / 2 ** 32;
+
 /** Invented usage for the simulated cluster: a share of the requests, with a slow wave per workload and noise per pod. */
 export const plausibleUsage: UsageModel = (pod, { resources }, wallMs) => {
-  const fraction = (text: string): number => (Math.imul(hashText(text), 0x9e3779b1) >>> 0) / 2 ** 32;
-  const workload = fraction(workloadKeyOf(pod));
-  const own = fraction(pod.metadata.uid);
+  const workload = fractionOf(workloadKeyOf(pod));
+  const own = fractionOf(pod.metadata.uid);
   const wave = Math.sin(2 * Math.PI * (wallMs / 1_200_000 + workload));
-  const noise = fraction(`${Math.floor(wallMs / windowMs)} ${pod.metadata.uid}`);
+  const noise = fractionOf(`${Math.floor(wallMs / windowMs)} ${pod.metadata.uid}`);
   const { cpu = '100m', memory = '64Mi' } = resources?.requests ?? {};
   return [
     cpuMillis(cpu) * 1e6 * (0.3 + 0.2 * workload) * (1 + 0.3 * wave) * (0.8 + 0.2 * own + 0.2 * noise),

@@ -3,6 +3,7 @@ import { type ForkApi, openForkApi, type Planner } from '@berth/control-plane';
 import { Field, ScenarioError } from '@berth/scenario';
 import type { Fork } from '../fork/fork.ts';
 import { machinesOf, setPower, zonesOf } from '../fork/machines.ts';
+import { openModelledHistory } from '../model/modelled-history.ts';
 import type { NodePower } from '../model/modelled-node.ts';
 import { NetworkModel } from '../model/network-model.ts';
 
@@ -39,6 +40,9 @@ export async function serveFork(fork: Fork, options: ForkServerOptions): Promise
   const { core, servers, state, usage, world } = fork;
   await using parts = new AsyncDisposableStack();
   parts.use(fork);
+  const jump = { endMs: 0 };
+  const isInvented = options.kind === 'simulated';
+  const usageHistory = parts.use(openModelledHistory({ core, usage, isInvented, jumpEndMs: () => jump.endMs }));
   parts.use(world.pace());
   const { revision, schedulers, timings } = state.header;
   const describe = (): SimulationStatus => statusOf(fork, options);
@@ -46,6 +50,7 @@ export async function serveFork(fork: Fork, options: ForkServerOptions): Promise
     await openForkApi(core, {
       ...options,
       usage,
+      usageHistory,
       network: new NetworkModel(fork.model, servers),
       schedulers,
       timings,
@@ -59,7 +64,7 @@ export async function serveFork(fork: Fork, options: ForkServerOptions): Promise
       describe,
       async control(body) {
         try {
-          await control(fork, new Field(body, ''), options);
+          await control(fork, new Field(body, ''), options, jump);
           return describe();
         } catch (error) {
           throw error instanceof ScenarioError ? badRequest(error.message) : error;
@@ -72,7 +77,7 @@ export async function serveFork(fork: Fork, options: ForkServerOptions): Promise
 }
 
 /** One of `{power: {name, state}}`, `{link: {zones, cut}}`, `{advance: DURATION}` and `{stop: true}`. */
-async function control(fork: Fork, body: Field, { onStop }: ForkServerOptions): Promise<void> {
+async function control(fork: Fork, body: Field, { onStop }: ForkServerOptions, jump: { endMs: number }): Promise<void> {
   const command = body.choice(['power', 'link', 'advance', 'stop']);
   const field = body.at(command);
   if (command === 'power') {
@@ -94,6 +99,7 @@ async function control(fork: Fork, body: Field, { onStop }: ForkServerOptions): 
     fork.servers.setCut(from, to, field.at('cut').boolean());
   } else if (command === 'advance') {
     if (field.durationMs() > advanceMsMax) field.fail('at most 7d');
+    jump.endMs = fork.world.clock.wallMs() + field.durationMs();
     await fork.world.runFor(field.durationMs());
   } else if (field.boolean()) onStop();
 }

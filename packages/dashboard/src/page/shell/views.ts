@@ -30,6 +30,12 @@ export const views: Readonly<Partial<Record<ViewName, View>>> & { readonly fleet
     Component: later(async () => (await import('../rollouts/rollouts-view.tsx')).RolloutsView),
   },
 
+  metrics: {
+    title: 'Metrics',
+    Component: later(async () => (await import('../graphs/metrics-view.tsx')).MetricsView),
+    needs: [{ verb: 'list', group: 'metrics.k8s.io', resource: 'pods' }],
+  },
+
   why: { title: 'Why', Component: later(async () => (await import('../why/why-view.tsx')).WhyView) },
 
   timeline: {

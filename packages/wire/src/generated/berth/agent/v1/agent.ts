@@ -218,6 +218,27 @@ export interface NodeUsage {
   pods: PodUsage[];
   /** Pods with the annotation `prometheus.io/scrape` that were scraped successfully. */
   series: PodSeries[];
+  /** Of the whole machine. Absent from older agents, and dropped by older servers. */
+  activity?: Activity | undefined;
+}
+
+/** What the servers' history needs besides `Usage`. Averages cover about the last 30 s. */
+export interface Activity {
+  cpuNanocores: number;
+  /** Absent until there are two readings of the same counters, and for a pod in the network of its node. */
+  receiveBytesPerSecond?: number | undefined;
+  transmitBytesPerSecond?:
+    | number
+    | undefined;
+  /** The claims of a pod, measured about once a minute. The server ignores a claim that the pod does not use. */
+  volumes: ClaimUsage[];
+}
+
+export interface ClaimUsage {
+  /** The name of the PersistentVolumeClaim, in the namespace of the pod. */
+  claim: string;
+  usedBytes: number;
+  capacityBytes: number;
 }
 
 /**
@@ -245,6 +266,8 @@ export interface Series_LabelsEntry {
 export interface PodUsage {
   uid: string;
   containers: ContainerUsage[];
+  /** Absent from older agents, and dropped by older servers. */
+  activity?: Activity | undefined;
 }
 
 export interface ContainerUsage {
@@ -1914,7 +1937,7 @@ export const NetworkApplied: MessageFns<NetworkApplied> = {
 };
 
 function createBaseNodeUsage(): NodeUsage {
-  return { takenAtMs: 0, node: undefined, pods: [], series: [] };
+  return { takenAtMs: 0, node: undefined, pods: [], series: [], activity: undefined };
 }
 
 export const NodeUsage: MessageFns<NodeUsage> = {
@@ -1930,6 +1953,9 @@ export const NodeUsage: MessageFns<NodeUsage> = {
     }
     for (const v of message.series) {
       PodSeries.encode(v!, writer.uint32(34).fork()).join();
+    }
+    if (message.activity !== undefined) {
+      Activity.encode(message.activity, writer.uint32(962).fork()).join();
     }
     return writer;
   },
@@ -1977,6 +2003,161 @@ export const NodeUsage: MessageFns<NodeUsage> = {
             }
 
             message.series.push(PodSeries.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 120: {
+            if (tag !== 962) {
+              break;
+            }
+
+            message.activity = Activity.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseActivity(): Activity {
+  return { cpuNanocores: 0, receiveBytesPerSecond: undefined, transmitBytesPerSecond: undefined, volumes: [] };
+}
+
+export const Activity: MessageFns<Activity> = {
+  encode(message: Activity, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.cpuNanocores !== 0) {
+      writer.uint32(8).uint64(message.cpuNanocores);
+    }
+    if (message.receiveBytesPerSecond !== undefined) {
+      writer.uint32(16).uint64(message.receiveBytesPerSecond);
+    }
+    if (message.transmitBytesPerSecond !== undefined) {
+      writer.uint32(24).uint64(message.transmitBytesPerSecond);
+    }
+    for (const v of message.volumes) {
+      ClaimUsage.encode(v!, writer.uint32(34).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Activity {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseActivity();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.cpuNanocores = longToNumber(reader.uint64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.receiveBytesPerSecond = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.transmitBytesPerSecond = longToNumber(reader.uint64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.volumes.push(ClaimUsage.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseClaimUsage(): ClaimUsage {
+  return { claim: "", usedBytes: 0, capacityBytes: 0 };
+}
+
+export const ClaimUsage: MessageFns<ClaimUsage> = {
+  encode(message: ClaimUsage, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.claim !== "") {
+      writer.uint32(10).string(message.claim);
+    }
+    if (message.usedBytes !== 0) {
+      writer.uint32(16).uint64(message.usedBytes);
+    }
+    if (message.capacityBytes !== 0) {
+      writer.uint32(24).uint64(message.capacityBytes);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ClaimUsage {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseClaimUsage();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.claim = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.usedBytes = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.capacityBytes = longToNumber(reader.uint64());
             continue;
           }
         }
@@ -2178,7 +2359,7 @@ export const Series_LabelsEntry: MessageFns<Series_LabelsEntry> = {
 };
 
 function createBasePodUsage(): PodUsage {
-  return { uid: "", containers: [] };
+  return { uid: "", containers: [], activity: undefined };
 }
 
 export const PodUsage: MessageFns<PodUsage> = {
@@ -2188,6 +2369,9 @@ export const PodUsage: MessageFns<PodUsage> = {
     }
     for (const v of message.containers) {
       ContainerUsage.encode(v!, writer.uint32(18).fork()).join();
+    }
+    if (message.activity !== undefined) {
+      Activity.encode(message.activity, writer.uint32(962).fork()).join();
     }
     return writer;
   },
@@ -2219,6 +2403,14 @@ export const PodUsage: MessageFns<PodUsage> = {
             }
 
             message.containers.push(ContainerUsage.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 120: {
+            if (tag !== 962) {
+              break;
+            }
+
+            message.activity = Activity.decode(reader, reader.uint32());
             continue;
           }
         }

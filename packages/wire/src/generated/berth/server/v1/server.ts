@@ -150,6 +150,46 @@ export interface SharedUsage {
 export interface UsageShareAck {
 }
 
+/** A slot numbers the steps of 30 s since the Unix epoch. Both ends of the range are included. */
+export interface UsageHistoryRequest {
+  fromSlot: number;
+  toSlot: number;
+  /** From the previous page; 0 for the first one. */
+  cursor: number;
+}
+
+export interface UsageHistoryResponse {
+  page?:
+    | UsageHistoryPage
+    | undefined;
+  /** False if the called server has missed steps in the range too. */
+  isComplete: boolean;
+}
+
+/** Servers also save these pages in the file `usage-history` when they shut down. */
+export interface UsageHistoryPage {
+  /** At most 200. */
+  series: HistorySeries[];
+  /** 0 on the last page. */
+  cursor: number;
+}
+
+export interface HistorySeries {
+  /** The UID of the namespace; empty for nodes and the cluster. */
+  group: string;
+  key: string;
+  firstSlot: number;
+  /** The slots that were recorded, counted from `first_slot`. */
+  offsets: number[];
+  /** Columns that the receiver does not know are ignored. */
+  columns: HistoryColumn[];
+}
+
+export interface HistoryColumn {
+  /** One for each offset, or a single one for all. NaN is a gap. */
+  values: number[];
+}
+
 export interface CheckHealthRequest {
 }
 
@@ -1291,6 +1331,352 @@ export const UsageShareAck: MessageFns<UsageShareAck> = {
   },
 };
 
+function createBaseUsageHistoryRequest(): UsageHistoryRequest {
+  return { fromSlot: 0, toSlot: 0, cursor: 0 };
+}
+
+export const UsageHistoryRequest: MessageFns<UsageHistoryRequest> = {
+  encode(message: UsageHistoryRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.fromSlot !== 0) {
+      writer.uint32(8).uint32(message.fromSlot);
+    }
+    if (message.toSlot !== 0) {
+      writer.uint32(16).uint32(message.toSlot);
+    }
+    if (message.cursor !== 0) {
+      writer.uint32(24).uint64(message.cursor);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UsageHistoryRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUsageHistoryRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.fromSlot = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.toSlot = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.cursor = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseUsageHistoryResponse(): UsageHistoryResponse {
+  return { page: undefined, isComplete: false };
+}
+
+export const UsageHistoryResponse: MessageFns<UsageHistoryResponse> = {
+  encode(message: UsageHistoryResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.page !== undefined) {
+      UsageHistoryPage.encode(message.page, writer.uint32(10).fork()).join();
+    }
+    if (message.isComplete !== false) {
+      writer.uint32(16).bool(message.isComplete);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UsageHistoryResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUsageHistoryResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.page = UsageHistoryPage.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.isComplete = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseUsageHistoryPage(): UsageHistoryPage {
+  return { series: [], cursor: 0 };
+}
+
+export const UsageHistoryPage: MessageFns<UsageHistoryPage> = {
+  encode(message: UsageHistoryPage, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.series) {
+      HistorySeries.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.cursor !== 0) {
+      writer.uint32(16).uint64(message.cursor);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UsageHistoryPage {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUsageHistoryPage();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.series.push(HistorySeries.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.cursor = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseHistorySeries(): HistorySeries {
+  return { group: "", key: "", firstSlot: 0, offsets: [], columns: [] };
+}
+
+export const HistorySeries: MessageFns<HistorySeries> = {
+  encode(message: HistorySeries, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.group !== "") {
+      writer.uint32(10).string(message.group);
+    }
+    if (message.key !== "") {
+      writer.uint32(18).string(message.key);
+    }
+    if (message.firstSlot !== 0) {
+      writer.uint32(24).uint32(message.firstSlot);
+    }
+    if (message.offsets.length !== 0) {
+      writer.uint32(34).fork();
+      for (const v of message.offsets) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    for (const v of message.columns) {
+      HistoryColumn.encode(v!, writer.uint32(42).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): HistorySeries {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseHistorySeries();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.group = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.firstSlot = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag === 32) {
+              message.offsets.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 34) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.offsets.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.columns.push(HistoryColumn.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseHistoryColumn(): HistoryColumn {
+  return { values: [] };
+}
+
+export const HistoryColumn: MessageFns<HistoryColumn> = {
+  encode(message: HistoryColumn, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.values.length !== 0) {
+      writer.uint32(10).fork();
+      for (const v of message.values) {
+        writer.float(v);
+      }
+      writer.join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): HistoryColumn {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseHistoryColumn();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag === 13) {
+              message.values.push(reader.float());
+
+              continue;
+            }
+
+            if (tag === 10) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.values.push(reader.float());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseCheckHealthRequest(): CheckHealthRequest {
   return {};
 }
@@ -1459,6 +1845,20 @@ export const ServerServiceService = {
     responseDeserialize: (value: Buffer): UsageShareAck => UsageShareAck.decode(value),
   },
   /**
+   * A server that has missed steps of the usage history to another one, page by page. Older servers return
+   * UNIMPLEMENTED.
+   */
+  readUsageHistory: {
+    path: "/berth.server.v1.ServerService/ReadUsageHistory" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: UsageHistoryRequest): Buffer => Buffer.from(UsageHistoryRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): UsageHistoryRequest => UsageHistoryRequest.decode(value),
+    responseSerialize: (value: UsageHistoryResponse): Buffer =>
+      Buffer.from(UsageHistoryResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): UsageHistoryResponse => UsageHistoryResponse.decode(value),
+  },
+  /**
    * Any server to all others, when it evaluates the health model. Returns the called server's own problems. Older
    * servers return UNIMPLEMENTED.
    */
@@ -1529,6 +1929,11 @@ export interface ServerServiceServer extends UntypedServiceImplementation {
    * UNIMPLEMENTED.
    */
   shareUsage: handleUnaryCall<UsageShare, UsageShareAck>;
+  /**
+   * A server that has missed steps of the usage history to another one, page by page. Older servers return
+   * UNIMPLEMENTED.
+   */
+  readUsageHistory: handleUnaryCall<UsageHistoryRequest, UsageHistoryResponse>;
   /**
    * Any server to all others, when it evaluates the health model. Returns the called server's own problems. Older
    * servers return UNIMPLEMENTED.
@@ -1651,6 +2056,25 @@ export interface ServerServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: UsageShareAck) => void,
+  ): ClientUnaryCall;
+  /**
+   * A server that has missed steps of the usage history to another one, page by page. Older servers return
+   * UNIMPLEMENTED.
+   */
+  readUsageHistory(
+    request: UsageHistoryRequest,
+    callback: (error: ServiceError | null, response: UsageHistoryResponse) => void,
+  ): ClientUnaryCall;
+  readUsageHistory(
+    request: UsageHistoryRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: UsageHistoryResponse) => void,
+  ): ClientUnaryCall;
+  readUsageHistory(
+    request: UsageHistoryRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: UsageHistoryResponse) => void,
   ): ClientUnaryCall;
   /**
    * Any server to all others, when it evaluates the health model. Returns the called server's own problems. Older

@@ -1,0 +1,84 @@
+import type { serverV1 } from '@berth/wire';
+import type { Clock } from '@berth/world';
+import { historyPage, mergePage } from './history-pages.ts';
+import { slotAt, slotCount } from './series.ts';
+import type { UsageHistory } from './usage-history.ts';
+
+/** Resolves to undefined if the server is down or runs an earlier release. */
+export type HistoryPeer = (request: serverV1.UsageHistoryRequest) => Promise<serverV1.UsageHistoryResponse | undefined>;
+
+export interface HistoryRecoveryOptions {
+  readonly clock: Clock;
+  history(): Pick<UsageHistory, 'lastSlot' | 'store'>;
+  peers(): readonly HistoryPeer[];
+  /** Without a leader, this server may be cut off from the reports of most nodes. */
+  hasLeader(): boolean;
+}
+
+/** After this time, a server that has started has received a report from every node. */
+const warmUpMs = 15_000;
+
+/** Copies the steps that this server missed, during a restart, a stall or a partition, from another server. */
+export class HistoryRecovery {
+  readonly #options: HistoryRecoveryOptions;
+  readonly #startedMs: number;
+  /** The steps from this slot on may be missing or incomplete. */
+  #missingFrom: number | undefined;
+  #lastSlot: number;
+  #isCopying = false;
+
+  constructor(options: HistoryRecoveryOptions) {
+    this.#options = options;
+    this.#startedMs = options.clock.monotonicMs();
+    this.#lastSlot = slotAt(options.clock.wallMs());
+    this.#missingFrom = this.#lastSlot - slotCount + 1;
+  }
+
+  /** Called at each step. Returns whether this server has enough reports to record it. */
+  step(slot: number): boolean {
+    const { clock, hasLeader } = this.#options;
+    const isWarm = clock.monotonicMs() - this.#startedMs >= warmUpMs;
+    // After a stall or a change of the clock, the reports in memory are old too.
+    const isOnTime = slot === this.#lastSlot + 1;
+    if (!isWarm || !isOnTime || !hasLeader())
+      this.#missingFrom = Math.min(this.#missingFrom ?? slot, this.#lastSlot + 1, slot);
+    else void this.copy(slot - 1);
+    this.#lastSlot = slot;
+    return isWarm;
+  }
+
+  /** Answers another server. It gets no step that this server is missing itself. */
+  respond({ cursor, fromSlot, toSlot }: serverV1.UsageHistoryRequest): serverV1.UsageHistoryResponse {
+    const knownTo = Math.min(toSlot, (this.#missingFrom ?? Number.POSITIVE_INFINITY) - 1);
+    const page = historyPage(this.#options.history().store, { fromSlot, toSlot: knownTo }, cursor);
+    return { page, isComplete: knownTo === toSlot };
+  }
+
+  /**
+   * Asks the other servers in turn until one has all missing steps up to `toSlot`. If none has, the gap stays. With
+   * `isFirst`, the server has just started and may reach nobody yet, so the next step tries again.
+   */
+  async copy(toSlot: number, { isFirst = false } = {}): Promise<void> {
+    const fromSlot = this.#missingFrom;
+    if (fromSlot === undefined || this.#isCopying) return;
+    this.#isCopying = true;
+    let isComplete = false;
+    try {
+      for (const peer of this.#options.peers()) isComplete ||= await this.#copyFrom(peer, fromSlot, toSlot);
+    } finally {
+      this.#isCopying = false;
+    }
+    if (isComplete || !isFirst) this.#missingFrom = undefined;
+  }
+
+  async #copyFrom(peer: HistoryPeer, fromSlot: number, toSlot: number): Promise<boolean> {
+    const history = this.#options.history();
+    for (let cursor = 0; ; ) {
+      const response = await peer({ fromSlot, toSlot, cursor });
+      if (response?.page === undefined) return false;
+      mergePage(history.store, response.page, history.lastSlot);
+      ({ cursor } = response.page);
+      if (cursor === 0) return response.isComplete;
+    }
+  }
+}

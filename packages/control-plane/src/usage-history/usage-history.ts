@@ -1,0 +1,97 @@
+import { isDeepStrictEqual } from 'node:util';
+import { type DaemonSet, type Deployment, resources, type StatefulSet } from '@berth/api';
+import type { ObjectChange } from '@berth/registry';
+import type { World } from '@berth/world';
+import { slotAt, slotCount, stepMs } from './series.ts';
+import { SeriesStore } from './series-store.ts';
+import { TrafficSampler, type TrafficSamplerOptions } from './traffic-sampler.ts';
+import { UsageSampler, type UsageSamplerOptions } from './usage-sampler.ts';
+
+export interface UsageHistoryOptions
+  extends Pick<UsageSamplerOptions, 'kinds' | 'usageOf'>,
+    Pick<TrafficSamplerOptions, 'cache' | 'trafficOf'> {
+  readonly world: Pick<World, 'clock' | 'timers'>;
+  readonly isSimulated: boolean;
+  /** Called at each step. If it returns false, the step stays a gap. */
+  shouldSample(slot: number): boolean;
+}
+
+/** What identifies the revision of a workload. A paused Deployment keeps its revision when its template changes. */
+const revisionOf: ReadonlyMap<string, (object: unknown) => unknown> = new Map<string, (object: unknown) => unknown>([
+  [
+    resources.deployments.resource,
+    (object) => (object as Deployment).metadata.annotations?.['deployment.kubernetes.io/revision'],
+  ],
+  [resources.statefulSets.resource, (object) => (object as StatefulSet).status?.updateRevision],
+  [resources.daemonSets.resource, (object) => (object as DaemonSet).spec.template],
+]);
+
+/**
+ * The last hour of usage and traffic. Every server records its own, from the reports that all servers share. Values get
+ * the server's time, so the clocks of nodes do not matter.
+ */
+export class UsageHistory implements Disposable {
+  readonly store: SeriesStore = new SeriesStore();
+  readonly isSimulated: boolean;
+  readonly #options: UsageHistoryOptions;
+  readonly #usage: UsageSampler;
+  readonly #traffic: TrafficSampler;
+  readonly #following: Disposable;
+  #timer: Disposable | undefined;
+  #steppedSlot: number;
+
+  constructor(options: UsageHistoryOptions) {
+    this.#options = options;
+    this.isSimulated = options.isSimulated;
+    this.#usage = new UsageSampler({ ...options, store: this.store });
+    this.#traffic = new TrafficSampler({ ...options, store: this.store });
+    this.#following = options.cache.onChange((change) => this.#take(change));
+    this.#steppedSlot = slotAt(options.world.clock.wallMs());
+    this.#awaitStep();
+  }
+
+  [Symbol.dispose](): void {
+    this.#following[Symbol.dispose]();
+    this.#timer?.[Symbol.dispose]();
+  }
+
+  /** The slot of the latest step. A step that is due but has not run yet does not show as a gap. */
+  get lastSlot(): number {
+    const slot = slotAt(this.#options.world.clock.wallMs());
+    return slot === this.#steppedSlot + 1 ? this.#steppedSlot : slot;
+  }
+
+  /** Samples the whole past hour with the present objects. Only a model can report usage for a past time. */
+  fillPast(): void {
+    const last = this.lastSlot;
+    for (let slot = last - slotCount + 1; slot <= last; slot++) this.#sample(slot);
+  }
+
+  #awaitStep(): void {
+    const { clock, timers } = this.#options.world;
+    this.#timer = timers.after(stepMs - (clock.wallMs() % stepMs), () => {
+      const slot = slotAt(clock.wallMs());
+      this.#awaitStep();
+      // A timer can fire slightly before its time by the wall clock.
+      if (slot === this.#steppedSlot) return;
+      this.#steppedSlot = slot;
+      if (this.#options.shouldSample(slot)) this.#sample(slot);
+    });
+  }
+
+  #sample(slot: number): void {
+    this.#usage.sample(slot * stepMs);
+    this.#traffic.sample(slot * stepMs);
+    this.store.trim(slot);
+  }
+
+  #take({ after, before, resource }: ObjectChange): void {
+    this.#traffic.noteChange(resource);
+    const revision = revisionOf.get(resource);
+    if (revision === undefined || before === undefined || after === undefined) return;
+    const previous = revision(before);
+    if (previous === undefined || isDeepStrictEqual(previous, revision(after))) return;
+    const { name, namespace = '' } = after.metadata;
+    this.#usage.noteRollout(resource, namespace, name, this.#options.world.clock.wallMs());
+  }
+}

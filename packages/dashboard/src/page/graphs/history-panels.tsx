@@ -1,0 +1,148 @@
+import './graphs.css';
+import { type HistoryFrame, type RouteHistoryResponse, type UsageHistoryResponse } from '@berth/api';
+import { type ReactElement, useId, useMemo, useState } from 'react';
+import { type QueryResult, useApiQuery } from '../cluster/use-api-query.ts';
+import { useViewing } from '../cluster/viewing.ts';
+import {
+  type Chart,
+  clockText,
+  incompleteText,
+  lastSteps,
+  routeCharts,
+  routeLinesMax,
+  type Subject,
+  subjectPath,
+  timesOf,
+  usageCharts,
+} from '../model/charts.ts';
+import { Loading } from '../shell/notice.tsx';
+import { ChartFigure } from './chart-figure.tsx';
+
+export const refreshMs = 5_000;
+const rangeMinutes = [15, 30, 60] as const;
+const rolloutsListedMax = 5;
+
+export function UsagePanel({ subject }: { readonly subject: Subject }): ReactElement {
+  const query = useApiQuery<UsageHistoryResponse>(subjectPath(subject), { everyMs: refreshMs });
+  const empty =
+    subject.kind === 'claim'
+      ? 'No usage was reported in the last hour. A volume is measured while a running pod mounts it.'
+      : 'No usage was reported in the last hour. The first values of a running pod arrive within a minute.';
+  const note = query.value && incompleteText(query.value);
+  return <Panel label="Usage graphs" query={query} chartsOf={usageCharts} empty={empty} note={note} />;
+}
+
+export function RoutePanel(props: { readonly namespace: string; readonly services?: readonly string[] }): ReactElement {
+  const { namespace, services } = props;
+  const search = services === undefined ? '' : `?${new URLSearchParams({ services: services.join(',') })}`;
+  const path = `${subjectPath({ kind: 'namespace', namespace })}/routes${search}`;
+  const query = useApiQuery<RouteHistoryResponse>(services?.length === 0 ? undefined : path, { everyMs: refreshMs });
+  const empty = 'No Ingress or route of the built-in proxy had traffic figures in the last hour.';
+  if (services?.length === 0) return <p className="graphs-note">{empty}</p>;
+  const hasMore = (query.value?.routes.length ?? 0) > routeLinesMax;
+  const note = hasMore ? `Only the ${routeLinesMax} busiest routes are shown.` : undefined;
+  return <Panel label="Route graphs" query={query} chartsOf={routeCharts} empty={empty} note={note} />;
+}
+
+interface PanelProps<Response extends HistoryFrame> {
+  readonly label: string;
+  readonly query: QueryResult<Response>;
+  chartsOf(response: Response): readonly Chart[];
+  readonly empty: string;
+  readonly note: string | undefined;
+}
+
+function Panel<Response extends HistoryFrame>(props: PanelProps<Response>): ReactElement {
+  const { chartsOf, empty, label, note, query } = props;
+  const { isForbidden, problem, value } = query;
+  const { moment } = useViewing();
+  const [chosenMinutes, setMinutes] = useState(60);
+  const pastMs = moment.kind === 'past' ? moment.atMs : undefined;
+  const ageMs = value === undefined || pastMs === undefined ? 0 : value.endMs - pastMs;
+  // The range grows until it includes the chosen moment.
+  const reaching = rangeMinutes.find((each) => each * 60_000 >= ageMs);
+  const minutes = Math.max(chosenMinutes, reaching ?? 0);
+  const shown = useMemo(() => {
+    if (value === undefined) return undefined;
+    const times = timesOf(value, minutes * 60_000);
+    const rollouts = value.rollouts.filter(({ atMs }) => atMs >= (times[0] ?? 0));
+    return { times, rollouts, charts: chartsOf(value).map((chart) => lastSteps(chart, times.length)) };
+  }, [value, minutes, chartsOf]);
+  if (isForbidden === true) return <p className="graphs-note">You cannot see these graphs: {problem}</p>;
+  if (value === undefined || shown === undefined)
+    return problem === undefined ? <Loading what="the graphs" /> : <Failure problem={problem} />;
+  const { charts, rollouts, times } = shown;
+  const markedMs = reaching === undefined ? undefined : pastMs;
+  const notes = [
+    value.isSimulated ? 'These values are simulated.' : undefined,
+    pastMs === undefined ? undefined : pastText(pastMs, reaching !== undefined),
+    charts.length === 0 ? empty : note,
+  ].filter((text) => text !== undefined);
+  return (
+    // biome-ignore lint/a11y/useSemanticElements: it groups figures, not the fields of a form.
+    <div className="graphs" role="group" aria-label={label}>
+      <div className="tools">
+        {charts.length > 0 && <RangeChoice minutes={minutes} minutesMin={reaching ?? 0} onChoose={setMinutes} />}
+        {notes.length > 0 && <p className="graphs-note">{notes.join(' ')}</p>}
+      </div>
+      {problem !== undefined && <Failure problem={problem} />}
+      <div className="charts">
+        {charts.map((chart) => (
+          <ChartFigure key={chart.title} chart={chart} times={times} rollouts={rollouts} markedMs={markedMs} />
+        ))}
+      </div>
+      {charts.length > 0 && rollouts.length > 0 && <RolloutList rollouts={rollouts} />}
+    </div>
+  );
+}
+
+function pastText(atMs: number, isReached: boolean): string {
+  return isReached
+    ? `The solid vertical line marks the chosen moment, ${clockText(atMs)}.`
+    : 'The history does not reach the chosen moment, so the graphs show the last hour.';
+}
+
+function Failure({ problem }: { readonly problem: string }): ReactElement {
+  return (
+    <p className="graphs-note" role="alert">
+      The graphs cannot be updated: {problem}
+    </p>
+  );
+}
+
+interface RangeChoiceProps {
+  readonly minutes: number;
+  readonly minutesMin: number;
+  onChoose(minutes: number): void;
+}
+
+function RangeChoice({ minutes, minutesMin, onChoose }: RangeChoiceProps): ReactElement {
+  const id = useId();
+  return (
+    <div className="graphs-range">
+      <label htmlFor={id}>Range</label>
+      <select id={id} value={minutes} onChange={({ target }) => onChoose(Number(target.value))}>
+        {rangeMinutes.map((each) => (
+          <option key={each} value={each} disabled={each < minutesMin}>
+            {each === 60 ? 'Last hour' : `Last ${each} minutes`}
+          </option>
+        ))}
+      </select>
+    </div>
+  );
+}
+
+function RolloutList({ rollouts }: Pick<HistoryFrame, 'rollouts'>): ReactElement {
+  const earlier = rollouts.length - rolloutsListedMax;
+  return (
+    <ul className="legend" aria-label="Rollouts">
+      {earlier > 0 && <li>{earlier === 1 ? '1 earlier rollout' : `${earlier} earlier rollouts`}</li>}
+      {rollouts.slice(-rolloutsListedMax).map(({ atMs, name, namespace, resource }) => (
+        <li key={`${atMs} ${resource} ${namespace} ${name}`}>
+          <span className="rollout-swatch" />
+          Rollout of {namespace}/{name} at {clockText(atMs)}
+        </li>
+      ))}
+    </ul>
+  );
+}
