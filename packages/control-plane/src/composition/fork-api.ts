@@ -15,7 +15,8 @@ import type { Core } from './core.ts';
 import { type CoreApiPorts, openCoreApi } from './core-api.ts';
 import { serverReadiness } from './server-readiness.ts';
 
-export interface ForkApiOptions extends Pick<CoreApiPorts, 'usage' | 'usageHistory' | 'schedulers' | 'timings' | 'planner' | 'network'> {
+export interface ForkApiOptions
+  extends Pick<CoreApiPorts, 'usage' | 'usageHistory' | 'schedulers' | 'timings' | 'planner' | 'network'> {
   /** The name of the cluster in the kubeconfig. */
   readonly name: string;
   /** On loopback. 0 selects a free port. */

@@ -17,7 +17,12 @@ const pageTimeoutMs = 5_000;
 export function openUsageHistory(
   { dataDirectory, log, world }: ServerContext,
   { cache, registry, store }: ServerState,
-  { clients, gateway, otherGateways, usage }: Pick<GatewayCore, 'gateway' | 'otherGateways' | 'usage'> & { readonly clients: ServerClients },
+  {
+    clients,
+    gateway,
+    otherGateways,
+    usage,
+  }: Pick<GatewayCore, 'gateway' | 'otherGateways' | 'usage'> & { readonly clients: ServerClients },
   starting: AsyncDisposableStack,
 ): { readonly history: UsageHistory; readonly recovery: HistoryRecovery } {
   const { clock } = world;

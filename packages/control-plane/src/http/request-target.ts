@@ -100,7 +100,8 @@ function explainedPod(path: string): Access | undefined {
 
 /** The history of usage needs the permission that `kubectl top` needs for the same pods or node. */
 function measuredObjects(path: string): Access | undefined {
-  const [, scope, name, ...rest] = /^\/berth\/v1\/usage((?:\/[a-z0-9][-.a-z0-9]*)+)\/?$/.exec(path)?.[1]?.split('/') ?? [];
+  const [, scope, name, ...rest] =
+    /^\/berth\/v1\/usage((?:\/[a-z0-9][-.a-z0-9]*)+)\/?$/.exec(path)?.[1]?.split('/') ?? [];
   const pods = { group: 'metrics.k8s.io', version: 'v1beta1', plural: 'pods' };
   if (scope === 'cluster') return { verb: 'list', path, resource: pods };
   if (name === undefined) return undefined;

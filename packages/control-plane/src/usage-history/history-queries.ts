@@ -53,7 +53,10 @@ export class HistoryQueries {
     const { lastSlot } = this.#history;
     const routes = this.#find(namespace, 'route')
       .filter(({ parts }) => services.length === 0 || services.includes(parts[2] ?? ''))
-      .map((found) => ({ ...found, requests: slotsUpTo(lastSlot).reduce((sum, at) => sum + (found.series.at(0, at) || 0), 0) }))
+      .map((found) => ({
+        ...found,
+        requests: slotsUpTo(lastSlot).reduce((sum, at) => sum + (found.series.at(0, at) || 0), 0),
+      }))
       .sort((left, right) => right.requests - left.requests)
       .slice(0, routesMax)
       .map(({ parts: [kind = '', name = '', service = ''], series }) => {
@@ -65,7 +68,10 @@ export class HistoryQueries {
   /** At the step that contains `atMs`, or at the latest step. */
   consumers(namespace: string | undefined, atMs = Number.POSITIVE_INFINITY): ConsumersResponse {
     const slot = Math.min(slotAt(atMs), this.#history.lastSlot);
-    const largest = (found: readonly Found[], identify: (each: Found) => Omit<Consumer, 'cpuCores' | 'memoryBytes'>) => {
+    const largest = (
+      found: readonly Found[],
+      identify: (each: Found) => Omit<Consumer, 'cpuCores' | 'memoryBytes'>,
+    ) => {
       const measured = found
         .map((each) => {
           const { series } = each;

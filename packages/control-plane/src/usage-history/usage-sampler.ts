@@ -172,7 +172,10 @@ export class UsageSampler {
     const object = hasParent ? cache.of(direct.resource).get(`${pod.metadata.namespace}/${direct.name}`) : undefined;
     const parent = object && resolve(controllerOf(object));
     const workloads = (isJob ? [direct, parent] : [parent ?? direct]).filter((each) => each !== undefined);
-    const keys = new Set([seriesKeys.total, ...workloads.map(({ name, resource }) => seriesKeys.workload(resource, name))]);
+    const keys = new Set([
+      seriesKeys.total,
+      ...workloads.map(({ name, resource }) => seriesKeys.workload(resource, name)),
+    ]);
     const rows = [...keys].map((key) => namespace.row(key));
     namespace.ofOwner.set(owner?.uid ?? '', rows);
     return rows;
@@ -187,7 +190,10 @@ export class UsageSampler {
 
 function factsOf({ metadata, spec, status }: Stored<Pod>): PodFacts {
   const [requests, limits] = [podAmounts(spec, 'requests'), podAmounts(spec, 'limits')];
-  const lasting = [...spec.containers, ...(spec.initContainers ?? []).filter((each) => each.restartPolicy === 'Always')];
+  const lasting = [
+    ...spec.containers,
+    ...(spec.initContainers ?? []).filter((each) => each.restartPolicy === 'Always'),
+  ];
   const requestsAndLimits = ['cpu', 'memory'].flatMap((name) => {
     const isLimited =
       spec.resources?.limits?.[name] !== undefined ||

@@ -30,7 +30,13 @@ export function ChartFigure(content: PlotContent): ReactElement {
   useEffect(() => plot.current?.show({ chart, markedMs, rollouts, times }), [chart, markedMs, rollouts, times]);
 
   const last = times.length - 1;
-  const resting = markedMs === undefined ? last : Math.max(0, times.findLastIndex((atMs) => atMs <= markedMs));
+  const resting =
+    markedMs === undefined
+      ? last
+      : Math.max(
+          0,
+          times.findLastIndex((atMs) => atMs <= markedMs),
+        );
   const index = Math.min(last, pointed ?? resting);
   const [previousMs = 0, atMs = 0] = [times[index - 1], times[index]];
   const isLatest = pointed === undefined && markedMs === undefined;

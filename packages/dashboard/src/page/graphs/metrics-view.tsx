@@ -83,7 +83,11 @@ function Consumers(props: { readonly consumers: ConsumersResponse; readonly rout
                 .toSorted((left, right) => right[order] - left[order])
                 .slice(0, rowsMax)
                 .map((each) => (
-                  <ConsumerRow key={`${each.resource} ${each.namespace} ${each.name}`} consumer={each} routing={routing} />
+                  <ConsumerRow
+                    key={`${each.resource} ${each.namespace} ${each.name}`}
+                    consumer={each}
+                    routing={routing}
+                  />
                 ))}
             </tbody>
           </table>

@@ -120,7 +120,14 @@ export class Plot {
       cursor: { y: false, drag: { x: false, y: false }, sync: { key: cursors.key } },
       scales: { x: { time: false }, y: { range: (_plot, _low, high) => [0, high > 0 ? high * 1.08 : 1] } },
       axes: [
-        { ...axis, size: 28, gap: 9, space: 56, incrs: timeSteps, values: (_plot, ticks) => ticks.map((atMs) => clockText(atMs).slice(0, 5)) },
+        {
+          ...axis,
+          size: 28,
+          gap: 9,
+          space: 56,
+          incrs: timeSteps,
+          values: (_plot, ticks) => ticks.map((atMs) => clockText(atMs).slice(0, 5)),
+        },
         {
           ...axis,
           size: 70,

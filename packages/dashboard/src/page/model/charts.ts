@@ -44,7 +44,9 @@ export function subjectPath(subject: Subject): string {
 
 function partsInNamespace(subject: Extract<Subject, { namespace: string }>): readonly string[] {
   if (subject.kind === 'namespace') return [];
-  return subject.kind === 'workload' ? ['workloads', subject.resource, subject.name] : [`${subject.kind}s`, subject.name];
+  return subject.kind === 'workload'
+    ? ['workloads', subject.resource, subject.name]
+    : [`${subject.kind}s`, subject.name];
 }
 
 type LineOfColumn = readonly [column: UsageColumn, label: string, role: Line['role']];
