@@ -24,6 +24,8 @@ export class HistoryRecovery {
   readonly #startedMs: number;
   /** The steps from this slot on may be missing or incomplete. */
   #missingFrom: number | undefined;
+  /** The steps from this slot on may lack some nodes, so they must not replace those of another server. */
+  #partialFrom: number | undefined;
   #lastSlot: number;
   #isCopying = false;
 
@@ -40,18 +42,20 @@ export class HistoryRecovery {
     const isWarm = clock.monotonicMs() - this.#startedMs >= warmUpMs;
     // After a stall or a change of the clock, the reports in memory are old too.
     const isOnTime = slot === this.#lastSlot + 1;
-    if (!isWarm || !isOnTime || !hasLeader())
+    if (isWarm && isOnTime && hasLeader()) void this.copy(slot - 1);
+    else {
       this.#missingFrom = Math.min(this.#missingFrom ?? slot, this.#lastSlot + 1, slot);
-    else void this.copy(slot - 1);
+      this.#partialFrom ??= slot;
+    }
     this.#lastSlot = slot;
     return isWarm;
   }
 
-  /** Answers another server. It gets no step that this server is missing itself. */
+  /** Answers another server. */
   respond({ cursor, fromSlot, toSlot }: serverV1.UsageHistoryRequest): serverV1.UsageHistoryResponse {
-    const knownTo = Math.min(toSlot, (this.#missingFrom ?? Number.POSITIVE_INFINITY) - 1);
+    const knownTo = Math.min(toSlot, (this.#partialFrom ?? Number.POSITIVE_INFINITY) - 1);
     const page = historyPage(this.#options.history().store, { fromSlot, toSlot: knownTo }, cursor);
-    return { page, isComplete: knownTo === toSlot };
+    return { page, isComplete: this.#missingFrom === undefined || this.#missingFrom > toSlot };
   }
 
   /**
@@ -68,7 +72,11 @@ export class HistoryRecovery {
     } finally {
       this.#isCopying = false;
     }
-    if (isComplete || !isFirst) this.#missingFrom = undefined;
+    if (isFirst && !isComplete) return;
+    // A step that was missed during the copy is still to be copied.
+    const isCaughtUp = this.#lastSlot <= toSlot + (isFirst ? 0 : 1);
+    this.#missingFrom = isCaughtUp ? undefined : toSlot + 1;
+    if (isCaughtUp) this.#partialFrom = undefined;
   }
 
   async #copyFrom(peer: HistoryPeer, fromSlot: number, toSlot: number): Promise<boolean> {
