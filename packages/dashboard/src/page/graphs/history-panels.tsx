@@ -1,5 +1,5 @@
 import './graphs.css';
-import { type HistoryFrame, type RouteHistoryResponse, type UsageHistoryResponse } from '@berth/api';
+import type { HistoryFrame, RouteHistoryResponse, UsageHistoryResponse } from '@berth/api';
 import { type ReactElement, useId, useMemo, useState } from 'react';
 import { type QueryResult, useApiQuery } from '../cluster/use-api-query.ts';
 import { useViewing } from '../cluster/viewing.ts';
