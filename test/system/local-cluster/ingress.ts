@@ -1,5 +1,5 @@
 import { Agent, get } from 'node:http';
-import type { Deployment, Node, Service } from '@berth/api';
+import type { Deployment, Node, RouteHistoryResponse, Service, UsageHistoryResponse } from '@berth/api';
 import { expect, test } from 'vitest';
 import type { Cluster } from '../support/cluster.ts';
 import { suiteNamespace } from '../support/namespace.ts';
@@ -147,5 +147,27 @@ export function ingress(cluster: Cluster): void {
     const path = `/apis/custom.metrics.k8s.io/v1beta2/namespaces/${namespace}/ingresses.networking.k8s.io/shop`;
     const { items } = JSON.parse(await kubectl.run('get', '--raw', `${path}/berth_ingress_requests_per_second`));
     expect(Number.parseFloat(items[0].value)).toBeGreaterThan(0);
+  });
+
+  test('the usage history has the CPU, memory, network and rollouts of the Deployment, and the requests of its route', async () => {
+    const read = async <T>(path: string): Promise<T> =>
+      JSON.parse(await kubectl.run('get', '--raw', `/berth/v1/usage/namespaces/${namespace}/${path}`));
+    const isAboveZero = (values: readonly (number | null)[] = []) => values.some((value) => (value ?? 0) > 0);
+    await using _client = load(nodes[0] ?? '', new Agent({ keepAlive: true }));
+    const { series } = await until({
+      what: 'a step of the history has measured values',
+      withinMs,
+      poll: () => read<UsageHistoryResponse>('workloads/deployments/shop'),
+      condition: ({ rollouts, series: { cpuCores, receiveBytesPerSecond, transmitBytesPerSecond } }) =>
+        rollouts.length > 0 && [cpuCores, receiveBytesPerSecond, transmitBytesPerSecond].every(isAboveZero),
+    });
+    // A Node.js process takes more than this.
+    expect(Math.max(...(series.memoryBytes ?? []).map(Number))).toBeGreaterThan(4 * 2 ** 20);
+    await until({
+      what: 'a step of the history has requests',
+      withinMs,
+      poll: () => read<RouteHistoryResponse>('routes?services=shop'),
+      condition: ({ routes: [route] }) => isAboveZero(route?.series.requestsPerSecond),
+    });
   });
 }
