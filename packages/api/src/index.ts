@@ -765,6 +765,7 @@ export { type LinearPattern, linearPattern } from './text/linear-pattern.ts';
 export { checkDnsSubdomain, checkQualifiedName } from './text/name-format.ts';
 export { nameRank, searchWords } from './text/name-match.ts';
 export { generatedName, nameSuffix, nameSuffixLength } from './text/name-suffix.ts';
+export { nameSuggestion } from './text/name-suggestion.ts';
 export { pemBlocks, pemText } from './text/pem-blocks.ts';
 export { formatMicroTime, formatTime, parseTime } from './text/time.ts';
 export { unreachable } from './unreachable.ts';

@@ -22,6 +22,7 @@ export type { DeployContext, DeployingProgram, Login, ReadStack } from './deploy
 export { type ImageInspections, type InspectionRequest, inspectImages } from './deploy/image-inspection.ts';
 export { accountPullSecrets, type RegistryAuth, registryAuth, registryOfServer } from './deploy/registry-auth.ts';
 export { rollbackOf, type ServiceState, serviceState } from './deploy/service-state.ts';
+export { convertSingleFile, type SingleFile } from './deploy/single-file.ts';
 export { isPolicy, managedKinds, mayWritePolicies } from './deploy/stack-kinds.ts';
 export { checkStackName } from './deploy/stack-name.ts';
 export {

@@ -1,3 +1,4 @@
+import { nameSuggestion } from '@berth/api';
 import { type ComposeValue, describeValue, type MapValue } from '../document/compose-value.ts';
 import type { Problems } from '../document/problems.ts';
 
@@ -35,7 +36,7 @@ export function checkKeys(value: MapValue, table: KeyTable, problems: Problems):
   for (const [name, member] of value.entries) {
     if (name.startsWith('x-')) continue;
     const fact = Object.hasOwn(table, name) ? table[name] : table['*'];
-    if (fact === undefined) problems.error(member.at, `unknown key${suggestion(name, table)}`);
+    if (fact === undefined) problems.error(member.at, `unknown key${nameSuggestion(name, Object.keys(table))}`);
     else if (fact.support === 'served') checkBelow(member, fact.below, problems);
     else if (!isEmptyOrFalse(member)) {
       if (fact.support === 'refused') problems.error(member.at, `not supported: ${fact.text}`);
@@ -67,23 +68,6 @@ function isEmptyOrFalse(value: ComposeValue): boolean {
     case 'map':
       return value.entries.size === 0;
   }
-}
-
-/** Suggests a known key that is nearly the same. */
-function suggestion(name: string, table: KeyTable): string {
-  const plain = (key: string) => key.toLowerCase().replaceAll(/[-_]|s$/g, '');
-  const near = Object.keys(table).find((key) => plain(key) === plain(name) || isNear(key, name));
-  return near === undefined ? '' : `; did you mean ${near}?`;
-}
-
-/** Whether the names differ by one insertion, deletion, substitution or transposition. */
-function isNear(key: string, name: string): boolean {
-  if (Math.abs(key.length - name.length) > 1 || name.length < 4) return false;
-  let start = 0;
-  while (start < name.length && key[start] === name[start]) start++;
-  const [rest, other] = [key.slice(start), name.slice(start)];
-  const isSwapped = rest.slice(0, 2) === [...other.slice(0, 2)].reverse().join('') && rest.slice(2) === other.slice(2);
-  return isSwapped || rest.slice(1) === other || rest === other.slice(1) || rest.slice(1) === other.slice(1);
 }
 
 /** Every key with its path, for the manual. */

@@ -42,6 +42,16 @@ export const views: Readonly<Partial<Record<ViewName, View>>> & { readonly fleet
     title: 'Timeline',
     Component: later(async () => (await import('../timeline/timeline-view.tsx')).TimelineView),
   },
+
+  editor: {
+    title: 'Deploy',
+    Component: later(async () => (await import('../editor/editor-view.tsx')).EditorView),
+    needs: [
+      { verb: 'create', group: 'apps', resource: 'deployments' },
+      { verb: 'create', group: '', resource: 'configmaps' },
+      { verb: 'create', group: '', resource: 'pods' },
+    ],
+  },
 };
 
 function later(load: () => Promise<ViewComponent>): ViewComponent {

@@ -1,0 +1,24 @@
+import type { ManifestObject } from '@berth/client';
+
+/** Unsaved text, and the object that it was an edit of. */
+export interface Draft {
+  readonly text: string;
+  readonly base?: ManifestObject;
+}
+
+/** Drafts may contain Secrets, so they stay in memory. They outlive navigation and an expired session, but not the tab. */
+const drafts = new Map<string, Draft>();
+
+addEventListener('beforeunload', (event) => {
+  if (drafts.size > 0) event.preventDefault();
+});
+
+/** `key` names the user and the object. */
+export function draftAt(key: string): Draft | undefined {
+  return drafts.get(key);
+}
+
+export function keepDraft(key: string, draft: Draft | undefined): void {
+  if (draft === undefined) drafts.delete(key);
+  else drafts.set(key, draft);
+}

@@ -1,0 +1,203 @@
+import { type ApiObject, type ImageNode, type InspectedImage, nodeImages } from '@berth/api';
+import { ApiFailure } from '@berth/client';
+import {
+  applyObject,
+  checkStackName,
+  convertSingleFile,
+  createNamespace,
+  type DeployContext,
+  type DeployingProgram,
+  finishDeploy,
+  hasNamespace,
+  isVersion,
+  manifestOf,
+  missingObjects,
+  objectsIn,
+  objectsOfNewStack,
+  type Problem,
+  planStack,
+  problemText,
+  type ReadStack,
+  rejectForeignObjects,
+  releaseExternal,
+  removals,
+  type SingleFile,
+  type StackPlan,
+  writeStack,
+} from '@berth/compose';
+import { jsonClient } from '../cluster/json-client.ts';
+import { messageOf, pause } from '../cluster/use-task.ts';
+import { problemOf, type TextProblem } from '../model/text-problem.ts';
+import type { AppliedStep, ObjectChange, Review } from './review.ts';
+
+/** A node pulls each new image before the deploy, to find its `VOLUME`s. After this time the deploy continues with a warning. */
+const pullTimeoutMs = 300_000;
+
+/** The problems and the variables of a Compose file, without asking the cluster. */
+export function checkStack(file: SingleFile): {
+  readonly problems: readonly TextProblem[];
+  readonly variableNames: readonly string[];
+} {
+  const nameProblems: TextProblem[] = [];
+  try {
+    checkStackName(file.stack);
+  } catch (error) {
+    nameProblems.push({ severity: 'error', message: file.stack === '' ? 'enter a stack name' : messageOf(error) });
+  }
+  // A valid name lets the rest of the file be checked.
+  const converted = convertSingleFile(
+    nameProblems.length === 0 ? file : { ...file, stack: 'stack', namespace: 'stack' },
+  );
+  return { problems: [...nameProblems, ...problemsOf(converted)], variableNames: converted.variableNames };
+}
+
+function problemsOf({
+  errors,
+  warnings,
+}: Readonly<Record<'errors' | 'warnings', readonly Problem[]>>): readonly TextProblem[] {
+  return [
+    ...errors.map((each) => problemOf('error', problemText(each))),
+    ...warnings.map((each) => problemOf('warning', problemText(each))),
+  ];
+}
+
+/** One attempt to deploy a file, with the problems of its latest conversion. */
+class StackRun {
+  problems: readonly TextProblem[] = [];
+  readonly context: DeployContext;
+  readonly #file: SingleFile;
+  readonly #report: (step: AppliedStep) => void;
+
+  constructor(file: SingleFile, report: (step: AppliedStep) => void, signal?: AbortSignal) {
+    const warn = (text: string): void => report({ outcome: 'warning', text: text.replace(/^Warning: /, '') });
+    this.#file = file;
+    this.#report = report;
+    this.context = {
+      client: jsonClient({ onWarning: warn, ...(signal && { signal }) }),
+      terminal: { line: (text) => report({ outcome: 'applied', text }), error: warn },
+      world: { clock: { wallMs: Date.now }, timers: { sleep: pause }, random: { uuid: () => crypto.randomUUID() } },
+      stack: file.stack,
+      namespace: file.namespace,
+    };
+  }
+
+  read(): ReadStack {
+    const convertFor = (...cluster: Partial<Parameters<ReadStack['convertFor']>>) => {
+      const converted = convertSingleFile(this.#file, ...cluster);
+      this.problems = problemsOf(converted);
+      return converted.stack;
+    };
+    return { ...(convertFor() ?? this.#fail()), convertFor };
+  }
+
+  /** The checks and the plan of `berth stack deploy`. Images are pulled only if it is not a dry run. */
+  async plan({ dryRun }: { readonly dryRun: boolean }): Promise<StackPlan> {
+    const { context } = this;
+    const read = this.read();
+    const missing = await missingObjects(context, read.expected);
+    if (missing.length > 0) throw new Error(missing.join('. '));
+    await rejectForeignObjects(context, read);
+    if (!dryRun) await releaseExternal(context, read);
+    const path = `/apis/${nodeImages.group}/v1/namespaces/${encodeURIComponent(context.namespace)}/${nodeImages.plural}`;
+    const { items: nodes } = await context.client
+      .json<{ readonly items: readonly ImageNode[] }>({ path })
+      .catch((error: unknown) => {
+        if (error instanceof ApiFailure && error.code === 403) return { items: [] };
+        throw error;
+      });
+    const program: DeployingProgram = {
+      inspectImage: (node, body, timeoutMs) => {
+        if (timeoutMs !== undefined) this.#report({ outcome: 'applied', text: `pulling ${body.name} on ${node}` });
+        const client =
+          timeoutMs === undefined ? context.client : jsonClient({ signal: AbortSignal.timeout(timeoutMs) });
+        return client.json<InspectedImage | undefined>({
+          method: 'POST',
+          path: `${path}/${encodeURIComponent(node)}/inspect`,
+          body,
+        });
+      },
+    };
+    return (
+      (await planStack(context, read, { program, nodes, registryAuth: true, ...(!dryRun && { pullTimeoutMs }) })) ??
+      this.#fail()
+    );
+  }
+
+  #fail(): never {
+    throw new Error(this.problems.find(({ severity }) => severity === 'error')?.message);
+  }
+}
+
+/** What `berth stack deploy --no-wait` would do. */
+export async function reviewStack(file: SingleFile, signal: AbortSignal): Promise<Review> {
+  const hasErrors = (problems: readonly TextProblem[]): boolean =>
+    problems.some(({ severity }) => severity === 'error');
+  const { problems } = checkStack(file);
+  if (hasErrors(problems)) return { kind: 'rejected', problems };
+  const warnings = new Set<string>();
+  const run = new StackRun(file, ({ text }) => warnings.add(text), signal);
+  try {
+    const { changes, steps } = (await hasNamespace(run.context))
+      ? await changesInNamespace(run)
+      : changesOfNewStack(run);
+    for (const { message, position } of run.problems)
+      warnings.add(position === undefined ? message : `Line ${position.line}: ${message}`);
+    return {
+      kind: 'ready',
+      changes,
+      warnings: [...warnings],
+      plan: { namespace: file.namespace, steps },
+      apply: (report) => deployStack(file, report),
+    };
+  } catch (error) {
+    if (hasErrors(run.problems)) return { kind: 'rejected', problems: run.problems };
+    throw error;
+  }
+}
+
+function changeOf(object: ApiObject, rest: Pick<ObjectChange, 'outcome' | 'before' | 'after'>): ObjectChange {
+  const { apiVersion, kind, metadata } = manifestOf(object);
+  return { apiVersion, kind, name: metadata.name, namespace: metadata.namespace, warnings: [], ...rest };
+}
+
+function changesOfNewStack(run: StackRun) {
+  const namespace = { apiVersion: 'v1', kind: 'Namespace', metadata: { name: run.context.namespace } };
+  const objects = objectsOfNewStack(run.read());
+  return {
+    changes: [namespace, ...objects].map((after) => changeOf(after, { outcome: 'created', before: undefined, after })),
+    steps: [{ apply: { objects: [namespace] } }, { apply: { mode: 'stack', objects } }],
+  };
+}
+
+async function changesInNamespace(run: StackRun) {
+  const { context } = run;
+  const plan = await run.plan({ dryRun: true });
+  const objects = objectsIn(plan);
+  const changes: ObjectChange[] = [];
+  for (const object of objects.filter((each) => !isVersion(each)))
+    changes.push(changeOf(object, await applyObject(context, manifestOf(object), { dryRun: true })));
+  const surplus = await removals(context, plan);
+  return {
+    changes: [
+      ...changes,
+      ...surplus.map((before) => changeOf(before, { outcome: 'deleted', before, after: undefined })),
+    ],
+    steps: [
+      { apply: { mode: 'stack', objects } },
+      ...surplus.map(({ kind, metadata }) => ({ delete: `${kind}/${context.namespace}/${metadata.name}` })),
+    ],
+  };
+}
+
+async function deployStack(file: SingleFile, report: (step: AppliedStep) => void): Promise<'finished'> {
+  const run = new StackRun(file, report);
+  const { context } = run;
+  if (!(await hasNamespace(context))) {
+    await createNamespace(context);
+    context.terminal.line(`namespace/${context.namespace} created`);
+  }
+  const plan = await run.plan({ dryRun: false });
+  await writeStack(context, plan, { wait: false });
+  await finishDeploy(context, plan, []);
+  return 'finished';
+}

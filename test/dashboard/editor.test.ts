@@ -1,0 +1,261 @@
+import type { Deployment, Job, Node, ObjectList, Secret } from '@berth/api';
+import type { Page } from 'playwright-core';
+import { expect, test } from 'vitest';
+import { expectAccessible, simulatedDashboard } from './support/simulated-dashboard.ts';
+import { readYaml, replaceInYaml, reviewAndApply, setYaml } from './support/yaml-editor.ts';
+
+const dashboard = simulatedDashboard();
+const deployments = '/apis/apps/v1/namespaces/shop/deployments';
+
+const get = <T>(path: string): Promise<T> => dashboard().send<T>({ path });
+const create = (path: string, body: object): Promise<unknown> => dashboard().send({ method: 'POST', path, body });
+const patch = (path: string, body: object): Promise<unknown> =>
+  dashboard().send({ method: 'PATCH', path, body, headers: { 'content-type': 'application/merge-patch+json' } });
+const press = (page: Page, name: string): Promise<void> =>
+  page.getByRole('button', { name, exact: true }).last().click();
+const shows = (page: Page, text: string | RegExp): Promise<void> => page.getByText(text).first().waitFor();
+const goTo = (page: Page, route: string): Promise<unknown> => page.evaluate(`location.hash = ${JSON.stringify(route)}`);
+/** Chromium also logs every 4xx response. */
+const unexpected = (errors: readonly string[]): readonly string[] =>
+  errors.filter((text) => !text.startsWith('Failed to load resource'));
+
+const blog = `apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: blog
+spec:
+  replicas: 2
+  selector:
+    matchLabels: {app: blog}
+  template:
+    metadata:
+      labels: {app: blog}
+    spec:
+      securityContext:
+        runAsUser: 1000
+      terminationGracePeriodSeconds: 9007199254740993
+      containers:
+        - name: blog
+          image: blog:1
+`;
+
+test('an edit user sees problems on their lines, gets a plan, deploys, and resolves a conflict', async () => {
+  const { page, pageErrors } = await dashboard().open('#/editor', { as: 'edit' });
+  await setYaml(page, blog.replace('replicas: 2', 'replicas: two').replace('image:', 'imgae:'));
+  await shows(page, /Line 6 spec.replicas: expected an integer, got a string/);
+  await shows(page, /Line 18 unknown field .*imgae; did you mean image\?/);
+  await expectAccessible(page, 'problems');
+  await setYaml(page, `${blog.replace('replicas: 2', 'replicas: -2')}          `);
+  await page.keyboard.type('imagePullP');
+  await page.getByRole('option', { name: /imagePullPolicy/ }).click();
+  await page.keyboard.insertText('Always');
+  await page.keyboard.press('Shift+Tab');
+  expect(await page.locator('button:focus').textContent()).toBe('Discard');
+  await press(page, 'Review');
+  await shows(page, /Line 6 spec.replicas: Invalid value: -2/);
+  await goTo(page, '#/applications?namespace=shop');
+  await page.getByRole('link', { name: /^worker/ }).waitFor();
+  await page.goBack();
+  await replaceInYaml(page, 'replicas: -2', 'replicas: 2');
+  await press(page, 'Review');
+  await shows(page, 'All checks hold.');
+  await shows(page, /placement is not judged/);
+  await press(page, 'Apply');
+  await page.getByRole('link', { name: 'Open application blog' }).click();
+  await page.waitForURL(/applications\/deployments\/shop\/blog/);
+
+  await goTo(page, '#/editor/deployments.apps/shop/blog?namespace=shop');
+  await replaceInYaml(page, 'replicas: 2', 'replicas: 3');
+  await replaceInYaml(page, 'blog:1', 'blog:2');
+  await patch(`${deployments}/blog`, {
+    metadata: { annotations: { 'meta.helm.sh/release-name': 'site' } },
+    spec: { replicas: 5 },
+  });
+  await press(page, 'Review');
+  await page.getByRole('radio', { name: /Keep their value/ }).check();
+  await shows(page, /admin.* changed Deployment blog/);
+  await expectAccessible(page, 'conflict');
+  await press(page, 'Continue');
+  await shows(page, 'Helm manages this object (release site)');
+  await shows(page, 'All checks hold.');
+  await expectAccessible(page, 'review');
+  await dashboard().advance('30s');
+  await press(page, 'Apply');
+  await press(page, 'Back to the editor');
+  expect(await readYaml(page)).toContain('terminationGracePeriodSeconds: 9007199254740993');
+  expect((await get<Deployment>(`${deployments}/blog`)).spec).toMatchObject({
+    replicas: 5,
+    template: { spec: { containers: [{ image: 'blog:2', imagePullPolicy: 'Always' }] } },
+  });
+  expect(unexpected(pageErrors)).toEqual([]);
+});
+
+test('the values of a Secret are hidden until asked for, and saving keeps them', async () => {
+  const path = '/api/v1/namespaces/shop/secrets';
+  await create(path, { metadata: { name: 'login' }, stringData: { user: 'ann', password: 'opensesame' } });
+  const { page } = await dashboard().open('#/editor/secrets/shop/login', { width: 360, colorScheme: 'dark' });
+  await replaceInYaml(page, 'user: (hidden)', `user: ${btoa('bob')}`);
+  await expectAccessible(page, 'secret-narrow');
+  await press(page, 'Review');
+  await shows(page, 'user: (hidden, changed)');
+  expect(await page.getByText(new RegExp(`opensesame|${btoa('opensesame')}`)).count()).toBe(0);
+  await press(page, 'Apply');
+  await press(page, 'Back to the editor');
+  expect((await get<Secret>(`${path}/login`)).data).toEqual({ user: btoa('bob'), password: btoa('opensesame') });
+  await press(page, 'Show values');
+  await shows(page, 'password: opensesame');
+});
+
+const widgets = `apiVersion: example.com/v1
+kind: Widget
+metadata: {name: one, namespace: lab}
+spec: {size: 1}
+---
+apiVersion: v1
+kind: List
+items:
+  - {apiVersion: v1, kind: ConfigMap, metadata: {name: Not_Valid, namespace: lab}}
+  - {apiVersion: v1, kind: Namespace, metadata: {name: lab}}
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: widgets.example.com}
+spec:
+  group: example.com
+  scope: Namespaced
+  names: {kind: Widget, plural: widgets}
+  versions:
+    - name: v1
+      served: true
+      storage: true
+      schema:
+        openAPIV3Schema:
+          type: object
+          properties:
+            spec: {type: object, required: [size], properties: {size: {type: integer}}}
+`;
+
+test('a file brings its own namespace and definition, and a partial failure says what was applied', async () => {
+  const { page } = await dashboard().open('#/editor');
+  const buffer = Buffer.from(`\ufeff${widgets.replaceAll('\n', '\r\n')}`);
+  await page.locator('input[type=file]').setInputFiles({ name: 'lab.yaml', mimeType: 'text/yaml', buffer });
+  await shows(page, 'Not applied yet');
+  await press(page, 'Review');
+  await press(page, 'Apply');
+  await shows(page, 'Applied 3 of 4 objects');
+  await shows(page, 'Widget lab/one created');
+  await expectAccessible(page, 'partial');
+  await press(page, 'Back to the editor');
+  await shows(page, /Line 9 metadata.name: Invalid value/);
+  await goTo(page, '#/editor/widgets.example.com/lab/one');
+  await shows(page, 'Widget in lab');
+  await replaceInYaml(page, 'size: 1', 'sizes: 1');
+  await shows(page, 'missing required field spec.size');
+
+  await goTo(page, '#/resources/customresourcedefinitions.apiextensions.k8s.io/-/widgets.example.com');
+  await press(page, 'Delete');
+  await shows(page, 'Deletes 1 Widget object.');
+  await goTo(page, '#/resources/namespaces/-/lab');
+  await page.getByRole('dialog').waitFor({ state: 'detached' });
+  await page.getByRole('heading', { name: /^lab/ }).waitFor();
+  await press(page, 'Delete');
+  await shows(page, 'Deletes 1 Widget object.');
+  expect(await page.getByRole('dialog').getByRole('button', { name: 'Delete' }).isDisabled()).toBe(true);
+  await page.getByRole('textbox', { name: 'Type lab to confirm' }).fill('lab');
+  await page.keyboard.press('Enter');
+  await page.waitForURL(/resources\/namespaces$/);
+  await dashboard().advance('1m');
+  await expect(get('/api/v1/namespaces/lab')).rejects.toThrow('404');
+});
+
+test('a Compose file is deployed as a stack, and a second deploy removes a service', async () => {
+  const { page, pageErrors } = await dashboard().open('#/editor', { as: 'edit' });
+  const site = 'services:\n  site:\n    image: site:$TAG\n    volumes: [uploads:/uploads]\n';
+  const volumes = 'volumes:\n  uploads:\n';
+  await setYaml(page, `${site}  cache:\n    build: .\n${volumes}`);
+  await shows(page, /Line 6 .*needs an image build/);
+  await page.getByRole('textbox', { name: 'TAG' }).fill('7');
+  await page.getByRole('textbox', { name: 'Stack name' }).fill('wiki');
+  await expectAccessible(page, 'compose');
+  await replaceInYaml(page, 'build: .', 'image: cache:1');
+  await reviewAndApply(page);
+  expect((await get<Deployment>(`${deployments}/site`)).spec.template.spec?.containers[0]?.image).toBe('site:7');
+  await press(page, 'Back to the editor');
+  await setYaml(page, site + volumes);
+  await press(page, 'Review');
+  await shows(page, 'Deployment shop/cache will be deleted');
+  await press(page, 'Apply');
+  await page.getByRole('link', { name: 'Open application site' }).waitFor();
+  await expect(get(`${deployments}/cache`)).rejects.toThrow('404');
+  expect(unexpected(pageErrors)).toEqual([]);
+});
+
+test('a drain waits for a disruption budget and can be stopped, and deleting a claim names its data', async () => {
+  const pods = '/api/v1/namespaces/shop/pods';
+  const spec = {
+    nodeName: 'node-2',
+    containers: [{ name: 'a', image: 'a:1' }],
+    volumes: [{ name: 'scratch', emptyDir: {} }],
+  };
+  await create(pods, { metadata: { name: 'solo', labels: { app: 'solo' } }, spec });
+  const budgets = '/apis/policy/v1/namespaces/shop/poddisruptionbudgets';
+  await create(budgets, {
+    metadata: { name: 'solo' },
+    spec: { minAvailable: 1, selector: { matchLabels: { app: 'solo' } } },
+  });
+  await dashboard().advance('30s');
+  const { page } = await dashboard().open('#/resources/nodes/-/node-2');
+  await press(page, 'Drain');
+  await shows(page, 'shop/solo (scratch)');
+  await shows(page, 'No controller will recreate 1 pod.');
+  await page.getByRole('textbox', { name: 'Type node-2 to confirm' }).fill('node-2');
+  await expectAccessible(page, 'drain');
+  await press(page, 'Drain');
+  await shows(page, /shop\/solo: .*disruption budget/);
+  await press(page, 'Stop draining');
+  await press(page, 'Done');
+  await get(`${pods}/solo`);
+  await press(page, 'Uncordon');
+  await page.getByRole('button', { name: 'Cordon', exact: true }).waitFor();
+  expect((await get<Node>('/api/v1/nodes/node-2')).spec.unschedulable).toBeFalsy();
+
+  await goTo(page, '#/resources/persistentvolumeclaims/shop/data-db-0');
+  await page.getByRole('heading', { name: /^data-db-0/ }).waitFor();
+  await press(page, 'Delete');
+  await shows(page, /Deletes the data of the claim data-db-0 .*reclaim policy of its volume is Delete/);
+  await shows(page, 'Used by 1 pod.');
+  await expectAccessible(page, 'delete');
+});
+
+test('an edit user runs a CronJob, and scales, restarts and rolls back a Deployment; a view user is offered nothing', async () => {
+  const template = { spec: { restartPolicy: 'Never', containers: [{ name: 'a', image: 'a:1' }] } };
+  await create('/apis/batch/v1/namespaces/shop/cronjobs', {
+    metadata: { name: 'report' },
+    spec: { schedule: '0 0 29 2 *', jobTemplate: { spec: { template } } },
+  });
+  const { page } = await dashboard().open('#/resources/cronjobs.batch/shop/report', { as: 'edit' });
+  await press(page, 'Run now');
+  await shows(page, 'Started the Job');
+  const { items } = await get<ObjectList<Job>>('/apis/batch/v1/namespaces/shop/jobs');
+  expect(items.map(({ metadata }) => metadata.ownerReferences?.[0]?.name)).toContain('report');
+  await press(page, 'Suspend');
+  await page.getByRole('button', { name: 'Resume' }).waitFor();
+
+  await goTo(page, '#/resources/deployments.apps/shop/worker?namespace=shop');
+  const confirm = async (action: string, prepare?: () => Promise<void>): Promise<Deployment['spec']> => {
+    await press(page, action);
+    await prepare?.();
+    await page.getByRole('dialog').getByRole('button', { name: action }).click();
+    await page.getByRole('dialog').waitFor({ state: 'detached' });
+    return (await get<Deployment>(`${deployments}/worker`)).spec;
+  };
+  const scaled = await confirm('Scale', () => page.getByRole('spinbutton', { name: 'Replicas' }).fill('3'));
+  expect(scaled.replicas).toBe(3);
+  expect((await confirm('Restart')).template).not.toEqual(scaled.template);
+  await dashboard().advance('1m');
+  expect((await confirm('Roll back')).template).toEqual(scaled.template);
+
+  const viewer = (await dashboard().open('#/resources/deployments.apps/shop/worker', { as: 'view' })).page;
+  await viewer.locator('.object-actions').waitFor({ state: 'attached' });
+  expect(await viewer.locator('.object-actions > *').count()).toBe(0);
+});
