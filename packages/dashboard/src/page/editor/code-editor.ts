@@ -52,6 +52,7 @@ export class CodeEditor {
       autocompletion({ icons: false, override: [(context) => complete(context, schemas)] }),
       keymap.of([...defaultKeymap, ...historyKeymap, ...searchKeymap, { key: 'F8', run: nextDiagnostic }]),
       EditorView.lineWrapping,
+      EditorView.domEventHandlers({ beforeinput: typeOverSelection }),
       EditorView.contentAttributes.of({ 'aria-label': 'YAML', tabindex: '0' }),
       EditorView.clipboardInputFilter.of((pasted) => pasted.replace(/^\ufeff/, '')),
       EditorView.updateListener.of(({ docChanged, selectionSet, state }) => {
@@ -92,6 +93,13 @@ export class CodeEditor {
     const { from, to } = doc.line(Math.min(line, doc.lines));
     return Math.min(from + column - 1, to);
   }
+}
+
+/** When Chromium replaces a selection itself, it copies the selection's style into an attribute, which the policy forbids. */
+function typeOverSelection({ data, inputType }: InputEvent, view: EditorView): boolean {
+  if (inputType !== 'insertText' || data === null || view.state.selection.main.empty) return false;
+  view.dispatch(view.state.replaceSelection(data), { userEvent: 'input.type', scrollIntoView: true });
+  return true;
 }
 
 async function complete(
