@@ -26,6 +26,8 @@ test('the graphs of the cluster have values at once, which the keyboard reads on
   await slider('CPU').press('ArrowRight');
   await expect.poll(() => slider('Memory').getAttribute('aria-valuenow'), patiently).toBe('1');
   expect(await slider('Memory').getAttribute('aria-valuetext')).toMatch(/^[\d:]{8}: Used [\d.]+ GiB, Request/);
+  await slider('CPU').press('PageUp');
+  await figure(page, 'Memory').locator('.u-cursor-x').waitFor();
   await page.getByRole('table', { name: 'Largest nodes' }).waitFor();
   await expectAccessible(page, 'cluster');
   await page.getByLabel('Range', { exact: true }).selectOption('Last 15 minutes');

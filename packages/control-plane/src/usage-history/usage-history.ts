@@ -39,6 +39,8 @@ export class UsageHistory implements Disposable {
   readonly #following: Disposable;
   #timer: Disposable | undefined;
   #steppedSlot: number;
+  /** The step in progress. */
+  #sampling: Generator<undefined> | undefined;
 
   constructor(options: UsageHistoryOptions) {
     this.#options = options;
@@ -53,18 +55,20 @@ export class UsageHistory implements Disposable {
   [Symbol.dispose](): void {
     this.#following[Symbol.dispose]();
     this.#timer?.[Symbol.dispose]();
+    this.#sampling = undefined;
   }
 
-  /** The slot of the latest step. A step that is due but has not run yet does not show as a gap. */
+  /** The slot of the latest step. A step that is due but has not finished does not show as a gap. */
   get lastSlot(): number {
     const slot = slotAt(this.#options.world.clock.wallMs());
+    if (this.#sampling !== undefined) return slot - 1;
     return slot === this.#steppedSlot + 1 ? this.#steppedSlot : slot;
   }
 
   /** Samples the whole past hour with the present objects. Only a model can report usage for a past time. */
   fillPast(): void {
     const last = this.lastSlot;
-    for (let slot = last - slotCount + 1; slot <= last; slot++) this.#sample(slot);
+    for (let slot = last - slotCount + 1; slot <= last; slot++) this.#sample(slot).forEach(() => undefined);
   }
 
   #awaitStep(): void {
@@ -75,12 +79,18 @@ export class UsageHistory implements Disposable {
       // A timer can fire slightly before its time by the wall clock.
       if (slot === this.#steppedSlot) return;
       this.#steppedSlot = slot;
-      if (this.#options.shouldSample(slot)) this.#sample(slot);
+      this.#sampling = this.#options.shouldSample(slot) ? this.#sample(slot) : undefined;
+      this.#continueStep();
     });
   }
 
-  #sample(slot: number): void {
-    this.#usage.sample(slot * stepMs);
+  #continueStep(): void {
+    if (this.#sampling?.next().done === false) this.#options.world.timers.soon(() => this.#continueStep());
+    else this.#sampling = undefined;
+  }
+
+  *#sample(slot: number): Generator<undefined> {
+    yield* this.#usage.sample(slot * stepMs);
     this.#traffic.sample(slot * stepMs);
     this.store.trim(slot);
   }

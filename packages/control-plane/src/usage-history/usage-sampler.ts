@@ -58,6 +58,8 @@ interface Sample {
 const { cpuCores, cpuRequestCores, volumeUsedBytes, volumeCapacityBytes } = columnOf;
 /** No name of an object is longer. An owner reference can have any text. */
 const nameLengthMax = 253;
+/** A batch takes a few milliseconds. */
+const podsPerBatch = 500;
 
 /** Turns the latest reports and the cached objects into one step of every pod, claim, workload, node and namespace. */
 export class UsageSampler {
@@ -77,7 +79,8 @@ export class UsageSampler {
     this.#rollouts.set(namespace, own.set(seriesKeys.workload(resource, name), atMs));
   }
 
-  sample(atMs: number): void {
+  /** Yields between batches of pods, so that the caller can serve requests. */
+  *sample(atMs: number): Generator<undefined> {
     const { cache, store } = this.#options;
     const cluster = new GroupRows(clusterGroup);
     const named = cache.of(resources.namespaces).list();
@@ -90,7 +93,10 @@ export class UsageSampler {
       counted: new Map(),
     };
     const row = emptyRow();
-    for (const pod of cache.of(resources.pods).list()) this.#samplePod(sample, pod, row.fill(Number.NaN));
+    for (const [index, pod] of [...cache.of(resources.pods).list()].entries()) {
+      if (index % podsPerBatch === podsPerBatch - 1) yield;
+      this.#samplePod(sample, pod, row.fill(Number.NaN));
+    }
     this.#restarts = sample.restarts;
     for (const [namespace, own] of this.#rollouts)
       for (const [key, beganMs] of own) {

@@ -77,6 +77,16 @@ test('a workload keeps an hour of history after its pods have gone, and counts e
   expect([...server.history.store.group('shop').keys()]).toEqual([]);
 });
 
+test('a large step is recorded in batches, and shows only when it is complete', async () => {
+  for (let index = 0; index < 1_998; index++) server.pod(`p${index}`, 'n1');
+  await server.step();
+  await expect.poll(() => latest('shop', web)).toMatchObject({ pods: 2_000 });
+  const seen: unknown[] = [];
+  server.world.timers.after(30_000, () => seen.push(latest('shop', web)['pods']));
+  await server.step();
+  expect(seen).toEqual([2_000]);
+});
+
 test('the pods of a Job count for the Job and for its CronJob', async () => {
   const namespace = 'shop';
   server.objects.put('jobs.batch', { metadata: { name: 'r-1', namespace, ...ownedBy('batch/v1', 'CronJob', 'r') } });
