@@ -47,8 +47,8 @@ test("a namespace's user sees its graphs follow scaling, with rollouts, routes a
   const { page, pageErrors } = await dashboard().open('#/metrics', { as: 'edit' });
   const highestPods = async () => Number(/highest (\d+)/.exec((await summary(page, 'Pods')) ?? '')?.[1]);
   const before = await highestPods();
-  // The start page has requested the nodes, which this user may not list.
-  const earlierErrors = pageErrors.length;
+  const denied = new Set<string>();
+  page.on('response', (response) => void (response.status() === 403 && denied.add(response.url())));
   await patchDeployment('worker', { replicas: 8 });
   await dashboard().advance('10m');
   await patchDeployment('api', { template: { metadata: { annotations: { release: '42' } } } });
@@ -59,7 +59,9 @@ test("a namespace's user sees its graphs follow scaling, with rollouts, routes a
   const worker = page.getByRole('table', { name: 'Largest workloads' }).getByRole('link', { name: 'worker' });
   expect(await worker.getAttribute('href')).toBe('#/resources/deployments.apps/shop/worker?namespace=shop');
   await expectAccessible(page, 'namespace');
-  expect(pageErrors.slice(earlierErrors)).toEqual([]);
+  // Other parts of the page request objects that this user may not list.
+  expect([...denied].filter((url) => url.includes('/berth/v1/usage'))).toEqual([]);
+  expect(pageErrors.filter((error) => !error.includes('status of 403'))).toEqual([]);
 
   const showPast = (ageMs: number) => {
     const at = new Date(dashboard().fork.world.clock.wallMs() - ageMs).toISOString();

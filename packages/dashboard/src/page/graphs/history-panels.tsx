@@ -74,8 +74,8 @@ function Panel<Response extends HistoryFrame>(props: PanelProps<Response>): Reac
   const { charts, rollouts, times } = shown;
   const markedMs = reaching === undefined ? undefined : pastMs;
   const notes = [
-    value.isSimulated ? 'These values are simulated.' : undefined,
-    pastMs === undefined ? undefined : pastText(pastMs, reaching !== undefined),
+    value.isSimulated && charts.length > 0 ? 'These values are simulated.' : undefined,
+    pastMs === undefined || charts.length === 0 ? undefined : pastText(pastMs, reaching !== undefined),
     charts.length === 0 ? empty : note,
   ].filter((text) => text !== undefined);
   return (
