@@ -45,16 +45,20 @@ test("a namespace's user sees its graphs follow scaling, with rollouts, routes a
     body: { metadata: { name: 'api' }, spec: { ingressClassName: 'berth', defaultBackend: backend } },
   });
   const { page, pageErrors } = await dashboard().open('#/metrics', { as: 'edit' });
-  const highestPods = async () => Number(/highest (\d+)/.exec((await summary(page, 'Pods')) ?? '')?.[1]);
-  const before = await highestPods();
+  const podGrowth = async (): Promise<number> => {
+    const [, lowest, highest] = /lowest (\d+), highest (\d+)/.exec((await summary(page, 'Pods')) ?? '') ?? [];
+    return Number(highest) - Number(lowest);
+  };
+  // The pod of the demo's CronJob runs at some times.
+  expect(await podGrowth()).toBeLessThanOrEqual(1);
   const denied = new Set<string>();
   page.on('response', (response) => void (response.status() === 403 && denied.add(response.url())));
-  await patchDeployment('worker', { replicas: 8 });
+  await patchDeployment('worker', { replicas: 9 });
   await dashboard().advance('10m');
   await patchDeployment('api', { template: { metadata: { annotations: { release: '42' } } } });
   await dashboard().advance('5m');
   await page.getByRole('list', { name: 'Rollouts' }).first().getByText('Rollout of shop/api').waitFor();
-  expect(await highestPods()).toBeGreaterThanOrEqual(before + 6);
+  expect(await podGrowth()).toBeGreaterThanOrEqual(6);
   expect(await summary(page, 'Requests')).toMatch(/Ingress api to api: latest [\d.]+\/s/);
   const worker = page.getByRole('table', { name: 'Largest workloads' }).getByRole('link', { name: 'worker' });
   expect(await worker.getAttribute('href')).toBe('#/resources/deployments.apps/shop/worker?namespace=shop');
