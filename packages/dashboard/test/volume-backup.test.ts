@@ -5,6 +5,8 @@ import { standbyCopy, volumeBackup } from '../src/page/model/volume-backup.ts';
 const nowMs = Date.parse('2026-03-02T12:00:00Z');
 const stored = { 'berth.dev/last-backup': 'nightly', 'berth.dev/last-backup-time': '2026-03-02T03:00:00Z' };
 const claim = (annotations: Record<string, string>, more: object = {}): PersistentVolumeClaim => ({
+  apiVersion: 'v1',
+  kind: 'PersistentVolumeClaim',
   metadata: { name: 'data', annotations },
   spec: { volumeName: 'v' },
   ...more,
