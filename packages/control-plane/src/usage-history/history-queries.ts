@@ -66,7 +66,7 @@ export class HistoryQueries {
   }
 
   /** At the step that contains `atMs`, or at the latest step. */
-  consumers(namespace: string | undefined, atMs = Number.POSITIVE_INFINITY): ConsumersResponse {
+  consumers(namespace: string | undefined, atMs: number = Number.POSITIVE_INFINITY): ConsumersResponse {
     const slot = Math.min(slotAt(atMs), this.#history.lastSlot);
     const largest = (
       found: readonly Found[],

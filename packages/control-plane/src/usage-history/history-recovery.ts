@@ -62,7 +62,7 @@ export class HistoryRecovery {
    * Asks the other servers in turn until one has all missing steps up to `toSlot`. If none has, the gap stays. With
    * `isFirst`, the server has just started and may reach nobody yet, so the next step tries again.
    */
-  async copy(toSlot: number, { isFirst = false } = {}): Promise<void> {
+  async copy(toSlot: number, { isFirst = false }: { readonly isFirst?: boolean } = {}): Promise<void> {
     const fromSlot = this.#missingFrom;
     if (fromSlot === undefined || this.#isCopying) return;
     this.#isCopying = true;

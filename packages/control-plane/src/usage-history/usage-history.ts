@@ -68,7 +68,7 @@ export class UsageHistory implements Disposable {
   /** Samples the whole past hour with the present objects. Only a model can report usage for a past time. */
   fillPast(): void {
     const last = this.lastSlot;
-    for (let slot = last - slotCount + 1; slot <= last; slot++) this.#sample(slot).forEach(() => undefined);
+    for (let slot = last - slotCount + 1; slot <= last; slot++) Array.from(this.#sample(slot));
   }
 
   #awaitStep(): void {

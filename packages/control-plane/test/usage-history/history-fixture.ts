@@ -52,7 +52,7 @@ export class Objects {
   }
 }
 
-export const ownedBy = (apiVersion: string, kind: string, name: string) => ({
+export const ownedBy = (apiVersion: string, kind: string, name: string): object => ({
   ownerReferences: [{ apiVersion, kind, name, uid: name, controller: true }],
 });
 
