@@ -2,7 +2,7 @@ import { Series, slotCount } from './series.ts';
 import { clusterGroup } from './series-keys.ts';
 
 /** For the series of all namespaces together. At the limit, `trim` evicts series. */
-export const historyBytesMax: number = 64 * 2 ** 20;
+const historyBytesMax = 64 * 2 ** 20;
 
 export interface KeyedSeries {
   readonly group: string;
