@@ -1,5 +1,5 @@
 import { Readable } from 'node:stream';
-import { type Access, badRequest, notImplemented, tooManyRequests, unauthorized } from '@berth/api';
+import { type Access, badRequest, notImplemented, parseExactJson, tooManyRequests, unauthorized } from '@berth/api';
 import { type Query, queryText, toApiError } from '@berth/registry';
 import {
   type PlanRequest,
@@ -88,9 +88,23 @@ export function exportRoutes(
       throw error instanceof ScenarioError ? badRequest(error.message) : error;
     }
   };
-  app.post('/berth/v1/plan', (request) => runPlan(request, undefined));
-  app.post<{ Params: { namespace: string } }>('/apis/berth.dev/v1/namespaces/:namespace/plans', (request) =>
-    runPlan(request, request.params.namespace),
+  app.register(async (scope) => {
+    keepLargeIntegers(scope);
+    scope.post('/berth/v1/plan', (request) => runPlan(request, undefined));
+    scope.post<{ Params: { namespace: string } }>('/apis/berth.dev/v1/namespaces/:namespace/plans', (request) =>
+      runPlan(request, request.params.namespace),
+    );
+  });
+}
+
+/** The objects of a plan may have 64-bit integers, which the default parser rounds. It still checks the text. */
+function keepLargeIntegers(scope: FastifyInstance): void {
+  const check = scope.getDefaultJsonParser('error', 'error');
+  scope.removeContentTypeParser('application/json');
+  scope.addContentTypeParser<string>('application/json', { parseAs: 'string' }, (request, text, done) =>
+    check(request, text, (error) =>
+      error === null ? done(null, parseExactJson(text.replace(/^\ufeff/, ''))) : done(error),
+    ),
   );
 }
 
