@@ -12,6 +12,8 @@ import type { ServerState } from './server-state.ts';
 /** An older report describes an earlier step, so the node has a gap. */
 const reportAgeMsMax = 30_000;
 const pageTimeoutMs = 5_000;
+/** A server that has just started or joined may not know or reach the others yet. */
+const firstCopyDelaysMs = [0, 500, 1_000, 2_000, 4_000, 4_000];
 
 /** Records usage on a real server. The history continues from the file of the last shutdown and from other servers. */
 export function openUsageHistory(
@@ -26,14 +28,18 @@ export function openUsageHistory(
   starting: AsyncDisposableStack,
 ): { readonly history: UsageHistory; readonly recovery: HistoryRecovery } {
   const { clock } = world;
-  let isClosed = false;
+  const closing = new AbortController();
+  let hasUnreachedPeer = false;
   const peerAt =
     (address: string): HistoryPeer =>
     (request) =>
       new Promise((resolve) => {
-        if (isClosed) return resolve(undefined);
+        if (closing.signal.aborted) return resolve(undefined);
         const limit = { deadline: clock.wallMs() + pageTimeoutMs };
-        clients.to(address).readUsageHistory(request, new Metadata(), limit, (_error, response) => resolve(response));
+        clients.to(address).readUsageHistory(request, new Metadata(), limit, (_error, response) => {
+          hasUnreachedPeer ||= response === undefined;
+          resolve(response);
+        });
       });
   const recovery = new HistoryRecovery({
     clock,
@@ -57,9 +63,17 @@ export function openUsageHistory(
   const loading = loadHistory(history, path).catch((error: unknown) =>
     log.warn({ error }, 'cannot read the saved usage history; graphs may have a gap'),
   );
-  void loading.then(() => recovery.copy(history.lastSlot, { isFirst: true }));
+  void loading.then(async () => {
+    for (const delayMs of firstCopyDelaysMs) {
+      await world.timers.sleep(delayMs, closing.signal).catch(() => undefined);
+      if (closing.signal.aborted) return;
+      hasUnreachedPeer = otherGateways().length === 0;
+      await recovery.copy(history.lastSlot, { isFirst: true });
+      if (!hasUnreachedPeer) return;
+    }
+  });
   starting.defer(async () => {
-    isClosed = true;
+    closing.abort();
     history[Symbol.dispose]();
     await loading;
     await saveHistory(history, path).catch((error: unknown) => log.warn({ error }, 'cannot save the usage history'));
