@@ -58,7 +58,7 @@ const config: ViteUserConfig = defineConfig({
           name: 'unit',
           include: ['packages/*/test/**/*.test.ts'],
           exclude: [...defaultExclude, ...integrationTests],
-          setupFiles: ['test/property-seed.ts', 'test/unit-guard.ts'],
+          setupFiles: ['test/fast-imports.ts', 'test/property-seed.ts', 'test/unit-guard.ts'],
         },
       },
       {
@@ -66,7 +66,7 @@ const config: ViteUserConfig = defineConfig({
           ...sharedSettings,
           name: 'integration',
           include: integrationTests,
-          setupFiles: ['test/property-seed.ts'],
+          setupFiles: ['test/fast-imports.ts', 'test/property-seed.ts'],
         },
       },
       {

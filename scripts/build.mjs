@@ -49,10 +49,11 @@ function run(command, args) {
 
 /** Maps an import of a file in the same package, or of another package, to its built path. */
 function builtName(name, directory, file) {
-  const own = /^@berth\/([a-z-]+)$/.exec(name)?.[1];
+  const [, own, part = ''] = /^@berth\/([a-z-]+)(\/[a-z-]+)?$/.exec(name) ?? [];
   if (own !== undefined) {
     const from = join(packages, directory, 'lib', dirname(file));
-    return relative(from, join(packages, own, 'lib/index.js'));
+    const source = JSON.parse(readFileSync(join(packages, own, 'package.json'), 'utf8')).exports[`.${part}`];
+    return relative(from, join(packages, own, source.replace(/^\.\/src(.*)\.ts$/, 'lib$1.js')));
   }
   const isFile = /^\.\.?\//.test(name) && existsSync(join(packages, directory, 'src', dirname(file), name));
   return isFile ? name.replace(/\.ts$/, '.js') : name;
@@ -88,7 +89,7 @@ for (const directory of ownPackages()) {
     // Types are replaced by spaces, so that lines and columns in stack traces match the source.
     const code = stripTypeScriptTypes(readFileSync(path, 'utf8')).replaceAll(
       // Generated files use double quotes.
-      /(['"])(@berth\/[a-z-]+|\.\.?\/[^'"\n]+\.ts)\1/g,
+      /(['"])(@berth\/[a-z-]+(?:\/[a-z-]+)?|\.\.?\/[^'"\n]+\.ts)\1/g,
       (_, quote, name) => `${quote}${builtName(name, directory, file)}${quote}`,
     );
     writeFileSync(join(target, file.replace(/\.ts$/, '.js')), code);
@@ -121,3 +122,5 @@ for (const [path, entry] of Object.entries(locked)) {
   });
 }
 for (const file of ['bin/node', 'LICENSE']) cpSync(join(root, pinnedNode, file), join(packages, pinnedNode, file));
+
+run(process.execPath, [join(root, 'scripts/archive-modules.mjs')]);

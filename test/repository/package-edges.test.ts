@@ -8,7 +8,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   api: [],
   raft: [],
   world: [],
-  wire: [],
+  wire: ['world'],
   scheduler: ['api'],
   proxy: ['api'],
   controllers: ['api', 'proxy'],
@@ -100,7 +100,7 @@ test.each(Object.entries(mayImport))('%s imports only what lies below it', (name
   for (const file of files.filter((each) => each.startsWith(`packages/${name}/src/`) && /\.tsx?$/.test(each))) {
     for (const target of imports(file)) {
       if (target.startsWith('@berth/')) {
-        expect(allowed, `${file} imports ${target}`).toContain(target.slice('@berth/'.length));
+        expect(allowed, `${file} imports ${target}`).toContain(target.split('/')[1]);
       }
       expect(target, `${file} reaches into another package`).not.toMatch(
         /\.\.\/(?:\.\.\/)*(?:packages|[a-z-]+\/src)\//,

@@ -27,6 +27,7 @@ import { volumeCommand } from './commands/volume-command.ts';
 import { devDirectory } from './dev/cluster-state.ts';
 import { ownContainerId } from './dev/container/container-caller.ts';
 import { defaultDevDirectory } from './installation.ts';
+import { runService } from './services.ts';
 import { processTerminal, type Terminal } from './terminal/terminal.ts';
 
 interface ClusterFlags {
@@ -39,18 +40,11 @@ const devDirectoryPath: string = resolve(process.env['BERTH_DEV_DIR'] || default
 
 /** Runs the `berth` command. Sets exit code 0 on success, or 1 with a message on stderr. */
 export async function runCommandLine(args: readonly string[]): Promise<void> {
+  if (await runService(args)) return;
   const terminal = processTerminal();
   // Exit quietly when the reader closes the pipe, as in `berth get pods | head`.
   process.stdout.on('error', (error: NodeJS.ErrnoException) => process.exit(error.code === 'EPIPE' ? 0 : 1));
   try {
-    const [role, verb] = args;
-    // `server` and `agent` parse their own flags. Their `install` subcommands are ordinary commands.
-    if (role === 'server' && verb !== 'install')
-      return await (await import('@berth/control-plane')).runServer(args.slice(1), {
-        planner: async (...request) => (await import('@berth/rehearsal')).serverPlanner(...request),
-      });
-    if (role === 'agent' && verb !== 'install')
-      return await (await import('@berth/node-agent')).runAgent(args.slice(1));
     await (await berthCommand(terminal)).parseAsync(args, { from: 'user' });
   } catch (error) {
     terminal.error(error instanceof ApiFailure ? failureLine(error) : `berth: ${errorMessage(error)}`);

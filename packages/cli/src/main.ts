@@ -4,5 +4,7 @@ import { enableCompileCache } from 'node:module';
 process.env['NODE_COMPILE_CACHE'] ??= new URL('../../../node_modules/.cache/berth', import.meta.url).pathname;
 enableCompileCache(process.env['NODE_COMPILE_CACHE']);
 
-const { runCommandLine } = await import('./command-line.ts');
-await runCommandLine(process.argv.slice(2));
+(await import('@berth/world')).speedUpImports();
+const args = process.argv.slice(2);
+const { runService } = await import('./services.ts');
+if (!(await runService(args))) await (await import('./command-line.ts')).runCommandLine(args);

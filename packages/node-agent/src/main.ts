@@ -1,8 +1,9 @@
 import { enableCompileCache } from 'node:module';
 
 enableCompileCache(new URL('../../../node_modules/.cache/berth', import.meta.url).pathname);
-const { raisePriority } = await import('@berth/world');
+const { raisePriority, speedUpImports } = await import('@berth/world');
 raisePriority();
+speedUpImports();
 const { runAgent } = await import('./run-agent.ts');
 await runAgent(process.argv.slice(2));
 // Idle connections must not keep the process alive.

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { localVolumeDriver, type PersistentVolume } from '@berth/api';
 import { FakeWorld } from '@berth/testing';
-import { csiV1 } from '@berth/wire';
+import * as csiV1 from '@berth/wire/csi';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { silentLog } from '../src/logging/log.ts';
 import { readNodeRecord, writeNodeRecord } from '../src/node-record.ts';

@@ -11,8 +11,9 @@ export {
   scheduledSnapshots,
 } from './embedded/scheduled-snapshots.ts';
 export type { ScrubReport } from './embedded/scrubber.ts';
+export { openEtcdStore } from './etcd/etcd-backend.ts';
 export type { EtcdEndpoints } from './etcd/etcd-endpoints.ts';
-export { type EtcdStoreOptions, openEtcdStore } from './etcd/etcd-store.ts';
+export type { EtcdStoreOptions } from './etcd/etcd-store.ts';
 export type { Disk, DiskFile, Level } from './host/disk.ts';
 export { type BoundedRange, boundedRange, inRange, prefixRange } from './key-range.ts';
 export type { CoreMetrics, CoreTimings } from './link/core-messages.ts';

@@ -4,8 +4,6 @@ export * as agentV1 from './generated/berth/agent/v1/agent.ts';
 export * as sectionV1 from './generated/berth/agent/v1/section.ts';
 export * as consensusV1 from './generated/berth/consensus/v1/consensus.ts';
 export * as serverV1 from './generated/berth/server/v1/server.ts';
-export * as csiV1 from './generated/csi/v1/csi.ts';
-export * as etcdV3 from './generated/etcd/v3/rpc.ts';
 export * as registrationV1 from './generated/kubelet/pluginregistration/v1/registration.ts';
 export { grpcNetwork, type RpcClientClass, type RpcNetwork, type RpcServer } from './rpc-network.ts';
 export { type ChannelEnd, type ChannelMessage, ChannelSocket, channel, drained } from './streams/channel-socket.ts';

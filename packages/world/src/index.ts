@@ -5,6 +5,7 @@ export { type CountedTimers, countedTimers } from './counted-timers.ts';
 export { EventQueue } from './event-queue.ts';
 export { jitteredDelayMs } from './jitter.ts';
 export { messageOf } from './message-of.ts';
+export { fastImportsFlag, loadAllOnDemand, onDemand, speedUpImports, workerOnDemand } from './module-loading.ts';
 export { collectProcessMetrics } from './process-metrics.ts';
 export { raisePriority } from './raise-priority.ts';
 export type { Random } from './random.ts';

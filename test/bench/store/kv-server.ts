@@ -1,6 +1,6 @@
 import { createServer, type ServerHttp2Stream } from 'node:http2';
 import type { KeyRange, Store } from '@berth/store';
-import { etcdV3 } from '@berth/wire';
+import * as etcdV3 from '@berth/wire/etcd';
 import { status } from '@grpc/grpc-js';
 import { framed, prefixBytes } from './http2-frames.ts';
 import { putsOf, txnAnswer } from './kv-messages.ts';

@@ -1,4 +1,4 @@
-import { etcdV3 } from '@berth/wire';
+import * as etcdV3 from '@berth/wire/etcd';
 import { rangeRequest, txnRequest } from './kv-messages.ts';
 import { batchOperations, fillKeys, keyNumber, type LoadOutcome, type LoadPlan } from './load-plan.ts';
 import { type Ask, Meter } from './meter.ts';

@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { etcdV3 } from '@berth/wire';
+import * as etcdV3 from '@berth/wire/etcd';
 import { credentials } from '@grpc/grpc-js';
 import { sampleValue } from './sample-value.ts';
 

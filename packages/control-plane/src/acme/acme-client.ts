@@ -2,10 +2,12 @@ import { createPrivateKey, createPublicKey } from 'node:crypto';
 import { once } from 'node:events';
 import { type IncomingHttpHeaders, type IncomingMessage, request } from 'node:http';
 import type { AcmeSettings } from '@berth/api';
-import { messageOf, type World } from '@berth/world';
-import { calculateJwkThumbprint, FlattenedSign, type JWK } from 'jose';
+import { messageOf, onDemand, type World } from '@berth/world';
+import type { JWK } from 'jose';
 import type { Outbound } from '../http/outbound-port.ts';
 import { responseText } from '../http/response-text.ts';
+
+const jose = onDemand<typeof import('jose')>(import.meta.url, 'jose');
 
 export interface AcmeClientOptions {
   readonly settings: AcmeSettings;
@@ -110,7 +112,7 @@ export class AcmeClient {
       pending.push({ ...challenge, authorization });
     }
     if (pending.length === 0) return;
-    const thumbprint = await calculateJwkThumbprint(this.#publicKey);
+    const thumbprint = await jose().calculateJwkThumbprint(this.#publicKey);
     await publish(new Map(pending.map(({ token }) => [token, `${token}.${thumbprint}`])));
     for (const { url } of pending) await this.#post(url, {});
     for (const { authorization } of pending) await this.#awaitStatus(authorization, 'valid');
@@ -136,7 +138,7 @@ export class AcmeClient {
     const identity = this.#accountUrl === undefined ? { jwk: this.#publicKey } : { kid: this.#accountUrl };
     for (let attempt = 1; ; attempt += 1) {
       if (this.#nonce === undefined) this.#accepted(await this.#send('HEAD', this.#directory.newNonce ?? url));
-      const signed = await new FlattenedSign(Buffer.from(payload === undefined ? '' : JSON.stringify(payload)))
+      const signed = await new (jose().FlattenedSign)(Buffer.from(payload === undefined ? '' : JSON.stringify(payload)))
         .setProtectedHeader({ alg: 'ES256', nonce: this.#nonce, url, ...identity })
         .sign(createPrivateKey(this.#options.accountKey));
       const reply = await this.#send('POST', url, JSON.stringify(signed));

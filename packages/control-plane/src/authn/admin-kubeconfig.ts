@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
+import { readYaml } from '@berth/api';
 import type { World } from '@berth/world';
-import { parse } from 'yaml';
 import type { CertificateAuthority } from '../pki/certificate-authority.ts';
 import { adminIdentity, type Identity, identityOf, requesterOf } from '../pki/identity.ts';
 import { printKubeconfig } from '../pki/kubeconfig.ts';
@@ -190,7 +190,7 @@ interface Kubeconfig {
 function contentsOf(text: string | undefined): Contents | undefined {
   if (text === undefined) return undefined;
   try {
-    const { clusters, users } = parse(text) as Kubeconfig;
+    const { clusters, users } = readYaml(text, { depth: 10, entries: 1_000 }, 'text')[0]?.value as Kubeconfig;
     const user = users[0]?.user;
     const certificate = decoded(user?.['client-certificate-data']);
     const privateKey = keyPairOf(decoded(user?.['client-key-data'])).privateKey;

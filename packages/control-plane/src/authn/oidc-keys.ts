@@ -1,10 +1,12 @@
 import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
-import { messageOf } from '@berth/world';
-import { createLocalJWKSet, type JSONWebKeySet } from 'jose';
+import { messageOf, onDemand } from '@berth/world';
+import type { createLocalJWKSet, JSONWebKeySet } from 'jose';
 import { responseText } from '../http/response-text.ts';
 import { connectToUrl } from '../webhooks/outgoing-tls.ts';
 import type { OidcOptions } from './oidc.ts';
+
+const jose = onDemand<typeof import('jose')>(import.meta.url, 'jose');
 
 type KeySet = ReturnType<typeof createLocalJWKSet>;
 
@@ -51,7 +53,7 @@ export class ProviderKeys {
       const { issuer, jwks_uri: address } = page as { readonly issuer?: string; readonly jwks_uri?: string };
       if (issuer !== settings.issuer)
         throw new Error(`its discovery document has the issuer ${JSON.stringify(issuer)}`);
-      this.#keys = createLocalJWKSet((await getJson(String(address), settings.ca)) as JSONWebKeySet);
+      this.#keys = jose().createLocalJWKSet((await getJson(String(address), settings.ca)) as JSONWebKeySet);
       this.#refreshAtMs = nowMs + refreshMs;
       return this.#keys;
     } catch (error) {

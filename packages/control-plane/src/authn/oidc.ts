@@ -1,9 +1,11 @@
-import { messageOf, type World } from '@berth/world';
-import { decodeJwt, errors, type JWTPayload, type JWTVerifyGetKey, type JWTVerifyOptions, jwtVerify } from 'jose';
+import { messageOf, onDemand, type World } from '@berth/world';
+import type { JWTPayload, JWTVerifyGetKey, JWTVerifyOptions } from 'jose';
 import type { Logger } from 'pino';
 import { groups } from '../pki/identity.ts';
 import type { ReviewToken, TokenVerdict } from './account-authentication.ts';
 import { ProviderKeys } from './oidc-keys.ts';
+
+const jose = onDemand<typeof import('jose')>(import.meta.url, 'jose');
 
 /** The settings of an external OpenID Connect provider. */
 export interface OidcSettings {
@@ -80,6 +82,7 @@ async function signedClaims(
   keys: JWTVerifyGetKey,
   rules: JWTVerifyOptions,
 ): Promise<JWTPayload | undefined> {
+  const { errors, jwtVerify } = jose();
   try {
     return (await jwtVerify(token, keys, rules)).payload;
   } catch (error) {
@@ -97,7 +100,7 @@ async function signedClaims(
 
 function issuerOf(token: string): string | undefined {
   try {
-    return decodeJwt(token).iss;
+    return jose().decodeJwt(token).iss;
   } catch {
     return undefined;
   }

@@ -1,9 +1,11 @@
 import { createHash } from 'node:crypto';
-import type { World } from '@berth/world';
-import { decodeProtectedHeader, type JWK, type JWTPayload, jwtVerify, SignJWT } from 'jose';
+import { onDemand, type World } from '@berth/world';
+import type { JWK, JWTPayload } from 'jose';
 import { BoundedMap } from '../loops/bounded-map.ts';
 import type { Issuer } from '../pki/x509.ts';
 import { type TokenKey, tokenKeyOf } from './token-keys.ts';
+
+const jose = onDemand<typeof import('jose')>(import.meta.url, 'jose');
 
 export interface NamedObject {
   readonly name: string;
@@ -79,7 +81,7 @@ export class ServiceAccountTokens {
     if (key === undefined) throw new Error('there is no CA to sign tokens');
     const nowSeconds = Math.floor(clock.wallMs() / 1000);
     const tokenAudiences = audiences.length === 0 ? [this.issuer] : audiences;
-    const signing = new SignJWT({ [claimsKey]: claims })
+    const signing = new (jose().SignJWT)({ [claimsKey]: claims })
       .setProtectedHeader({ alg: algorithm, kid: key.id })
       .setIssuer(this.issuer)
       .setSubject(`system:serviceaccount:${claims.namespace}:${claims.serviceaccount.name}`)
@@ -114,7 +116,7 @@ export class ServiceAccountTokens {
    */
   async isLasting(token: string): Promise<boolean> {
     if (token === '' || (await this.verify(token)) === undefined) return false;
-    return decodeProtectedHeader(token).kid === this.#present()[0]?.id;
+    return jose().decodeProtectedHeader(token).kid === this.#present()[0]?.id;
   }
 
   /** The public keys for verifying tokens (RFC 7517). */
@@ -129,11 +131,11 @@ export class ServiceAccountTokens {
 
   async #read(token: string): Promise<Known | undefined> {
     try {
-      const { kid: keyId = '' } = decodeProtectedHeader(token);
+      const { kid: keyId = '' } = jose().decodeProtectedHeader(token);
       const key = this.#present().find(({ id }) => id === keyId);
       if (key === undefined) return undefined;
       const currentDate = new Date(this.#options.world.clock.wallMs());
-      const { payload } = await jwtVerify(token, key.publicKey, {
+      const { payload } = await jose().jwtVerify(token, key.publicKey, {
         algorithms: [algorithm],
         issuer: this.issuer,
         currentDate,

@@ -1,5 +1,7 @@
 import { createPrivateKey } from 'node:crypto';
-import { stringify } from 'yaml';
+import { onDemand } from '@berth/world';
+
+const yaml = onDemand<typeof import('yaml')>(import.meta.url, 'yaml');
 
 export interface KubeconfigEntry {
   /** `https://host:port`. */
@@ -14,7 +16,7 @@ export interface KubeconfigEntry {
 /** A kubeconfig file with everything embedded, so that it works wherever it is copied. */
 export function printKubeconfig(entry: KubeconfigEntry): string {
   const context = `${entry.userName}@${entry.clusterName}`;
-  return stringify(
+  return yaml().stringify(
     {
       apiVersion: 'v1',
       kind: 'Config',

@@ -1,6 +1,5 @@
 // The only module that uses the X.509 library, which needs `reflect-metadata` to be loaded first. The library finds a
 // request's subject alternative names only by OID, but they are not used here.
-import 'reflect-metadata';
 import {
   createHash,
   createPublicKey,
@@ -9,23 +8,16 @@ import {
   type webcrypto,
 } from 'node:crypto';
 import { isIP } from 'node:net';
-import type { World } from '@berth/world';
-import {
-  AuthorityKeyIdentifierExtension,
-  BasicConstraintsExtension,
-  ExtendedKeyUsage,
-  ExtendedKeyUsageExtension,
-  type GeneralNameType,
-  type JsonName,
-  KeyUsageFlags,
-  KeyUsagesExtension,
-  Pkcs10CertificateRequest,
-  Pkcs10CertificateRequestGenerator,
-  SubjectAlternativeNameExtension,
-  SubjectKeyIdentifierExtension,
-  X509Certificate,
-  X509CertificateGenerator,
-} from '@peculiar/x509';
+import { onDemand, type World } from '@berth/world';
+import type { GeneralNameType, JsonName, Pkcs10CertificateRequest } from '@peculiar/x509';
+
+const reflectMetadata = onDemand(import.meta.url, 'reflect-metadata');
+const peculiarX509 = onDemand<typeof import('@peculiar/x509')>(import.meta.url, '@peculiar/x509');
+
+function library(): typeof import('@peculiar/x509') {
+  reflectMetadata();
+  return peculiarX509();
+}
 
 const curve = { name: 'ECDSA', namedCurve: 'P-256' } as const;
 const signature = { name: 'ECDSA', hash: 'SHA-256' } as const;
@@ -88,9 +80,10 @@ export async function createCaCertificate(
   keys: KeyPairPem,
   options: { readonly commonName: string; readonly lifetimeMs: number },
 ): Promise<string> {
+  const x509 = library();
   const publicKey = await importPublicKey(keys.publicKey);
   const now = world.clock.wallMs();
-  const certificate = await X509CertificateGenerator.createSelfSigned({
+  const certificate = await x509.X509CertificateGenerator.createSelfSigned({
     serialNumber: serialNumber(world),
     name: subject([], options.commonName),
     // Unlike a leaf, it cannot be replaced quietly when the clock of the first start turns out to have been wrong.
@@ -99,9 +92,9 @@ export async function createCaCertificate(
     signingAlgorithm: signature,
     keys: { privateKey: await importPrivateKey(keys.privateKey), publicKey },
     extensions: [
-      new BasicConstraintsExtension(true, 0, true),
-      new KeyUsagesExtension(KeyUsageFlags.keyCertSign | KeyUsageFlags.cRLSign, true),
-      await SubjectKeyIdentifierExtension.create(publicKey),
+      new x509.BasicConstraintsExtension(true, 0, true),
+      new x509.KeyUsagesExtension(x509.KeyUsageFlags.keyCertSign | x509.KeyUsageFlags.cRLSign, true),
+      await x509.SubjectKeyIdentifierExtension.create(publicKey),
     ],
   });
   return certificate.toString('pem');
@@ -114,10 +107,11 @@ export async function issueCertificate(
   publicKeyPem: string,
   profile: CertificateProfile,
 ): Promise<string> {
+  const x509 = library();
   const publicKey = profile.anyKey === true ? derOfPem(publicKeyPem) : await importPublicKey(publicKeyPem);
-  const ca = new X509Certificate(issuer.certificate);
+  const ca = new x509.X509Certificate(issuer.certificate);
   const now = world.clock.wallMs();
-  const certificate = await X509CertificateGenerator.create({
+  const certificate = await x509.X509CertificateGenerator.create({
     serialNumber: serialNumber(world),
     issuer: ca.subject,
     subject: subject(profile.organizations, profile.commonName),
@@ -127,13 +121,13 @@ export async function issueCertificate(
     publicKey,
     signingKey: await importPrivateKey(issuer.privateKey),
     extensions: [
-      new BasicConstraintsExtension(false, undefined, true),
-      new KeyUsagesExtension(KeyUsageFlags.digitalSignature, true),
-      new ExtendedKeyUsageExtension(profile.usages.map((usage) => ExtendedKeyUsage[usage])),
-      await AuthorityKeyIdentifierExtension.create(ca),
-      await SubjectKeyIdentifierExtension.create(publicKey),
+      new x509.BasicConstraintsExtension(false, undefined, true),
+      new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
+      new x509.ExtendedKeyUsageExtension(profile.usages.map((usage) => x509.ExtendedKeyUsage[usage])),
+      await x509.AuthorityKeyIdentifierExtension.create(ca),
+      await x509.SubjectKeyIdentifierExtension.create(publicKey),
       ...(profile.alternativeNames.length > 0
-        ? [new SubjectAlternativeNameExtension(profile.alternativeNames.map(generalName))]
+        ? [new x509.SubjectAlternativeNameExtension(profile.alternativeNames.map(generalName))]
         : []),
     ],
   });
@@ -142,7 +136,8 @@ export async function issueCertificate(
 
 /** Creates a PKCS #10 request. Its name is only informational, because Berth's issuers ignore it. */
 export async function createCertificateRequest(keys: KeyPairPem, commonName: string): Promise<string> {
-  const request = await Pkcs10CertificateRequestGenerator.create({
+  const x509 = library();
+  const request = await x509.Pkcs10CertificateRequestGenerator.create({
     name: subject([], commonName),
     keys: { privateKey: await importPrivateKey(keys.privateKey), publicKey: await importPublicKey(keys.publicKey) },
     signingAlgorithm: signature,
@@ -152,10 +147,11 @@ export async function createCertificateRequest(keys: KeyPairPem, commonName: str
 
 /** Creates a PKCS #10 request (DER) for host names. It has no subject, because a common name is limited to 64 bytes. */
 export async function createServerRequest(keys: KeyPairPem, hosts: readonly string[]): Promise<Buffer> {
-  const request = await Pkcs10CertificateRequestGenerator.create({
+  const x509 = library();
+  const request = await x509.Pkcs10CertificateRequestGenerator.create({
     keys: { privateKey: await importPrivateKey(keys.privateKey), publicKey: await importPublicKey(keys.publicKey) },
     signingAlgorithm: signature,
-    extensions: [new SubjectAlternativeNameExtension(hosts.map(generalName), true)],
+    extensions: [new x509.SubjectAlternativeNameExtension(hosts.map(generalName), true)],
   });
   return Buffer.from(request.rawData);
 }
@@ -233,8 +229,9 @@ function hashOfKey(key: KeyObject): string {
 
 /** PEM as text, DER as bytes. */
 function parseRequest(request: string | Uint8Array<ArrayBuffer>): Pkcs10CertificateRequest {
+  const x509 = library();
   try {
-    return new Pkcs10CertificateRequest(request);
+    return new x509.Pkcs10CertificateRequest(request);
   } catch (error) {
     const form = typeof request === 'string' ? 'PEM' : 'DER';
     throw new Error(`the certificate request must be PKCS #10 in ${form}`, { cause: error });

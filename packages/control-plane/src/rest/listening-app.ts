@@ -67,6 +67,10 @@ function limitBodyTime(request: FastifyRequest, reply: FastifyReply, timers: Tim
   if (raw.httpVersionMajor === 1) socket.once('close', stop);
 }
 
+function noSchemas(): never {
+  throw new Error('routes of the API server cannot have Fastify schemas');
+}
+
 function createApp(options: ApiServerOptions, limits: ServerLimits): FastifyInstance {
   const { tls, log, world } = options;
   const common = {
@@ -78,6 +82,8 @@ function createApp(options: ApiServerOptions, limits: ServerLimits): FastifyInst
     requestTimeout: 0,
     keepAliveTimeout: keepAliveMs,
     exposeHeadRoutes: false,
+    // No route has a schema. Without this, Fastify would load its schema compilers.
+    schemaController: { compilersFactory: { buildValidator: noSchemas, buildSerializer: noSchemas } },
     genReqId: () => world.random.uuid(),
     routerOptions: { maxParamLength: 1_000, ignoreTrailingSlash: true },
   } as const;

@@ -1,6 +1,9 @@
-import { Worker } from 'node:worker_threads';
+import type { Worker } from 'node:worker_threads';
+import { workerOnDemand } from '@berth/world';
 import type { PlacementEngine, SchedulerConfig, StepRequest, StepResult } from './placement-engine.ts';
 import type { SchedulerThreadData } from './scheduler-message.ts';
+
+const startThread = workerOnDemand(new URL('./scheduler-worker.ts', import.meta.url));
 
 /** Runs the session in a worker thread, so that a large placement never delays the API server. */
 export function workerEngine(schedulers: readonly SchedulerConfig[]): PlacementEngine {
@@ -14,7 +17,7 @@ class WorkerEngine implements PlacementEngine {
 
   constructor(schedulers: readonly SchedulerConfig[]) {
     const workerData: SchedulerThreadData = { schedulers };
-    this.#worker = new Worker(new URL('./scheduler-worker.ts', import.meta.url), { workerData, name: 'scheduler' });
+    this.#worker = startThread({ workerData, name: 'scheduler' });
     this.#worker.on('message', (answer: StepResult) => {
       this.#waiting?.resolve(answer);
       this.#waiting = undefined;

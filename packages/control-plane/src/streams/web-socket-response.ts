@@ -1,4 +1,4 @@
-import { WebSocket } from 'ws';
+import type { WebSocket } from 'ws';
 import type { StreamedResponse } from '../http/response-stream.ts';
 import type { AcceptedWebSocket } from './web-socket.ts';
 
@@ -18,7 +18,7 @@ export class WebSocketResponse implements StreamedResponse {
   }
 
   get isGone(): boolean {
-    return this.#socket.readyState !== WebSocket.OPEN;
+    return this.#socket.readyState !== this.#socket.OPEN;
   }
 
   offer(...pieces: readonly Uint8Array[]): boolean {

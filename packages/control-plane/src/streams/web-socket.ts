@@ -1,7 +1,9 @@
 import { badRequest } from '@berth/api';
-import type { Timers } from '@berth/world';
-import { type WebSocket, WebSocketServer } from 'ws';
+import { onDemand, type Timers } from '@berth/world';
+import type { WebSocket } from 'ws';
 import type { Upgrade } from '../http/upgrade.ts';
+
+const ws = onDemand<typeof import('ws')>(import.meta.url, 'ws');
 
 /** The size limit of one message. Clients send chunks of 32 KiB. */
 const messageBytesMax = 4 * 2 ** 20;
@@ -42,7 +44,7 @@ export async function acceptWebSocket(
   // Hide the header from the library, which rejects Kubernetes' subprotocol names that contain a slash.
   delete request.headers['sec-websocket-protocol'];
   const { promise, resolve, reject } = Promise.withResolvers<AcceptedWebSocket>();
-  const server = new WebSocketServer({ noServer: true, clientTracking: false, maxPayload: messageBytesMax });
+  const server = new (ws().WebSocketServer)({ noServer: true, clientTracking: false, maxPayload: messageBytesMax });
   server.on('headers', (headers) => {
     if (protocol !== '') headers.push(`Sec-WebSocket-Protocol: ${protocol}`);
   });

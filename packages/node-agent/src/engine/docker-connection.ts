@@ -1,4 +1,5 @@
-import Docker from 'dockerode';
+import type Docker from 'dockerode';
+import { Dockerode } from './docker-library.ts';
 
 /** The newest Docker API version that this code supports. Later versions may change the meaning of requests. */
 const newestVersion = '1.50';
@@ -21,9 +22,9 @@ export function connectDocker(socketPath: string, limitMs?: number): DockerConne
   // Unless `host` is given explicitly, dockerode uses DOCKER_HOST and ignores the socket.
   const options = { socketPath, host: undefined, protocol: 'http', pathPrefix: '/' } as const;
   return {
-    queries: new Docker({ ...options, timeout: limitMs ?? requestTimeoutMs }),
-    work: new Docker({ ...options, timeout: limitMs ?? operationTimeoutMs }),
-    streams: new Docker({ ...options, timeout: 0 }),
+    queries: new Dockerode({ ...options, timeout: limitMs ?? requestTimeoutMs }),
+    work: new Dockerode({ ...options, timeout: limitMs ?? operationTimeoutMs }),
+    streams: new Dockerode({ ...options, timeout: 0 }),
   };
 }
 

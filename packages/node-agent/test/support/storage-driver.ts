@@ -1,6 +1,7 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { csiV1, registrationV1 } from '@berth/wire';
+import { registrationV1 } from '@berth/wire';
+import * as csiV1 from '@berth/wire/csi';
 import { Server, ServerCredentials, status } from '@grpc/grpc-js';
 import type { DriverMount } from '../../src/volume/csi/driver-volumes.ts';
 

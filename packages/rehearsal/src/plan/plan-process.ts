@@ -3,6 +3,7 @@ import { setPriority } from 'node:os';
 import type { Access } from '@berth/api';
 import type { Planner } from '@berth/control-plane';
 import { durationText, type PlanRequest, type PlanResult, ScenarioError } from '@berth/scenario';
+import { fastImportsFlag } from '@berth/world';
 import type { ForkSource } from '../state/fork-source.ts';
 import type { FromWorker, PlanLimits, ToWorker } from './plan-messages.ts';
 
@@ -38,7 +39,7 @@ export async function runPlan(
   const limits = { ...defaultPlanLimits, ...options.limits };
   const { NODE_COMPILE_CACHE } = process.env;
   const worker = fork(new URL('./plan-worker.ts', import.meta.url), {
-    execArgv: [`--max-old-space-size=${limits.memoryMib}`, '--max-semi-space-size=16'],
+    execArgv: [`--max-old-space-size=${limits.memoryMib}`, '--max-semi-space-size=16', fastImportsFlag],
     env: { NODE_COMPILE_CACHE },
     serialization: 'advanced',
     stdio: ['ignore', 'ignore', 'pipe', 'ipc'],

@@ -1,8 +1,11 @@
 import { getCompileCacheDir } from 'node:module';
 import { dirname } from 'node:path';
 import { setFlagsFromString } from 'node:v8';
-import { Worker } from 'node:worker_threads';
+import type { Worker } from 'node:worker_threads';
+import { workerOnDemand } from '@berth/world';
 import type { CoreOptions, FromCore, ToCore } from '../link/core-messages.ts';
+
+const startThread = workerOnDemand(new URL('../consensus-worker.ts', import.meta.url));
 
 /**
  * MiB of heap and buffers before the first full garbage collection. The consensus thread has few objects and many
@@ -34,7 +37,7 @@ class WorkerLink {
   constructor(options: CoreOptions, receive: (message: FromCore) => void, failed: (reason: string) => void) {
     // Only threads that start afterwards read this flag; running threads are unaffected.
     setFlagsFromString(`--initial-old-space-size=${firstCollectionMb}`);
-    this.#worker = new Worker(new URL('../consensus-worker.ts', import.meta.url), {
+    this.#worker = startThread({
       name: 'consensus',
       workerData: options,
       env: withCompileCache(),

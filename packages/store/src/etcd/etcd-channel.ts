@@ -1,4 +1,4 @@
-import { etcdV3 } from '@berth/wire';
+import * as etcdV3 from '@berth/wire/etcd';
 import type { World } from '@berth/world';
 import { type ClientDuplexStream, Metadata } from '@grpc/grpc-js';
 import type { StoreError } from '../store-error.ts';

@@ -1,4 +1,4 @@
-import { etcdV3 } from '@berth/wire';
+import * as etcdV3 from '@berth/wire/etcd';
 import { clockResetCause } from '../mvcc/history-breaks.ts';
 import { transactionBytes } from '../mvcc/transaction.ts';
 import { revision } from '../revision.ts';

@@ -1,4 +1,4 @@
-import type { etcdV3 } from '@berth/wire';
+import type * as etcdV3 from '@berth/wire/etcd';
 import { type BoundedRange, prefixRange } from '../key-range.ts';
 import { revision } from '../revision.ts';
 import type { KeyRange, KeyValue } from '../store.ts';

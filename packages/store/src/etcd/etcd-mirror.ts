@@ -1,4 +1,4 @@
-import type { etcdV3 } from '@berth/wire';
+import type * as etcdV3 from '@berth/wire/etcd';
 import type { World } from '@berth/world';
 import type { ClientDuplexStream } from '@grpc/grpc-js';
 import { recentPage } from '../mvcc/history-page.ts';

@@ -1,4 +1,4 @@
-import { etcdV3 } from '@berth/wire';
+import * as etcdV3 from '@berth/wire/etcd';
 import { type Revision, revision } from '../revision.ts';
 import type { Compare, KeyRange, Operation, OperationResponse, TxnRequest, TxnResponse } from '../store.ts';
 import { StoreError } from '../store-error.ts';

@@ -1,6 +1,9 @@
 import type { Duplex } from 'node:stream';
-import { createWebSocketStream, type WebSocket } from 'ws';
+import { onDemand } from '@berth/world';
+import type { WebSocket } from 'ws';
 import type { ChannelEnd, ChannelMessage } from './channel-socket.ts';
+
+const ws = onDemand<typeof import('ws')>(import.meta.url, 'ws');
 
 /** The number of bytes buffered for one client before backpressure applies. */
 const waitingBytesMax = 512 * 1024;
@@ -24,7 +27,7 @@ export class ChannelWebSocket implements ChannelEnd {
       socket.once('close', (code) => resolve(code === abnormalClosure ? 'lost' : 'orderly')),
     );
     // Start listening now, so that no message is lost before the first read.
-    const stream = createWebSocketStream(socket, { readableObjectMode: true });
+    const stream = ws().createWebSocketStream(socket, { readableObjectMode: true });
     // Errors reach the reader through `messages`.
     stream.on('error', () => undefined);
     this.messages = readMessages(stream, this.#isText);

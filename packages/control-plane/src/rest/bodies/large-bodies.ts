@@ -1,9 +1,11 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { Worker } from 'node:worker_threads';
+import type { Worker } from 'node:worker_threads';
 import { badRequest } from '@berth/api';
-import type { Timers } from '@berth/world';
+import { type Timers, workerOnDemand } from '@berth/world';
 import type { BodyText, TextFormat } from '../../http/body-text.ts';
+
+const startThread = workerOnDemand(new URL('./body-worker.ts', import.meta.url));
 
 export interface BodyRequest {
   readonly id: number;
@@ -74,7 +76,7 @@ export class LargeBodies implements AsyncDisposable {
   }
 
   #start(): Worker {
-    const thread = new Worker(new URL('./body-worker.ts', import.meta.url), { name: 'bodies' });
+    const thread = startThread({ name: 'bodies' });
     thread.on('message', (reply: BodyReply) => {
       const pending = this.#waiting.get(reply.id);
       this.#waiting.delete(reply.id);

@@ -2,7 +2,7 @@ import type { Duplex } from 'node:stream';
 import { ApiError, badRequest } from '@berth/api';
 import type { Query } from '@berth/registry';
 import { SpdyConnection, type SpdyStream } from '@berth/wire';
-import { createWebSocketStream } from 'ws';
+import { onDemand } from '@berth/world';
 import type { ApiResponse } from '../../http/api-response.ts';
 import { upgradeOf } from '../../http/upgrade.ts';
 import { clientPresence } from '../../streams/client-presence.ts';
@@ -15,6 +15,8 @@ import type { ApiCall } from '../api-call.ts';
 import { podOf } from '../objects/object-handlers.ts';
 import { takeNodeStream } from '../request-shares.ts';
 import { admitConnection } from './connection-request.ts';
+
+const ws = onDemand<typeof import('ws')>(import.meta.url, 'ws');
 
 const spdyProtocol = 'portforward.k8s.io';
 /** SPDY inside of a WebSocket. */
@@ -49,7 +51,7 @@ export async function podPortForward(call: ApiCall): Promise<ApiResponse> {
   const served = [tunnelProtocol, ...(ports.length > 0 ? portChannelProtocols : [])];
   const accepted = await acceptWebSocket(upgrade, served, call.server.world.timers);
   call.reply.hijack();
-  if (accepted.protocol === tunnelProtocol) await forwardBySpdy(createWebSocketStream(accepted.socket), dial);
+  if (accepted.protocol === tunnelProtocol) await forwardBySpdy(ws().createWebSocketStream(accepted.socket), dial);
   else {
     presence.ignoreClientClose();
     await forwardByChannels(accepted, ports, dial, call.server.world.timers);

@@ -1,12 +1,15 @@
 import { type FSWatcher, watch } from 'node:fs';
 import { mkdir, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type agentV1, csiV1, registrationV1 } from '@berth/wire';
-import type { World } from '@berth/world';
+import { type agentV1, registrationV1 } from '@berth/wire';
+import type * as csiV1 from '@berth/wire/csi';
+import { onDemand, type World } from '@berth/world';
 import { messageOf } from '../../engine/engine-error.ts';
 import { undefinedIfMissing } from '../../host/atomic-file.ts';
 import type { Log } from '../../logging/log.ts';
 import { callDriver, clientAt } from './driver-call.ts';
+
+const csi = onDemand<typeof import('@berth/wire/csi')>(import.meta.url, '@berth/wire/csi');
 
 /** The retry delay for an unresponsive driver or an unreadable directory. */
 const retryMs = 1_000;
@@ -160,7 +163,7 @@ async function handshake(socket: string, own: (path: string) => string): Promise
 }
 
 async function storageDriver(name: string, socket: string): Promise<StorageDriver> {
-  const node = clientAt(csiV1.NodeClient, socket);
+  const node = clientAt(csi().NodeClient, socket);
   try {
     const { accessibleTopology, maxVolumesPerNode, nodeId } = await callDriver(node.nodeGetInfo.bind(node), {});
     const { capabilities } = await callDriver(node.nodeGetCapabilities.bind(node), {});

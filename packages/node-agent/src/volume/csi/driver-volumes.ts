@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { dirname, join } from 'node:path';
-import { csiV1 } from '@berth/wire';
+import type * as csiV1 from '@berth/wire/csi';
+import { onDemand } from '@berth/world';
 import { KeyedMutex } from '../../concurrency/keyed-mutex.ts';
 import { unfinishedSuffix, writeFileAtomically } from '../../host/atomic-file.ts';
 import { listNames, makeDirectory, readText, removeFile, removeIfEmpty } from '../files/agent-files.ts';
@@ -9,7 +10,7 @@ import type { PodDirectories } from '../pod-directories.ts';
 import { callDriver, ignoreVolumeNotFound } from './driver-call.ts';
 import type { DriverRegistry, StorageDriver } from './driver-registry.ts';
 
-const { RPC_Type: capability } = csiV1;
+const csi = onDemand<typeof import('@berth/wire/csi')>(import.meta.url, '@berth/wire/csi');
 
 type Texts = Readonly<Record<string, string>>;
 
@@ -106,7 +107,7 @@ export class DriverVolumes {
   /** Expands a mounted volume. Does nothing if the driver lacks the EXPAND_VOLUME node capability. */
   async expand(mount: DriverMount, requiredBytes: number, secrets: Texts): Promise<void> {
     const driver = this.#driver(mount.driver);
-    if (!driver.capabilities.has(capability.EXPAND_VOLUME)) return;
+    if (!driver.capabilities.has(csi().RPC_Type.EXPAND_VOLUME)) return;
     const record = await this.#recordOf(mount, driver);
     const request = {
       ...volumeOf(mount, driver, record),
@@ -119,7 +120,7 @@ export class DriverVolumes {
 
   /** Whether the driver applies `fsGroup` itself. */
   setsGroup({ driver }: DriverMount): boolean {
-    return this.#driver(driver).capabilities.has(capability.VOLUME_MOUNT_GROUP);
+    return this.#driver(driver).capabilities.has(csi().RPC_Type.VOLUME_MOUNT_GROUP);
   }
 
   /** Unpublishes a pod's volumes, and unstages those that no other pod uses. Rejects while a driver is unavailable. */
@@ -153,7 +154,7 @@ export class DriverVolumes {
       form === 'block'
         ? join(shared, 'volumeDevices/publish', `${driver}-${place}`, podUid)
         : await this.#targetOf(mount);
-    const isStaged = form !== 'inline' && capabilities.has(capability.STAGE_UNSTAGE_VOLUME);
+    const isStaged = form !== 'inline' && capabilities.has(csi().RPC_Type.STAGE_UNSTAGE_VOLUME);
     return { driver, volumeHandle, target, staging: isStaged ? join(shared, driver, place, 'globalmount') : '' };
   }
 
@@ -254,7 +255,7 @@ function volumeOf(
   { staging }: MountRecord,
 ): Pick<csiV1.NodeStageVolumeRequest, 'stagingTargetPath' | 'volumeCapability' | 'volumeId'> {
   const { accessModes, form, fsGroup, fsType, mountOptions, volumeHandle } = mount;
-  const volumeMountGroup = driver.capabilities.has(capability.VOLUME_MOUNT_GROUP) ? String(fsGroup ?? '') : '';
+  const volumeMountGroup = driver.capabilities.has(csi().RPC_Type.VOLUME_MOUNT_GROUP) ? String(fsGroup ?? '') : '';
   return {
     volumeId: volumeHandle,
     stagingTargetPath: staging,
@@ -269,9 +270,9 @@ function volumeOf(
 }
 
 function accessModeOf(modes: readonly string[], { capabilities }: StorageDriver): csiV1.AccessMode_Mode {
-  const { AccessMode_Mode: known } = csiV1;
+  const { AccessMode_Mode: known } = csi();
   if (modes.includes('ReadWriteMany')) return known.MULTI_NODE_MULTI_WRITER;
   if (modes.includes('ReadOnlyMany') && modes.length === 1) return known.MULTI_NODE_READER_ONLY;
-  if (!capabilities.has(capability.SINGLE_NODE_MULTI_WRITER)) return known.SINGLE_NODE_WRITER;
+  if (!capabilities.has(csi().RPC_Type.SINGLE_NODE_MULTI_WRITER)) return known.SINGLE_NODE_WRITER;
   return modes.includes('ReadWriteOncePod') ? known.SINGLE_NODE_SINGLE_WRITER : known.SINGLE_NODE_MULTI_WRITER;
 }

@@ -1,0 +1,24 @@
+import { messageOf, onDemand } from '@berth/world';
+
+const rehearsal = onDemand<typeof import('@berth/rehearsal')>(import.meta.url, '@berth/rehearsal');
+
+/**
+ * Runs `berth server` or `berth agent`, which parse their own flags and need none of the other commands. Returns false
+ * for any other command, which includes their `install` subcommands.
+ */
+export async function runService([role, ...args]: readonly string[]): Promise<boolean> {
+  if ((role !== 'server' && role !== 'agent') || args[0] === 'install') return false;
+  // Exit quietly when the reader closes the pipe, as in `berth server --help | head`.
+  process.stdout.on('error', (error: NodeJS.ErrnoException) => process.exit(error.code === 'EPIPE' ? 0 : 1));
+  try {
+    if (role === 'agent') await (await import('@berth/node-agent')).runAgent(args);
+    else
+      await (await import('@berth/control-plane')).runServer(args, {
+        planner: async (...request) => rehearsal().serverPlanner(...request),
+      });
+  } catch (error) {
+    process.stderr.write(`berth: ${messageOf(error)}\n`);
+    process.exitCode = 1;
+  }
+  return true;
+}

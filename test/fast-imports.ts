@@ -1,0 +1,3 @@
+import { speedUpImports } from '@berth/world';
+
+speedUpImports();
