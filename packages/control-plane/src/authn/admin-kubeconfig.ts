@@ -190,7 +190,9 @@ interface Kubeconfig {
 function contentsOf(text: string | undefined): Contents | undefined {
   if (text === undefined) return undefined;
   try {
-    const { clusters, users } = readYaml(text, { depth: 10, entries: 1_000 }, 'text')[0]?.value as Kubeconfig;
+    const [document] = readYaml(text, { depth: 10, entries: 1_000 }, 'text');
+    if (document === undefined) return undefined;
+    const { clusters, users } = document.value as Kubeconfig;
     const user = users[0]?.user;
     const certificate = decoded(user?.['client-certificate-data']);
     const privateKey = keyPairOf(decoded(user?.['client-key-data'])).privateKey;
