@@ -1,5 +1,5 @@
 import { existsSync, openSync } from 'node:fs';
-import { createRequire, type ModuleHooks } from 'node:module';
+import { createRequire } from 'node:module';
 import { getEnvironmentData, setEnvironmentData, Worker, type WorkerOptions } from 'node:worker_threads';
 import { readFromArchive, resolveDirectly } from './module-hooks.ts';
 
@@ -23,11 +23,12 @@ function openArchive(): number | undefined {
 const modules: (() => unknown)[] = [];
 const workers: URL[] = [];
 
-let directResolution: ModuleHooks | undefined;
+let resolvesDirectly = false;
 
 /** Makes all later imports of this thread faster. Call it before the program's modules are imported. */
 export function speedUpImports(): void {
-  directResolution ??= resolveDirectly(root);
+  if (!resolvesDirectly) resolveDirectly(root);
+  resolvesDirectly = true;
 }
 
 /** A flag for Node that has the effect of `speedUpImports` in a new process. */
