@@ -1,4 +1,5 @@
 // The process that runs one plan. It receives the state and the request from its parent, and has no credentials.
+import { flushCompileCache } from 'node:module';
 import { durationText, ScenarioError } from '@berth/scenario';
 import { messageOf } from '@berth/world';
 import { readSource } from '../state/fork-source.ts';
@@ -9,6 +10,8 @@ import type { FromWorker, ToWorker } from './plan-messages.ts';
 const send = (message: FromWorker): void => void process.send?.(message);
 let decide: (isAllowed: boolean) => void = () => undefined;
 
+// The parent kills this process, and Node writes the cache only on a clean exit.
+flushCompileCache();
 process.on('disconnect', () => process.exit(1));
 process.on('message', (message: ToWorker) => {
   if (message.kind === 'decision') decide(message.isAllowed);
