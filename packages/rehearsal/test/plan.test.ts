@@ -1,7 +1,7 @@
 import { resources } from '@berth/api';
 import type { PlanRun } from '@berth/scenario';
 import { beforeAll, expect, test } from 'vitest';
-import { type ForkState, openSimulatedCluster } from '../src/forks.ts';
+import { type ForkState, forkStateOf, openSimulatedCluster } from '../src/forks.ts';
 import { deployment, plan, stateOf, writesAtRest } from './forked-state.ts';
 
 /** Three zones with two nodes of 4 CPUs and one server each, and the demo application, which requests 6 CPUs. */
@@ -115,4 +115,15 @@ test('a zone that does not exist is an error that lists the zones', async () => 
   await expect(runOf({ steps: [{ lose: { zone: 'dc-9' } }] })).rejects.toThrow(
     'zone "dc-9" not found; the zones are dc-1, dc-2, dc-3',
   );
+});
+
+test('the Services of a deleted namespace are not reported as lacking endpoints', async () => {
+  expect(failuresOf(await runOf({ steps: [{ delete: 'namespace/shop' }] }))).toEqual([]);
+});
+
+test('a fork without nodes keeps the zones of the endpoints', async () => {
+  const objects = state.kvs.filter(({ key }) => key.startsWith('/registry/') && !key.startsWith('/registry/nodes/'));
+  const header = { ...state.header, withheld: { nodes: [] } };
+  const written = await writesAtRest(forkStateOf({ header, objects, deletedPods: [] }));
+  expect(written.filter((object) => object.startsWith('endpointslices'))).toEqual([]);
 });

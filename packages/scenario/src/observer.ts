@@ -29,6 +29,8 @@ export class Observer {
   /** By `namespace/name`. */
   readonly #replicaSets = new Map<string, Stored<ReplicaSet>>();
   readonly #services = new Map<string, ServiceState>();
+  /** The UIDs of the slices whose Service a step has deleted. They may still change before they are removed. */
+  readonly #removedSlices = new Set<string>();
   readonly #budgets = new Map<string, Outage>();
   readonly #quorum = new Outage();
   readonly #poweredOff = new Set<string>();
@@ -156,7 +158,7 @@ export class Observer {
   #takeSlice(slice: Stored<EndpointSlice>, exists: boolean): void {
     const { labels, name, namespace } = slice.metadata;
     const serviceName = labels?.['kubernetes.io/service-name'];
-    if (serviceName === undefined) return;
+    if (serviceName === undefined || this.#removedSlices.has(slice.metadata.uid)) return;
     const key = `${namespace}/${serviceName}`;
     const service = this.#services.get(key) ?? { slices: new Map(), outage: new Outage(), hadEndpoints: false };
     this.#services.set(key, service);
@@ -189,6 +191,7 @@ export class Observer {
       resource === 'namespaces' ? key.startsWith(`${name}/`) : resource === wanted && key === `${namespace}/${name}`;
     for (const [key, service] of this.#services) {
       if (!isRemoved('services', key)) continue;
+      for (const { metadata } of service.slices.values()) this.#removedSlices.add(metadata.uid);
       service.slices.clear();
       service.hadEndpoints = false;
       this.#updateService(service);

@@ -1,4 +1,4 @@
-import { createWriteStream, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { createWriteStream, existsSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { buffer } from 'node:stream/consumers';
@@ -27,6 +27,9 @@ export function snapshotSource(path: string, { at, schedulerConfig, withSecrets 
   if (withSecrets !== undefined)
     throw new Error('--with-secrets requires a cluster: the Secrets in a snapshot are encrypted');
   if (!existsSync(path)) throw new Error(`--snapshot: file ${path} does not exist`);
+  if (statSync(path).isDirectory()) throw new Error(`--snapshot: expected a file, but ${path} is a directory`);
+  if (schedulerConfig !== undefined && !existsSync(schedulerConfig))
+    throw new Error(`--scheduler-config: file ${schedulerConfig} does not exist`);
   const profiles = schedulerConfig === undefined ? {} : { schedulerConfig: readFileSync(schedulerConfig, 'utf8') };
   return { kind: 'snapshot', path: resolve(path), ...profiles };
 }

@@ -25,6 +25,8 @@ export async function runFork(
 ): Promise<void> {
   if (flags.name !== undefined && !/^[a-z0-9][-a-z0-9]{0,39}$/.test(flags.name))
     throw new Error(`--name: expected lowercase letters, digits and hyphens, got "${flags.name}"`);
+  if (flags.port !== undefined && flags.port > 65_535)
+    throw new Error(`--port: expected 0 to 65535, got ${flags.port}`);
   const running = await runningForks(directory);
   const numbered = Array.from({ length: running.length + 1 }, (_, index) => `fork-${index + 1}`);
   const name = flags.name ?? numbered.find((each) => !running.includes(each)) ?? '';

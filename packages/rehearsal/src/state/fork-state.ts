@@ -7,6 +7,7 @@ import {
   resourceAmount,
   resources,
   type Stored,
+  zoneLabel,
 } from '@berth/api';
 import type { ClusterExport, ExportedValue, ExportHeader } from '@berth/control-plane';
 import { type View, withCurrentConfiguration } from '@berth/controllers';
@@ -132,14 +133,20 @@ export function forkStateOf(exported: ClusterExport): ForkState {
   };
 }
 
-/** Nodes without limits, with the labels that their pods select. */
+/** Nodes without limits, with the labels that their pods select and the zones that their endpoints state. */
 function addPlaceholderNodes(values: Values, allPods: readonly Stored<Pod>[]): void {
   const byNode = Map.groupBy(allPods, ({ spec }) => spec.nodeName ?? 'placeholder');
+  const endpoints = values.list(resources.endpointSlices).flatMap((slice) => slice.endpoints ?? []);
+  const zones = new Map(
+    endpoints.flatMap(({ nodeName, zone }) => (zone === undefined ? [] : [[nodeName, zone] as const])),
+  );
   const allocatable = { cpu: '1000000', memory: '1Pi', 'ephemeral-storage': '1Pi', pods: '1000000' };
   for (const name of new Set([...byNode.keys(), 'placeholder'])) {
     const own = byNode.get(name) ?? [];
     const isLost = own.some(({ status }) => status?.reason === 'NodeLost');
     const labels = Object.fromEntries(own.flatMap(({ spec }) => Object.entries(spec.nodeSelector ?? {})));
+    const zone = zones.get(name);
+    if (zone !== undefined) labels[zoneLabel] = zone;
     const status = {
       capacity: allocatable,
       allocatable,
