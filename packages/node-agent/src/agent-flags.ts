@@ -62,6 +62,10 @@ export const agentFlags: FlagTable = {
     help: 'device for pods, such as example.com/modem=/dev/ttyUSB0; can be repeated',
   },
   'max-pods': { value: 'N', help: 'maximum number of pods (default: 110)' },
+  'spare-sandboxes': {
+    value: 'N',
+    help: 'sandboxes that are started in advance, so that pods start faster; 0 for none (default: 2)',
+  },
   'pod-max-pids': {
     value: 'N',
     help: "maximum processes and threads of a pod; 0 for no limit (default: a quarter of the kernel's limit, at least 4096)",
@@ -128,6 +132,7 @@ export function parseAgentOptions(args: readonly string[]): AgentOptions {
   if (metricsListen !== undefined) checkLoopback(metricsListen);
   // 2^22 is the largest value that the kernel accepts in `pids.max`.
   const podPidsMax = flags.integer('pod-max-pids', { min: 0, max: 2 ** 22, note: '0 for no limit' });
+  const spareSandboxes = flags.integer('spare-sandboxes', { min: 0, max: 100, note: '0 for none' });
   const kubeletPort = flags.integer('kubelet-port', { min: 0, max: 65_535, note: '0 for none' }) ?? 10_250;
   return {
     name,
@@ -145,6 +150,7 @@ export function parseAgentOptions(args: readonly string[]): AgentOptions {
     reserved: parseReserved(flags.texts('reserve')),
     devices: flags.texts('device').map(parseDevice),
     podsMax: flags.integer('max-pods') ?? 110,
+    ...(spareSandboxes === undefined ? {} : { spareSandboxes }),
     ...(podPidsMax === undefined ? {} : { podPidsMax }),
     ...(flags.has('verify-image-credentials') ? { verifiesImageCredentials: true } : {}),
     ...parseEvictionMemory(flags),

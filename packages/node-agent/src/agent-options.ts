@@ -35,6 +35,8 @@ export interface AgentOptions {
   /** Devices that pods can request. */
   readonly devices: readonly NamedDevice[];
   readonly podsMax: number;
+  /** The number of sandboxes that are started in advance. The default is 2. */
+  readonly spareSandboxes?: number;
   /** The PID limit per pod. 0 means no limit; the default is a fraction of the host's limit. */
   readonly podPidsMax?: number;
   /** Pods are evicted while less memory is available. 0 disables that; the default is 100 MiB. */

@@ -21,6 +21,7 @@ import { nodeEndpoints } from './node-endpoints.ts';
 import { describeNode } from './node-facts.ts';
 import { openMemoryGuard, shutDownNode } from './node-protection.ts';
 import { writeNodeRecord } from './node-record.ts';
+import { openPooledEngine } from './node-sandboxes.ts';
 import { openNodeUpgrades } from './node-upgrades.ts';
 import { openVolumeCopies } from './node-volume-copies.ts';
 import { openNodeWork } from './node-work.ts';
@@ -62,11 +63,23 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   stack.use(await lockDataDirectory(options.dataDir));
   const identityRef: IdentityRef = { current: await findIdentity(options, { files, world, log, signal: stop.signal }) };
   const servers = stack.use(await KnownServers.open(files, identityRef.current.servers, log));
-  const host = await openHost(options, world, log, stop.signal);
+  const plainHost = await openHost(options, world, log, stop.signal);
   const { nodeName, clusterId } = identityRef.current;
   const scope = { clusterId, nodeName };
-  const facts = await prepareNode(options, host, scope, identityRef.current);
-  const sandboxImage = await ensureSandboxImage(host.engine, host.engineInfo.architecture);
+  const facts = await prepareNode(options, plainHost, scope, identityRef.current);
+  const sandboxImage = await ensureSandboxImage(plainHost.engine, plainHost.engineInfo.architecture);
+  const instruments = agentInstruments();
+  const engine = await openPooledEngine({
+    options,
+    host: plainHost,
+    scope,
+    sandboxImage,
+    metrics: instruments,
+    world,
+    log,
+  });
+  const pool = stack.use(engine.pool);
+  const host = { ...plainHost, engine };
 
   // The session is constructed first, because the node's components send requests through it. The link starts it.
   const reports = new ReportQueue(() => session.flush());
@@ -77,7 +90,6 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     world,
     log,
   });
-  const instruments = agentInstruments();
   const [nodeIp = ''] = facts.addresses;
   const kubeletAddresses = options.kubeletPort === undefined ? [] : [{ ip: nodeIp, port: options.kubeletPort }];
   const work = stack.use(
@@ -88,6 +100,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
       scope,
       facts,
       sandboxImage,
+      hasSpareSandbox: () => pool.hasSpare,
       metrics: instruments,
       reports,
       reservedAddresses: () => [...serverAddresses(servers.list.current), ...kubeletAddresses],
@@ -103,12 +116,14 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   );
   const identityManager = stack.use(startIdentityManager(options, { identityRef, files, servers, world, log }));
   const onUnreachable = () => identityManager.discovery.begin();
-  const onRemoved = () =>
+  const onRemoved = () => {
+    void pool[Symbol.asyncDispose]();
     void files
       .saveRemoval(removalWith(options.token))
       .catch((error: unknown) =>
         log.error({ error: messageOf(error) }, 'cannot record that this node was removed from the cluster'),
       );
+  };
   const notReady = () => [
     ...work.notReady(),
     ...(session.connected ? [] : [session.rejection ?? 'no server can be reached']),
@@ -173,6 +188,8 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   const running = stack.move();
   log.info({ cluster: clusterId, nodeIp }, 'agent started');
   const dispose = async () => {
+    // First, so that a restart of the agent interrupts its session and its DNS server no longer than necessary.
+    await pool[Symbol.asyncDispose]();
     stop.abort();
     await running.disposeAsync();
   };

@@ -24,8 +24,9 @@ import { closeLoopback } from './network/node-routes.ts';
 import { SharedDirectory } from './network/shared-directory.ts';
 import { readNodeRecord } from './node-record.ts';
 import { removeOverlay } from './overlay/overlay-removal.ts';
-import { type NodeScope, scopeLabels } from './pod-model/container-identity.ts';
+import { label, type NodeScope, scopeLabels, spareRole } from './pod-model/container-identity.ts';
 import { deleteAddresses, listPoolAddresses, removePoolRules } from './pool/pool-kernel.ts';
+import { claimsDirectory } from './sandbox/sandbox-claims.ts';
 import { listNames, removeFile } from './volume/files/agent-files.ts';
 import { removeTree } from './volume/files/remove-tree.ts';
 import { MountTool } from './volume/mount-tool.ts';
@@ -92,6 +93,7 @@ export async function cleanup({ nodeName, dataDir, machinePid }: CleanupOptions)
       await removeTree(directories.own(path));
     });
   }
+  await attempt(() => removeTree(`${dataDir}/${claimsDirectory}`));
   if (failures.length > 0)
     throw new AggregateError(failures, `node ${nodeName} could not be removed completely: ${failures.join('; ')}`);
   await removeFile(`${dataDir}/node.json`);
@@ -102,7 +104,7 @@ async function removeContainers(socketPath: string, labels: Readonly<Record<stri
   const found = await engine.list(labels);
   // Sandboxes last: containers use their namespaces.
   const [sandboxes, others] = [true, false].map((wanted) =>
-    found.filter((record) => (record.labels['berth.dev/role'] === 'sandbox') === wanted),
+    found.filter((record) => ['sandbox', spareRole].includes(record.labels[label.role] ?? '') === wanted),
   );
   for (const group of [others ?? [], sandboxes ?? []]) {
     await Promise.all(group.map(({ id }) => engine.remove(id)));

@@ -37,6 +37,7 @@ export interface NodeContext {
   readonly scope: NodeScope;
   readonly facts: NodeFacts;
   readonly sandboxImage: string;
+  readonly hasSpareSandbox: () => boolean;
   readonly metrics: AgentInstruments;
   readonly world: World;
   readonly log: Log;
@@ -92,6 +93,7 @@ export function hostPodPorts(context: NodeContext, components: PodComponents): P
       engine,
       scope,
       sandboxImage,
+      hasSpare: context.hasSpareSandbox,
       directories,
       mounts,
       access: components.storage.access,

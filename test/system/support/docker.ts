@@ -53,7 +53,16 @@ export class Docker {
     return (await this.containersOf(pods)).filter((view) => view.State.Running);
   }
 
+  /** A sandbox that was started in advance is listed as a pod's sandbox once a pod has it, and not at all before. */
   async withLabels(labels: Readonly<Record<string, string>>): Promise<readonly ContainerView[]> {
+    const isSpare = ({ Config }: ContainerView): boolean => Config.Labels['berth.dev/role'] === 'spare';
+    const [own, spare] = await Promise.all([this.#list(labels), this.#list({ 'berth.dev/role': 'spare' })]);
+    const matches = ({ Config }: ContainerView): boolean =>
+      Object.entries(labels).every(([key, value]) => Config.Labels[key] === value);
+    return [...own.filter((view) => !isSpare(view)), ...spare.flatMap(withPodLabels).filter(matches)];
+  }
+
+  async #list(labels: Readonly<Record<string, string>>): Promise<readonly ContainerView[]> {
     const filters = Object.entries(labels).flatMap(([key, value]) => ['--filter', `label=${key}=${value}`]);
     const listed = await this.run('ps', '--all', '--quiet', '--no-trunc', ...filters);
     const ids = listed.split('\n').filter((id) => id !== '');
@@ -66,6 +75,17 @@ export class Docker {
     const { stdout } = await attempt('docker', [...this.#host, 'inspect', '--type', 'container', ...ids]);
     return JSON.parse(stdout) as ContainerView[];
   }
+}
+
+/** Takes the pod's labels from the name of a sandbox. Empty if no pod has it. */
+function withPodLabels(view: ContainerView): readonly ContainerView[] {
+  const [, role, pod = '', namespace = '', uid = '', attempt = ''] = view.Name.split('_');
+  if (role !== 'sandbox') return [];
+  const labels = Object.entries({ role, pod, namespace, uid, attempt }).map(([key, value]) => [
+    `berth.dev/${key}`,
+    value,
+  ]);
+  return [{ ...view, Config: { ...view.Config, Labels: { ...view.Config.Labels, ...Object.fromEntries(labels) } } }];
 }
 
 /** Container IDs and start times. They stay equal as long as no container is restarted or replaced. */

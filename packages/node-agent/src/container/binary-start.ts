@@ -1,12 +1,11 @@
 import { join } from 'node:path';
 import type { BindMount, ContainerSpec } from '../engine/container-spec.ts';
 import type { Engine } from '../engine/engine.ts';
+import { containerCommand } from '../sandbox/container-command.ts';
 import { startProgram } from '../sandbox/start-program.ts';
 import { writeInPlace } from '../volume/files/agent-files.ts';
 import type { PodDirectories } from '../volume/pod-directories.ts';
 
-/** The engine's default PATH, used if neither the pod nor the image sets one. */
-const searchPathDefault = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 const programTarget = '/dev/berth-start';
 const variablesTarget = '/dev/berth-variables';
 
@@ -34,16 +33,9 @@ export async function binaryStart(
   variables: ReadonlyMap<string, Buffer>,
   wanted: OriginalCommand,
 ): Promise<BinaryStart> {
-  const image = await engine.inspectImage(wanted.image);
-  const [name, ...rest] = [
-    ...(wanted.entrypoint ?? image?.entrypoint ?? []),
-    ...(wanted.arguments ?? image?.arguments ?? []),
-  ];
-  // There is no command. The engine reports that error.
-  if (name === undefined) return { start: {}, mounts: [] };
-  const ofImage = image?.environment?.find((text) => text.startsWith('PATH='))?.slice('PATH='.length);
-  const searchPath = wanted.searchPath ?? ofImage ?? searchPathDefault;
-  const candidates = name.includes('/') ? [name] : searchPath.split(':').map((directory) => join(directory, name));
+  const command = containerCommand(wanted, wanted.searchPath, await engine.inspectImage(wanted.image));
+  if (command === undefined) return { start: {}, mounts: [] };
+  const { name, arguments: rest, candidates } = command;
   const { architecture } = await engine.info();
   const program = await fileOf(
     directories,

@@ -27,6 +27,7 @@ import { containerPidsMax, podCgroupLimits, resourceSettings } from '../pod-spec
 import { serviceEnvironment } from '../pod-spec/service-environment.ts';
 import { expandVariables } from '../pod-spec/variable-expansion.ts';
 import { hostNetworkArguments } from '../sandbox/sandbox-program.ts';
+import { plainSandbox } from '../sandbox/sandbox-spec.ts';
 import type { VolumeTools } from '../volume/bind-mount.ts';
 import { podHostname } from '../volume/identity-files.ts';
 import { fillFromImage } from '../volume/image-files.ts';
@@ -36,6 +37,7 @@ import { blockDevices, checkDeviceVolumes, containerMounts, isAgentOwned } from 
 import { chosenRuntime } from './runtime-choice.ts';
 import { type NodeProfiles, securityProfiles } from './security-profiles.ts';
 import { securitySettings } from './security-settings.ts';
+import { fitsSpareSandbox } from './spare-sandbox-fit.ts';
 import { seedVolumes } from './volume-seeds.ts';
 
 /** Log retention per container: five files of 10 MiB, the kubelet's defaults. */
@@ -45,6 +47,8 @@ export interface ContainerSpecBuilderOptions extends VolumeTools {
   readonly engine: Engine;
   readonly scope: NodeScope;
   readonly sandboxImage: string;
+  /** Whether the engine has a sandbox that was started in advance. */
+  readonly hasSpare?: () => boolean;
   readonly config: ConfigView;
   readonly nodeMemoryBytes: number;
   /** See `EngineInfo`. */
@@ -69,39 +73,25 @@ export class ContainerSpecBuilder implements ContainerComposer {
   }
 
   async sandbox(pod: Pod, attempt: number, given: Pick<SandboxIdentity, 'devices' | 'podIp'>): Promise<ContainerSpec> {
-    const { scope, sandboxImage, clusterDomain, config, engine } = this.#options;
+    const { scope, sandboxImage, clusterDomain, config, engine, hasSpare, profiles } = this.#options;
     const hostPorts = formatHostPorts(hostPortsOf(pod));
     const runtime = await chosenRuntime(pod, config, engine);
     const identity: SandboxIdentity = { ...podOf(pod), role: 'sandbox', attempt, ...given, hostPorts, runtime };
     const { hostNetwork, hostPID, hostIPC } = pod.spec;
+    const plain = plainSandbox(sandboxImage);
+    const mayUseSpare = hasSpare?.() === true && runtime === '' && (await fitsSpareSandbox(pod, engine, profiles));
     return {
+      ...plain,
       name: containerName(identity),
-      image: sandboxImage,
       labels: identityLabels(scope, identity),
-      ...(hostNetwork === true ? { arguments: hostNetworkArguments } : { hostname: podHostname(pod, clusterDomain()) }),
-      environment: [],
-      // The sandbox program unshares the host's network namespace itself. See sandbox-program.ts.
-      network: { kind: 'host' },
+      ...(hostNetwork === true
+        ? { arguments: hostNetworkArguments, security: { ...plain.security, addCapabilities: [] } }
+        : { hostname: podHostname(pod, clusterDomain()) }),
       ...this.#group(pod),
-      ipc: hostIPC === true ? { kind: 'host' } : { kind: 'shareable' },
-      pid: hostPID === true ? { kind: 'host' } : { kind: 'own' },
-      mounts: [],
-      security: {
-        user: '',
-        supplementalGroups: [],
-        privileged: false,
-        addCapabilities: hostNetwork === true ? [] : ['SYS_ADMIN'],
-        dropCapabilities: ['ALL'],
-        readOnlyRoot: true,
-        noNewPrivileges: true,
-        seccomp: 'default',
-        appArmor: 'default',
-        seLinux: [],
-      },
-      resources: { cpuShares: 2, cpuQuotaMicros: 0, memoryBytes: 0, oomScoreAdjust: 0 },
-      terminal: { tty: false, stdin: false, stdinOnce: false },
+      ...(hostIPC === true ? { ipc: { kind: 'host' } } : {}),
+      ...(hostPID === true ? { pid: { kind: 'host' } } : {}),
       sysctls: ipcSysctls(pod),
-      log: { kind: 'none' },
+      ...(mayUseSpare ? { mayUseSpare } : {}),
     };
   }
 

@@ -12,6 +12,8 @@ export interface ContainerSpec {
   readonly workingDir?: string;
   /** Only a container with its own namespaces can set a hostname. */
   readonly hostname?: string;
+  /** For a sandbox: the engine may use one that it has started in advance. */
+  readonly mayUseSpare?: true;
   /** The network namespace to join: the host's or another container's. */
   readonly network: NamespaceChoice;
   readonly ipc: NamespaceChoice | { readonly kind: 'shareable' };

@@ -40,6 +40,8 @@ export interface DockerEngineOptions {
   readonly filePrefix?: string;
   /** The request timeout. Defaults to one minute for queries and five minutes for slow operations. */
   readonly requestTimeoutMs?: number;
+  /** Lets several instances share one connection. */
+  readonly connection?: DockerConnection;
   readonly world: World;
 }
 
@@ -54,7 +56,7 @@ export class DockerEngine implements Engine {
   #rootDirectory: string | undefined;
 
   constructor(options: DockerEngineOptions) {
-    this.#docker = connectDocker(options.socketPath, options.requestTimeoutMs);
+    this.#docker = options.connection ?? connectDocker(options.socketPath, options.requestTimeoutMs);
     this.#world = options.world;
     this.#filePrefix = options.filePrefix ?? '';
     this.#imageFiles = new DockerImageFiles(this.#docker, options.world);
@@ -128,6 +130,11 @@ export class DockerEngine implements Engine {
       }
       throw new EngineError('start-failed', error.message, { cause: thrown });
     }
+  }
+
+  /** Rejects with `conflict` if the name is taken. */
+  async rename(containerId: string, name: string): Promise<void> {
+    await this.#call('renaming a container', () => this.#docker.work.getContainer(containerId).rename({ name }));
   }
 
   async resize(containerId: string, limits: ContainerLimits): Promise<void> {

@@ -19,6 +19,7 @@ export interface AgentInstruments extends TrafficInstruments {
   readonly podStartSeconds: Histogram;
   /** The same times under the kubelet's name. */
   readonly kubeletPodStartSeconds: Histogram;
+  readonly spareSandboxRequests: Counter<'result'>;
   readonly containerRestarts: Counter;
   readonly probes: Counter<'kind' | 'outcome'>;
   readonly networkVersion: Gauge;
@@ -73,6 +74,12 @@ export function agentInstruments(): AgentInstruments {
       name: 'kubelet_pod_start_duration_seconds',
       help: 'Time from the assignment of a pod to this node until it runs.',
       buckets: [0.5, 1, 2, 3, 4, 5, 6, 8, 10, 20, 30, 45, 60, 120, 180, 240, 300, 600, 1200, 1800, 3600],
+      registers,
+    }),
+    spareSandboxRequests: new Counter({
+      name: 'berth_agent_spare_sandbox_requests_total',
+      help: 'Sandboxes that pods needed, by result: hit (a spare one was used), miss (there was none) or unsuitable (the pod cannot use one).',
+      labelNames: ['result'],
       registers,
     }),
     logGaps: new Counter({

@@ -18,7 +18,11 @@ export const label = {
   hostPorts: 'berth.dev/host-ports',
   runtime: 'berth.dev/runtime',
   devices: 'berth.dev/devices',
+  hostname: 'berth.dev/hostname',
 } as const;
+
+/** The role of a sandbox that was started in advance. It keeps this label when a pod gets it. */
+export const spareRole = 'spare';
 
 /** `debug`: added while the pod ran (`kubectl debug`). */
 export type ContainerRole = 'sandbox' | 'init' | 'container' | 'debug';

@@ -56,7 +56,8 @@ test(`despite external interference with its containers, each pod converges, and
   onTestFailed(() => {
     process.stderr.write(`what was done, in order:\n${history.join('\n')}\n`);
   });
-  const ofNode = () => engine.list({ 'berth.dev/node': node.name });
+  const ofNode = async () =>
+    (await engine.list({ 'berth.dev/node': node.name })).filter(({ name }) => !name.startsWith('berth_spare_'));
   for (let step = 0; step < steps; step += 1) {
     const all = (await ofNode()).toSorted((a, b) => (a.name < b.name ? -1 : 1));
     const [what = '', disrupt] = Object.entries(disruptions)[draw(Object.keys(disruptions).length)] ?? [];
@@ -72,7 +73,7 @@ test(`despite external interference with its containers, each pod converges, and
   }
   const running = async () => {
     const found = (await ofNode()).filter(({ state }) => state.kind === 'running');
-    return found.map(({ labels }) => `${labels['berth.dev/pod']}/${labels['berth.dev/container'] ?? 'sandbox'}`).sort();
+    return found.map(({ name }) => name.replace(/^berth_([^_]+)_([^_]+)_.*/, '$2/$1')).sort();
   };
   const wanted = pods.flatMap(({ metadata }) => ['sandbox', 'side', 'web'].map((name) => `${metadata.name}/${name}`));
   const isReady = ({ metadata }: Pod) =>

@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { cleanup } from '../../src/cleanup.ts';
 import { bridgeName } from '../../src/network/interface-names.ts';
-import { EngineNode, engine, machine, testImage, untilTerminated } from '../support/engine-node.ts';
+import { EngineNode, engine, machine, sandboxesOf, testImage, untilTerminated } from '../support/engine-node.ts';
 
 let node: EngineNode;
 
@@ -42,6 +42,7 @@ test('containers of a pod share network, IPC and hostname, and nothing else', as
   expect(web).not.toContain('/sandbox');
   await node.delete(pod);
   expect(await engine.list({ 'berth.dev/uid': pod.metadata.uid ?? '' })).toEqual([]);
+  expect(await sandboxesOf(pod.metadata.uid ?? '')).toEqual([]);
 });
 
 test('a pod with hostNetwork and hostPID sees the host', async () => {
@@ -123,7 +124,7 @@ test('a killed or removed container is restarted promptly', async () => {
 test('a killed sandbox is replaced together with its containers', async () => {
   const pod = await node.run(node.pod('boxed', { command: untilTerminated() }));
   const before = node.server.statusOf('boxed')?.podIP;
-  const [sandbox] = await engine.list({ 'berth.dev/uid': pod.metadata.uid ?? '', 'berth.dev/role': 'sandbox' });
+  const [sandbox] = await sandboxesOf(pod.metadata.uid ?? '');
   await engine.signal(sandbox?.id ?? '', 'SIGKILL');
   await node.server.until('all runs again', () => restarts('boxed') === 1 && isReady('boxed'));
   expect(node.server.statusOf('boxed')?.podIP).not.toBe(before);

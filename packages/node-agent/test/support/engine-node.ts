@@ -8,6 +8,7 @@ import { pack } from 'tar-stream';
 import { type Agent, startAgent } from '../../src/agent.ts';
 import type { AgentOptions } from '../../src/agent-options.ts';
 import { cleanup } from '../../src/cleanup.ts';
+import type { ContainerRecord } from '../../src/engine/container-record.ts';
 import { DockerEngine } from '../../src/engine/docker-engine.ts';
 import { IdentityFiles } from '../../src/identity/node-identity.ts';
 import { claimNetworkBlock, type NetworkBlock } from './network-block.ts';
@@ -50,6 +51,13 @@ const applets = [
 ];
 
 export const engine: DockerEngine = new DockerEngine({ socketPath: engineSocket, world: realWorld });
+
+/** The sandboxes of a pod. One that was started in advance has the pod's UID only in its name. */
+export async function sandboxesOf(uid: string): Promise<readonly ContainerRecord[]> {
+  const own = await engine.list({ 'berth.dev/uid': uid, 'berth.dev/role': 'sandbox' });
+  const spare = await engine.list({ 'berth.dev/role': 'spare' });
+  return [...own, ...spare.filter(({ name }) => name.includes(`_${uid}_`))];
+}
 
 /** The tests need a real engine. Without one they must fail instead of being skipped. */
 async function ensureTestImage(): Promise<void> {
@@ -131,8 +139,8 @@ export class EngineNode implements AsyncDisposable {
     return this.#agent;
   }
 
-  async boot(): Promise<void> {
-    this.#agent = await startAgent(this.options());
+  async boot(overrides: Partial<AgentOptions> = {}): Promise<void> {
+    this.#agent = await startAgent({ ...this.options(), ...overrides });
     await this.server.until('the agent has a session', () => this.server.sessions.length > 0);
   }
 

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { engine } from './engine-node.ts';
+import { sandboxesOf } from './engine-node.ts';
 
 /** Answers `hostname client-address` over HTTP at port 8080. */
 export const whoServer: readonly string[] = [
@@ -32,7 +32,7 @@ export async function runInNetwork(uid: string | undefined, script: string): Pro
 }
 
 async function sandboxPid(uid: string): Promise<number> {
-  const found = await engine.list({ 'berth.dev/uid': uid, 'berth.dev/role': 'sandbox' });
+  const found = await sandboxesOf(uid);
   const running = found.find(({ state }) => state.kind === 'running');
   if (running?.state.kind !== 'running') throw new Error(`pod ${uid} has no running sandbox`);
   return running.state.pid;

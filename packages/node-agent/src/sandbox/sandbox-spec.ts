@@ -1,0 +1,30 @@
+import type { ContainerSpec } from '../engine/container-spec.ts';
+
+/** The settings of the sandbox of a pod that asks for nothing special. */
+export function plainSandbox(image: string): Omit<ContainerSpec, 'name' | 'labels'> {
+  return {
+    image,
+    environment: [],
+    // The sandbox program unshares the host's network namespace itself. See sandbox-program.ts.
+    network: { kind: 'host' },
+    ipc: { kind: 'shareable' },
+    pid: { kind: 'own' },
+    mounts: [],
+    security: {
+      user: '',
+      supplementalGroups: [],
+      privileged: false,
+      addCapabilities: ['SYS_ADMIN'],
+      dropCapabilities: ['ALL'],
+      readOnlyRoot: true,
+      noNewPrivileges: true,
+      seccomp: 'default',
+      appArmor: 'default',
+      seLinux: [],
+    },
+    resources: { cpuShares: 2, cpuQuotaMicros: 0, memoryBytes: 0, oomScoreAdjust: 0 },
+    terminal: { tty: false, stdin: false, stdinOnce: false },
+    sysctls: {},
+    log: { kind: 'none' },
+  };
+}
