@@ -82,7 +82,7 @@ test.each([
   ['root', {}],
   ['restricted', { securityContext: restricted }],
 ])('a %s program starts in a spare sandbox exactly as in its own', async (name, settings) => {
-  const script = `hostname; cat /etc/hostname; echo $$; cat /proc/1/cmdline /proc/1/environ; ls /proc/1/fd
+  const script = `hostname; cat /etc/hostname; echo $$$$; cat /proc/1/cmdline /proc/1/environ; ls /proc/1/fd
     grep -E '^(Uid|Gid|Groups|Sig(Blk|Ign)|Cap|NoNewPrivs|Seccomp|Umask)' /proc/1/status; exit 3`;
   const container = { command: ['sh', '-c'], args: [script.replace('grep', 'busybox grep'), '', 'a b'], ...settings };
   await awaitSpares(1);
