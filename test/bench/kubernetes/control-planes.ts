@@ -12,6 +12,8 @@ import { LoadClient } from './load-client.ts';
 /** A running control plane without nodes. */
 export interface ControlPlane extends AsyncDisposable {
   readonly name: string;
+  /** Holds its data and its kubeconfig. */
+  readonly directory: string;
   connect(): LoadClient;
   /** The CPU time of all its processes so far. */
   cpuMs(): number;
@@ -23,7 +25,7 @@ const clockTickMs = 10;
 const startTimeoutMs = 300_000;
 
 /** The processes and the data directory of one control plane. */
-class Processes implements AsyncDisposable {
+export class Processes implements AsyncDisposable {
   readonly directory: string = mkdtempSync(join(tmpdir(), 'berth-bench-'));
   readonly #children: ChildProcess[] = [];
 
@@ -61,6 +63,7 @@ class Processes implements AsyncDisposable {
     };
     return {
       name,
+      directory: this.directory,
       connect,
       cpuMs: () => sum('stat', cpuTicks) * clockTickMs,
       memoryMb: () => sum('smaps_rollup', (text) => Number(/^Pss: +(\d+)/m.exec(text)?.[1])) / 1024,
@@ -76,7 +79,7 @@ class Processes implements AsyncDisposable {
 }
 
 /** Starts one server from a checkout. */
-export async function startBerth(name: string, checkout: string): Promise<ControlPlane> {
+export async function startBerth(name: string, checkout: string, podCidr = '10.128.0.0/12'): Promise<ControlPlane> {
   await using starting = new AsyncDisposableStack();
   const processes = starting.use(new Processes());
   const [api, gateway, peer] = (await freePorts(3)).map((port) => `127.0.0.1:${port}`) as [string, string, string];
@@ -87,7 +90,7 @@ export async function startBerth(name: string, checkout: string): Promise<Contro
     listen: api,
     'gateway-listen': gateway,
     'peer-listen': peer,
-    'pod-cidr': '10.128.0.0/12',
+    'pod-cidr': podCidr,
     // The benchmark's nodes have no agents.
     'new-leader-grace': '24h',
   });

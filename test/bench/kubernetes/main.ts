@@ -3,13 +3,16 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { type ControlPlane, startBerth, startKubernetes } from './control-planes.ts';
+import { measureRealPods } from './real-pods.ts';
 import { type LoadSize, type Report, Workloads } from './workloads.ts';
 
-const usage = `npm run bench -- [--kubernetes DIR] [--baseline CHECKOUT] [--parts rest,life,api] [--rounds 1]
+const usage = `npm run bench -- [--kubernetes DIR] [--baseline CHECKOUT] [--parts rest,life,api,node] [--rounds 1]
                  [--pods 3000] [--nodes 100] [--replicas 100] [--services 0] [--rest 30]
 
 Puts the same load on each control plane in turn, and prints a table of CPU times and ratios.
   --kubernetes  a directory with etcd, kube-apiserver, kube-controller-manager and kube-scheduler
+  --parts       node runs real pods, and is not in the default. It needs root, Docker and /bin/busybox (static),
+                and for Kubernetes also kubelet in DIR, containerd, and the CNI plugins in /usr/lib/cni
   --baseline    another checkout of Berth
   --rest        seconds to wait, and then to measure, for the figures at rest
 --pods must be a multiple of --replicas.
@@ -53,7 +56,7 @@ function table(berth: ControlPlane, others: readonly ControlPlane[]): string {
   const body = [...rows].map(([row, cells]) => {
     const own = median(cells.get(berth));
     const values = [own, ...others.map((other) => median(cells.get(other))).flatMap((value) => [value, value / own])];
-    return [row, ...values.map((value) => Number(value.toPrecision(3)))];
+    return [row, ...values.map((value) => (Number.isNaN(value) ? '' : Number(value.toPrecision(3))))];
   });
   return [head, head.map(() => '---'), ...body].map((cells) => `| ${cells.join(' | ')} |\n`).join('');
 }
@@ -66,7 +69,7 @@ async function main(): Promise<number> {
   const isValid =
     numbers.every((number) => Number.isInteger(number) && number >= 0) &&
     pods % replicas === 0 &&
-    parts.every((part) => ['rest', 'life', 'api'].includes(part));
+    parts.every((part) => ['rest', 'life', 'api', 'node'].includes(part));
   if (flags.help || !isValid) {
     process.stderr.write(usage);
     return flags.help ? 0 : 2;
@@ -86,6 +89,11 @@ async function main(): Promise<number> {
         using workloads = new Workloads(controlPlane, size, reportOf(controlPlane));
         await workloads.run(part);
       }
+  if (parts.includes('node')) {
+    const kubernetes = others.find(({ name }) => name === 'Kubernetes');
+    const peer = kubernetes && { controlPlane: kubernetes, programs: flags.kubernetes, report: reportOf(kubernetes) };
+    await measureRealPods(Number(flags.rounds), reportOf(berth), peer);
+  }
   const machine = `${availableParallelism()} x ${cpus()[0]?.model}, Node ${process.versions.node}`;
   process.stdout.write(`${table(berth, others)}\n${machine}, load ${load.toFixed(1)} at the start\n`);
   return 0;

@@ -26,7 +26,7 @@ async function inParallel(count: number, width: number, work: (at: number) => Pr
   await Promise.all(Array.from({ length: width }, worker));
 }
 
-async function until(holds: () => boolean | Promise<boolean>, everyMs = 10): Promise<void> {
+export async function until(holds: () => boolean | Promise<boolean>, everyMs = 10): Promise<void> {
   for (const endMs = performance.now() + timeoutMs; !(await holds()); await sleep(everyMs))
     if (performance.now() > endMs) throw new Error(`timed out waiting for ${holds}`);
 }
