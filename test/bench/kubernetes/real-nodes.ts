@@ -45,7 +45,7 @@ export async function startAgent(
     'kubelet-dir': join(dataDir, 'kubelet'),
     'kubelet-port': 0,
     server: loadKubeconfig(kubeconfig).server,
-    token: await run(berth, 'token', 'create', '--role', 'agent', '--kubeconfig', kubeconfig),
+    token: await run('env', `KUBECONFIG=${kubeconfig}`, berth, 'token', 'create', '--role', 'agent'),
     ...(node.spareSandboxes === undefined ? {} : { 'spare-sandboxes': node.spareSandboxes }),
   });
   return stack.move();
