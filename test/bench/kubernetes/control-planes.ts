@@ -4,24 +4,22 @@ import { once } from 'node:events';
 import { mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
 import { freePorts } from '@berth/testing';
 import { loadKubeconfig } from '../../../packages/cli/src/client/kubeconfig.ts';
 import { LoadClient } from './load-client.ts';
+import { type Usage, usageOf } from './process-usage.ts';
+import { pause } from './waiting.ts';
 
 /** A running control plane without nodes. */
-export interface ControlPlane extends AsyncDisposable {
+export interface ControlPlane extends Usage, AsyncDisposable {
   readonly name: string;
   /** Holds its data and its kubeconfig. */
   readonly directory: string;
   connect(): LoadClient;
-  /** The CPU time of all its processes so far. */
-  cpuMs(): number;
-  /** The proportional set size of all its processes. */
-  memoryMb(): number;
 }
 
-const clockTickMs = 10;
+export const ownCheckout: string = fileURLToPath(new URL('../../..', import.meta.url));
 const startTimeoutMs = 300_000;
 
 /** The processes and the data directory of one control plane. */
@@ -38,7 +36,7 @@ export class Processes implements AsyncDisposable {
 
   /** Waits until the path exists. */
   async awaitPath(connect: () => LoadClient, path: string): Promise<void> {
-    for (const endMs = performance.now() + startTimeoutMs; performance.now() < endMs; await sleep(200)) {
+    for (const endMs = performance.now() + startTimeoutMs; performance.now() < endMs; await pause(200)) {
       if (this.#children.some(({ exitCode }) => exitCode !== null)) break;
       try {
         using client = connect();
@@ -55,18 +53,11 @@ export class Processes implements AsyncDisposable {
 
   async whenReady(name: string, connect: () => LoadClient): Promise<ControlPlane> {
     await this.awaitPath(connect, '/api/v1/namespaces/default/serviceaccounts/default');
-    const sum = (file: string, read: (text: string) => number): number =>
-      this.#children.reduce((total, { pid }) => total + read(readFileSync(`/proc/${pid}/${file}`, 'utf8')), 0);
-    const cpuTicks = (stat: string): number => {
-      const fields = stat.slice(stat.lastIndexOf(') ') + 2).split(' ');
-      return Number(fields[11]) + Number(fields[12]);
-    };
     return {
       name,
       directory: this.directory,
       connect,
-      cpuMs: () => sum('stat', cpuTicks) * clockTickMs,
-      memoryMb: () => sum('smaps_rollup', (text) => Number(/^Pss: +(\d+)/m.exec(text)?.[1])) / 1024,
+      ...usageOf(this.#children.map(({ pid }) => pid)),
       [Symbol.asyncDispose]: () => this[Symbol.asyncDispose](),
     };
   }

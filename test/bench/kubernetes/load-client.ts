@@ -2,8 +2,8 @@ import type { IncomingMessage } from 'node:http';
 import { Agent, request } from 'node:https';
 import { createInterface } from 'node:readline';
 import { buffer } from 'node:stream/consumers';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApiObject } from '@berth/api';
+import { pause, throwIfInterrupted } from './waiting.ts';
 
 export const mergePatch = 'application/merge-patch+json';
 export const strategicPatch = 'application/strategic-merge-patch+json';
@@ -53,7 +53,8 @@ export class LoadClient implements Disposable {
 
   /** Repeats a request that the server has throttled. */
   async send(method: string, path: string, body?: object, type?: string): Promise<Buffer> {
-    for (; ; await sleep(100)) {
+    for (; ; await pause(100)) {
+      throwIfInterrupted();
       const response = await this.open(method, path, body, type);
       const [code, bytes] = [response.statusCode ?? 0, await buffer(response)];
       if (code < 300) return bytes;

@@ -1,21 +1,30 @@
 import { availableParallelism, cpus, loadavg } from 'node:os';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
-import { parseArgs } from 'node:util';
-import { type ControlPlane, startBerth, startKubernetes } from './control-planes.ts';
+import { inspect, parseArgs } from 'node:util';
+import { measureOverload, measureServices, serviceCounts, withLocalCluster } from './berth-alone.ts';
+import { type ControlPlane, ownCheckout, startBerth, startKubernetes } from './control-planes.ts';
+import type { Usage } from './process-usage.ts';
 import { measureRealPods } from './real-pods.ts';
+import { interrupt, pause, throwIfInterrupted } from './waiting.ts';
 import { type LoadSize, type Report, Workloads } from './workloads.ts';
 
-const usage = `npm run bench -- [--kubernetes DIR] [--baseline CHECKOUT] [--parts rest,life,api,node] [--rounds 1]
-                 [--pods 3000] [--nodes 100] [--replicas 100] [--services 0] [--rest 30]
+const allParts = ['rest', 'life', 'api', 'node', 'services', 'overload', 'cluster'];
+const usage = `npm run bench -- [--kubernetes DIR] [--baseline CHECKOUT] [--parts rest,life,api] [--rounds 1]
+                 [--pods 3000] [--nodes 100] [--replicas 100] [--services 0] [--rest 30] [--overload-pods 30000]
 
 Puts the same load on each control plane in turn, and prints a table of CPU times and ratios.
   --kubernetes  a directory with etcd, kube-apiserver, kube-controller-manager and kube-scheduler
-  --parts       node runs real pods, and is not in the default. It needs root, Docker and /bin/busybox (static),
-                and for Kubernetes also kubelet in DIR, containerd, and the CNI plugins in /usr/lib/cni
+  --parts       all, or some of these:
+                  rest      CPU and memory of an empty control plane
+                  life      CPU per pod, from its creation to its deletion
+                  api       CPU per request and per watched change
+                  node      the time until real pods run. It needs root, Docker and /bin/busybox (static), and for
+                            Kubernetes also kubelet in DIR, containerd, and the CNI plugins in /usr/lib/cni
+                  services  Berth's CPU per pod with 1000 Services and with 100. --pods must be a multiple of 1000
+                  overload  a client's writes while Berth creates --overload-pods pods
+                  cluster   CPU and memory of the idle cluster of \`npm run up\`. No other local cluster may run
   --baseline    another checkout of Berth
   --rest        seconds to wait, and then to measure, for the figures at rest
---pods must be a multiple of --replicas.
+--pods and --overload-pods must be multiples of --replicas.
 `;
 
 const text = (value: string) => ({ type: 'string', default: value }) as const;
@@ -23,6 +32,7 @@ const { values: flags } = parseArgs({
   options: {
     ...{ kubernetes: text(''), baseline: text(''), parts: text('rest,life,api'), rounds: text('1'), rest: text('30') },
     ...{ pods: text('3000'), nodes: text('100'), replicas: text('100'), services: text('0') },
+    'overload-pods': text('30000'),
     help: { type: 'boolean', default: false },
   },
 });
@@ -38,12 +48,13 @@ function reportOf(controlPlane: ControlPlane): Report {
   };
 }
 
-async function measureRest(controlPlane: ControlPlane, restMs: number): Promise<void> {
-  await sleep(restMs);
-  const beforeMs = controlPlane.cpuMs();
-  await sleep(restMs);
-  reportOf(controlPlane)('at rest, % of a core', (100 * (controlPlane.cpuMs() - beforeMs)) / restMs);
-  reportOf(controlPlane)('at rest, MB', controlPlane.memoryMb());
+async function measureRest(row: string, processes: Usage, report: Report): Promise<void> {
+  const restMs = Number(flags.rest) * 1000;
+  await pause(restMs);
+  const [beforeMs, beginMs] = [processes.cpuMs(), performance.now()];
+  await pause(restMs);
+  report(`${row}, % of a core`, (100 * (processes.cpuMs() - beforeMs)) / (performance.now() - beginMs));
+  report(`${row}, MB`, processes.memoryMb());
 }
 
 function median(values: readonly number[] = []): number {
@@ -62,14 +73,17 @@ function table(berth: ControlPlane, others: readonly ControlPlane[]): string {
 }
 
 async function main(): Promise<number> {
-  const parts = flags.parts.split(',');
+  const parts = flags.parts === 'all' ? allParts : flags.parts.split(',');
+  const overloadPods = Number(flags['overload-pods']);
   const [pods, nodes, replicas] = [Number(flags.pods), Number(flags.nodes), Number(flags.replicas)];
   const size: LoadSize = { pods, nodes, replicas, services: Number(flags.services) };
-  const numbers = [...Object.values(size), Number(flags.rounds), Number(flags.rest)];
+  const numbers = [...Object.values(size), overloadPods, Number(flags.rounds), Number(flags.rest)];
   const isValid =
     numbers.every((number) => Number.isInteger(number) && number >= 0) &&
     pods % replicas === 0 &&
-    parts.every((part) => ['rest', 'life', 'api', 'node'].includes(part));
+    (!parts.includes('overload') || overloadPods % replicas === 0) &&
+    (!parts.includes('services') || pods % serviceCounts.many === 0) &&
+    parts.every((part) => allParts.includes(part));
   if (flags.help || !isValid) {
     process.stderr.write(usage);
     return flags.help ? 0 : 2;
@@ -77,12 +91,12 @@ async function main(): Promise<number> {
   if (flags.kubernetes === '') process.stderr.write('For the comparison with Kubernetes, pass --kubernetes DIR.\n');
   const [load = 0] = loadavg();
   await using running = new AsyncDisposableStack();
-  const berth = running.use(await startBerth('Berth', fileURLToPath(new URL('../../..', import.meta.url))));
+  const berth = running.use(await startBerth('Berth', ownCheckout));
   const others: ControlPlane[] = [];
   if (flags.kubernetes !== '') others.push(running.use(await startKubernetes(flags.kubernetes)));
   if (flags.baseline !== '') others.push(running.use(await startBerth('baseline', flags.baseline)));
   const all = [berth, ...others];
-  if (parts.includes('rest')) await Promise.all(all.map((each) => measureRest(each, Number(flags.rest) * 1000)));
+  if (parts.includes('rest')) await Promise.all(all.map((each) => measureRest('at rest', each, reportOf(each))));
   for (const part of (['life', 'api'] as const).filter((each) => parts.includes(each)))
     for (let round = 0; round < Number(flags.rounds); round++)
       for (const controlPlane of round % 2 === 0 ? all : all.toReversed()) {
@@ -94,9 +108,25 @@ async function main(): Promise<number> {
     const peer = kubernetes && { controlPlane: kubernetes, programs: flags.kubernetes, report: reportOf(kubernetes) };
     await measureRealPods(Number(flags.rounds), reportOf(berth), peer);
   }
+  // The other parts start servers of their own.
+  await running.disposeAsync();
+  const report = reportOf(berth);
+  for (let round = 0; round < Number(flags.rounds); round++) {
+    if (parts.includes('services')) await measureServices(size, report);
+    if (parts.includes('overload')) await measureOverload(overloadPods, replicas, report);
+    if (parts.includes('cluster'))
+      await withLocalCluster((cluster) => measureRest('idle local cluster', cluster, report));
+  }
+  throwIfInterrupted();
   const machine = `${availableParallelism()} x ${cpus()[0]?.model}, Node ${process.versions.node}`;
   process.stdout.write(`${table(berth, others)}\n${machine}, load ${load.toFixed(1)} at the start\n`);
   return 0;
 }
 
-process.exitCode = await main();
+// By default, these would end this process and leave its servers running.
+process.on('unhandledRejection', interrupt).on('uncaughtException', interrupt);
+for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => interrupt(new Error(`stopped by ${signal}`)));
+process.exitCode = await main().catch((error: unknown) => {
+  process.stderr.write(`${inspect(error)}\n`);
+  return 1;
+});

@@ -2,12 +2,13 @@ import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, rmdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { cleanup } from '@berth/node-agent';
 import { freePorts } from '@berth/testing';
 import { loadKubeconfig } from '../../../packages/cli/src/client/kubeconfig.ts';
 import { type ControlPlane, Processes } from './control-planes.ts';
-import { until } from './workloads.ts';
+import { until } from './waiting.ts';
 
 /** The nodes use the range that RFC 2544 reserves for benchmarks, so that they hide no network of the machine. */
 export const berthPodCidr = '198.18.0.0/16';
@@ -64,7 +65,7 @@ export async function startKubelet(server: ControlPlane, programs: string, name:
   for (const path of cgroups) {
     await mkdir(path, { recursive: true });
     // The processes of the pods exit a moment after the kubelet.
-    stack.defer(() => until(() => removeCgroup(path), 200));
+    stack.defer(() => until(() => removeCgroup(path), 200, sleep));
   }
   stack.defer(() => run('ip', 'link', 'delete', kubeletBridge).then(noop, noop));
   const [port = 0] = await freePorts(1);

@@ -1,10 +1,9 @@
-import { setTimeout as sleep } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import type { Node, Pod } from '@berth/api';
-import { type ControlPlane, startBerth } from './control-planes.ts';
+import { type ControlPlane, ownCheckout, startBerth } from './control-planes.ts';
 import type { LoadClient } from './load-client.ts';
 import { berthPodCidr, image, importImage, run, startAgent, startKubelet } from './real-nodes.ts';
-import { type Report, until } from './workloads.ts';
+import { pause, until } from './waiting.ts';
+import type { Report } from './workloads.ts';
 
 const singleStarts = 9;
 const burstSize = 30;
@@ -69,11 +68,10 @@ interface KubernetesPeer {
 /** The time until one pod and 30 pods run. All systems take turns with `docker run`, so the ratios hold under load. */
 export async function measureRealPods(rounds: number, report: Report, peer: KubernetesPeer | undefined): Promise<void> {
   await using stack = new AsyncDisposableStack();
-  const checkout = fileURLToPath(new URL('../../..', import.meta.url));
   stack.use(await importImage());
-  const server = stack.use(await startBerth('Berth', checkout, berthPodCidr));
-  stack.use(await startAgent(server, checkout, { name: 'bench-pool', ip: '198.19.1.1' }));
-  stack.use(await startAgent(server, checkout, { name: 'bench-plain', ip: '198.19.1.2', spareSandboxes: 0 }));
+  const server = stack.use(await startBerth('Berth', ownCheckout, berthPodCidr));
+  stack.use(await startAgent(server, ownCheckout, { name: 'bench-pool', ip: '198.19.1.1' }));
+  stack.use(await startAgent(server, ownCheckout, { name: 'bench-plain', ip: '198.19.1.2', spareSandboxes: 0 }));
   const client = stack.use(server.connect());
   const systems = [
     { starter: await podsOn(client, 'bench-pool'), report, variant: '' },
@@ -92,7 +90,7 @@ export async function measureRealPods(rounds: number, report: Report, peer: Kube
   const measure = async (count: number): Promise<void> => {
     const times = new Map<Starter, number>();
     for (const starter of turn++ % 2 === 0 ? starters : starters.toReversed()) {
-      await sleep(pauseMs);
+      await pause(pauseMs);
       const beginMs = performance.now();
       await starter.start(count);
       times.set(starter, performance.now() - beginMs);

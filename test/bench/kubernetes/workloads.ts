@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { type Deployment, formatTime, type Node, type Pod } from '@berth/api';
 import type { ControlPlane } from './control-planes.ts';
 import { type LoadClient, mergePatch, RequestFailure, strategicPatch } from './load-client.ts';
+import { pause, until } from './waiting.ts';
 
 export interface LoadSize {
   readonly pods: number;
@@ -16,7 +16,6 @@ export interface LoadSize {
 export type Report = (row: string, value: number) => void;
 
 const concurrency = 32;
-const timeoutMs = 900_000;
 
 async function inParallel(count: number, width: number, work: (at: number) => Promise<unknown>): Promise<void> {
   let next = 0;
@@ -24,11 +23,6 @@ async function inParallel(count: number, width: number, work: (at: number) => Pr
     while (next < count) await work(next++);
   };
   await Promise.all(Array.from({ length: width }, worker));
-}
-
-export async function until(holds: () => boolean | Promise<boolean>, everyMs = 10): Promise<void> {
-  for (const endMs = performance.now() + timeoutMs; !(await holds()); await sleep(everyMs))
-    if (performance.now() > endMs) throw new Error(`timed out waiting for ${holds}`);
 }
 
 function podTemplate(app: string, spec: object) {
@@ -59,6 +53,7 @@ export class Workloads implements Disposable {
   readonly #report: Report;
   readonly #namespace = `bench-${randomUUID().slice(0, 6)}`;
   readonly #root = `/api/v1/namespaces/${this.#namespace}`;
+  readonly #deployments = `/apis/apps/v1/namespaces/${this.#namespace}/deployments`;
 
   constructor(controlPlane: ControlPlane, size: LoadSize, report: Report) {
     this.#controlPlane = controlPlane;
@@ -72,20 +67,88 @@ export class Workloads implements Disposable {
   }
 
   async run(part: 'life' | 'api'): Promise<void> {
-    const exists = (path: string) => this.#client.get(path).then(Boolean, () => false);
-    await this.#client.send('POST', '/api/v1/namespaces', { metadata: { name: this.#namespace } });
-    await until(() => exists(`${this.#root}/serviceaccounts/default`), 100);
-    await (part === 'life' ? this.#podLife() : this.#requests());
+    await this.#addNamespace();
+    await (part === 'life' ? this.#podLife('deleted') : this.#requests());
     await this.#client.send('DELETE', this.#root);
-    await until(async () => !(await exists(this.#root)), 250);
+    await until(async () => !(await this.#exists(this.#root)), 250);
     await this.#settle();
   }
 
+  /** Leaves its objects on the control plane. */
+  async runUntilReady(): Promise<void> {
+    await this.#addNamespace();
+    await this.#podLife('ready');
+  }
+
+  /**
+   * Creates the Deployments, and then a ConfigMap every 100 ms until all pods are bound. Every response other than a
+   * success counts as a failure, also 429. Leaves its objects on the control plane.
+   */
+  async writeDuringBurst(): Promise<void> {
+    const { pods, replicas } = this.#size;
+    await this.#addNamespace();
+    await this.#addNodes();
+    const workloads = await this.#client.follow<Deployment>(this.#deployments);
+    let [writes, failures, slowestMs, isOver] = [0, 0, 0, false];
+    const create = async (path: string, object: object): Promise<number> => {
+      const beginMs = performance.now();
+      const code = await this.#client.open('POST', path, object).then(
+        (response) => response.resume().statusCode ?? 0,
+        () => 0,
+      );
+      writes++;
+      slowestMs = Math.max(slowestMs, performance.now() - beginMs);
+      // A conflict means that an attempt that was counted as failed has been applied.
+      if (code !== 201 && code !== 409) failures++;
+      return code;
+    };
+    const isCreated = async (at: number) =>
+      [201, 409].includes(await create(this.#deployments, this.#deployment(`d-${at}`)));
+    const burst = async (): Promise<void> => {
+      await inParallel(pods / replicas, 8, (at) => until(() => isCreated(at), 100));
+      await until(() => workloads.values().reduce((sum, { status }) => sum + (status?.replicas ?? 0), 0) >= pods, 200);
+      const unbound = `${this.#root}/pods?fieldSelector=spec.nodeName%3D&limit=1`;
+      await until(
+        async () => (await this.#client.get<{ readonly items: readonly Pod[] }>(unbound)).items.length === 0,
+        1000,
+      );
+      isOver = true;
+    };
+    const write = async (): Promise<void> => {
+      for (; !isOver; await pause(100)) await create(`${this.#root}/configmaps`, { metadata: { generateName: 'c-' } });
+    };
+    await this.#measure(
+      `pod created and bound, of ${pods}`,
+      pods,
+      async () => void (await Promise.all([burst(), write()])),
+    );
+    this.#report(`client writes while ${pods} pods are created`, writes);
+    this.#report('of these, failed', failures);
+    this.#report('of these, the slowest, ms', slowestMs);
+  }
+
+  #exists(path: string): Promise<boolean> {
+    return this.#client.get(path).then(Boolean, () => false);
+  }
+
+  async #addNamespace(): Promise<void> {
+    await this.#client.send('POST', '/api/v1/namespaces', { metadata: { name: this.#namespace } });
+    await until(() => this.#exists(`${this.#root}/serviceaccounts/default`), 100);
+  }
+
+  #deployment(name: string): object {
+    const template = podTemplate(name, { nodeSelector: { bench: this.#namespace } });
+    return {
+      metadata: { name },
+      spec: { replicas: this.#size.replicas, selector: { matchLabels: { app: name } }, template },
+    };
+  }
+
   /** Deployments on Node objects. This process reports their pods as ready, and removes terminating ones. */
-  async #podLife(): Promise<void> {
+  async #podLife(last: 'ready' | 'deleted'): Promise<void> {
     const { pods: count, replicas, services } = this.#size;
     const client = this.#client;
-    const deployments = `/apis/apps/v1/namespaces/${this.#namespace}/deployments`;
+    const deployments = this.#deployments;
     const nodes = await this.#addNodes();
     const queued: (() => Promise<unknown>)[] = [];
     let [bound, freeSlots] = [0, 0];
@@ -129,11 +192,7 @@ export class Workloads implements Disposable {
     await this.#settle();
 
     await this.#measure('pod created and bound', count, async () => {
-      await forEach((name) => {
-        const template = podTemplate(name, { nodeSelector: { bench: this.#namespace } });
-        const spec = { replicas, selector: { matchLabels: { app: name } }, template };
-        return client.send('POST', deployments, { metadata: { name }, spec });
-      });
+      await forEach((name) => client.send('POST', deployments, this.#deployment(name)));
       await until(() => bound >= count);
     });
     await this.#measure('pod reported Ready', count, async () => {
@@ -141,6 +200,7 @@ export class Workloads implements Disposable {
       sendQueued();
       await until(() => areComplete(1));
     });
+    if (last === 'ready') return;
     await this.#measure('pod replaced in a rollout', count, async () => {
       const patch = { spec: { template: { spec: { containers: [{ name: 'main', image: 'bench:2' }] } } } };
       await forEach((name) => client.send('PATCH', `${deployments}/${name}`, patch, strategicPatch));
@@ -222,7 +282,7 @@ export class Workloads implements Disposable {
       const usedMs = this.#controlPlane.cpuMs();
       if (usedMs - beforeMs < 50) return;
       beforeMs = usedMs;
-      await sleep(500);
+      await pause(500);
     }
   }
 }
