@@ -2,11 +2,13 @@ import { isDeepStrictEqual } from 'node:util';
 import { type Node, resources } from '@berth/api';
 import type { ObjectChange } from '@berth/registry';
 import { SeededRandom, VirtualWorld } from '@berth/world';
+import { startCounterClients } from './counter-clients.ts';
 import { detectEscapes } from './escape-detector.ts';
 import { FaultInjector } from './fault-injector.ts';
 import { Cluster } from './hosts/cluster.ts';
 import { convergenceProblems, type Expectation, isBlocked, leftovers } from './invariants/convergence.ts';
 import { describeChange, Observer } from './invariants/observer.ts';
+import { settledProblems } from './invariants/settled-state.ts';
 import { appOf, isActive } from './invariants/stored-state.ts';
 import type { Problem, Violation } from './invariants/violation.ts';
 import { Network } from './machine/network.ts';
@@ -125,8 +127,15 @@ class ClusterRun {
   }
 
   get #expectation(): Expectation {
-    const { state } = this.observer;
-    return { cluster: this.#cluster, state, workloads: this.#user.workloads, lostNodes: this.#faults.lostNodes };
+    const { objects, state } = this.observer;
+    const { deletedSets } = objects.deletions;
+    return {
+      cluster: this.#cluster,
+      state,
+      deletedSets,
+      workloads: this.#user.workloads,
+      lostNodes: this.#faults.lostNodes,
+    };
   }
 
   async #runFor(durationMs: number): Promise<void> {
@@ -148,6 +157,7 @@ class ClusterRun {
 
   async #runSteps(): Promise<void> {
     const { observer, virtual } = this;
+    using _clients = startCounterClients(this.#cluster, observer);
     for (const step of this.#scenario.steps) {
       await this.#runFor(Math.max(0, observer.startMs + step.atMs - virtual.nowMs));
       if (observer.violation !== undefined) return;
@@ -163,7 +173,8 @@ class ClusterRun {
     let troubledMs = virtual.nowMs;
     await this.#until(when, () => {
       const [problem] = this.#user.pending > 0 ? [unacknowledged] : convergenceProblems(this.#expectation);
-      const [found] = problem === undefined ? more() : [problem];
+      const [unsettled] = problem === undefined ? settledProblems(this.#expectation) : [problem];
+      const [found] = unsettled === undefined ? more() : [unsettled];
       if (found !== undefined) troubledMs = virtual.nowMs;
       const isQuiet = virtual.nowMs - Math.max(troubledMs, this.#lastWriteMs) >= quietMs;
       return found === undefined && isQuiet ? [] : [found ?? { invariant: 14, message: 'the writes do not end' }];
@@ -231,7 +242,10 @@ class ClusterRun {
           .map((key) => `${resource} ${key}`) ?? [],
     );
     const pods = state.pods.filter(isActive).map((pod) => `pod of ${appOf(pod)} with ${pod.spec.containers[0]?.image}`);
-    return [...objects, ...pods].sort().join('\n');
+    return [...objects, ...pods]
+      .filter((line) => !line.endsWith('/counter'))
+      .sort()
+      .join('\n');
   }
 }
 

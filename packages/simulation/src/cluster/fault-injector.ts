@@ -29,6 +29,8 @@ export class FaultInjector {
     const description = (): string => `${JSON.stringify(fault)} on [${names}]`;
     const undo = new DisposableStack();
     this.#observer.note(() => `FAULT ${description()}`);
+    const isOnLeader = fault.kind === 'kill-after-writes' || fault.kind === 'transfer-leadership';
+    undo.use(this.#observer.faults.begin(fault.kind, isOnLeader ? [leader] : names));
     this.#begin(fault, names, undo);
     undo.defer(() => this.#observer.note(() => `HEALED ${description()}`));
     if (forMs === undefined) {

@@ -12,13 +12,14 @@ const context: WriteContext = { requester: { user: 'admin', groups: ['system:mas
 const timeoutMs = 3_000;
 const retryMs = 200;
 
-/** Makes changes one after the other, each through any server that acknowledges it. */
+/** Makes changes through any server that acknowledges them. Changes of different workloads are concurrent. */
 export class User {
   readonly #cluster: Cluster;
   readonly #observer: Observer;
   readonly #random: SeededRandom;
   readonly #workloads = new Map<string, Workload>();
-  #queue: Promise<void> = Promise.resolve();
+  /** The last change of each workload and node, by name. */
+  readonly #queues = new Map<string, Promise<void>>();
   /** The changes that are not acknowledged yet. */
   pending = 0;
 
@@ -59,16 +60,23 @@ export class User {
       if (change.kind === 'apply') await this.#applyWorkload(change.workload);
       else if (change.kind === 'delete')
         await this.#deleteWorkload(change.workload, change.foreground ? 'Foreground' : 'Background');
+      else if ('node' in change) await this.#cordon(change.node, { isCordoned: change.kind === 'cordon' });
       else await this.#disrupt(change.kind, change.pick);
-    });
+    }, subjectOf(change));
   }
 
-  #enqueue(work: () => Promise<void>): void {
+  async #cordon(name: string, { isCordoned }: { readonly isCordoned: boolean }): Promise<void> {
+    const patch = { type: 'merge', value: { spec: { unschedulable: isCordoned || null } } } as const;
+    await this.#request((registry) => registry.patch(resources.nodes, { name }, 'object', patch, context));
+  }
+
+  #enqueue(work: () => Promise<void>, subject = ''): void {
     this.pending++;
-    this.#queue = this.#queue
+    const done = (this.#queues.get(subject) ?? Promise.resolve())
       .then(work)
       .catch((error: unknown) => this.#observer.fail(10, `a valid request failed: ${String(error)}`))
       .then(() => void this.pending--);
+    this.#queues.set(subject, done);
   }
 
   async #applyWorkload(workload: Workload): Promise<void> {
@@ -123,6 +131,11 @@ export class User {
     // A server continues with a request whose client has given up, so it could overwrite the next change.
     await Promise.all(abandoned);
   }
+}
+
+function subjectOf(change: Change): string {
+  if ('workload' in change) return change.workload.name;
+  return 'node' in change ? change.node : `pod ${change.pick}`;
 }
 
 function endOf(response: Promise<unknown>, died: AbortSignal): Promise<unknown> {

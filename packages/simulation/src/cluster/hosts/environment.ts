@@ -7,7 +7,8 @@ import type { Scenario } from '../scenario/scenario.ts';
 
 export const clusterSettings = {
   podCidr: '10.244.0.0/16',
-  serviceCidr: '10.96.0.0/16',
+  // With few addresses, concurrent allocations collide.
+  serviceCidr: '10.96.0.0/28',
   clusterDomain: 'cluster.local',
 } as const;
 
@@ -17,7 +18,7 @@ export interface HostObserver {
   acknowledged(request: TxnRequest, response: TxnResponse): void;
   containerStarted(node: string, container: agentParts.ContainerRecord): void;
   /** The agent signals or removes a running container. */
-  containerStopping(node: string, container: agentParts.ContainerRecord): void;
+  containerStopping(node: string, container: agentParts.ContainerRecord, how: { readonly isKilled: boolean }): void;
   /** `key` is `Kind/namespace/name`. */
   configReceived(node: string, key: string): void;
   /** A process has failed in a way that no fault explains. */

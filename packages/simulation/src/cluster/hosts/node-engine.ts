@@ -16,7 +16,7 @@ const registry = Object.fromEntries(
   Object.entries(programs).flatMap(([name, program]) => versions.map((version) => [`${name}:${version}`, program])),
 );
 /** The time after its start at which a program passes its probe. */
-const warmUpMs = 500;
+export const warmUpMs = 500;
 
 /** The container engine of a node. It outlives the agent, and its containers outlive both. */
 export class NodeEngine {
@@ -82,17 +82,17 @@ export class NodeEngine {
             (error: unknown) => settle(() => reject(error)),
           );
       });
-    const stopping = (id: string): void => {
+    const stopping = (id: string, how: { readonly isKilled: boolean }): void => {
       const container = this.#running(id);
-      if (container !== undefined) this.#environment.observer.containerStopping(this.#host.name, container);
+      if (container !== undefined) this.#environment.observer.containerStopping(this.#host.name, container, how);
     };
     const own: Partial<agentParts.Engine> = {
       signal(id, signal) {
-        stopping(id);
+        stopping(id, { isKilled: signal === 'SIGKILL' });
         return engine.signal(id, signal);
       },
       remove(id) {
-        stopping(id);
+        stopping(id, { isKilled: true });
         return engine.remove(id);
       },
       exec: async (id, request) => {

@@ -1,10 +1,10 @@
-import { resources, zoneLabel } from '@berth/api';
+import { resources, type StatefulSet, zoneLabel } from '@berth/api';
 import { agentParts } from '@berth/node-agent';
 import type { Cluster } from '../hosts/cluster.ts';
 import type { NodeHost } from '../hosts/node-host.ts';
 import { imageOf } from '../scenario/manifests.ts';
 import type { Workload } from '../scenario/scenario.ts';
-import { claimKeyOf, obstacleOf } from './placement.ts';
+import { claimKeyOf, isDaemon, obstacleOf, targetNodeOf } from './placement.ts';
 import {
   appOf,
   conditionOf,
@@ -22,6 +22,8 @@ export interface Expectation {
   readonly cluster: Cluster;
   readonly state: StoredState;
   readonly workloads: readonly Workload[];
+  /** The last state of each StatefulSet that was deleted and not created again. */
+  readonly deletedSets: ReadonlyMap<string, StatefulSet>;
   /** The nodes that a lasting fault keeps from all servers. */
   readonly lostNodes: ReadonlySet<string>;
 }
@@ -70,12 +72,12 @@ function podProblem(expectation: Expectation, pod: StoredPod): string | undefine
       return undefined;
   }
   const limits = { cpuMillis: cluster.environment.scenario.settings.nodeCpuMillis, strict: true };
-  const terms = pod.spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms;
-  const target = terms?.[0]?.matchFields?.[0]?.values?.[0];
+  const target = targetNodeOf(pod);
   const free = state
     .of(resources.nodes)
     .list()
     .filter(({ metadata: { name } }) => !lostNodes.has(name) && (target ?? name) === name)
+    .filter(({ spec }) => spec.unschedulable !== true || isDaemon(pod))
     .find((node) => obstacleOf(state, pod, node, limits) === undefined);
   return free && `is pending, although it fits on ${free.metadata.name}`;
 }
@@ -176,14 +178,14 @@ function* nodeProblems(
 }
 
 /** The ready pods or, if there are none, those that were ready when their node was lost. */
-function servingPods(state: StoredState, workload: Workload): readonly StoredPod[] {
+export function servingPods(state: StoredState, workload: Workload): readonly StoredPod[] {
   const pods = state.podsOf(workload).filter(isActive);
   return pods.some(isReady)
     ? pods.filter(isReady)
     : pods.filter((pod) => conditionOf(pod, 'ContainersReady')?.status === 'True');
 }
 
-function isSameSet(found: readonly string[], wanted: readonly string[]): boolean {
+export function isSameSet(found: readonly string[], wanted: readonly string[]): boolean {
   return found.toSorted().join() === wanted.toSorted().join();
 }
 

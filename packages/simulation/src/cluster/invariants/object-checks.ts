@@ -1,6 +1,7 @@
 import {
   type ApiObject,
   type Deployment,
+  type Job,
   type Node,
   type ReplicaSet,
   resources,
@@ -8,9 +9,12 @@ import {
   type Stored,
 } from '@berth/api';
 import type { ObjectChange } from '@berth/registry';
-import { userFinalizer } from '../scenario/manifests.ts';
 import type { Settings } from '../scenario/scenario.ts';
+import { DeletionChecks } from './deletion-checks.ts';
+import type { FaultHistory } from './fault-history.ts';
+import { NodeChecks } from './node-checks.ts';
 import { obstacleOf } from './placement.ts';
+import { PodCountChecks } from './pod-count-checks.ts';
 import {
   appOf,
   conditionOf,
@@ -24,8 +28,6 @@ import {
 } from './stored-state.ts';
 import type { Fail } from './violation.ts';
 
-/** A controller may act on a cache that lacks a disturbance of this age. */
-const disturbanceMs = 15_000;
 const flapWindowMs = 10_000;
 const writesPerWindowMax = 120;
 const readinessChangesPerWindowMax = 12;
@@ -44,15 +46,19 @@ export interface Outage {
 export class ObjectChecks {
   readonly #state: StoredState;
   readonly #settings: Settings;
+  readonly #faults: FaultHistory;
+  readonly #counts: PodCountChecks;
+  readonly #nodes: NodeChecks;
+  readonly deletions: DeletionChecks;
   readonly #fail: Fail;
   readonly #nowMs: () => number;
   readonly #writeTimes = new Map<string, number[]>();
-  /** The fewest and most replicas that each Deployment ever had, by UID. */
+  /** The fewest and most replicas that each Deployment and StatefulSet ever had, by UID. */
   readonly #replicas = new Map<string, { readonly least: number; readonly most: number }>();
   /** When a pod of each workload last lost its readiness for a reason other than a rollout or an eviction. */
   readonly #disturbedMs = new Map<string, number>();
-  /** The last state of each StatefulSet that was deleted and not created again. */
-  readonly #deletedSets = new Map<string, Stored<StatefulSet>>();
+  /** When each ready pod became ready, by UID. */
+  readonly #readyMs = new Map<string, number>();
   /** The UIDs of the pods whose node was ever lost. They give up their quota, so that they can be replaced. */
   readonly #wereLost = new Set<string>();
   /** The UIDs of the pods that the user deletes. */
@@ -63,7 +69,11 @@ export class ObjectChecks {
   /** The user deletes everything, so owners and finalizers no longer protect anything. */
   isTearingDown = false;
 
-  constructor(state: StoredState, settings: Settings, fail: Fail, nowMs: () => number) {
+  constructor(state: StoredState, settings: Settings, faults: FaultHistory, fail: Fail, nowMs: () => number) {
+    this.#faults = faults;
+    this.#counts = new PodCountChecks(state, faults, fail);
+    this.#nodes = new NodeChecks(state, settings, faults, fail, nowMs);
+    this.deletions = new DeletionChecks(state, fail);
     this.#state = state;
     this.#settings = settings;
     this.#fail = fail;
@@ -71,14 +81,10 @@ export class ObjectChecks {
   }
 
   /** Call after the state contains the whole transaction. */
-  check({ after, before, key, resource }: ObjectChange): void {
+  check(change: ObjectChange): void {
+    const { after, before, key, resource } = change;
     this.#countWrite(`${resource} ${key} is written`, writesPerWindowMax);
-    const beginsDeletion = before !== undefined && !isDeleting(before) && (after === undefined || isDeleting(after));
-    if (!this.isTearingDown) {
-      if (after === undefined && before?.metadata.finalizers?.includes(userFinalizer))
-        this.#fail(7, `${resource} ${key} was removed in spite of its finalizer`);
-      if (beginsDeletion) this.#checkDeletion(resource, key, before);
-    }
+    this.deletions.check(change, this);
     const pair = <T>(): [T | undefined, T | undefined] => [before as T | undefined, after as T | undefined];
     if (resource === resources.pods.resource) this.#checkPod(key, ...pair<StoredPod>());
     if (resource === resources.nodes.resource) this.#checkNode(key, ...pair<Stored<Node>>());
@@ -86,10 +92,12 @@ export class ObjectChecks {
     if (resource === resources.replicaSets.resource) this.#checkSurge(...pair<Stored<ReplicaSet>>());
     if (resource === resources.deployments.resource && after !== undefined)
       this.#noteReplicas(after as unknown as Stored<Deployment>);
-    if (resource === resources.statefulSets.resource) {
-      if (after === undefined) this.#deletedSets.set(key, before as unknown as Stored<StatefulSet>);
-      else this.#deletedSets.delete(key);
-    }
+    if (after === undefined) return;
+    if (resource === resources.replicaSets.resource)
+      this.#counts.replicaSetChanged(after as unknown as Stored<ReplicaSet>);
+    if (resource === resources.jobs.resource)
+      this.#counts.jobChanged(...(pair() as [Stored<Job> | undefined, Stored<Job>]));
+    if (resource === resources.statefulSets.resource) this.#noteReplicas(after as unknown as Stored<StatefulSet>);
   }
 
   #countWrite(what: string, max: number): void {
@@ -99,27 +107,10 @@ export class ObjectChecks {
     if (times.length > max) this.#fail(10, `${what} more than ${max} times in ${flapWindowMs / 1000} s`);
   }
 
-  #checkDeletion(resource: string, key: string, object: Stored<ApiObject>): void {
-    const owner = object.metadata.ownerReferences?.find(({ controller }) => controller);
-    const living = [...this.#state.indexes.values()].flatMap((index) => index.list(object.metadata.namespace ?? ''));
-    if (resource === resources.persistentVolumeClaims.resource && owner !== undefined) {
-      const set = this.#deletedSets.get(`${object.metadata.namespace}/${owner.name}`);
-      const policy = set?.spec.persistentVolumeClaimRetentionPolicy?.whenDeleted;
-      const wasObserved = set?.status?.observedGeneration === set?.metadata.generation;
-      if (set?.metadata.uid === owner.uid && policy === 'Retain' && wasObserved)
-        this.#fail(7, `claim ${key} was deleted with its StatefulSet, whose policy was Retain`);
-    }
-    // Owners delete their pods and their old revisions, but neither claims nor ReplicaSets that have replicas.
-    const isNeeded =
-      resource === resources.persistentVolumeClaims.resource ||
-      (resource === resources.replicaSets.resource && (object as unknown as ReplicaSet).spec.replicas !== 0);
-    if (isNeeded && living.some((other) => other.metadata.uid === owner?.uid && !isDeleting(other)))
-      this.#fail(7, `${resource} ${key} was deleted, although its owner ${owner?.name} exists`);
-  }
-
   #checkNode(name: string, before: Stored<Node> | undefined, after: Stored<Node> | undefined): void {
     if (conditionOf(before, 'Ready')?.status !== conditionOf(after, 'Ready')?.status)
       this.#countWrite(`the readiness of ${name} changes`, readinessChangesPerWindowMax);
+    if (before !== undefined && after !== undefined) this.#nodes.nodeChanged(before, after);
     const nodes = this.#state.of(resources.nodes).list();
     this.#checkUnique(
       'pod CIDR',
@@ -152,6 +143,9 @@ export class ObjectChecks {
     if (after?.spec.nodeName !== undefined && before?.spec.nodeName === undefined) this.#checkBinding(key, after);
     if (before === undefined) return;
     const { uid } = before.metadata;
+    this.#nodes.podChanged(before, after);
+    this.#counts.podChanged(after ?? before, { isRemoved: after === undefined });
+    if (after !== undefined && isReady(after) && !isReady(before)) this.#readyMs.set(uid, this.#nowMs());
     if (isDisconnected(after)) this.#wereLost.add(uid);
     if (after === undefined && isDisconnected(before)) this.abandoned.add(uid);
     if (after !== undefined && before.spec.nodeName !== undefined && after.spec.nodeName !== before.spec.nodeName)
@@ -191,6 +185,8 @@ export class ObjectChecks {
 
   #checkNewPod(key: string, pod: StoredPod): void {
     const { namespace, ownerReferences } = pod.metadata;
+    this.#counts.podCreated(pod);
+    this.#checkOrder(pod);
     const counts = (other: StoredPod): boolean => isActive(other) && !this.#wereLost.has(other.metadata.uid);
     const count = this.#state.of(resources.pods).list(namespace).filter(counts).length;
     if (namespace === 'limited' && count > this.#settings.podQuota)
@@ -211,6 +207,22 @@ export class ObjectChecks {
       this.#fail(6, `pod ${key} was created beside ${old.metadata.name} in spite of the strategy Recreate`);
   }
 
+  /** An ordered StatefulSet creates a pod only when the one before it has been ready. */
+  #checkOrder(pod: StoredPod): void {
+    const { name, namespace, ownerReferences } = pod.metadata;
+    const set = this.#state.of(resources.statefulSets).get(`${namespace}/${appOf(pod)}`);
+    const ordinal = Number(name.split('-').at(-1));
+    if (set?.spec.podManagementPolicy !== 'OrderedReady' || set.metadata.uid !== ownerReferences?.[0]?.uid) return;
+    const earlier = this.#state.of(resources.pods).get(`${namespace}/${appOf(pod)}-${ordinal - 1}`);
+    if (
+      earlier !== undefined &&
+      !this.#readyMs.has(earlier.metadata.uid) &&
+      this.#isCalm(appOf(pod)) &&
+      this.#isCalm(`rollout ${appOf(pod)}`)
+    )
+      this.#fail(6, `pod ${name} was created before ${earlier.metadata.name} was ready`);
+  }
+
   #checkBinding(key: string, pod: StoredPod): void {
     const node = this.#state.of(resources.nodes).get(pod.spec.nodeName ?? '');
     const limits = { cpuMillis: this.#settings.nodeCpuMillis, strict: false };
@@ -218,7 +230,7 @@ export class ObjectChecks {
     if (obstacle !== undefined) this.#fail(3, `pod ${key} was bound to ${pod.spec.nodeName}, although ${obstacle}`);
   }
 
-  #noteReplicas({ metadata: { uid }, spec: { replicas = 1 } }: Stored<Deployment>): void {
+  #noteReplicas({ metadata: { uid }, spec: { replicas = 1 } }: Stored<Deployment | StatefulSet>): void {
     const { least = replicas, most = replicas } = this.#replicas.get(uid) ?? {};
     this.#replicas.set(uid, { least: Math.min(least, replicas), most: Math.max(most, replicas) });
   }
@@ -245,17 +257,43 @@ export class ObjectChecks {
         this.#fail(6, `the eviction of pod ${key} left ${ready} ready pods, and its budget demands ${min}`);
       return;
     }
-    const deployment = this.#deploymentOf(pod);
-    const bounds = deployment?.spec.strategy?.rollingUpdate;
-    if (deployment === undefined || bounds === undefined || !this.#isCalm(`rollout ${name.name}`)) return;
-    const sets = this.#state.of(resources.replicaSets).ownedBy(deployment.metadata.uid);
-    if (!sets.some(({ metadata }) => metadata.uid === pod.metadata.ownerReferences?.[0]?.uid)) return;
-    const min = (this.#replicas.get(deployment.metadata.uid)?.least ?? 0) - Number(bounds.maxUnavailable);
+    if (!this.#isCalm(`rollout ${name.name}`)) return;
+    const min = this.#minReadyOf(pod);
     if (ready < min) this.#fail(6, `the deletion of pod ${key} left ${ready} ready pods, and its rollout needs ${min}`);
   }
 
+  /** The ready pods that must remain when the pod's controller deletes it. */
+  #minReadyOf(pod: StoredPod): number {
+    const { namespace, ownerReferences, uid } = pod.metadata;
+    const ownerUid = ownerReferences?.[0]?.uid ?? '';
+    const leastOf = (uid: string): number => this.#replicas.get(uid)?.least ?? 0;
+    const key = `${namespace}/${appOf(pod)}`;
+    const deployment = this.#deploymentOf(pod);
+    const workload =
+      deployment ?? this.#state.of(resources.statefulSets).get(key) ?? this.#state.of(resources.daemonSets).get(key);
+    if (workload === undefined || isDeleting(workload)) return 0;
+    // A pod that is not available yet may be deleted at any time.
+    const waitMs = 1000 * (workload.spec.minReadySeconds ?? 0);
+    const isAvailable = this.#faults.isKnown((this.#readyMs.get(uid) ?? 0) + waitMs);
+    if (deployment !== undefined) {
+      const bounds = deployment.spec.strategy?.rollingUpdate;
+      const sets = this.#state.of(resources.replicaSets).ownedBy(deployment.metadata.uid);
+      if (bounds === undefined || !sets.some(({ metadata }) => metadata.uid === ownerUid)) return 0;
+      return isAvailable || waitMs === 0 ? leastOf(deployment.metadata.uid) - Number(bounds.maxUnavailable) : 0;
+    }
+    if (workload.metadata.uid !== ownerUid || !isAvailable) return 0;
+    if (workload.kind === 'StatefulSet')
+      return Number(pod.metadata.name.split('-').at(-1)) < leastOf(ownerUid) ? leastOf(ownerUid) - 1 : 0;
+    const daemons = this.#state.of(resources.daemonSets).get(key)?.status?.desiredNumberScheduled ?? 0;
+    const isEveryNodeReady = this.#state
+      .of(resources.nodes)
+      .list()
+      .every((node) => conditionOf(node, 'Ready')?.status === 'True');
+    return isEveryNodeReady && this.#faults.isQuiet('all') ? daemons - 1 : 0;
+  }
+
   #isCalm(name: string): boolean {
-    return this.#nowMs() - (this.#disturbedMs.get(name) ?? Number.NEGATIVE_INFINITY) > disturbanceMs;
+    return this.#faults.isKnown(this.#disturbedMs.get(name));
   }
 
   #deploymentOf(object: ApiObject): Stored<Deployment> | undefined {

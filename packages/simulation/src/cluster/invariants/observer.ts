@@ -1,6 +1,6 @@
 import { inspect } from 'node:util';
 import { type Node, resources } from '@berth/api';
-import { agentParts } from '@berth/node-agent';
+import type { agentParts } from '@berth/node-agent';
 import type { ObjectChange } from '@berth/registry';
 import type { Revision, Store, StoreEvent, TxnRequest, TxnResponse } from '@berth/store';
 import type { VirtualWorld } from '@berth/world';
@@ -8,10 +8,11 @@ import { TraceHash } from '../../world/trace-hash.ts';
 import type { Cluster } from '../hosts/cluster.ts';
 import type { HostObserver } from '../hosts/environment.ts';
 import type { Settings } from '../scenario/scenario.ts';
+import { ContainerChecks } from './container-checks.ts';
+import { FaultHistory } from './fault-history.ts';
 import { ObjectChecks } from './object-checks.ts';
-import { claimKeyOf } from './placement.ts';
 import { StoreChecks } from './store-checks.ts';
-import { conditionOf, isActive, type StoredPod, StoredState } from './stored-state.ts';
+import { conditionOf, type StoredPod, StoredState } from './stored-state.ts';
 import type { Fail, Violation } from './violation.ts';
 
 const sampleMs = 250;
@@ -19,13 +20,13 @@ const sampleMs = 250;
 /** Watches a run from outside, checks the invariants that must always hold, and keeps the first violation. */
 export class Observer implements HostObserver {
   readonly state: StoredState = new StoredState();
+  readonly faults: FaultHistory;
   readonly objects: ObjectChecks;
   readonly hash: TraceHash = new TraceHash();
   readonly #virtual: VirtualWorld;
   readonly #store: StoreChecks;
   readonly #listeners = new Set<(changes: readonly ObjectChange[]) => void>();
-  /** The last state of every pod that was ever bound, by UID. */
-  readonly #boundPods = new Map<string, StoredPod>();
+  readonly #containers: ContainerChecks;
   /** Lines are rendered at the end, when the causes of the writes are known. */
   readonly #trace: { readonly atMs: number; readonly line: () => string }[] | undefined;
   #cluster: Cluster | undefined;
@@ -37,7 +38,12 @@ export class Observer implements HostObserver {
   constructor(virtual: VirtualWorld, settings: Settings, { traces }: { readonly traces: boolean }) {
     this.#virtual = virtual;
     this.#trace = traces ? [] : undefined;
-    this.objects = new ObjectChecks(this.state, settings, this.fail, () => virtual.nowMs);
+    const nowMs = (): number => virtual.nowMs;
+    this.faults = new FaultHistory(nowMs);
+    const { fail, faults, state } = this;
+    this.objects = new ObjectChecks(state, settings, faults, fail, nowMs);
+    const nodes = () => this.#cluster?.nodes ?? [];
+    this.#containers = new ContainerChecks({ state, faults, fail, nowMs, nodes, abandoned: this.objects.abandoned });
     this.#store = new StoreChecks(this.state, this.fail, (...commit) => this.#committed(...commit));
   }
 
@@ -68,6 +74,7 @@ export class Observer implements HostObserver {
       this.#store.checkAcknowledged();
       for (const { host, running } of cluster.servers)
         if (running !== undefined) this.#store.checkCache(host.name, running.core.cache);
+      this.#containers.checkReadiness();
       this.#noteOutage(cluster);
     });
   }
@@ -83,49 +90,16 @@ export class Observer implements HostObserver {
   containerStarted(node: string, container: agentParts.ContainerRecord): void {
     this.hash.add(this.#virtual.nowMs * 1000);
     this.note(() => `${node} starts ${container.name}`);
-    const identity = agentParts.parseIdentity(container.labels);
-    const pod = this.#boundPods.get(identity?.uid ?? '');
-    if (identity === undefined || pod?.spec.nodeName !== node) {
-      this.fail(12, `${node} started ${container.name}, whose pod is not bound to it`);
-      return;
-    }
-    const { abandoned } = this.objects;
-    for (const other of this.#cluster?.nodes.flatMap(({ engine }) => engine.containers) ?? []) {
-      const rival =
-        other.state.kind === 'running' && other !== container ? agentParts.parseIdentity(other.labels) : undefined;
-      if (rival === undefined) continue;
-      if (rival.role === 'sandbox' && identity.role === 'sandbox' && rival.podIp === identity.podIp)
-        this.fail(4, `the pods ${rival.pod} and ${identity.pod} both have the address ${rival.podIp}`);
-      if (rival.role === 'sandbox' || identity.role === 'sandbox') continue;
-      if (rival.uid === identity.uid) {
-        if (rival.container === identity.container)
-          this.fail(5, `container ${rival.container} of pod ${rival.pod} runs twice`);
-        continue;
-      }
-      const rivalPod = this.#boundPods.get(rival.uid);
-      const claim = claimKeyOf(pod);
-      if (claim !== undefined && rivalPod !== undefined && claimKeyOf(rivalPod) === claim)
-        this.fail(5, `the pods ${rival.pod} and ${identity.pod} both write to claim ${claim}`);
-      if (rival.pod === identity.pod && !abandoned.has(rival.uid) && !abandoned.has(identity.uid))
-        this.fail(5, `pod ${identity.pod} runs twice`);
-    }
+    this.#containers.started(node, container);
   }
 
-  containerStopping(node: string, container: agentParts.ContainerRecord): void {
-    this.note(() => `${node} stops ${container.name}`);
-    const identity = agentParts.parseIdentity(container.labels);
-    const pod = identity?.role === 'container' ? this.state.podWithUid(identity.uid) : undefined;
-    if (pod !== undefined && isActive(pod))
-      this.fail(8, `${node} stopped ${container.name}, although its pod should run`);
+  containerStopping(node: string, container: agentParts.ContainerRecord, how: { readonly isKilled: boolean }): void {
+    this.note(() => `${node} ${how.isKilled ? 'kills' : 'stops'} ${container.name}`);
+    this.#containers.stopping(node, container, how);
   }
 
   configReceived(node: string, key: string): void {
-    if (!key.startsWith('Secret/')) return;
-    const usesSecret = ({ metadata, spec }: StoredPod): boolean =>
-      spec.nodeName === node &&
-      (spec.volumes ?? []).some(({ secret }) => key === `Secret/${metadata.namespace}/${secret?.secretName}`);
-    if (![...this.#boundPods.values()].some(usesSecret))
-      this.fail(9, `${node} got ${key}, which none of its pods uses`);
+    this.#containers.configReceived(node, key);
   }
 
   crashed(host: string, error: unknown): void {
@@ -168,7 +142,7 @@ export class Observer implements HostObserver {
     for (const change of changes) {
       const pod =
         change.resource === resources.pods.resource ? (change.after as unknown as StoredPod | undefined) : undefined;
-      if (pod?.spec.nodeName !== undefined) this.#boundPods.set(pod.metadata.uid, pod);
+      if (pod !== undefined) this.#containers.podChanged(pod);
       this.note(
         () =>
           `revision ${revision} ${describeChange(change)} (${this.#store.causes.get(revision) ?? 'not acknowledged'})`,

@@ -30,6 +30,16 @@ export function obstacleOf(
   return volumeNode !== undefined && volumeNode !== name ? `the volume is on ${volumeNode}` : undefined;
 }
 
+export function isDaemon({ metadata }: StoredPod): boolean {
+  return metadata.ownerReferences?.[0]?.kind === 'DaemonSet';
+}
+
+/** The node that a pod of a DaemonSet is meant for. */
+export function targetNodeOf({ spec }: StoredPod): string | undefined {
+  const terms = spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms;
+  return terms?.[0]?.matchFields?.[0]?.values?.[0] ?? spec.nodeName;
+}
+
 function hostPortOf({ spec }: StoredPod): number | undefined {
   return spec.containers[0]?.ports?.[0]?.hostPort;
 }

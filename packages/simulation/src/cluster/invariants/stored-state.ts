@@ -24,6 +24,10 @@ export class StoredState {
     return this.of(resources.pods).list();
   }
 
+  objectsIn(namespace: string): readonly Stored<ApiObject>[] {
+    return [...this.#indexes.values()].flatMap((index) => index.list(namespace));
+  }
+
   podWithUid(uid: string): StoredPod | undefined {
     return this.pods.find(({ metadata }) => metadata.uid === uid);
   }

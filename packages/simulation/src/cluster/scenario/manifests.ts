@@ -45,7 +45,11 @@ export function manifestsOf(workload: Workload): readonly Manifest[] {
   const labels = { app: name };
   add(workloadKinds[kind], { spec: specOf(workload) });
   if (secret)
-    add(resources.secrets, { data: { version: btoa(String(version)) } }, finalizer && { finalizers: [userFinalizer] });
+    add(
+      resources.secrets,
+      { data: { version: btoa(`${version}.${workload.secretVersion ?? 0}`) } },
+      finalizer && { finalizers: [userFinalizer] },
+    );
   if (claim !== undefined && kind === 'Deployment') add(resources.persistentVolumeClaims, { spec: claimSpec(claim) });
   if (minAvailable !== undefined)
     add(resources.podDisruptionBudgets, { spec: { minAvailable, selector: { matchLabels: labels } } });
@@ -63,7 +67,7 @@ function claimSpec(accessMode: string): object {
 function specOf(workload: Workload): object {
   const { bounds, claim, deletesClaims, deletesScaledClaims, name, parallel, recreate, replicas } = workload;
   const template = { metadata: { labels: { app: name } }, spec: podSpec(workload) };
-  const selected = { selector: { matchLabels: { app: name } }, template };
+  const selected = { selector: { matchLabels: { app: name } }, template, minReadySeconds: workload.minReadySeconds };
   const policy = (deletes: true | undefined): string => (deletes ? 'Delete' : 'Retain');
   const specs: Record<Workload['kind'], object> = {
     Deployment: { ...selected, replicas, strategy: recreate ? { type: 'Recreate' } : { rollingUpdate: bounds } },
@@ -79,7 +83,13 @@ function specOf(workload: Workload): object {
       },
     },
     DaemonSet: selected,
-    Job: { template, completions: replicas, parallelism: 2, backoffLimit: 100 },
+    Job: {
+      template,
+      completions: replicas,
+      completionMode: workload.indexed && 'Indexed',
+      parallelism: 2,
+      backoffLimit: 100,
+    },
   };
   return specs[workload.kind];
 }

@@ -68,6 +68,10 @@ export interface Workload {
   readonly service?: 'ClusterIP' | 'NodePort' | 'Headless';
   readonly minAvailable?: number;
   readonly secret?: true;
+  /** Changes its Secret without a rollout. */
+  readonly secretVersion?: number;
+  readonly minReadySeconds?: number;
+  readonly indexed?: true;
   readonly probe?: true;
   readonly initContainer?: true;
   readonly secondContainer?: true;
@@ -80,10 +84,11 @@ export interface Workload {
   readonly finalizer?: true;
 }
 
-/** What the user does. The user retries until a server acknowledges it, and keeps the order. */
+/** What the user does. The user retries until a server acknowledges it, and keeps the order for each workload and node. */
 export type Change =
   | { readonly kind: 'apply'; readonly workload: Workload }
   | { readonly kind: 'delete'; readonly workload: Workload; readonly foreground?: true }
+  | { readonly kind: 'cordon' | 'uncordon'; readonly node: string }
   /** `pick` selects one of the pods that exist at that time. */
   | { readonly kind: 'delete-pod' | 'evict-pod'; readonly pick: number };
 

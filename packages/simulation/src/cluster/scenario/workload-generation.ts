@@ -1,5 +1,5 @@
 import type { SeededRandom } from '@berth/world';
-import { type Change, namespaces, type Settings, type Step, type Workload, zoneOf } from './scenario.ts';
+import { type Change, hostNames, namespaces, type Settings, type Step, type Workload, zoneOf } from './scenario.ts';
 
 const kinds = ['Deployment', 'Deployment', 'Deployment', 'StatefulSet', 'StatefulSet', 'DaemonSet', 'Job'] as const;
 
@@ -33,6 +33,12 @@ export function drawChanges(random: SeededRandom, settings: Settings, durationMs
     steps.push({ atMs, change });
     if (random.chance(0.5)) steps.push({ atMs, change: { ...change, pick: change.pick + 1 } });
   }
+  if (random.chance(0.25)) {
+    const node = random.pick(hostNames('node', settings.nodes));
+    const atMs = random.between(0, durationMs / 2);
+    steps.push({ atMs, change: { kind: 'cordon', node } });
+    if (random.chance(0.7)) steps.push({ atMs: random.between(atMs, durationMs), change: { kind: 'uncordon', node } });
+  }
   return steps;
 }
 
@@ -54,7 +60,7 @@ function withOtherRetention({ deletesClaims, ...rest }: Workload): Workload {
 }
 
 function edited(random: SeededRandom, workload: Workload): Workload {
-  const { claim, kind, version } = workload;
+  const { claim, kind, secret, secretVersion = 0, service, version } = workload;
   const replicas = random.between(0, kind === 'Deployment' && claim !== undefined ? 1 : 4);
   const edits = [
     { ...workload, version: version + 1 },
@@ -63,6 +69,9 @@ function edited(random: SeededRandom, workload: Workload): Workload {
     { ...workload, replicas },
     { ...workload, replicas, version: version + 1 },
     ...(kind === 'StatefulSet' && claim !== undefined ? [withOtherRetention(workload)] : []),
+    ...(secret ? [{ ...workload, secretVersion: secretVersion + 1 }] : []),
+    ...(service === 'ClusterIP' ? [{ ...workload, service: 'NodePort' as const }] : []),
+    ...(service === 'NodePort' ? [{ ...workload, service: 'ClusterIP' as const }] : []),
   ];
   return random.pick(edits);
 }
@@ -82,6 +91,7 @@ function drawWorkload(random: SeededRandom, settings: Settings, kind: Workload['
     ...maybe(isService ? 0.4 : 0, { probe: true }),
     ...maybe(isService ? 0.15 : 0, { secondContainer: true }),
     ...maybe(0.4, { secret: true, ...maybe(0.3, { finalizer: true }) }),
+    ...maybe(0.2, isService ? { minReadySeconds: 2 } : { indexed: true }),
     ...maybe(0.2, { initContainer: true }),
     ...maybe(0.2, { ignoresSigterm: true }),
     ...maybe(0.1, { hostPort: random.between(8080, 8081) }),
