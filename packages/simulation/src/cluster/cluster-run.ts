@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { type Node, resources } from '@berth/api';
 import type { ObjectChange } from '@berth/registry';
 import { SeededRandom, VirtualWorld } from '@berth/world';
-import { startCounterClients } from './counter-clients.ts';
+import { createConcurrently, startCounterClients } from './counter-clients.ts';
 import { detectEscapes } from './escape-detector.ts';
 import { FaultInjector } from './fault-injector.ts';
 import { Cluster } from './hosts/cluster.ts';
@@ -112,6 +112,8 @@ class ClusterRun {
     await this.#form();
     const keys = new Set(observer.state.internalKeys);
     await this.#runSteps();
+    const { lostPodLifetimeMs } = this.#scenario.settings;
+    if (this.#faults.lostNodes.size > 0 && lostPodLifetimeMs < convergenceMs) await this.#runFor(lostPodLifetimeMs);
     if (this.#faults.hasLasting) await this.#converge('with a lasting fault');
     this.#faults.heal();
     await this.#converge('after all faults have ended', () => this.#laggingServers());
@@ -119,6 +121,7 @@ class ClusterRun {
     this.outcome = this.#describeOutcome();
     observer.objects.isTearingDown = true;
     this.#user.deleteNamespaces();
+    createConcurrently(this.#cluster, observer, 'open');
     const before = { namespaces, keys, agentTimers: idleAgentTimers };
     await this.#until('after the deletion of the namespaces', () => leftovers(this.#expectation, before));
     // Node.js keeps every signal from `AbortSignal.any` that has a listener, and with it the whole run.
@@ -158,6 +161,7 @@ class ClusterRun {
   async #runSteps(): Promise<void> {
     const { observer, virtual } = this;
     using _clients = startCounterClients(this.#cluster, observer);
+    createConcurrently(this.#cluster, observer, 'limited');
     for (const step of this.#scenario.steps) {
       await this.#runFor(Math.max(0, observer.startMs + step.atMs - virtual.nowMs));
       if (observer.violation !== undefined) return;

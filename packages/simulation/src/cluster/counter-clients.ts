@@ -41,19 +41,20 @@ export function startCounterClients(cluster: Cluster, observer: Observer): Dispo
     if (stored === undefined) await registry.create(configMaps, name.namespace, value, context);
     else await registry.replace(configMaps, name, 'object', value, context);
     acknowledged = Math.max(acknowledged, count + 1);
+    send({ mayWrite: false });
   };
-  const send = (): void => {
+  const send = ({ mayWrite }: { readonly mayWrite: boolean }): void => {
     for (const { host, process, running: server } of cluster.servers) {
       if (server?.core.cache.synced !== true) continue;
-      const writes = random.chance(1 / (cluster.servers.length + 1));
+      const writes = mayWrite && random.chance(1 / (cluster.servers.length + 1));
       process
-        ?.later(random.between(0, 40), () => increment(host.name, server.core.registry, { writes }))
+        ?.later(mayWrite ? random.between(0, 40) : 0, () => increment(host.name, server.core.registry, { writes }))
         .catch((error: unknown) => {
           if (!(error instanceof ApiError)) observer.crashed('a client', error);
         });
     }
   };
-  running.use(virtual.timers.every(intervalMs, send));
+  running.use(virtual.timers.every(intervalMs, () => send({ mayWrite: true })));
   running.use(
     observer.onCommit((changes) => {
       for (const { after, before, key, resource } of changes) {
@@ -64,6 +65,19 @@ export function startCounterClients(cluster: Cluster, observer: Observer): Dispo
     }),
   );
   return running;
+}
+
+/** Creates objects through all servers at once, which races with their quota or with the deletion of their namespace. */
+export function createConcurrently({ servers }: Cluster, observer: Observer, namespace: string): void {
+  const template = { spec: { containers: [{ name: 'main', image: 'app:1' }] } };
+  const value = { apiVersion: 'v1', kind: 'PodTemplate', metadata: { generateName: 'template-' }, template };
+  for (const { process, running } of servers)
+    if (running !== undefined)
+      process
+        ?.later(2, () => running.core.registry.create(resources.podTemplates, namespace, value, context))
+        .catch((error: unknown) => {
+          if (!(error instanceof ApiError) || error.code === 422) observer.crashed('a client', error);
+        });
 }
 
 function countOf(counter: ConfigMap | undefined): number {

@@ -4,9 +4,9 @@ import type { Registry, WriteContext } from '@berth/registry';
 import { SeededRandom } from '@berth/world';
 import type { Cluster } from './hosts/cluster.ts';
 import type { Observer } from './invariants/observer.ts';
-import { isActive } from './invariants/stored-state.ts';
+import { appOf, isActive } from './invariants/stored-state.ts';
 import { type Manifest, manifest, manifestsOf, userFinalizer } from './scenario/manifests.ts';
-import { type Change, namespaces, type Workload } from './scenario/scenario.ts';
+import { type Change, namespaces, templateQuota, type Workload } from './scenario/scenario.ts';
 
 const context: WriteContext = { requester: { user: 'admin', groups: ['system:masters'] }, cause: 'user:admin' };
 const timeoutMs = 3_000;
@@ -35,7 +35,10 @@ export class User {
   }
 
   createNamespaces(): void {
-    const hard = { pods: String(this.#cluster.environment.scenario.settings.podQuota) };
+    const hard = {
+      pods: String(this.#cluster.environment.scenario.settings.podQuota),
+      'count/podtemplates': String(templateQuota),
+    };
     this.#enqueue(async () => {
       for (const name of namespaces) await this.#apply(manifest(resources.namespaces as Kind, undefined, name, {}));
       await this.#apply(manifest(resources.resourceQuotas as Kind, 'limited', 'pods', { spec: { hard } }));
@@ -61,7 +64,7 @@ export class User {
       else if (change.kind === 'delete')
         await this.#deleteWorkload(change.workload, change.foreground ? 'Foreground' : 'Background');
       else if ('node' in change) await this.#cordon(change.node, { isCordoned: change.kind === 'cordon' });
-      else await this.#disrupt(change.kind, change.pick);
+      else await this.#disrupt(change);
     }, subjectOf(change));
   }
 
@@ -95,8 +98,8 @@ export class User {
     this.#workloads.delete(workload.name);
   }
 
-  async #disrupt(kind: 'delete-pod' | 'evict-pod', pick: number): Promise<void> {
-    const pods = this.#observer.state.pods.filter(isActive);
+  async #disrupt({ app, kind, pick }: Extract<Change, { pick: number }>): Promise<void> {
+    const pods = this.#observer.state.pods.filter((pod) => (app === undefined ? isActive(pod) : appOf(pod) === app));
     const metadata = pods[pick % pods.length]?.metadata;
     if (metadata === undefined) return;
     const options = { preconditions: { uid: metadata.uid } };

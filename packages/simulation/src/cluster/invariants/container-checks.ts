@@ -3,7 +3,15 @@ import { warmUpMs } from '../hosts/node-engine.ts';
 import type { NodeHost } from '../hosts/node-host.ts';
 import type { FaultHistory } from './fault-history.ts';
 import { claimKeyOf } from './placement.ts';
-import { isActive, isDeleting, isFinished, isReady, type StoredPod, type StoredState } from './stored-state.ts';
+import {
+  conditionOf,
+  isActive,
+  isDeleting,
+  isFinished,
+  isReady,
+  type StoredPod,
+  type StoredState,
+} from './stored-state.ts';
 import type { Fail } from './violation.ts';
 
 type Container = agentParts.ContainerRecord;
@@ -57,6 +65,12 @@ export class ContainerChecks {
       const count = pod.status?.containerStatuses?.find((status) => status.name === container)?.restartCount ?? 0;
       if (count < restartCount) fail(12, `the restart count of pod ${name} fell from ${restartCount} to ${count}`);
     }
+    const [was, is] = [before, pod].map((each) => conditionOf(each, 'ContainersReady')?.status);
+    const mayFail =
+      pod.spec.restartPolicy === 'Never' ||
+      faults.hasOccurred('fail-probe', 'kill-container', 'power-loss', 'engine-down', 'skew');
+    if (was === 'True' && is !== 'True' && isActive(pod) && !mayFail)
+      fail(8, `pod ${name} became unready, although neither a container nor a probe has failed`);
     if (!isReady(pod) || isReady(before)) return;
     const unstarted = pod.spec.containers.find((container) => !record.startedMs.has(container.name));
     if (unstarted !== undefined) fail(12, `pod ${name} became ready before its container ${unstarted.name} started`);

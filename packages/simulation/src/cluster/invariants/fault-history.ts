@@ -36,6 +36,17 @@ export class FaultHistory {
     );
   }
 
+  /** False while the agent of the node is stopped. */
+  isReachable(node: string): boolean {
+    const isDown = ({ endMs, hosts, kind }: Entry): boolean =>
+      (kind === 'kill' || kind === 'power-loss') && endMs > this.#nowMs() && hosts.includes(node);
+    return !this.#entries.some(isDown);
+  }
+
+  hasOccurred(...kinds: readonly Fault['kind'][]): boolean {
+    return this.#entries.some(({ kind }) => kinds.includes(kind));
+  }
+
   /** Whether the controllers must know of a change that was committed at this time. */
   isKnown(atMs: number | undefined): boolean {
     return atMs === undefined || this.#nowMs() - atMs > (this.isQuiet() ? quietLagMs : aftermathMs);

@@ -1,7 +1,7 @@
 import { type Node, resources, type Stored } from '@berth/api';
 import type { Settings } from '../scenario/scenario.ts';
 import type { FaultHistory } from './fault-history.ts';
-import { isDaemon } from './placement.ts';
+import { claimKeyOf, isDaemon } from './placement.ts';
 import { conditionOf, isDeleting, isDisconnected, type StoredPod, type StoredState } from './stored-state.ts';
 import type { Fail } from './violation.ts';
 
@@ -46,6 +46,10 @@ export class NodeChecks {
     const isBinding = before.spec.nodeName === undefined;
     if (isBinding && isClosed(node) && !isDaemon(before) && this.#faults.isKnown(this.#closedMs.get(name)))
       this.#fail(3, `${pod} was bound to ${name}, which is cordoned or tainted`);
+    const isSilent = isDisconnected(before) && conditionOf(node, 'Ready')?.status === 'Unknown';
+    const mayWrite = claimKeyOf(before) !== undefined && before.status?.phase === 'Running';
+    if (after === undefined && isSilent && mayWrite && !this.#faults.isReachable(name))
+      this.#fail(5, `${pod} was removed, although it may still write to its volume on the lost node ${name}`);
     if (!this.#faults.isQuiet()) return;
     if (isDisconnected(after) && !isDisconnected(before) && this.#faults.isQuiet([name]))
       this.#fail(13, `${pod} was marked as lost, although ${name} is reachable`);

@@ -9,7 +9,7 @@ import {
   type Stored,
 } from '@berth/api';
 import type { ObjectChange } from '@berth/registry';
-import type { Settings } from '../scenario/scenario.ts';
+import { type Settings, templateQuota } from '../scenario/scenario.ts';
 import { DeletionChecks } from './deletion-checks.ts';
 import type { FaultHistory } from './fault-history.ts';
 import { NodeChecks } from './node-checks.ts';
@@ -57,6 +57,8 @@ export class ObjectChecks {
   readonly #replicas = new Map<string, { readonly least: number; readonly most: number }>();
   /** When a pod of each workload last lost its readiness for a reason other than a rollout or an eviction. */
   readonly #disturbedMs = new Map<string, number>();
+  /** The ReplicaSets whose last scale-down removed only unavailable replicas, which may have become ready since. */
+  readonly #cleanedSets = new Set<string>();
   /** When each ready pod became ready, by UID. */
   readonly #readyMs = new Map<string, number>();
   /** The UIDs of the pods whose node was ever lost. They give up their quota, so that they can be replaced. */
@@ -85,6 +87,7 @@ export class ObjectChecks {
     const { after, before, key, resource } = change;
     this.#countWrite(`${resource} ${key} is written`, writesPerWindowMax);
     this.deletions.check(change, this);
+    if (before === undefined && after !== undefined) this.#checkCreation(resource, key, after);
     const pair = <T>(): [T | undefined, T | undefined] => [before as T | undefined, after as T | undefined];
     if (resource === resources.pods.resource) this.#checkPod(key, ...pair<StoredPod>());
     if (resource === resources.nodes.resource) this.#checkNode(key, ...pair<Stored<Node>>());
@@ -105,6 +108,16 @@ export class ObjectChecks {
     const times = [...(this.#writeTimes.get(what) ?? []).filter((atMs) => atMs > nowMs - flapWindowMs), nowMs];
     this.#writeTimes.set(what, times);
     if (times.length > max) this.#fail(10, `${what} more than ${max} times in ${flapWindowMs / 1000} s`);
+  }
+
+  #checkCreation(resource: string, key: string, { metadata: { namespace } }: ApiObject): void {
+    if (namespace === undefined) return;
+    const stored = this.#state.of(resources.namespaces).get(namespace);
+    if (stored === undefined || isDeleting(stored))
+      this.#fail(7, `${resource} ${key} was created in a deleted namespace`);
+    const count = this.#state.of(resources.podTemplates).list(namespace).length;
+    if (namespace === 'limited' && count > templateQuota)
+      this.#fail(4, `${resource} ${key} exceeds the quota of ${templateQuota}`);
   }
 
   #checkNode(name: string, before: Stored<Node> | undefined, after: Stored<Node> | undefined): void {
@@ -160,6 +173,8 @@ export class ObjectChecks {
       const toleratedMs = 1000 * Number(before.spec.tolerations?.[0]?.tolerationSeconds ?? 0);
       this.#checkOutage(`pod ${key} was evicted`, before, toleratedMs);
     }
+    if (after !== undefined && isDeleting(after) && reason === undefined && !this.deletedByUser.has(uid))
+      this.#checkScaleDown(before);
     if (!isReady(before)) return;
     const isStopped = after === undefined || isDeleting(after);
     const isOrderly =
@@ -223,6 +238,19 @@ export class ObjectChecks {
       this.#fail(6, `pod ${name} was created before ${earlier.metadata.name} was ready`);
   }
 
+  /** An ordered StatefulSet removes its surplus pods from the highest ordinal down. */
+  #checkScaleDown(pod: StoredPod): void {
+    const set = this.#state.of(resources.statefulSets).get(`${pod.metadata.namespace}/${appOf(pod)}`);
+    if (set?.spec.podManagementPolicy !== 'OrderedReady' || isDeleting(set) || this.isTearingDown) return;
+    const ordinalOf = ({ metadata }: StoredPod): number => Number(metadata.name.split('-').at(-1));
+    const owned = this.#state.of(resources.pods).ownedBy(set.metadata.uid);
+    const isObserved = set.status?.observedGeneration === set.metadata.generation;
+    if (!isObserved || !isReady(pod) || ordinalOf(pod) < (set.spec.replicas ?? 1) || !this.#faults.isQuiet()) return;
+    const later = owned.find((other) => ordinalOf(other) > ordinalOf(pod) && isActive(other));
+    if (later !== undefined && pod.metadata.ownerReferences?.[0]?.uid === set.metadata.uid)
+      this.#fail(6, `pod ${pod.metadata.name} was deleted before ${later.metadata.name}`);
+  }
+
   #checkBinding(key: string, pod: StoredPod): void {
     const node = this.#state.of(resources.nodes).get(pod.spec.nodeName ?? '');
     const limits = { cpuMillis: this.#settings.nodeCpuMillis, strict: false };
@@ -236,6 +264,12 @@ export class ObjectChecks {
   }
 
   #checkSurge(before: Stored<ReplicaSet> | undefined, after: Stored<ReplicaSet> | undefined): void {
+    if (before !== undefined && after !== undefined && (after.spec.replicas ?? 0) < (before.spec.replicas ?? 0)) {
+      const { availableReplicas = 0, observedGeneration } = before.status ?? {};
+      const keepsAvailable =
+        observedGeneration === before.metadata.generation && (after.spec.replicas ?? 0) >= availableReplicas;
+      this.#cleanedSets[keepsAvailable ? 'add' : 'delete'](after.metadata.uid);
+    }
     const deployment = after && this.#deploymentOf(after);
     if (deployment === undefined || (after?.spec.replicas ?? 0) <= (before?.spec.replicas ?? 0)) return;
     const { metadata, spec } = deployment;
@@ -279,7 +313,9 @@ export class ObjectChecks {
       const bounds = deployment.spec.strategy?.rollingUpdate;
       const sets = this.#state.of(resources.replicaSets).ownedBy(deployment.metadata.uid);
       if (bounds === undefined || !sets.some(({ metadata }) => metadata.uid === ownerUid)) return 0;
-      return isAvailable || waitMs === 0 ? leastOf(deployment.metadata.uid) - Number(bounds.maxUnavailable) : 0;
+      return !this.#cleanedSets.has(ownerUid) && (isAvailable || waitMs === 0)
+        ? leastOf(deployment.metadata.uid) - Number(bounds.maxUnavailable)
+        : 0;
     }
     if (workload.metadata.uid !== ownerUid || !isAvailable) return 0;
     if (workload.kind === 'StatefulSet')

@@ -72,8 +72,11 @@ export class Observer implements HostObserver {
     this.#cluster = cluster;
     this.#virtual.timers.every(sampleMs, () => {
       this.#store.checkAcknowledged();
-      for (const { host, running } of cluster.servers)
-        if (running !== undefined) this.#store.checkCache(host.name, running.core.cache);
+      for (const { host, running } of cluster.servers) {
+        if (running === undefined) continue;
+        this.#store.checkCache(host.name, running.core.cache);
+        this.#store.checkResumption(host.name, running.store);
+      }
       this.#containers.checkReadiness();
       this.#noteOutage(cluster);
     });

@@ -50,8 +50,14 @@ export class PodCountChecks {
       if (max !== undefined && count > max)
         this.#fail(6, `pod ${pod.metadata.name} is number ${count} of ${owner.name}, which needs at most ${max}`);
     };
-    if (owner.kind === 'DaemonSet')
-      limit(active.filter((other) => targetNodeOf(other) === targetNodeOf(pod)).length, 1);
+    if (owner.kind === 'DaemonSet') {
+      const node = targetNodeOf(pod) ?? '';
+      const rivals = this.#state
+        .of(resources.pods)
+        .ownedBy(owner.uid)
+        .filter((other) => targetNodeOf(other) === node);
+      limit(rivals.filter((other) => (this.#faults.isQuiet([node]) ? !isFinished(other) : isActive(other))).length, 1);
+    }
     if (owner.kind === 'ReplicaSet') {
       const reachable = active.filter(({ spec }) => this.#faults.isQuiet([spec.nodeName ?? '']));
       limit(reachable.length, this.#mostReplicas.get(owner.uid));

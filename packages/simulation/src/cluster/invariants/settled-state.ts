@@ -122,6 +122,13 @@ function* workloadStatuses(expectation: Expectation): Messages {
       ...(isComplete && { desiredNumberScheduled: count, updatedNumberScheduled: count }),
     });
     yield* compare(state.of(resources.jobs).get(key), { active: count });
+    const job = state.of(resources.jobs).get(key);
+    const succeeded = state
+      .of(resources.pods)
+      .ownedBy(job?.metadata.uid ?? '')
+      .filter(({ status }) => status?.phase === 'Succeeded').length;
+    if (succeeded > (job?.status?.succeeded ?? 0))
+      yield `${workload.name} has not counted all its ${succeeded} succeeded pods`;
     const disruptionsAllowed = Math.max(0, ready - (workload.minAvailable ?? 0));
     yield* compare(state.of(resources.podDisruptionBudgets).get(key), { currentHealthy: ready, disruptionsAllowed });
     const deployment = isComplete ? state.of(resources.deployments).get(key) : undefined;

@@ -26,6 +26,7 @@ export class StoreChecks {
   #acknowledged: { readonly revision: number; readonly puts: readonly (readonly [string, number])[] }[] = [];
   /** The revision at which each cache was last compared. */
   readonly #comparedAt = new WeakMap<ObjectCache, number>();
+  readonly #resumedAt = new WeakMap<Store, number>();
   /** The cause of each acknowledged revision, for traces. */
   readonly causes: Map<number, string> = new Map();
 
@@ -64,6 +65,9 @@ export class StoreChecks {
     if (!succeeded || puts.length === 0) return;
     this.causes.set(revision, cause);
     this.#acknowledged.push({ revision, puts: puts.map(({ key, value }) => [key, crc32(value)]) });
+    const isOfLeader =
+      /^(controller:|scheduler)/.test(cause) && puts.some(({ key }) => !key.startsWith('/registry/events'));
+    if (fence === undefined && isOfLeader) this.#fail(1, `a write of ${cause} would be accepted from a deposed leader`);
     if (fence === undefined) return;
     const term = Number(fence.token);
     for (const [other, { first, last }] of this.#terms) {
@@ -82,6 +86,25 @@ export class StoreChecks {
       if (lost !== undefined) this.#fail(1, `the acknowledged write of ${lost[0]} is not in revision ${revision}`);
       return written === undefined;
     });
+  }
+
+  /** Starts a watch at one of the latest revisions, as a client that resumes does, and checks its first event. */
+  checkResumption(server: string, store: Store): void {
+    const { compactRevision, revision } = store.status();
+    const start = revision - (revision % 3);
+    if (start <= Math.max(compactRevision, 1) || this.#resumedAt.get(store) === revision) return;
+    this.#resumedAt.set(store, revision);
+    let isFirst = true;
+    const events = (_events: unknown, at: Revision): boolean => {
+      if (isFirst && at !== start) this.#fail(2, `a watch on ${server} from revision ${start} began with ${at}`);
+      if (isFirst) queueMicrotask(() => watch[Symbol.dispose]());
+      isFirst = false;
+      return true;
+    };
+    const watch = store.watch(
+      { ...prefixRange('/'), startRevision: start as Revision },
+      { events, end: () => undefined },
+    );
   }
 
   /** A cache can be compared only while it is at the latest revision. */

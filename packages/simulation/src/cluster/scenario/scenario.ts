@@ -89,8 +89,8 @@ export type Change =
   | { readonly kind: 'apply'; readonly workload: Workload }
   | { readonly kind: 'delete'; readonly workload: Workload; readonly foreground?: true }
   | { readonly kind: 'cordon' | 'uncordon'; readonly node: string }
-  /** `pick` selects one of the pods that exist at that time. */
-  | { readonly kind: 'delete-pod' | 'evict-pod'; readonly pick: number };
+  /** `pick` selects one of the pods that exist at that time, or of the workload `app`. */
+  | { readonly kind: 'delete-pod' | 'evict-pod'; readonly pick: number; readonly app?: string };
 
 /** A host is `server-N` or `node-N`. `leader` is the server that leads when the fault begins. */
 export type Fault =
@@ -116,6 +116,8 @@ export type Step =
   /** Without `forMs`, the fault lasts until the cluster has shown progress in spite of it. */
   | { readonly atMs: number; readonly fault: Fault; readonly forMs?: number };
 
+/** The PodTemplates that the namespace `limited` may have. */
+export const templateQuota = 2;
 export const gatewayPort = 6444;
 export const peerPort = 6445;
 

@@ -26,6 +26,7 @@ export function drawChanges(random: SeededRandom, settings: Settings, durationMs
     }
     if (kind === 'StatefulSet' && workload.claim !== undefined && random.chance(0.5))
       steps.push(...retirement(random, steps, workload));
+    if (workload.minAvailable !== undefined) steps.push(...evictionOfAll(random, workload, durationMs));
   }
   for (let left = random.between(0, 3); left > 0; left--) {
     const change = { kind: random.pick(['delete-pod', 'evict-pod'] as const), pick: random.between(0, 99) };
@@ -40,6 +41,12 @@ export function drawChanges(random: SeededRandom, settings: Settings, durationMs
     if (random.chance(0.7)) steps.push({ atMs: random.between(atMs, durationMs), change: { kind: 'uncordon', node } });
   }
   return steps;
+}
+
+/** Like a drain, it asks for the eviction of all pods at once or in quick succession. */
+function evictionOfAll(random: SeededRandom, { name }: Workload, durationMs: number): Step[] {
+  const [atMs, gapMs] = [random.between(2_000, durationMs), random.pick([0, 60])];
+  return [0, 1, 2, 3].map((pick) => ({ atMs: atMs + pick * gapMs, change: { kind: 'evict-pod', pick, app: name } }));
 }
 
 /** A StatefulSet is often scaled down and given another retention policy before it is deleted. */
@@ -86,7 +93,7 @@ function drawWorkload(random: SeededRandom, settings: Settings, kind: Workload['
     name: `${kind.toLowerCase()}-${index}`,
     replicas: random.between(1, 4),
     version: 1,
-    cpuMillis: random.pick([0, 100, 250, 500]),
+    cpuMillis: random.pick([0, 100, 250, 500, 1_000]),
     ...maybe(isService ? 0.7 : 0, { service: random.pick(['ClusterIP', 'NodePort', 'Headless'] as const) }),
     ...maybe(isService ? 0.4 : 0, { probe: true }),
     ...maybe(isService ? 0.15 : 0, { secondContainer: true }),
