@@ -29,7 +29,7 @@ usage: npm run sim -- --cluster [OPTION]
 usage: npm run sim:mutants -- [OPTION]
   --only M5,M7      run only these mutants
   --hours H         simulated hours that the search may take per mutant (default 24)
-  --cluster         run the mutants of the whole cluster instead (--search SEEDS: per mutant, default 200)
+  --cluster         run the mutants of the whole cluster instead (--search SEEDS: per mutant, default 200; --from N)
 
 Exit codes: 0 success (all mutants were caught), 1 failure (a mutant was not caught), 2 usage error.`;
 
@@ -50,6 +50,7 @@ async function main(): Promise<number> {
   if (positionals[0] === 'mutants' && values.cluster === true)
     return runClusterMutants({
       only: values.only?.split(','),
+      from,
       seeds: wholeNumber('--search', values.search ?? '200'),
       print,
     });

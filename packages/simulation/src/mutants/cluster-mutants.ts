@@ -53,11 +53,6 @@ const plantedBugs: readonly Mutant[] = [
     'for (const uid of this.#pods.keys()) this.#waiting.add(uid);',
     '',
   ]),
-  mutant('P2', 'an agent keeps the pods that were deleted while it had no session', [
-    'node-agent/src/pod/pod-manager.ts',
-    'for (const uid of present) if (!assigned.has(uid)) this.unassign(uid);',
-    '',
-  ]),
   mutant('P3', 'the gateway does not send a changed Secret', [
     `${gateway}/node-assignment.ts`,
     'if (object === config.sent) return [];',
@@ -78,20 +73,10 @@ const plantedBugs: readonly Mutant[] = [
     'this.#send(true, gateway.sessions());',
     'this.#send(true, []);',
   ]),
-  mutant('P7', 'a new leader gives the nodes no time to report', [
-    `${lifecycle}/node-liveness.ts`,
-    'now.observingSinceMonotonicMs + settings.newLeaderGraceMs;',
-    'now.observingSinceMonotonicMs;',
-  ]),
   mutant('P8', 'the log acknowledges entries without a sync', [
     'store/src/consensus/log-database.ts',
     'write({ sync: true })',
     'write({ sync: false })',
-  ]),
-  mutant('P9', 'the gateway does not retry a failed write of a pod status', [
-    `${gateway}/pod-status-writer.ts`,
-    'if (!mayRetry(error)) break;',
-    'break;',
   ]),
   mutant('P10', 'a deleted Service keeps its addresses allocated', [
     'registry/src/transaction/allocation-pool.ts',

@@ -59,15 +59,22 @@ export async function runMutants({ only, hours, print }: MutantRunOptions): Prom
 /** Searches the whole cluster with each mutant, one after the other. Returns 0 if all are found within `seeds`. */
 export async function runClusterMutants({
   only,
+  from,
   seeds,
   print,
-}: Omit<MutantRunOptions, 'hours'> & { readonly seeds: number }): Promise<number> {
+}: Omit<MutantRunOptions, 'hours'> & { readonly from: number; readonly seeds: number }): Promise<number> {
   const chosen = clusterMutants.filter(({ id }) => only === undefined || only.includes(id));
-  print('| # | injected bug | seeds | violated invariant |');
+  print('| # | injected bug | seed | violated invariant |');
   print('| --- | --- | --- | --- |');
   let caught = 0;
   for (const mutant of chosen) {
-    const { failed, lines } = await run(mutant, simulation, ['--cluster', '--search', String(seeds)]);
+    const { failed, lines } = await run(mutant, simulation, [
+      '--cluster',
+      '--from',
+      String(from),
+      '--search',
+      String(seeds),
+    ]);
     const [, seed, invariant] = /^seed (\d+) violates invariant (.+?\)) at /.exec(lines[0] ?? '') ?? [];
     if (seed !== undefined) caught++;
     print(
