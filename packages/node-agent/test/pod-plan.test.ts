@@ -173,6 +173,23 @@ test.each<{ what: string; containers: ObservedContainer[]; state: PodWorkerState
     wanted: ['remove s0', 'remove w'],
   },
   {
+    what: 'a deleted pod waits for a container that is being started, so that it gets its grace period',
+    containers: [sandbox('s0', running), member('w', 's0', created)],
+    state: memory((state) => {
+      state.busy.add('start-container/w');
+    }),
+    goal: { kind: 'assigned', pod: deleted(30) },
+    wanted: [],
+  },
+  {
+    what: 'a container that is being started is not removed when it is outdated',
+    containers: [sandbox('s0', running), member('w', 'old', created)],
+    state: memory((state) => {
+      state.busy.add('start-container/w');
+    }),
+    wanted: [],
+  },
+  {
     what: 'a deleted pod finally releases its files',
     containers: [],
     state: memory(),

@@ -9,7 +9,7 @@ import type { PlanDraft } from './pod-action.ts';
 import type { PodProgress, TrackedContainer } from './pod-progress.ts';
 import { planResize, restartsForSize } from './resize-plan.ts';
 import { retryDelayMs } from './restart-delay.ts';
-import { planStopOf, podGraceMs } from './teardown-plan.ts';
+import { isStarting, planStopOf, podGraceMs } from './teardown-plan.ts';
 
 /** How long a new failure is reported as `ErrImagePull` before it becomes `ImagePullBackOff`. */
 export const freshFailureMs = 2000;
@@ -134,7 +134,7 @@ function planContainer(
       else planCreate(draft, situation, usable, container, progress.backoffSeconds);
       return;
     case 'created':
-      planStart(draft, usable, container, progress.member);
+      planStart(draft, situation, usable, container, progress.member);
       return;
     case 'running':
       planRunning(draft, situation, pod, usable, container);
@@ -178,11 +178,12 @@ function planCreate(
 
 function planStart(
   draft: PlanDraft,
+  situation: PodSituation,
   usable: UsableSandbox | undefined,
   container: TrackedContainer,
   member: ObservedMember,
 ): void {
-  if (usable === undefined) return;
+  if (usable === undefined || isStarting(situation, member)) return;
   const isCurrent = member.identity.sandboxId === usable.sandbox.id && matchesSpec(member, container.spec);
   if (!isCurrent) draft.add({ kind: 'remove', containerId: member.id });
   else if (usable.isOpen) draft.add({ kind: 'start-container', containerId: member.id, container });

@@ -50,6 +50,11 @@ export function planStopOf(
   });
 }
 
+/** The container may already be running, so removing it now would kill it without its grace period. */
+export function isStarting({ workerState }: PodSituation, { id }: ObservedMember): boolean {
+  return workerState.busy.has(`start-container/${id}`);
+}
+
 /**
  * Terminates a pod: its containers (sidecars last, in reverse order), then its sandbox. With `erase`, everything is
  * removed. Otherwise the exited containers are kept for their logs.
@@ -71,6 +76,7 @@ export function planTeardown(
     }
     return;
   }
+  if ([...situation.members.values()].flat().some((member) => isStarting(situation, member))) return;
   const members = erase ? [...situation.members.values()].flat() : abandonedMembers(situation);
   const leftovers = [...situation.sandboxes, ...members].filter(({ removed }) => !removed);
   for (const { id } of leftovers) draft.add({ kind: 'remove', containerId: id });
