@@ -611,6 +611,15 @@ export {
   type ResolvedRule,
 } from './network-policy/policy-section.ts';
 export {
+  attemptTexts,
+  isTargetDenied,
+  isTargetHidden,
+  policyNodeText,
+  reachResultText,
+  reportedEndText,
+  verdictTexts,
+} from './network-policy/reach-text.ts';
+export {
   type NetworkSettings,
   networkSettings,
   networkSettingsKey,

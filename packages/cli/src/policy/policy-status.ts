@@ -1,8 +1,7 @@
-import { type PolicyStatusReport, policyStatusPath } from '@berth/api';
+import { type PolicyStatusReport, policyNodeText, policyStatusPath } from '@berth/api';
 import type { ApiClient } from '../client/api-client.ts';
 import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';
-import { nodeText } from './reach-text.ts';
 
 /** `berth network policies`. */
 export async function showPolicyStatus(
@@ -24,7 +23,7 @@ function statusLines({ denied, mode, nodes, policyCount }: PolicyStatusReport): 
     `Policies:  ${policyCount}, applied on ${applied.length} of ${nodes.length} nodes`,
     ...nodes
       .filter(({ problem, state }) => state !== 'applied' || problem)
-      .map((node) => `Warning:   ${nodeText(node)}`),
+      .map((node) => `Warning:   ${policyNodeText(node)}`),
     '',
   ];
   if (denied.length === 0) return [...summary, 'No traffic was denied in the last hour.'];

@@ -1,4 +1,4 @@
-import { type ReactElement, useMemo, useState } from 'react';
+import { lazy, type ReactElement, Suspense, useMemo, useState } from 'react';
 import { useApiQuery } from '../cluster/use-api-query.ts';
 import { useObjects, useViewing } from '../cluster/viewing.ts';
 import { type Fleet, type FleetNode, fleetOf, shareInUse, shareOf } from '../model/fleet.ts';
@@ -7,8 +7,9 @@ import { type NodeUsageList, type Usage, usageOf } from '../model/usage.ts';
 import { Mark } from '../shell/mark.tsx';
 import { Empty, noticeOf } from '../shell/notice.tsx';
 import type { Routing } from '../shell/routing.ts';
-import { NodeDetail } from './node-detail.tsx';
 import { SiteChart, type Size } from './site-chart.tsx';
+
+const NodeDetail = lazy(async () => ({ default: (await import('./node-detail.tsx')).NodeDetail }));
 
 /** Shows all nodes and their pods. Colour and shape show health; size shows utilization. */
 export function FleetView({ routing }: { readonly routing: Routing }): ReactElement {
@@ -67,7 +68,7 @@ export function FleetView({ routing }: { readonly routing: Routing }): ReactElem
           />
         ))}
       </div>
-      {chosen === undefined ? null : <NodeDetail node={chosen} routing={routing} />}
+      <Suspense>{chosen === undefined ? null : <NodeDetail node={chosen} routing={routing} />}</Suspense>
     </div>
   );
 }
@@ -77,7 +78,7 @@ const healthWords: Readonly<Record<Health, string>> = {
   waiting: 'progressing',
   bad: 'failing',
   unknown: 'unknown',
-  ended: 'done',
+  ended: 'completed',
 };
 
 const nodeUsagePath = '/apis/metrics.k8s.io/v1beta1/nodes';
@@ -109,7 +110,7 @@ interface SizeChoiceProps {
 function SizeChoice({ chosen, onChoose, problem }: SizeChoiceProps): ReactElement {
   return (
     <label className="together">
-      Size shows
+      Size by
       <select
         value={chosen}
         onChange={(event) => onChoose(sizeNames.find((name) => name === event.currentTarget.value) ?? 'cpu')}
@@ -154,7 +155,7 @@ function summaryOf({ nodes, podHealth }: Fleet): string {
   const ready =
     notReady === 0
       ? `${counted(nodes.length, 'node')} ready`
-      : `${nodes.length - notReady} of ${counted(nodes.length, 'node')} ready`;
+      : `${(nodes.length - notReady).toLocaleString('en')} of ${counted(nodes.length, 'node')} ready`;
   const pods =
     unhealthy === 0
       ? `${counted(running, 'pod')} running`

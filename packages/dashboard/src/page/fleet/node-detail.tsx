@@ -1,8 +1,13 @@
+import type { Node } from '@berth/api';
 import { type ReactElement, useEffect } from 'react';
-import { patchObject } from '../cluster/actions.ts';
+import { ObjectActions } from '../actions/object-actions.tsx';
+import { useApiKinds } from '../cluster/discovery.ts';
+import { useListable } from '../cluster/listable.ts';
+import { useCan } from '../cluster/permissions.ts';
+import { UsageGraphs } from '../graphs/usage-graphs.tsx';
 import { byteText, coreText } from '../model/amount-text.ts';
+import { objectRoute } from '../model/api-kind.ts';
 import { type FleetNode, type Measure, measures, shareInUse } from '../model/fleet.ts';
-import { ActionButton } from '../shell/action-button.tsx';
 import { ConditionText } from '../shell/mark.tsx';
 import type { Routing } from '../shell/routing.ts';
 
@@ -11,11 +16,6 @@ const amountTexts: Readonly<Record<Measure, readonly [string, (amount: number) =
   memory: ['Memory', byteText],
   pods: ['Pods', String],
 };
-
-/** A cordoned node gets no new pods. */
-function cordon(unschedulable: boolean): object {
-  return { spec: { unschedulable } };
-}
 
 /** The resources and pods of one node. */
 export function NodeDetail({ node, routing }: { readonly node: FleetNode; readonly routing: Routing }): ReactElement {
@@ -34,11 +34,7 @@ export function NodeDetail({ node, routing }: { readonly node: FleetNode; readon
       <p>
         <ConditionText health={node.health} label={node.label} />
       </p>
-      <p className="together">
-        <ActionButton act={() => patchObject({ kind: 'nodes', name: node.name }, 'merge', cordon(!node.isCordoned))}>
-          {node.isCordoned ? 'Uncordon' : 'Cordon'}
-        </ActionButton>
-      </p>
+      <NodeTools name={node.name} routing={routing} />
       <dl className="amounts">
         {measures.map((measure) => {
           const [title, text] = amountTexts[measure];
@@ -65,15 +61,37 @@ export function NodeDetail({ node, routing }: { readonly node: FleetNode; readon
           </li>
         ))}
       </ul>
+      <UsageGraphs subject={{ kind: 'node', name: node.name }} />
     </aside>
   );
 }
 
-/** Handles the Escape key, except in input fields, where it has its own meaning. */
+/** The links and actions of a node. The actions need the whole object, of which the fleet has only a summary. */
+function NodeTools({ name, routing }: { readonly name: string; readonly routing: Routing }): ReactElement {
+  const kind = useApiKinds()?.find(({ id }) => id === 'nodes');
+  const [node] = useListable<Node>('nodes', undefined, `metadata.name=${name}`).items;
+  const mayPlan = useCan({ verb: 'post', path: '/berth/v1/plan' });
+  return (
+    <>
+      <p className="tools">
+        <a href={routing.href({ view: 'resources', chosen: objectRoute('nodes', undefined, name) })}>
+          Details and YAML
+        </a>
+        <a href={routing.href({ view: 'map', chosen: ['node', name] })}>
+          {mayPlan ? 'Simulate its loss' : 'Show on the map'}
+        </a>
+      </p>
+      {kind === undefined || node === undefined ? null : <ObjectActions kind={kind} object={node} routing={routing} />}
+    </>
+  );
+}
+
+/** Handles the Escape key, except in input fields and dialogs, where it has its own meaning. */
 function useEscape(act: () => void): void {
   useEffect(() => {
     const look = ({ key, target }: KeyboardEvent): void => {
-      if (key === 'Escape' && !(target instanceof HTMLInputElement)) act();
+      if (key !== 'Escape' || target instanceof HTMLInputElement) return;
+      if (document.querySelector('dialog[open]') === null) act();
     };
     document.addEventListener('keydown', look);
     return () => document.removeEventListener('keydown', look);

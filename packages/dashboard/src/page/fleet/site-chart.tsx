@@ -1,5 +1,6 @@
-import { type CSSProperties, type KeyboardEvent, memo, type ReactElement } from 'react';
+import { type CSSProperties, memo, type ReactElement } from 'react';
 import { type FleetNode, type Measure, type Site, shareOf } from '../model/fleet.ts';
+import { moveFocus } from '../shell/arrow-keys.ts';
 import type { Routing } from '../shell/routing.ts';
 
 /** What the size of a node shows. */
@@ -38,7 +39,7 @@ export function SiteChart({ areTiles, chosen, found, routing, site, size }: Site
           <div className="rack" key={name}>
             {name === '' ? null : <h3>{name}</h3>}
             <ul
-              onKeyDown={moveFocus}
+              onKeyDown={(event) => moveFocus(event, 'a.node')}
               style={{ '--columns': racks.length === 1 ? undefined : columnsFor(nodes.length) } as CSSProperties}
             >
               {nodes.map((node, place) => (
@@ -150,41 +151,4 @@ function isSameMark(before: NodeMarkProps, after: NodeMarkProps): boolean {
     before.node.pods.length === after.node.pods.length &&
     before.node.pods.every((pod, place) => pod === after.node.pods[place])
   );
-}
-
-const directions: Readonly<Record<string, readonly [number, number]>> = {
-  ArrowLeft: [-1, 0],
-  ArrowRight: [1, 0],
-  ArrowUp: [0, -1],
-  ArrowDown: [0, 1],
-};
-
-/** Arrow keys go to the nearest node in their direction, over racks and sites. */
-function moveFocus(event: KeyboardEvent<HTMLElement>): void {
-  const direction = directions[event.key];
-  const from = event.target instanceof Element ? event.target.closest('a.node') : null;
-  if (direction === undefined || from === null) return;
-  const [x, y] = direction;
-  const start = middleOf(from);
-  let nearest: HTMLElement | undefined;
-  let nearestCost = Number.POSITIVE_INFINITY;
-  for (const node of document.querySelectorAll<HTMLElement>('a.node')) {
-    const at = middleOf(node);
-    const [dx, dy] = [at.x - start.x, at.y - start.y];
-    const ahead = dx * x + dy * y;
-    const aside = Math.abs(dx * y) + Math.abs(dy * x);
-    if (ahead < 2) continue;
-    const cost = ahead + aside * 3;
-    if (cost >= nearestCost) continue;
-    nearest = node;
-    nearestCost = cost;
-  }
-  if (nearest === undefined) return;
-  event.preventDefault();
-  nearest.focus();
-}
-
-function middleOf(element: Element): { readonly x: number; readonly y: number } {
-  const { height, left, top, width } = element.getBoundingClientRect();
-  return { x: left + width / 2, y: top + height / 2 };
 }

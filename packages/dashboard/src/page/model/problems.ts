@@ -11,7 +11,8 @@ export function problemTarget({ pod, subject }: HealthProblem): Pick<Route, 'cho
   const { kind, name, namespace = '' } = subject;
   if (pod !== undefined) return { view: 'why', chosen: [namespace, pod] };
   if (kind === 'Node') return { view: 'fleet', chosen: ['node', name] };
-  if (kind === 'Zone') return { view: 'fleet', chosen: [] };
+  if (kind === 'Zone') return { view: 'map', chosen: ['zone', name] };
+  if (kind === 'Backup' || kind === 'BackupSchedule') return { view: 'backups', chosen: [] };
   const isWorkload = ['Deployment', 'StatefulSet', 'DaemonSet'].includes(kind);
   return isWorkload
     ? { view: 'applications', chosen: [`${kind.toLowerCase()}s`, namespace, name] }

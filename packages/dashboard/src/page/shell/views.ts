@@ -20,6 +20,12 @@ const listNodes: Permission = { verb: 'list', group: '', resource: 'nodes' };
 export const views: Readonly<Partial<Record<ViewName, View>>> & { readonly fleet: View } = {
   fleet: { title: 'Fleet', Component: FleetView, needs: [listNodes] },
 
+  map: {
+    title: 'Map',
+    Component: later(async () => (await import('../map/map-view.tsx')).MapView),
+    needs: [listNodes],
+  },
+
   applications: {
     title: 'Applications',
     Component: later(async () => (await import('../applications/applications-view.tsx')).ApplicationsView),
@@ -34,6 +40,16 @@ export const views: Readonly<Partial<Record<ViewName, View>>> & { readonly fleet
     title: 'Metrics',
     Component: later(async () => (await import('../graphs/metrics-view.tsx')).MetricsView),
     needs: [{ verb: 'list', group: 'metrics.k8s.io', resource: 'pods' }],
+  },
+
+  network: {
+    title: 'Network',
+    Component: later(async () => (await import('../network/network-view.tsx')).NetworkView),
+  },
+
+  backups: {
+    title: 'Backups',
+    Component: later(async () => (await import('../backups/backups-view.tsx')).BackupsView),
   },
 
   why: { title: 'Why', Component: later(async () => (await import('../why/why-view.tsx')).WhyView) },

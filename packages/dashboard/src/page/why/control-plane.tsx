@@ -1,3 +1,4 @@
+import type { ServerHealth } from '@berth/api';
 import type { ReactElement } from 'react';
 import { useApiQuery } from '../cluster/use-api-query.ts';
 import type { Health } from '../model/health.ts';
@@ -31,7 +32,7 @@ const everyMs = 3_000;
 const lagMax = 1_000;
 
 /** Shows the servers, the leader and whether writes are possible. Hidden from users who may not list the servers. */
-export function ControlPlane(): ReactElement | null {
+export function ControlPlane({ servers }: { readonly servers: readonly ServerHealth[] }): ReactElement | null {
   const { isForbidden, problem, value } = useApiQuery<ServerList>('/berth/v1/servers', { everyMs });
   const { value: members } = useApiQuery<MemberList>(value === undefined ? undefined : '/berth/v1/members', {
     everyMs,
@@ -39,14 +40,15 @@ export function ControlPlane(): ReactElement | null {
   const lastIndex = members?.log?.lastIndex;
   const matches = new Map(members?.items.map(({ matchIndex, name }) => [name, matchIndex]));
   const stateOf = (name: string): { readonly health: Health; readonly label: string } => {
-    if (name === value?.leader) return { health: 'good', label: 'leader' };
+    if (name === value?.leader) return { health: 'good', label: 'Leader' };
+    const { ready, role } = servers.find((server) => server.name === name) ?? {};
+    if (ready === false) return { health: 'bad', label: 'Not ready' };
+    const label = role === 'learner' ? 'Learner' : 'Follower';
     const match = matches.get(name);
-    if (match === undefined || lastIndex === undefined)
-      return { health: 'good', label: name === value?.servedBy ? 'responding' : 'member' };
-    const lag = lastIndex - match;
+    const lag = match === undefined || lastIndex === undefined ? 0 : lastIndex - match;
     return lag > lagMax
-      ? { health: 'bad', label: `${lag.toLocaleString('en')} entries behind` }
-      : { health: 'good', label: 'up to date' };
+      ? { health: 'bad', label: `${label}, ${lag.toLocaleString('en')} entries behind` }
+      : { health: 'good', label };
   };
   if (isForbidden === true) return null;
   return (

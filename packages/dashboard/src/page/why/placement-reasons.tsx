@@ -49,7 +49,7 @@ export function PlacementReasons({ pod }: { readonly pod: Stored<Pod> }): ReactE
                     <NodeNames group={group} />
                   </th>
                   {table.rules.map((rule) => (
-                    <td key={rule}>{group.reasons.get(rule) ?? <span className="fits">fits</span>}</td>
+                    <td key={rule}>{group.reasons.get(rule) ?? <span className="fits">passes</span>}</td>
                   ))}
                 </tr>
               ))}

@@ -36,14 +36,14 @@ export function WhyView({ routing }: { readonly routing: Routing }): ReactElemen
       <div className="why-list">
         {noticeOf('pods', pods)}
         {health.problem === undefined ? null : <p role="alert">The health check failed: {health.problem}</p>}
-        <ul className="troubles">
+        <ul className="problem-list">
           {problems?.slice(0, listedMax).map((problem) => (
             <li key={`${problem.code} ${subjectText(problem.subject)} ${problem.pod ?? problem.message}`}>
               <ProblemEntry problem={problem} routing={routing} isShown={pod !== undefined && problem.pod === name} />
             </li>
           ))}
         </ul>
-        {moment.kind === 'past' ? null : <ControlPlane />}
+        {moment.kind === 'past' ? null : <ControlPlane servers={health.value?.controlPlane.servers ?? []} />}
       </div>
       {pod === undefined ? null : <PodReasons key={pod.metadata.uid} pod={pod} routing={routing} />}
     </div>
