@@ -19,12 +19,15 @@ interface SitePictureProps {
 /** Up to this many sites, every path is drawn with its round trip. */
 export const allPathsSitesMax = 4;
 
+/** Two columns of sites need this width. */
+const widthMin = 280;
+
 /** The sites, and the paths between them. The tables below it have the same facts. */
 export function SitePicture({ chosen, origin, paths, routing, sites }: SitePictureProps): ReactElement {
   const frame = useRef<HTMLDivElement>(null);
   const [width, setWidth] = useState(800);
   useLayoutEffect(() => {
-    const measure = (): void => setWidth(frame.current?.clientWidth ?? 800);
+    const measure = (): void => setWidth(Math.max(widthMin, frame.current?.clientWidth ?? 0));
     const observer = new ResizeObserver(measure);
     if (frame.current !== null) observer.observe(frame.current);
     measure();

@@ -85,7 +85,13 @@ export function gatewayRoute(
     .filter(({ status, type }) => status === (type === 'PartiallyInvalid' ? 'True' : 'False'))
     .map(({ message, reason }) => message || reason);
   const isAccepted = conditions.some(({ status, type }) => type === 'Accepted' && status === 'True');
-  const state = conditions.length === 0 ? 'Pending' : isAccepted ? 'Served' : 'NotServed';
+  // A route's own status does not say whether its Gateway listens, so it is not called served.
+  const accepted: Condition =
+    problems.length > 0
+      ? { health: 'waiting', label: 'Accepted with problems' }
+      : { health: 'good', label: 'Accepted' };
+  const rejected: Condition =
+    conditions.length === 0 ? { health: 'waiting', label: 'Pending' } : { health: 'bad', label: 'Not accepted' };
   const backends = rules.flatMap(({ backendRefs = [], matches = [] }) => {
     const total = backendRefs.reduce((sum, { weight = 1 }) => sum + weight, 0);
     const match = matches.map(({ headers = [], path }) =>
@@ -98,7 +104,7 @@ export function gatewayRoute(
     });
   });
   return {
-    ...(isAccepted && problems.length > 0 ? withProblems : (ingressStates[state] as Condition)),
+    ...(isAccepted ? accepted : rejected),
     ...{ kind, kindId, namespace, name, hosts, backends },
     problems: [...new Set(problems)],
     secrets: listenerSecrets(route, gateways),

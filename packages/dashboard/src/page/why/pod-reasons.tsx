@@ -1,8 +1,9 @@
 import type { ChangeRecord, Pod, Stored } from '@berth/api';
 import type { ReactElement } from 'react';
 import { pathOfObject } from '../cluster/actions.ts';
+import { type ObjectOf, pathOfKind } from '../cluster/kinds.ts';
 import { useApiQuery } from '../cluster/use-api-query.ts';
-import { useObjects, useViewing } from '../cluster/viewing.ts';
+import { useObjectsAt, useViewing } from '../cluster/viewing.ts';
 import type { CauseList } from '../model/change.ts';
 import { podCondition } from '../model/health.ts';
 import { podProblemText } from '../model/pod-problem.ts';
@@ -76,10 +77,11 @@ const originTexts: Readonly<Partial<Record<CauseList['origin']['kind'], string>>
 };
 
 function Events({ pod }: { readonly pod: Stored<Pod> }): ReactElement | null {
-  const { items } = useObjects('events');
-  const own = items
-    .filter(({ involvedObject }) => involvedObject.uid === pod.metadata.uid)
-    .toSorted((left, right) => ((left.lastTimestamp ?? '') < (right.lastTimestamp ?? '') ? 1 : -1));
+  const { items } = useObjectsAt<ObjectOf<'events'>>({
+    path: pathOfKind('events', pod.metadata.namespace),
+    fieldSelector: `involvedObject.uid=${pod.metadata.uid}`,
+  });
+  const own = items.toSorted((left, right) => ((left.lastTimestamp ?? '') < (right.lastTimestamp ?? '') ? 1 : -1));
   if (own.length === 0) return null;
   return (
     <section aria-labelledby="events-title">

@@ -1,7 +1,8 @@
 import { formatAge, type HealthProblem, type HealthResponse, subjectText } from '@berth/api';
 import { type ReactElement, useMemo } from 'react';
+import { type ObjectOf, pathOfKind } from '../cluster/kinds.ts';
 import { useApiQuery } from '../cluster/use-api-query.ts';
-import { useClock, useObjects, useViewing } from '../cluster/viewing.ts';
+import { useClock, useObjectsAt, useViewing } from '../cluster/viewing.ts';
 import { pastProblems, problemTarget } from '../model/problems.ts';
 import { ConditionText } from '../shell/mark.tsx';
 import { noticeOf } from '../shell/notice.tsx';
@@ -15,9 +16,11 @@ const listedMax = 200;
 
 /** The problems of the health model, each with its cause and what to do. */
 export function WhyView({ routing }: { readonly routing: Routing }): ReactElement {
-  const nodes = useObjects('nodes');
-  const pods = useObjects('pods');
   const { moment, namespace: scope } = useViewing();
+  // For the present, the server evaluates the objects.
+  const isPast = moment.kind === 'past';
+  const nodes = useObjectsAt<ObjectOf<'nodes'>>(isPast ? pathOfKind('nodes', undefined) : undefined);
+  const pods = useObjectsAt<ObjectOf<'pods'>>(isPast ? pathOfKind('pods', scope) : undefined);
   const query = scope === undefined ? '' : `?namespace=${encodeURIComponent(scope)}`;
   const health = useApiQuery<HealthResponse>(moment.kind === 'past' ? undefined : `/berth/v1/health${query}`, {
     everyMs,
@@ -27,14 +30,21 @@ export function WhyView({ routing }: { readonly routing: Routing }): ReactElemen
     [moment, nodes.items, pods.items, health.value],
   );
   const [namespace, name] = routing.route.chosen;
-  const pod = pods.items.find(({ metadata }) => metadata.namespace === namespace && metadata.name === name);
+  const chosen = useObjectsAt<ObjectOf<'pods'>>(
+    name === undefined || isPast
+      ? undefined
+      : { path: pathOfKind('pods', namespace), fieldSelector: `metadata.name=${name}` },
+  );
+  const pod = (isPast ? pods : chosen).items.find(
+    ({ metadata }) => metadata.namespace === namespace && metadata.name === name,
+  );
   return (
     <div className="why" data-has-detail={pod !== undefined}>
       <header className="opening">
         <h1>{headingOf(problems)}</h1>
       </header>
       <div className="why-list">
-        {noticeOf('pods', pods)}
+        {noticeOf('pods', isPast ? pods : chosen)}
         {health.problem === undefined ? null : <p role="alert">The health check failed: {health.problem}</p>}
         <ul className="problem-list">
           {problems?.slice(0, listedMax).map((problem) => (
