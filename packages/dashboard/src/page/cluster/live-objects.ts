@@ -136,7 +136,7 @@ export class LiveObjects<T extends Stored<ApiObject>> implements ObjectSource<T>
   }
 }
 
-function paused(ms: number, signal: AbortSignal): Promise<void> {
+export function paused(ms: number, signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     const timer = setTimeout(resolve, ms);
     signal.addEventListener(

@@ -1,0 +1,92 @@
+import type { ApiObject, Stored } from '@berth/api';
+import { type ReactElement, useState } from 'react';
+import { useApiKinds } from '../cluster/discovery.ts';
+import { printMoment } from '../cluster/moment.ts';
+import { useCan } from '../cluster/permissions.ts';
+import { useResourceTable } from '../cluster/resource-table.ts';
+import { useApiQuery } from '../cluster/use-api-query.ts';
+import { useViewing } from '../cluster/viewing.ts';
+import { collectionPath } from '../model/api-kind.ts';
+import { podSelection, type Reference, referenceOf, referencesOf } from '../model/object-references.ts';
+import type { Order } from '../model/resource-table.ts';
+import type { FoundObjects } from '../model/search.ts';
+import type { Routing } from '../shell/routing.ts';
+import { Facts, Section } from './detail-parts.tsx';
+import { ObjectLink } from './object-link.tsx';
+import { ObjectTable } from './object-table.tsx';
+
+interface RelatedProps {
+  readonly object: Stored<ApiObject>;
+  readonly routing: Routing;
+}
+
+const linksMax = 50;
+const dependentsEveryMs = 10_000;
+
+/** The owners and dependents of an object, and the objects that it names. */
+export function RelatedObjects({ object, routing }: RelatedProps): ReactElement {
+  const { moment } = useViewing();
+  const { namespace, ownerReferences = [], uid } = object.metadata;
+  const query = new URLSearchParams({ owner: uid, namespace: namespace ?? '', limit: String(linksMax), at: printMoment(moment) ?? '' });
+  // The server does not search the whole past cluster for the dependents of a cluster-scoped object.
+  const isSearched = uid !== undefined && (moment.kind === 'now' || namespace !== undefined);
+  const { problem, value } = useApiQuery<FoundObjects>(isSearched ? `/berth/v1/search?${query}` : undefined, {
+    of: object.metadata.resourceVersion,
+    ...(moment.kind === 'now' ? { everyMs: dependentsEveryMs } : {}),
+  });
+  const dependents = (value?.items ?? []).map((item) => ({ ...item, group: item.resource.replace(/^[^.]*\.?/, '') }));
+  const list = (references: readonly Reference[], total = references.length): ReactElement | undefined =>
+    total === 0 ? undefined : (
+      <ul>
+        {references.slice(0, linksMax).map((to) => (
+          <li key={`${to.kind}/${to.namespace}/${to.name}`}>
+            <small>{to.kind}</small> <ObjectLink to={to} from={namespace} routing={routing} />
+          </li>
+        ))}
+        {total > linksMax ? <li>and {total - linksMax} more</li> : null}
+      </ul>
+    );
+  const noDependents = isSearched ? (problem ?? (value === undefined ? 'Loading…' : 'None')) : 'Shown only for the present';
+  return (
+    <Section title="Related objects">
+      <Facts
+        facts={[
+          ['Owners', list(ownerReferences.map((owner) => referenceOf(owner))) ?? 'None'],
+          ['Dependents', list(dependents, value?.total) ?? noDependents],
+          ['Refers to', list(referencesOf(object))],
+        ]}
+      />
+    </Section>
+  );
+}
+
+/** The pods on a node, or those that a workload, Service or policy selects. */
+export function SelectedPods({ object, routing }: RelatedProps): ReactElement | null {
+  const { namespace } = object.metadata;
+  const kind = useApiKinds()?.find(({ id }) => id === 'pods');
+  const mayList = useCan({ verb: 'list', group: '', resource: 'pods', namespace });
+  const selection = mayList ? podSelection(object) : undefined;
+  const [order, setOrder] = useState<Order>();
+  const { columns, items, problem, state } = useResourceTable(
+    kind && selection && { ...selection, path: collectionPath(kind, namespace), canWatch: true },
+  );
+  if (kind === undefined || selection === undefined) return null;
+  return (
+    <Section title="Pods">
+      {items.length === 0 ? (
+        <p className="hint">{problem ?? (state === 'loading' ? 'Loading pods…' : 'No pods.')}</p>
+      ) : (
+        <ObjectTable
+          kind={kind}
+          columns={columns}
+          rows={items}
+          isWide={false}
+          showsNamespace={namespace === undefined}
+          order={order}
+          onOrder={setOrder}
+          routing={routing}
+        />
+      )}
+    </Section>
+  );
+}
