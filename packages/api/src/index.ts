@@ -425,7 +425,12 @@ export { isNodeReady, nodeProblems, zoneOfNode } from './health/node-health.ts';
 export { standalonePodProblems } from './health/pod-health.ts';
 export { inspectStandbys } from './health/standby-health.ts';
 export { type ChangeRecord, requestsDeletion } from './history/change-record.ts';
-export { type FieldDifference, type ObjectDifference, objectDifference } from './history/object-difference.ts';
+export {
+  type FieldDifference,
+  type ObjectDifference,
+  objectDifference,
+  repeatsSecret,
+} from './history/object-difference.ts';
 export {
   type AcmeSettings,
   acmeObjectNames,

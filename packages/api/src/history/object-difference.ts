@@ -160,7 +160,12 @@ function conditionText(value: unknown): string | undefined {
   return typeof value['reason'] === 'string' ? `${value['status']} (${value['reason']})` : value['status'];
 }
 
+/** Whether an annotation of a Secret repeats its values, as those of kubectl, kapp and similar tools do. */
+export function repeatsSecret(name: string, value: unknown): boolean {
+  return name.endsWith('/last-applied-configuration') || /"(?:data|stringData)"\s*:/.test(String(value));
+}
+
 function secretText(value: unknown, field: string): string {
-  if (!/^(?:data|stringData)\b/.test(field)) return shortText(value);
+  if (!/^(?:data|stringData)\b/.test(field) && !repeatsSecret(field, value)) return shortText(value);
   return typeof value === 'string' ? `(${value.length} characters)` : '(secret)';
 }

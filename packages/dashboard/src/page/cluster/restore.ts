@@ -1,5 +1,7 @@
 import {
   type ComparedObject,
+  deepEqual,
+  desiredState,
   findObject,
   planRestoration,
   type Restoration,
@@ -7,14 +9,17 @@ import {
   restoreObstacle,
   writeRestoration,
 } from '@berth/api';
-import { apiRequest } from './api-request.ts';
+import { ApiError, apiRequest } from './api-request.ts';
 
 function clientAt(at?: string): RestoreClient {
   return {
     asOf: clientAt,
     json({ path, query, ...options }) {
       const entries = Object.entries({ ...query, ...(at === undefined ? {} : { at }) });
-      return apiRequest(`${path}?${new URLSearchParams(entries.map(([name, value]) => [name, String(value)]))}`, options);
+      return apiRequest(
+        `${path}?${new URLSearchParams(entries.map(([name, value]) => [name, String(value)]))}`,
+        options,
+      );
     },
   };
 }
@@ -29,9 +34,27 @@ export async function planRestore(path: string, revision: number): Promise<Resto
   return await planRestoration(client, { path, past, present });
 }
 
-/** Returns the outcome, such as `restored`, with anything that could not be restored. */
-export async function applyRestore(restoration: Restoration): Promise<string> {
-  const { outcome, written } = await writeRestoration(clientAt(), restoration);
-  const rest = await restoration.complete?.(written).catch((error: Error) => `not completely: ${error.message}`);
-  return rest === undefined ? outcome : `${outcome}, but ${rest}`;
+/** Controllers write the status all the time, so a conflict that leaves the diff as it was is retried this often. */
+const attemptsMax = 5;
+
+export type RestoreResult =
+  /** The outcome, such as `restored`, includes anything that could not be restored. */
+  | { readonly kind: 'written'; readonly outcome: string }
+  /** Nothing was written, because the user has not seen the object's present state. */
+  | { readonly kind: 'changed'; readonly plan: Restoration };
+
+export async function applyRestore(shown: Restoration, revision: number): Promise<RestoreResult> {
+  const basisOf = ({ present }: Restoration): unknown => present && [present.metadata['uid'], desiredState(present)];
+  let plan = shown;
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      const { outcome, written } = await writeRestoration(clientAt(), plan);
+      const rest = await plan.complete?.(written).catch((error: Error) => `not completely: ${error.message}`);
+      return { kind: 'written', outcome: rest === undefined ? outcome : `${outcome}, but ${rest}` };
+    } catch (error) {
+      if (!(error instanceof ApiError) || error.code !== 409 || attempt === attemptsMax) throw error;
+    }
+    plan = await planRestore(plan.path, revision);
+    if (!deepEqual(basisOf(plan), basisOf(shown))) return { kind: 'changed', plan };
+  }
 }

@@ -56,10 +56,16 @@ export function groupKinds(kinds: readonly ApiKind[]): readonly KindGroup[] {
   );
   const builtIn = builtInGroups.map((group) => {
     const order = group.resources.split(' ');
-    const place = ({ resource }: ApiKind): number => (order.includes(resource) ? order.indexOf(resource) : order.length);
+    const place = ({ resource }: ApiKind): number =>
+      order.includes(resource) ? order.indexOf(resource) : order.length;
     return { title: group.title, kinds: (homes.get(group) ?? []).toSorted((a, b) => place(a) - place(b)) };
   });
-  const custom = [...Map.groupBy(listed.filter((kind) => !isBuiltIn(kind)), ({ group }) => group)]
+  const custom = [
+    ...Map.groupBy(
+      listed.filter((kind) => !isBuiltIn(kind)),
+      ({ group }) => group,
+    ),
+  ]
     .map(([title, members]) => ({ title, kinds: members }))
     .toSorted((a, b) => a.title.localeCompare(b.title, 'en'));
   return [...builtIn.filter((group) => group.kinds.length > 0), ...custom];

@@ -1,4 +1,4 @@
-import { formatYaml } from '@berth/api';
+import { formatYaml, repeatsSecret } from '@berth/api';
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -42,11 +42,6 @@ export function comparedYaml(
 export function isSecret(object: object): boolean {
   const { apiVersion = 'v1', kind } = object as Fields;
   return kind === 'Secret' && apiVersion === 'v1';
-}
-
-/** Whether an annotation of a Secret repeats its values, as those of kubectl, kapp and similar tools do. */
-export function repeatsSecret(name: string, value: unknown): boolean {
-  return name === lastApplied || /"(?:data|stringData)"\s*:/.test(String(value));
 }
 
 function masked(object: Fields, earlier?: Fields): Fields {

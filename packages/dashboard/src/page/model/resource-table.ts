@@ -66,7 +66,18 @@ export function cellText(row: Row, columns: readonly Column[], index: number, no
   });
 }
 
-const decimalPowers: Readonly<Record<string, number>> = { n: -3, u: -2, m: -1, k: 1, K: 1, M: 2, G: 3, T: 4, P: 5, E: 6 };
+const decimalPowers: Readonly<Record<string, number>> = {
+  n: -3,
+  u: -2,
+  m: -1,
+  k: 1,
+  K: 1,
+  M: 2,
+  G: 3,
+  T: 4,
+  P: 5,
+  E: 6,
+};
 
 /** The value of a number, ratio (`2/3`), quantity (`500m`, `1.5 GiB`), percentage or count of restarts (`3 (5m ago)`). */
 function amountOf(text: string): number | undefined {

@@ -42,7 +42,11 @@ export function searchHits(text: string, { groups, objects, views }: Searched): 
   const joined = [words.join('')];
   const kindHits = groups.flatMap(({ kinds, title: group }) =>
     kinds.map((kind) => ({
-      hit: { title: kindTitle(kind), detail: `Kind in ${group}`, route: { view: 'resources', chosen: [kind.id] } } as const,
+      hit: {
+        title: kindTitle(kind),
+        detail: `Kind in ${group}`,
+        route: { view: 'resources', chosen: [kind.id] },
+      } as const,
       rank: [kind.id, ...kind.shortNames].includes(words.join('')) ? 0 : rankOf([kind.kind, kind.resource], joined),
     })),
   );

@@ -45,12 +45,17 @@ export function ChangeEntry({
 function ChangeDiff({ change: { revision, type }, path, showSecrets }: ChangeProps): ReactElement {
   const before = useApiQuery<ApiObject>(type === 'created' ? undefined : `${path}?at=${revision - 1}`);
   const after = useApiQuery<ApiObject>(type === 'deleted' ? undefined : `${path}?at=${revision}`);
-  const texts = useMemo(() => comparedYaml(before.value, after.value, { showSecrets }), [before.value, after.value, showSecrets]);
+  const texts = useMemo(
+    () => comparedYaml(before.value, after.value, { showSecrets }),
+    [before.value, after.value, showSecrets],
+  );
   const problem = before.problem ?? after.problem;
   if (problem !== undefined) return <p className="hint">The diff is not available: {problem}</p>;
   if ((type !== 'created' && before.value === undefined) || (type !== 'deleted' && after.value === undefined))
     return <p className="hint">Loading the diff…</p>;
-  const [oldCause, cause] = [before, after].map(({ value }) => value?.metadata.annotations?.['kubernetes.io/change-cause']);
+  const [oldCause, cause] = [before, after].map(
+    ({ value }) => value?.metadata.annotations?.['kubernetes.io/change-cause'],
+  );
   return (
     <>
       {cause === undefined || cause === oldCause ? null : <p>Reason: {cause}</p>}

@@ -39,12 +39,28 @@ export function ContainerList({ pod, routing }: { readonly pod: Pod; readonly ro
                   ['Image', container.image],
                   ['Command', [...(container.command ?? []), ...(container.args ?? [])].join(' ')],
                   ['Restarts', known?.restartCount],
-                  ['Last exit', last && `${last.reason ?? 'Exited'}, code ${last.exitCode}, ${formatAge(last.finishedAt, nowMs)} ago`],
-                  ['Ports', container.ports?.map(({ containerPort, protocol = 'TCP' }) => `${containerPort}/${protocol}`).join(', ')],
+                  [
+                    'Last exit',
+                    last &&
+                      `${last.reason ?? 'Exited'}, code ${last.exitCode}, ${formatAge(last.finishedAt, nowMs)} ago`,
+                  ],
+                  [
+                    'Ports',
+                    container.ports
+                      ?.map(({ containerPort, protocol = 'TCP' }) => `${containerPort}/${protocol}`)
+                      .join(', '),
+                  ],
                   ['Requests', textAt(container, 'resources.requests')],
                   ['Limits', textAt(container, 'resources.limits')],
                   ['Environment', lines(container.env?.map((variable) => variableText(variable)))],
-                  ['Mounts', lines(container.volumeMounts?.map((mount) => `${mount.mountPath} from ${mount.name}${mount.readOnly ? ', read-only' : ''}`))],
+                  [
+                    'Mounts',
+                    lines(
+                      container.volumeMounts?.map(
+                        (mount) => `${mount.mountPath} from ${mount.name}${mount.readOnly ? ', read-only' : ''}`,
+                      ),
+                    ),
+                  ],
                 ]}
               />
             </div>
@@ -60,7 +76,11 @@ export function ContainerList({ pod, routing }: { readonly pod: Pod; readonly ro
   );
 }
 
-function variableText({ name, value = '', valueFrom }: NonNullable<Pod['spec']['containers'][number]['env']>[number]): string {
+function variableText({
+  name,
+  value = '',
+  valueFrom,
+}: NonNullable<Pod['spec']['containers'][number]['env']>[number]): string {
   if (valueFrom === undefined) return `${name}=${value}`;
   const { configMapKeyRef: map, fieldRef, resourceFieldRef, secretKeyRef: secret } = valueFrom;
   if (secret !== undefined) return `${name} from Secret ${secret.name}, key ${secret.key}`;

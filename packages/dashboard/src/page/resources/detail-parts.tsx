@@ -60,10 +60,18 @@ export function PlainTable({ columns, rows }: PlainTableProps): ReactElement {
   );
 }
 
-export function Checkbox(props: { readonly label: string; readonly checked: boolean; onChange(checked: boolean): void }): ReactElement {
+export function Checkbox(props: {
+  readonly label: string;
+  readonly checked: boolean;
+  onChange(checked: boolean): void;
+}): ReactElement {
   return (
     <label className="together">
-      <input type="checkbox" checked={props.checked} onChange={(event) => props.onChange(event.currentTarget.checked)} />
+      <input
+        type="checkbox"
+        checked={props.checked}
+        onChange={(event) => props.onChange(event.currentTarget.checked)}
+      />
       {props.label}
     </label>
   );
@@ -93,7 +101,13 @@ export function CopyButton({ text, what }: { readonly text: string; readonly wha
   );
 }
 
-export function DownloadButton({ content, fileName }: { readonly content: BlobPart; readonly fileName: string }): ReactElement {
+export function DownloadButton({
+  content,
+  fileName,
+}: {
+  readonly content: BlobPart;
+  readonly fileName: string;
+}): ReactElement {
   const download = (): void => {
     const link = document.createElement('a');
     link.href = URL.createObjectURL(new Blob([content], { type: 'application/octet-stream' }));

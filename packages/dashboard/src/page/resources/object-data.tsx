@@ -9,7 +9,13 @@ export function ObjectData({ object }: { readonly object: ApiObject }): ReactEle
   const isHidden = isSecret(object);
   const entries = ['data', 'binaryData'].flatMap((field) =>
     Object.entries(fieldsOf(fieldsOf(object)[field])).map(([name, value]) => (
-      <Value key={name} name={name} value={String(value ?? '')} isEncoded={isHidden || field === 'binaryData'} isSecret={isHidden} />
+      <Value
+        key={name}
+        name={name}
+        value={String(value ?? '')}
+        isEncoded={isHidden || field === 'binaryData'}
+        isSecret={isHidden}
+      />
     )),
   );
   return <Section title="Data">{entries.length === 0 ? <p className="hint">No keys.</p> : entries}</Section>;
@@ -40,7 +46,11 @@ function Value({ isEncoded, isSecret: needsRequest, name, value }: ValueProps): 
             {toggle}
           </button>
         ) : null}
-        {text === undefined ? <DownloadButton content={bytes} fileName={name} /> : <CopyButton text={text} what={name} />}
+        {text === undefined ? (
+          <DownloadButton content={bytes} fileName={name} />
+        ) : (
+          <CopyButton text={text} what={name} />
+        )}
       </div>
       {isShown && text ? (
         // biome-ignore lint/a11y/noNoninteractiveTabindex: a scrollable region must be keyboard accessible.

@@ -1,10 +1,10 @@
 import { type ChangeRecord, type ComparedObject, restoreObstacle } from '@berth/api';
 import { type ReactElement, useMemo, useState } from 'react';
 import { useCan } from '../cluster/permissions.ts';
-import type { Row } from '../model/resource-table.ts';
 import { useViewing } from '../cluster/viewing.ts';
 import { objectPath } from '../model/api-kind.ts';
 import { historyEntries } from '../model/object-history.ts';
+import type { Row } from '../model/resource-table.ts';
 import { Empty, Loading } from '../shell/notice.tsx';
 import type { Routing } from '../shell/routing.ts';
 import { useChanges } from '../timeline/use-changes.ts';
@@ -41,11 +41,17 @@ export function ObjectHistory({ address, object, routing }: ObjectHistoryProps):
   const current = moment.kind === 'now' && object !== undefined ? versions[0] : undefined;
   return (
     <section className="object-section" aria-label="History">
-      {kind.id === 'secrets' ? <Checkbox label="Show Secret values" checked={showSecrets} onChange={setShowSecrets} /> : null}
+      {kind.id === 'secrets' ? (
+        <Checkbox label="Show Secret values" checked={showSecrets} onChange={setShowSecrets} />
+      ) : null}
       <p className={outcome === '' ? 'unseen' : 'object-notice'} role="status">
         {outcome}
       </p>
-      {mayWrite && obstacle !== undefined ? <p className="hint">This {kind.kind} {obstacle}.</p> : null}
+      {mayWrite && obstacle !== undefined ? (
+        <p className="hint">
+          This {kind.kind} {obstacle}.
+        </p>
+      ) : null}
       {problem === undefined ? null : (
         <p className="fault" role="alert">
           {problem}
@@ -67,7 +73,11 @@ export function ObjectHistory({ address, object, routing }: ObjectHistoryProps):
             >
               {entry === current ? <small>Current version</small> : null}
               {entry !== current && mayWrite && obstacle === undefined ? (
-                <button type="button" className="quiet" onClick={() => setRestoring({ revision: entry.revision, time: entry.change.time })}>
+                <button
+                  type="button"
+                  className="quiet"
+                  onClick={() => setRestoring({ revision: entry.revision, time: entry.change.time })}
+                >
                   Restore this version
                 </button>
               ) : null}
@@ -99,7 +109,13 @@ export function ObjectHistory({ address, object, routing }: ObjectHistoryProps):
   );
 }
 
-function StatusChanges({ changes, path }: { readonly changes: readonly ChangeRecord[]; readonly path: string }): ReactElement {
+function StatusChanges({
+  changes,
+  path,
+}: {
+  readonly changes: readonly ChangeRecord[];
+  readonly path: string;
+}): ReactElement {
   const [isOpen, setOpen] = useState(false);
   return (
     <li>

@@ -13,7 +13,11 @@ interface ObjectLinkProps {
 }
 
 /** The name of an object. It is a link if the server has that kind and the user may read the object. */
-export function ObjectLink({ from, routing, to: { group, kind: kindName, name, namespace } }: ObjectLinkProps): ReactElement {
+export function ObjectLink({
+  from,
+  routing,
+  to: { group, kind: kindName, name, namespace },
+}: ObjectLinkProps): ReactElement {
   const kind = useApiKinds()?.find((each) => each.kind === kindName && each.group === (group ?? each.group));
   const place = kind?.isNamespaced === true ? namespace || from : undefined;
   const can = usePermissions(kind?.id === 'namespaces' ? name : place);

@@ -1,10 +1,10 @@
-import { type ApiObject, formatAge, formatDuration } from '@berth/api';
+import { type ApiObject, formatAge, formatDuration, repeatsSecret } from '@berth/api';
 import { type ReactElement, type ReactNode, useState } from 'react';
 import { useClock } from '../cluster/viewing.ts';
 import type { ApiKind } from '../model/api-kind.ts';
 import { conditionHealth, factTables, plainFields, textAt } from '../model/object-facts.ts';
 import { podOf, valuesAt } from '../model/object-references.ts';
-import { isSecret, repeatsSecret } from '../model/object-yaml.ts';
+import { isSecret } from '../model/object-yaml.ts';
 import { type Column, cellHealth, cellText, type Row } from '../model/resource-table.ts';
 import { ConditionText } from '../shell/mark.tsx';
 import type { Routing } from '../shell/routing.ts';
@@ -12,6 +12,7 @@ import { ContainerList } from './container-list.tsx';
 import { Facts, PlainTable, Section } from './detail-parts.tsx';
 import { EventList } from './event-list.tsx';
 import { ObjectData } from './object-data.tsx';
+import { ObjectGraphs } from './object-graphs.tsx';
 import { ObjectLink } from './object-link.tsx';
 import { RelatedObjects, SelectedPods } from './related-objects.tsx';
 
@@ -52,6 +53,7 @@ export function ObjectOverview(props: OverviewProps): ReactElement {
           <EventList namespace={namespace} uids={[uid]} />
         </Section>
       )}
+      <ObjectGraphs kind={kind} object={object} />
     </>
   );
 }
@@ -73,7 +75,12 @@ function Summary({ columns, routing, row }: OverviewProps): ReactElement {
       <Facts
         facts={[
           ...cells,
-          ['Namespace', namespace && <ObjectLink key="" to={{ kind: 'Namespace', name: namespace }} from={undefined} routing={routing} />],
+          [
+            'Namespace',
+            namespace && (
+              <ObjectLink key="" to={{ kind: 'Namespace', name: namespace }} from={undefined} routing={routing} />
+            ),
+          ],
           ['Created', creationTimestamp ? `${new Date(creationTimestamp).toLocaleString()}, ${age} ago` : undefined],
           ['Deletion', deletionTimestamp && new Date(deletionTimestamp).toLocaleString()],
           ['Finalizers', finalizers?.join(', ')],
@@ -117,7 +124,15 @@ function Metadata({ object }: { readonly object: ApiObject }): ReactElement {
 const inlineLengthMax = 100;
 
 /** A long value, or one that repeats the values of a Secret, is rendered only on request. */
-function Entry({ isHidden, name, value }: { readonly name: string; readonly value: string; readonly isHidden: boolean }): ReactElement {
+function Entry({
+  isHidden,
+  name,
+  value,
+}: {
+  readonly name: string;
+  readonly value: string;
+  readonly isHidden: boolean;
+}): ReactElement {
   const [isOpen, setOpen] = useState(false);
   if (!isHidden && value.length <= inlineLengthMax) return <li>{`${name}=${value}`}</li>;
   return (
@@ -138,9 +153,13 @@ function Conditions({ object }: { readonly object: ApiObject }): ReactElement | 
   const conditions = [...valuesAt(object, 'status.conditions'), ...valuesAt(object, 'status.parents.conditions')];
   if (conditions.length === 0) return null;
   const rows = conditions.map((condition) => {
-    const [type = '', status = '', reason, since, message] = ['type', 'status', 'reason', 'lastTransitionTime', 'message'].map(
-      (field) => textAt(condition, field),
-    );
+    const [type = '', status = '', reason, since, message] = [
+      'type',
+      'status',
+      'reason',
+      'lastTransitionTime',
+      'message',
+    ].map((field) => textAt(condition, field));
     const health = reason === 'PodCompleted' ? 'ended' : conditionHealth(type, status);
     const state = health === undefined ? status : <ConditionText health={health} label={status} />;
     return [type, state, reason, since && formatAge(since, Math.max(nowMs, Date.parse(since) || 0)), message];

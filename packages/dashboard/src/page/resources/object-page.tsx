@@ -1,4 +1,5 @@
 import type { ReactElement } from 'react';
+import { ObjectActions } from '../actions/object-actions.tsx';
 import { usePermissions } from '../cluster/permissions.ts';
 import { type ResourceTable, useResourceTable } from '../cluster/resource-table.ts';
 import { useViewing } from '../cluster/viewing.ts';
@@ -53,6 +54,7 @@ export function ObjectPage({ address, routing, tab }: ObjectPageProps): ReactEle
             {row?.object.metadata.deletionTimestamp === undefined ? '' : ', being deleted'}
           </small>
         </h1>
+        {row === undefined ? null : <ObjectActions kind={kind} object={row.object} routing={routing} />}
         {table.state === 'stale' && row !== undefined ? <p className="fault">Not up to date: {table.problem}</p> : null}
       </header>
       {notice ??
@@ -86,7 +88,9 @@ export function ObjectPage({ address, routing, tab }: ObjectPageProps): ReactEle
 function useObjectRow({ kind, name, namespace }: ObjectAddress): ResourceTable {
   const can = usePermissions(namespace);
   const { group, resource, verbs } = kind;
-  const canWatch = ['list', 'watch'].every((verb) => verbs.includes(verb) && can?.({ verb, group, resource, name }) === true);
+  const canWatch = ['list', 'watch'].every(
+    (verb) => verbs.includes(verb) && can?.({ verb, group, resource, name }) === true,
+  );
   const selection = canWatch
     ? { path: collectionPath(kind, namespace), fieldSelector: `metadata.name=${name.replaceAll(/[\\,=]/g, '\\$&')}` }
     : { path: objectPath(kind, namespace, name) };

@@ -46,7 +46,8 @@ export function ObjectTable(props: ObjectTableProps): ReactElement {
     });
   }, [columns, isWide, showsNamespace, rows]);
   // An Event has no name column, unless the wide columns are shown.
-  const linked = (shown.find(({ index, title }) => columns[index]?.format === 'name' || title === 'Reason') ?? shown[0])?.index;
+  const linked = (shown.find(({ index, title }) => columns[index]?.format === 'name' || title === 'Reason') ?? shown[0])
+    ?.index;
   const { frame, from, tabStop, to } = useVisibleRows(rows.length);
   const spacer = (count: number): ReactElement | null =>
     // biome-ignore lint/a11y/noAriaHiddenOnFocusable: the row is empty and cannot be focused.
@@ -66,7 +67,11 @@ export function ObjectTable(props: ObjectTableProps): ReactElement {
               const isDescending = order?.column === index && !order.isDescending;
               return (
                 <th key={index} scope="col" aria-sort={order?.column === index ? direction : undefined}>
-                  <button type="button" title={columns[index]?.description} onClick={() => onOrder({ column: index, isDescending })}>
+                  <button
+                    type="button"
+                    title={columns[index]?.description}
+                    onClick={() => onOrder({ column: index, isDescending })}
+                  >
                     {title}
                   </button>
                 </th>
@@ -86,7 +91,11 @@ export function ObjectTable(props: ObjectTableProps): ReactElement {
                   const text = cellText(row, columns, index, nowMs);
                   const health = cellHealth(row, columns[index], text);
                   return (
-                    <td key={index} title={text.length > cellLengthMax ? text : undefined} data-empty={text === '<none>' || undefined}>
+                    <td
+                      key={index}
+                      title={text.length > cellLengthMax ? text : undefined}
+                      data-empty={text === '<none>' || undefined}
+                    >
                       {health === undefined ? null : <Mark health={health} />}
                       {index === linked ? (
                         <a href={href} data-row={place} tabIndex={place === tabStop ? 0 : -1}>

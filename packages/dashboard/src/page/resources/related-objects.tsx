@@ -27,7 +27,12 @@ const dependentsEveryMs = 10_000;
 export function RelatedObjects({ object, routing }: RelatedProps): ReactElement {
   const { moment } = useViewing();
   const { namespace, ownerReferences = [], uid } = object.metadata;
-  const query = new URLSearchParams({ owner: uid, namespace: namespace ?? '', limit: String(linksMax), at: printMoment(moment) ?? '' });
+  const query = new URLSearchParams({
+    owner: uid,
+    namespace: namespace ?? '',
+    limit: String(linksMax),
+    at: printMoment(moment) ?? '',
+  });
   // The server does not search the whole past cluster for the dependents of a cluster-scoped object.
   const isSearched = uid !== undefined && (moment.kind === 'now' || namespace !== undefined);
   const { problem, value } = useApiQuery<FoundObjects>(isSearched ? `/berth/v1/search?${query}` : undefined, {
@@ -46,7 +51,9 @@ export function RelatedObjects({ object, routing }: RelatedProps): ReactElement 
         {total > linksMax ? <li>and {total - linksMax} more</li> : null}
       </ul>
     );
-  const noDependents = isSearched ? (problem ?? (value === undefined ? 'Loading…' : 'None')) : 'Shown only for the present';
+  const noDependents = isSearched
+    ? (problem ?? (value === undefined ? 'Loading…' : 'None'))
+    : 'Shown only for the present';
   return (
     <Section title="Related objects">
       <Facts

@@ -48,7 +48,13 @@ export function ResourcesView({ routing }: { readonly routing: Routing }): React
   );
 }
 
-function KindIndex({ groups, routing }: { readonly groups: readonly KindGroup[]; readonly routing: Routing }): ReactElement {
+function KindIndex({
+  groups,
+  routing,
+}: {
+  readonly groups: readonly KindGroup[];
+  readonly routing: Routing;
+}): ReactElement {
   const { namespace } = useViewing();
   return (
     <>
@@ -75,12 +81,21 @@ function KindIndex({ groups, routing }: { readonly groups: readonly KindGroup[];
   );
 }
 
-function KindLinks({ kinds, routing }: { readonly kinds: readonly ApiKind[]; readonly routing: Routing }): ReactElement {
+function KindLinks({
+  kinds,
+  routing,
+}: {
+  readonly kinds: readonly ApiKind[];
+  readonly routing: Routing;
+}): ReactElement {
   return (
     <ul className="kind-links">
       {kinds.map((kind) => (
         <li key={kind.id}>
-          <a href={routing.href({ chosen: [kind.id] })} aria-current={kind.id === routing.route.chosen[0] ? 'page' : undefined}>
+          <a
+            href={routing.href({ chosen: [kind.id] })}
+            aria-current={kind.id === routing.route.chosen[0] ? 'page' : undefined}
+          >
             {kindTitle(kind)}
           </a>
         </li>

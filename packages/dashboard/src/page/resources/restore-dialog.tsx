@@ -1,6 +1,5 @@
 import { desiredState, type Restoration } from '@berth/api';
 import { type ReactElement, useEffect, useState } from 'react';
-import { ApiError } from '../cluster/api-request.ts';
 import { applyRestore, planRestore } from '../cluster/restore.ts';
 import { comparedYaml, isSecret } from '../model/object-yaml.ts';
 import { Dialog } from '../shell/dialog.tsx';
@@ -30,15 +29,18 @@ export function RestoreDialog({ onClose, onRestored, path, title, version }: Res
     if (isBusy) return;
     setBusy(true);
     try {
-      onRestored(`${title} was ${await applyRestore(restoration)}.`);
+      const result = await applyRestore(restoration, version.revision);
+      if (result.kind === 'written') onRestored(`${title} was ${result.outcome}.`);
+      else {
+        setPlan(result.plan);
+        setProblem(
+          `${title} changed after the diff was shown, so nothing was written. Check the diff and confirm again.`,
+        );
+      }
     } catch (error) {
-      const isConflict = error instanceof ApiError && error.code === 409;
-      const fresh = isConflict ? await planRestore(path, version.revision).catch(() => undefined) : undefined;
-      const changed = `${title} changed after the diff was shown, so nothing was written. Check the new diff and confirm again.`;
-      setPlan(fresh ?? restoration);
-      setProblem(fresh === undefined ? `Not restored: ${(error as Error).message}` : changed);
-      setBusy(false);
+      setProblem(`Not restored: ${(error as Error).message}`);
     }
+    setBusy(false);
   };
   const texts = plan && comparedYaml(plan.present && desiredState(plan.present), plan.desired, { showSecrets });
   const hasEffect = texts?.before !== texts?.after || plan?.complete !== undefined;
@@ -53,7 +55,9 @@ export function RestoreDialog({ onClose, onRestored, path, title, version }: Res
               : `This compares the present with the version of ${timeText(version.time)}. The status is not restored.`}
           </p>
           {plan.note === undefined ? null : <p className="object-notice">Note: {plan.note}.</p>}
-          {isSecret(plan.past) ? <Checkbox label="Show Secret values" checked={showSecrets} onChange={setShowSecrets} /> : null}
+          {isSecret(plan.past) ? (
+            <Checkbox label="Show Secret values" checked={showSecrets} onChange={setShowSecrets} />
+          ) : null}
           <TextDiff {...texts} label="Changes to the present state" />
         </>
       )}

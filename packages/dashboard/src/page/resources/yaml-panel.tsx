@@ -7,14 +7,19 @@ import { Checkbox, CopyButton, DownloadButton } from './detail-parts.tsx';
 export function YamlPanel({ object }: { readonly object: ApiObject }): ReactElement {
   const [showManagedFields, setShowManagedFields] = useState(false);
   const [showSecrets, setShowSecrets] = useState(false);
-  const text = useMemo(() => objectYaml(object, { showManagedFields, showSecrets }), [object, showManagedFields, showSecrets]);
+  const text = useMemo(
+    () => objectYaml(object, { showManagedFields, showSecrets }),
+    [object, showManagedFields, showSecrets],
+  );
   return (
     <section className="object-section" aria-label="YAML">
       <div className="tools">
         {object.metadata.managedFields === undefined ? null : (
           <Checkbox label="Show managed fields" checked={showManagedFields} onChange={setShowManagedFields} />
         )}
-        {isSecret(object) ? <Checkbox label="Show Secret values" checked={showSecrets} onChange={setShowSecrets} /> : null}
+        {isSecret(object) ? (
+          <Checkbox label="Show Secret values" checked={showSecrets} onChange={setShowSecrets} />
+        ) : null}
         <DownloadButton content={text} fileName={`${object.kind?.toLowerCase()}-${object.metadata.name}.yaml`} />
         <CopyButton text={text} what="YAML" />
       </div>

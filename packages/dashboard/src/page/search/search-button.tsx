@@ -1,5 +1,6 @@
 import { lazy, type ReactElement, Suspense, useEffect, useState } from 'react';
 import type { Routing } from '../shell/routing.ts';
+import '../style/search-button.css';
 
 const loadDialog = () => import('./search-dialog.tsx');
 const SearchDialog = lazy(async () => ({ default: (await loadDialog()).SearchDialog }));
@@ -25,7 +26,12 @@ export function SearchButton({ routing }: { readonly routing: Routing }): ReactE
   }, []);
   return (
     <>
-      <button type="button" className="search-button" aria-keyshortcuts="/ Control+K Meta+K" onClick={() => setOpen(true)}>
+      <button
+        type="button"
+        className="search-button"
+        aria-keyshortcuts="/ Control+K Meta+K"
+        onClick={() => setOpen(true)}
+      >
         <svg viewBox="0 0 16 16" aria-hidden="true">
           <circle cx="6.5" cy="6.5" r="5" />
           <path d="m10 10 5 5" />

@@ -102,7 +102,9 @@ function useHits(text: string): { hits: readonly SearchHit[]; isPending: boolean
   if (!isPending && found !== value) setFound(value);
   const offered = viewNames.flatMap((name) => {
     const view = views[name];
-    return view === undefined || (can !== undefined && view.needs?.some(can) === false) ? [] : { name, title: view.title };
+    return view === undefined || (can !== undefined && view.needs?.some(can) === false)
+      ? []
+      : { name, title: view.title };
   });
   const hits = searchHits(text, { views: offered, groups: groups ?? [], objects: found?.items ?? [] });
   const more = (found?.total ?? 0) - (found?.items.length ?? 0);

@@ -4,6 +4,7 @@ import type { SessionUser } from '../cluster/session.ts';
 import { useObjects } from '../cluster/viewing.ts';
 import { byName } from '../model/fleet.ts';
 import { viewNames } from '../model/route.ts';
+import { SearchButton } from '../search/search-button.tsx';
 import { Outage } from './outage.tsx';
 import type { Routing } from './routing.ts';
 import { views } from './views.ts';
@@ -31,6 +32,7 @@ export function PageFrame({ children, onSignOut, sessionUser, routing }: PageFra
         <a href={href({ view: 'fleet', chosen: [] })} aria-label="Berth home">
           <Wordmark />
         </a>
+        <SearchButton routing={routing} />
         <NamespaceChoice routing={routing} bound={namespaces} />
         <details className="person">
           <summary>{sessionUser.user}</summary>

@@ -36,6 +36,11 @@ export const views: Readonly<Partial<Record<ViewName, View>>> & { readonly fleet
     Component: later(async () => (await import('../rollouts/rollouts-view.tsx')).RolloutsView),
   },
 
+  resources: {
+    title: 'Resources',
+    Component: later(async () => (await import('../resources/resources-view.tsx')).ResourcesView),
+  },
+
   metrics: {
     title: 'Metrics',
     Component: later(async () => (await import('../graphs/metrics-view.tsx')).MetricsView),
