@@ -1,7 +1,7 @@
-import { base64Decode, base64Encode, formatYaml } from '@berth/api';
+import { base64Decode, base64Encode, formatYaml, repeatsSecret } from '@berth/api';
 import type { ManifestObject } from '@berth/client';
 import type { ApiKind } from './api-kind.ts';
-import { fieldsOf, hiddenValue, isSecret, repeatsSecret } from './object-yaml.ts';
+import { fieldsOf, hiddenValue, isSecret } from './object-yaml.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
