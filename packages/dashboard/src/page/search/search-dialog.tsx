@@ -1,5 +1,6 @@
 import { searchWords } from '@berth/api';
 import { type KeyboardEvent, type ReactElement, useEffect, useId, useState } from 'react';
+import { createPortal } from 'react-dom';
 import { useListableKinds } from '../cluster/listable-kinds.ts';
 import { printMoment } from '../cluster/moment.ts';
 import { usePermissions } from '../cluster/permissions.ts';
@@ -44,7 +45,8 @@ export function SearchDialog({ onClose, routing }: { readonly routing: Routing; 
     else return;
     event.preventDefault();
   };
-  return (
+  // The button is in the page's header, which is no place for a dialog.
+  return createPortal(
     <Dialog title="Search" onClose={onClose}>
       <input
         data-autofocus
@@ -84,7 +86,8 @@ export function SearchDialog({ onClose, routing }: { readonly routing: Routing; 
       <p className="hint" role="status">
         {note}
       </p>
-    </Dialog>
+    </Dialog>,
+    document.body,
   );
 }
 
