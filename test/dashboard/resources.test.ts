@@ -128,7 +128,6 @@ test('an edit user restores an earlier version and a deleted object, and overwri
   await patch(path, { data: { mode: 'fast' } });
   const { page } = await dashboard().open('#/resources/configmaps/shop/settings/history', { as: 'edit' });
   await page.getByRole('figure').getByText('+   mode: fast').waitFor();
-  await expectAccessible(page, 'history');
   await button(page, 'Restore this version').click();
   const dialog = page.getByRole('dialog', { name: 'Restore ConfigMap settings' });
   await dialog.getByText('+   mode: safe').waitFor();
@@ -148,6 +147,26 @@ test('an edit user restores an earlier version and a deleted object, and overwri
   await button(page, 'Restore').click();
   await page.getByText('ConfigMap settings was created again.').waitFor();
   expect(await read(path)).toMatchObject({ data: { mode: 'safe' } });
+});
+
+test('an edit user restores a Deployment during its rollout', async () => {
+  const path = '/apis/apps/v1/namespaces/shop/deployments/api';
+  const annotations = { 'kubernetes.io/change-cause': 'Try a shorter grace period' };
+  const { spec } = (await read(path)) as { readonly spec: { readonly template: object } };
+  await patch(path, { metadata: { annotations }, spec: { template: { spec: { terminationGracePeriodSeconds: 7 } } } });
+  const { page } = await dashboard().open('#/resources/deployments.apps/shop/api/history', { as: 'edit' });
+  await page.getByText('Reason: Try a shorter grace period').waitFor();
+  await page
+    .getByText(/^\d+ status changes?$/)
+    .first()
+    .waitFor();
+  await expectAccessible(page, 'history');
+  await button(page, 'Restore this version').first().click();
+  await button(page, 'Restore').waitFor();
+  await dashboard().advance('10s');
+  await button(page, 'Restore').click();
+  await page.getByText('Deployment api was restored.').waitFor();
+  expect(await read(path)).toMatchObject({ spec: { template: spec.template } });
 });
 
 test('a view user sees an earlier state, but no Secrets and no way to restore', async () => {

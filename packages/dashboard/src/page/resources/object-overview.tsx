@@ -161,7 +161,7 @@ function Conditions({ object }: { readonly object: ApiObject }): ReactElement | 
       'message',
     ].map((field) => textAt(condition, field));
     const health = reason === 'PodCompleted' ? 'ended' : conditionHealth(type, status);
-    const state = health === undefined ? status : <ConditionText health={health} label={status} />;
+    const state = health === undefined ? status : <ConditionText key={type} health={health} label={status} />;
     return [type, state, reason, since && formatAge(since, Math.max(nowMs, Date.parse(since) || 0)), message];
   });
   return (

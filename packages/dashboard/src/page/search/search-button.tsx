@@ -37,7 +37,6 @@ export function SearchButton({ routing }: { readonly routing: Routing }): ReactE
           <path d="m10 10 5 5" />
         </svg>
         <span>Search</span>
-        <kbd aria-hidden="true">/</kbd>
       </button>
       <Suspense>{isOpen ? <SearchDialog routing={routing} onClose={() => setOpen(false)} /> : null}</Suspense>
     </>
