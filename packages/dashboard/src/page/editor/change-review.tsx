@@ -42,7 +42,12 @@ export function ChangeReview({
           The diff below shows the result of merging your edit with these changes.
         </ConcurrentSummary>
       )}
-      <Warnings texts={warnings} />
+      <Warnings
+        texts={[
+          ...warnings,
+          ...changed.flatMap((change) => change.warnings.map((text) => `${titleOf(change)}: ${text}`)),
+        ]}
+      />
       {changed.length > 0 && <PlanSection body={plan} />}
       {changed.map((change) => (
         <Change
@@ -101,7 +106,6 @@ function Change({
         </summary>
         {isShown && <TextDiff {...texts} label={`Changes to ${titleOf(change)}`} />}
       </details>
-      <Warnings texts={change.warnings} />
     </section>
   );
 }
