@@ -19,7 +19,8 @@ export interface ResourceTable extends Objects<Row> {
 const accept = 'application/json;as=Table;v=v1;g=meta.k8s.io';
 /** The first page is short, so that it is shown at once. */
 const pageLengths = { first: 500, later: 2_500 } as const;
-const batchMs = 200;
+/** Changes are shown together. A long table waits longer, because it is sorted again each time. */
+const batchMs = { min: 200, perRow: 0.1 } as const;
 const pauseMs = { min: 500, poll: 5_000, max: 15_000 } as const;
 const loading: ResourceTable = { columns: [], items: [], state: 'loading' };
 
@@ -136,7 +137,7 @@ class TableFollower {
       if (type === 'DELETED') this.#rows.delete(rowKey(row));
       else this.#rows.set(rowKey(row), row);
     }
-    this.#batch ??= setTimeout(() => this.#show(), batchMs);
+    this.#batch ??= setTimeout(() => this.#show(), Math.max(batchMs.min, batchMs.perRow * this.#rows.size));
   }
 
   #open(query: Readonly<Record<string, string>>): Promise<Response> {
