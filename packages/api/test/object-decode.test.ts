@@ -214,6 +214,13 @@ test('quantities and times are kept in their canonical text; numbers are quantit
   expect(object.metadata.creationTimestamp).toBe('2024-01-01T00:00:00Z');
 });
 
+test.each(['2023-02-29T00:00:00Z', '2024-04-31T00:00:00Z', '2024-13-01T00:00:00Z', '2024-01-01T24:00:00Z'])(
+  'the time %s has the canonical form, but is rejected',
+  (creationTimestamp) => {
+    expect(() => decodeObject(pod, podWith({}, { creationTimestamp }))).toThrow('must be RFC 3339');
+  },
+);
+
 test('a port may be a number or a name', () => {
   const ports = [
     { port: 80, targetPort: 'http' },

@@ -1,6 +1,6 @@
 import { joinPath } from '../errors/field-error-list.ts';
 import { canonicalQuantity, QuantityError } from '../quantity/quantity.ts';
-import { formatMicroTime, formatTime, parseTime } from '../text/time.ts';
+import { formatMicroTime, formatTime, isFormattedTime, parseTime } from '../text/time.ts';
 import { unreachable } from '../unreachable.ts';
 import { base64Encode, base64Error, canonicalBase64 } from './base64.ts';
 import { type Int64, isNumeric } from './int64.ts';
@@ -38,7 +38,7 @@ class DecodeWalk {
   readonly decodeErrors: DecodeError[] = [];
   readonly #place: (string | number)[] = [];
   /** The message that holds the field being decoded; its name is part of Kubernetes' wording. */
-  #owner = '';
+  #owner: Message<object> | undefined;
 
   message(message: Message<object>, input: unknown): object {
     if (typeof input !== 'object' || input === null || Array.isArray(input)) {
@@ -46,7 +46,7 @@ class DecodeWalk {
       return {};
     }
     const owner = this.#owner;
-    this.#owner = shortName(message);
+    this.#owner = message;
     const value: Record<string, unknown> = {};
     for (const name of Object.keys(input)) {
       const given = (input as Json)[name];
@@ -136,6 +136,7 @@ class DecodeWalk {
 
   #time(precision: 'seconds' | 'micros', given: unknown): string | undefined {
     if (typeof given !== 'string') return this.#mistyped(given, 'v1.Time');
+    if (precision === 'seconds' && isFormattedTime(given)) return given;
     const wallMs = parseTime(given);
     if (wallMs === undefined) {
       return this.#error(`parsing time ${JSON.stringify(given)}: must be RFC 3339, e.g. "2006-01-02T15:04:05Z"`);
@@ -171,7 +172,10 @@ class DecodeWalk {
 
   #mistyped(given: unknown, wanted: string, found = jsonKind(given)): undefined {
     const place = joinPath(this.#place);
-    const target = this.#place.length === 0 ? 'Go value' : `Go struct field ${this.#owner}.${place}`;
+    const target =
+      this.#place.length === 0
+        ? 'Go value'
+        : `Go struct field ${this.#owner === undefined ? '' : shortName(this.#owner)}.${place}`;
     return this.#error(`json: cannot unmarshal ${found} into ${target} of type ${wanted}`, { named: true });
   }
 

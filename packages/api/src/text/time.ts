@@ -19,6 +19,16 @@ export function formatMicroTime(wallMs: number): string {
   return `${formatSeconds(seconds)}.${pad(micros, 6)}Z`;
 }
 
+const formattedShape =
+  /^[0-9]{4}-(?:0[1-9]|1[0-2])-(?:0[1-9]|[12][0-9]|3[01])T(?:[01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]Z$/;
+
+/** Whether the text is a valid time as `formatTime` writes it. Much faster than parsing and formatting it again. */
+export function isFormattedTime(text: string): boolean {
+  return (
+    formattedShape.test(text) && Number(text.slice(8, 10)) <= daysIn(Number(text.slice(0, 4)), Number(text.slice(5, 7)))
+  );
+}
+
 /** Milliseconds since the epoch, possibly fractional; undefined if the string is not an RFC 3339 time. */
 export function parseTime(text: string): number | undefined {
   const parts = shape.exec(text);
