@@ -17,7 +17,11 @@ export async function pause(ms: number): Promise<void> {
 }
 
 /** Cleanup passes a `wait` that cannot be interrupted. */
-export async function until(holds: () => boolean | Promise<boolean>, everyMs = 10, wait = pause): Promise<void> {
+export async function until(
+  holds: () => boolean | Promise<boolean>,
+  everyMs = 10,
+  wait: typeof pause = pause,
+): Promise<void> {
   for (const endMs = performance.now() + timeoutMs; !(await holds()); await wait(everyMs))
     if (performance.now() > endMs) throw new Error(`timed out waiting for ${holds}`);
 }
