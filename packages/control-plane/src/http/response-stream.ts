@@ -1,6 +1,7 @@
 import type { ServerResponse } from 'node:http';
 import type { Http2ServerResponse } from 'node:http2';
 import { Socket } from 'node:net';
+import { writeChunk } from './chunk-writer.ts';
 
 /** Fastify's raw HTTP/1 or HTTP/2 response. */
 export type RawResponse = ServerResponse | Http2ServerResponse;
@@ -20,22 +21,6 @@ export interface StreamedResponse {
   end(): void;
   /** Destroys the connection, so that the client cannot mistake a partial response for a complete one. */
   abort(): void;
-}
-
-const lineEnd = Buffer.from('\r\n');
-/** All watchers are offered the same bytes, one after the other. */
-let lastChunk: { readonly bytes: Uint8Array; readonly framed: Buffer } | undefined;
-
-/** Writes an HTTP/1.1 chunk as one buffer. Node would frame it for each response, and write four buffers. */
-function writeChunk(socket: Socket, bytes: Uint8Array): void {
-  if (lastChunk?.bytes !== bytes)
-    lastChunk = { bytes, framed: Buffer.concat([Buffer.from(`${bytes.length.toString(16)}\r\n`), bytes, lineEnd]) };
-  if (socket.writableCorked === 0) {
-    // The events of one batch share a system call.
-    socket.cork();
-    process.nextTick(() => socket.uncork());
-  }
-  socket.write(lastChunk.framed);
 }
 
 /** The body of an HTTP response. */

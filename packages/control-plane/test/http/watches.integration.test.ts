@@ -138,6 +138,19 @@ describe('what a watch reports', () => {
     for (const watch of watches) watch[Symbol.dispose]();
   });
 
+  test('each change in order to more watchers than one turn of the event loop serves', async () => {
+    using stack = new DisposableStack();
+    const path = watching(`resourceVersion=${now()}`);
+    const watches = await Promise.all(
+      Array.from({ length: 50 }, async () => stack.use(await openWatch(address, path))),
+    );
+    await create('small');
+    await create('large', {}, { text: 'x'.repeat(20_000) });
+    await remove('small');
+    for (const watch of watches)
+      expect(summarize(await watch.take(3))).toEqual(['ADDED small', 'ADDED large', 'DELETED small']);
+  });
+
   test('the object as GET would return it', async () => {
     using watch = await openWatch(address, watching(''));
     const made = await create('a', { app: 'x' }, { k: 'v' });
