@@ -8,29 +8,36 @@ import { fail } from './terminal.mjs';
 /** These integration tests use the machine's Docker Engine and network, which system tests want for themselves. */
 const engineTests = 'packages/node-agent/test/engine/';
 
+/** Chromium aborts its requests when a link of the machine changes, so these tests cannot run beside system tests. */
+const browserTests = 'test/dashboard/';
+
 function runTests(args, env = {}) {
   return runHere('vitest', ['run', ...args], { env: { ...toolEnvironment, ...env } });
 }
 
 /**
- * Runs the unit tests first, on all cores. System tests run one after the other and mostly wait, so the integration
+ * Runs the unit and browser tests first, on all cores. System tests run one after the other and mostly wait, so the integration
  * tests run beside them, on half of the cores.
  */
 async function runAll() {
   await runChecks();
   const unit = await runTests(['--project', 'unit'], { CI: 'true' });
+  const browser = await runTests([browserTests], { CI: 'true' });
   const workers = String(Math.ceil(availableParallelism() / 2));
   // Two reports on one terminal: neither may redraw it.
   const plain = { CI: 'true' };
   const [integration, system] = await Promise.all([
-    runTests(['--project', 'integration', '--exclude', `${engineTests}**`], { ...plain, VITEST_MAX_WORKERS: workers }),
+    runTests(['--project', 'integration', '--exclude', `${engineTests}**`, '--exclude', `${browserTests}**`], {
+      ...plain,
+      VITEST_MAX_WORKERS: workers,
+    }),
     runTests([engineTests, 'test/system/', '.system.ts'], plain),
   ]);
   const outcome = (code) => (code === 0 ? 'passed' : 'FAILED');
   process.stdout.write(
-    `\nunit tests ${outcome(unit)}; integration tests ${outcome(integration)}; engine and system tests ${outcome(system)}\n`,
+    `\nunit tests ${outcome(unit)}; browser tests ${outcome(browser)}; integration tests ${outcome(integration)}; engine and system tests ${outcome(system)}\n`,
   );
-  return unit || integration || system;
+  return unit || browser || integration || system;
 }
 
 try {

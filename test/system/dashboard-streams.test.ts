@@ -1,3 +1,4 @@
+import { readFile } from 'node:fs/promises';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { accessibilityViolations, openBrowser, openPage } from '../dashboard/support/dashboard-page.ts';
@@ -6,7 +7,7 @@ import { openDashboardHost, token } from './support/dashboard-host.ts';
 let host: Awaited<ReturnType<typeof openDashboardHost>>;
 let browser: Browser;
 beforeAll(async () => {
-  host = await openDashboardHost('\u001b[32mready\u001b[0m <b>now</b>\nwaiting for guests\n');
+  host = await openDashboardHost('\u001b[32mready\u001b[0m <b>now</b>\nwaiting for guests\n', 'out of memory\n');
   browser = await openBrowser();
 });
 afterAll(async () => {
@@ -24,8 +25,8 @@ async function visitPod(): Promise<{ readonly page: Page; pageErrors(): readonly
   await page.getByLabel('Or sign in with a token').fill(token);
   await page.getByRole('button', { name: 'Sign in' }).click();
   await page.getByRole('heading', { level: 1, name: 'box' }).waitFor();
-  // Requests before the sign-in get 401.
-  return { page, pageErrors: () => pageErrors.filter((each) => !each.includes('401')) };
+  // Requests before the sign-in get 401, and this server has no health model or usage history.
+  return { page, pageErrors: () => pageErrors.filter((each) => !/401|404/.test(each)) };
 }
 
 test('a user who signs in with a token sees container logs as plain text', async () => {
@@ -34,6 +35,23 @@ test('a user who signs in with a token sees container logs as plain text', async
   await log.getByText('waiting for guests').waitFor();
   expect(await log.getByRole('listitem').allTextContents()).toEqual(['ready <b>now</b>', 'waiting for guests']);
   expect(pageErrors()).toEqual([]);
+});
+
+test('logs can be searched and downloaded, also those of the previous container', async () => {
+  const { page } = await visitPod();
+  const lines = (): Promise<string[]> => page.getByRole('log').getByRole('listitem').allTextContents();
+  await page.getByRole('searchbox', { name: 'Search the logs' }).fill('GUEST');
+  await page.getByText('1 of the last 2 lines match.').waitFor();
+  expect(await lines()).toEqual(['waiting for guests']);
+  await page.getByRole('searchbox', { name: 'Search the logs' }).clear();
+  await page.getByRole('checkbox', { name: 'Previous container' }).check();
+  await expect.poll(lines).toEqual(['out of memory']);
+  const [download] = await Promise.all([
+    page.waitForEvent('download'),
+    page.getByRole('button', { name: 'Download' }).click(),
+  ]);
+  expect(download.suggestedFilename()).toBe('box-c-previous.log');
+  expect(await readFile(await download.path(), 'utf8')).toBe('==> box/c <==\nout of memory\n\n');
 });
 
 test('a shell opens in the page, whose content security policy allows only its own styles', async () => {

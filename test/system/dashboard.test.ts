@@ -61,12 +61,13 @@ test('an application shows its replicas and can be scaled', async () => {
   const { pageErrors, page } = await visit(browser, fleet);
   await open(page, 'Applications');
   await page.getByRole('link', { name: /^web Deployment .*3 of 3 ready/ }).click();
-  await page.getByRole('spinbutton', { name: 'Replicas' }).fill('5');
   await page.getByRole('button', { name: 'Scale' }).click();
+  await page.getByRole('spinbutton', { name: 'Replicas' }).fill('5');
+  await page.getByRole('dialog').getByRole('button', { name: 'Scale' }).click();
   await page.getByText('Deployment in default, 5 of 5 ready').waitFor();
   expect(await page.getByRole('row').filter({ hasText: 'Running' }).count()).toBe(5);
   // Pods on hollow nodes have no logs, and the page reports that.
-  await page.getByText(/^The logs of web-\S+ cannot be read\.$/).waitFor();
+  await page.getByText(/^The logs of \d replicas cannot be read\.$/).waitFor();
   expect(pageErrors.filter((each) => !each.includes('/log?'))).toEqual([]);
 });
 
@@ -161,9 +162,11 @@ test('a service account signs in with its token and sees its own namespace', asy
   await page.getByLabel('Or sign in with a token').fill(made.status.token);
   await page.getByRole('button', { name: 'Sign in' }).click();
   await page.getByRole('link', { name: /^mailer / }).click();
-  await page.getByRole('button', { name: 'Scale' }).click();
-  await page.getByText(/is forbidden: User "system:serviceaccount:default:viewer" cannot patch/).waitFor();
-  await open(page, 'Fleet');
+  // The logs appear once the user's permissions have loaded.
+  await page.getByRole('log').waitFor();
+  await page.getByRole('link', { name: 'YAML and history' }).waitFor();
+  expect(await page.getByRole('button', { name: /^(Scale|Restart|Delete|Shell)$/ }).count()).toBe(0);
+  await page.goto(`${fleet.url}/dashboard/#/fleet?namespace=default`);
   await page.getByRole('heading', { name: 'You cannot see nodes here' }).waitFor();
 });
 

@@ -92,8 +92,15 @@ export {
 } from './authorization/v1/access-reviews.ts';
 export type * from './authorization/v1/rules-review.ts';
 export { selfSubjectRulesReview } from './authorization/v1/rules-review.ts';
+export {
+  readScalingDecisions,
+  type ScalingDecision,
+  scalingDecisionsAnnotation,
+  scalingDecisionText,
+} from './autoscaling/scaling-decision.ts';
 export type { Scale, ScaleSpec, ScaleStatus } from './autoscaling/v1/scale.ts';
 export { replicaSelector, scaleMessage, scaleResource } from './autoscaling/v1/scale.ts';
+export { metricTexts } from './autoscaling/v2/autoscaler-rules.ts';
 export type * from './autoscaling/v2/horizontal-pod-autoscaler.ts';
 export type * from './autoscaling/v2/metric.ts';
 export type * from './autoscaling/v2/metric-status.ts';

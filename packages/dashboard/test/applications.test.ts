@@ -1,6 +1,6 @@
 import type { Deployment, ReplicaSet, Service, Stored } from '@berth/api';
 import { expect, test } from 'vitest';
-import { applicationsOf, readyText, type Workloads } from '../src/page/model/applications.ts';
+import { applicationsOf, readyText, servicesOf, type Workloads } from '../src/page/model/applications.ts';
 import { metadata, pod, template } from './objects.ts';
 
 const none: Workloads = {
@@ -34,7 +34,7 @@ function service(name: string, labels: Readonly<Record<string, string>> | undefi
 
 test('pods belong to their top-level owner, however many controllers are in between', () => {
   const pods = [pod('web-1-b', { owner: set }), pod('web-1-a', { owner: set }), pod('alone')];
-  const found = applicationsOf({ ...none, deployments: [web], replicasets: [set], pods }, []);
+  const found = applicationsOf({ ...none, deployments: [web], replicasets: [set], pods });
   expect(found.map(({ replicas, name, label }) => [label, name, replicas.map((replica) => replica.name)])).toEqual([
     ['Pod', 'alone', ['alone']],
     ['Deployment', 'web', ['web-1-a', 'web-1-b']],
@@ -43,13 +43,13 @@ test('pods belong to their top-level owner, however many controllers are in betw
 
 test('a Service belongs to an application if it selects its pods; one without a selector belongs to none', () => {
   const services = [service('front', { app: 'web' }), service('other', { app: 'shop' }), service('by-hand', undefined)];
-  const [found] = applicationsOf({ ...none, deployments: [web] }, services);
-  expect(found?.services.map(({ metadata: { name } }) => name)).toEqual(['front']);
+  const found = applicationsOf({ ...none, deployments: [web] }).flatMap((each) => servicesOf(each, services));
+  expect(found.map(({ metadata: { name } }) => name)).toEqual(['front']);
 });
 
 test('an application has the health of its worst replica, and is progressing while replicas are missing', () => {
   const health = (pods: Workloads['pods']) =>
-    applicationsOf({ ...none, deployments: [web], replicasets: [set], pods }, [])[0]?.health;
+    applicationsOf({ ...none, deployments: [web], replicasets: [set], pods })[0]?.health;
   const good = () => pod('good', { owner: set });
   expect(health([])).toBe('waiting');
   expect(health([good()])).toBe('waiting');

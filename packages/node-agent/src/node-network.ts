@@ -111,7 +111,7 @@ export class NodeNetwork implements AsyncDisposable {
       world,
       log,
       reservedAddresses: options.reservedAddresses,
-      onApplied: (_version, table) => {
+      onApplied: (table) => {
         this.#updateHealthChecks();
         onApplied(table);
       },

@@ -33,7 +33,7 @@ test('flows to a removed endpoint are dropped even if applying the table needed 
     serviceCidr: undefined,
     world,
     log: silentLog,
-    onApplied(version) {
+    onApplied({ version }) {
       versions.push(version);
       applied.resolve();
     },

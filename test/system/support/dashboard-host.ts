@@ -16,8 +16,11 @@ import { addNode, admin, pod } from '../../../packages/registry/test/registry-fi
 /** The bearer token that this server accepts. */
 export const token = 'the-token-of-jane';
 
-/** Starts a server with the pod `box`. Its exec commands run on this machine, and its log is `log`. */
-export async function openDashboardHost(log: string): Promise<AsyncDisposable & { readonly url: string }> {
+/** Starts a server with the pod `box`. Its exec commands run on this machine, and its container has restarted once. */
+export async function openDashboardHost(
+  log: string,
+  previousLog: string,
+): Promise<AsyncDisposable & { readonly url: string }> {
   const opening = new AsyncDisposableStack();
   const known: ApiAuthenticator = {
     authenticate: async ({ authorization }) =>
@@ -36,7 +39,10 @@ export async function openDashboardHost(log: string): Promise<AsyncDisposable & 
     await openTlsServer({
       authenticate: authenticator.authenticate,
       openStream: (name, request, signal) => node.openStream(name, atTerminal(request), signal),
-      openTunnel: async (_node, _request, signal) => written(log, signal),
+      openTunnel: async (_node, request, signal) =>
+        request.kind === 'logs' && request.previous
+          ? written(previousLog)
+          : written(log, request.kind === 'logs' && request.follow ? signal : undefined),
       extend: {
         open(app) {
           sessionRoutes(app, {
@@ -58,7 +64,15 @@ export async function openDashboardHost(log: string): Promise<AsyncDisposable & 
   const made = await registry.create('pods', 'default', pod('box'), admin);
   await registry.bind('default', 'box', made.metadata.uid, 'n1', admin);
   const containerStatuses = [
-    { name: 'c', ready: true, restartCount: 0, image: 'a', imageID: '', state: { running: {} } },
+    {
+      name: 'c',
+      ready: true,
+      restartCount: 1,
+      image: 'a',
+      imageID: '',
+      state: { running: {} },
+      lastState: { terminated: { exitCode: 1 } },
+    },
   ];
   const status = { phase: 'Running', containerStatuses };
   const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/merge-patch+json' };
@@ -75,8 +89,8 @@ function atTerminal(request: StreamRequest): StreamRequest {
   return { ...request, command: ['script', '-qfec', request.command.at(-1) ?? '', '/dev/null'] };
 }
 
-/** Yields the log, then stays open like the log of a running container. */
-async function* written(log: string, signal: AbortSignal): AsyncGenerator<Uint8Array> {
+/** Yields the log. With a signal, it then stays open like the followed log of a running container. */
+async function* written(log: string, signal?: AbortSignal): AsyncGenerator<Uint8Array> {
   yield Buffer.from(log);
-  await new Promise((resolve) => signal.addEventListener('abort', resolve, { once: true }));
+  if (signal !== undefined) await new Promise((resolve) => signal.addEventListener('abort', resolve, { once: true }));
 }

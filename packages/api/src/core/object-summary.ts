@@ -13,7 +13,7 @@ const identity: Outline = {
   creationTimestamp: true,
   deletionTimestamp: true,
 };
-const container: Outline = { name: true, restartPolicy: true, resources: { requests: true } };
+const container: Outline = { name: true, image: true, restartPolicy: true, resources: { requests: true } };
 const containerStatus: Outline = {
   name: true,
   ready: true,
@@ -40,7 +40,11 @@ const outlines: Readonly<Record<string, Outline>> = {
     status: { allocatable: resourceList, capacity: resourceList, conditions: { type: true, status: true } },
   },
   Pod: {
-    metadata: identity,
+    metadata: {
+      ...identity,
+      labels: { 'controller-revision-hash': true },
+      ownerReferences: { kind: true, uid: true, controller: true },
+    },
     spec: {
       nodeName: true,
       containers: container,
@@ -59,7 +63,7 @@ const outlines: Readonly<Record<string, Outline>> = {
 };
 
 /**
- * Reduces nodes and pods to what an overview of thousands needs: location, health and resource requests. The result is
+ * Reduces nodes and pods to what an overview of thousands needs: location, owner, images, health and resource requests. The result is
  * about a tenth of the size. Undefined for other kinds.
  */
 export function summarizerFor(kind: string): ((object: object) => object) | undefined {

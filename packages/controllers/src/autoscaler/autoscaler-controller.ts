@@ -1,11 +1,19 @@
-import { type HorizontalPodAutoscaler, matchesLabels, type Pod, parseTime, resources, type Stored } from '@berth/api';
+import {
+  type HorizontalPodAutoscaler,
+  matchesLabels,
+  type Pod,
+  parseTime,
+  resources,
+  type Stored,
+  scalingDecisionText,
+} from '@berth/api';
 import type { Controller, Now, Plan, View, Write } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
 import { type AutoscalerCondition, evaluationWrites } from './autoscaler-status.ts';
 import { type KnownRecommendation, recommendationOf, toleranceOf } from './metric-recommendation.ts';
 import { podsOf, type ScaleTarget, scaleTarget } from './scale-target.ts';
-import { decisionOf, decisionText } from './scaling-decisions.ts';
+import { decisionOf } from './scaling-decisions.ts';
 import {
   readScalingHistory,
   type ScalingHistory,
@@ -230,7 +238,7 @@ function rescale({
     decision,
     ...(recommendations === undefined ? {} : { recommendations }),
   };
-  const message = `New size: ${to}; reason: ${decisionText(decision)}`;
+  const message = `New size: ${to}; reason: ${scalingDecisionText(decision)}`;
   const event = { about: autoscaler, type: 'Normal', reason: 'SuccessfulRescale', message } as const;
   return [
     { kind: 'update', resource, object: target.resized(to), event },

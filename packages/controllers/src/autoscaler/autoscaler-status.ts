@@ -6,13 +6,15 @@ import {
   type MetricValueStatus,
   parseQuantity,
   resources,
+  type ScalingDecision,
   type Stored,
+  scalingDecisionsAnnotation,
 } from '@berth/api';
 import { findCondition, withCondition } from '../conditions.ts';
 import type { Now, Write } from '../controller.ts';
 import { sameValue } from '../semantic-equality.ts';
 import type { KnownRecommendation } from './metric-recommendation.ts';
-import { decisionsAnnotation, type ScalingDecision, withDecision } from './scaling-decisions.ts';
+import { withDecision } from './scaling-decisions.ts';
 import { type ScalingHistory, scalingHistoryAnnotation } from './scaling-history.ts';
 
 type Autoscaler = Stored<HorizontalPodAutoscaler>;
@@ -61,7 +63,7 @@ export function evaluationWrites(autoscaler: Autoscaler, result: EvaluationResul
     ...(history === undefined ? {} : { [scalingHistoryAnnotation]: JSON.stringify(history) }),
     ...(decision === undefined
       ? {}
-      : { [decisionsAnnotation]: withDecision(annotations?.[decisionsAnnotation], decision) }),
+      : { [scalingDecisionsAnnotation]: withDecision(annotations?.[scalingDecisionsAnnotation], decision) }),
   };
   const isSame = sameValue(before, status) && sameValue(annotations ?? {}, nextAnnotations);
   if (isSame && (recommendations === undefined || !hasSignificantChange(autoscaler, recommendations))) return [];

@@ -36,8 +36,8 @@ export interface ClusterNetworkOptions {
   readonly reservedAddresses?: () => readonly { readonly ip: string; readonly port: number }[];
   readonly world: World;
   readonly log: Log;
-  /** Called when the kernel has this version of the network table. */
-  readonly onApplied: (version: number, table: agentV1.NetworkTable) => void;
+  /** Called when the kernel has this network table. */
+  readonly onApplied: (table: agentV1.NetworkTable) => void;
   /** Called when the set of agents that share this network namespace changes. */
   readonly onSharing: () => void;
 }
@@ -196,7 +196,7 @@ export class ClusterNetwork implements Disposable {
   }
 
   #confirm(table: agentV1.NetworkTable): void {
-    this.#options.onApplied(table.version, table);
+    this.#options.onApplied(table);
   }
 
   #apply(): void {

@@ -1,210 +1,168 @@
-import { formatAge, type Service, type Stored } from '@berth/api';
-import { type FormEvent, type ReactElement, useState } from 'react';
-import { type ObjectAt, restart, scale } from '../cluster/actions.ts';
-import { useClock, useViewing } from '../cluster/viewing.ts';
-import { type Application, type Replica, readyText } from '../model/applications.ts';
-import { ActionButton } from '../shell/action-button.tsx';
-import { ConditionText } from '../shell/mark.tsx';
+import type { Pod, Stored } from '@berth/api';
+import { type ReactElement, useMemo, useState } from 'react';
+import { ObjectActions } from '../actions/object-actions.tsx';
+import { useApiKinds } from '../cluster/discovery.ts';
+import { pathOfKind } from '../cluster/kinds.ts';
+import { useCan } from '../cluster/permissions.ts';
+import { useObjectsAt, useObjectsIn, useViewing } from '../cluster/viewing.ts';
+import { RouteGraphs, UsageGraphs } from '../graphs/usage-graphs.tsx';
+import { objectRoute } from '../model/api-kind.ts';
+import { type ApplicationUrl, routesTo, urlsOf } from '../model/application-urls.ts';
+import {
+  type Application,
+  claimNamesOf,
+  podSelectionOf,
+  readyText,
+  servicesOf,
+  withWholePods,
+} from '../model/applications.ts';
+import { useRoutes } from '../network/route-list.tsx';
+import { EventList } from '../resources/event-list.tsx';
+import { Part } from '../shell/data-table.tsx';
 import type { Routing } from '../shell/routing.ts';
-import { Wide } from '../shell/wide.tsx';
+import { AddressSection } from './address-section.tsx';
+import { AutoscalerSection } from './autoscaler-section.tsx';
+import { HealthSection } from './health-section.tsx';
 import { LogPanel } from './log-panel.tsx';
+import { ReplicaTable } from './replica-table.tsx';
 import { ShellPanel } from './shell-panel.tsx';
+import { VolumeSection } from './volume-section.tsx';
 
 interface ApplicationDetailProps {
-  readonly application: Application;
+  /** With summaries of its pods. */
+  readonly summary: Application;
   /** The selected pod; undefined for all pods. */
   readonly podName: string | undefined;
   readonly routing: Routing;
 }
 
-/** One application with its replicas, Services, logs and shell. */
-export function ApplicationDetail({ application, podName, routing }: ApplicationDetailProps): ReactElement {
-  const { replicas, images, kind, name, namespace, services, wanted, label } = application;
+/** Everything that answers whether an application is healthy, and why not. */
+export function ApplicationDetail({ podName, routing, summary }: ApplicationDetailProps): ReactElement {
+  const { kind, label, name, namespace } = summary;
   const { moment } = useViewing();
+  const wholePods = useObjectsAt<Stored<Pod>>({
+    path: pathOfKind('pods', namespace),
+    ...podSelectionOf(summary),
+  }).items;
+  const application = useMemo(() => withWholePods(summary, wholePods), [summary, wholePods]);
+  const allServices = useObjectsIn('services', namespace).items;
+  const services = useMemo(() => servicesOf(application, allServices), [application, allServices]);
+  const routes = routesTo(services, useRoutes().items);
+  const claimNames = useMemo(() => claimNamesOf(application), [application]);
+  const claims = useObjectsIn('persistentvolumeclaims', namespace).items.filter(({ metadata }) =>
+    claimNames.includes(metadata.name),
+  );
+  const autoscalers = useObjectsIn('horizontalpodautoscalers', namespace).items.filter(
+    ({ spec: { scaleTargetRef } }) => scaleTargetRef.kind === label && scaleTargetRef.name === name,
+  );
+  const mayReadLogs = useCan({ verb: 'get', group: '', resource: 'pods', subresource: 'log', namespace });
   const [shellPod, setShellPod] = useState<string>();
-  const at: ObjectAt = { kind, name, namespace };
-  const shown = replicas.find((replica) => replica.name === podName);
-  const hasTemplate = kind === 'deployments' || kind === 'statefulsets' || kind === 'daemonsets';
+  const shown = application.replicas.find((replica) => replica.name === podName);
+  const pods = useMemo(
+    () => (shown === undefined ? application.replicas : [shown]).map(({ pod }) => pod),
+    [application, shown],
+  );
+  const related = shown === undefined ? [application.object, ...claims, ...autoscalers] : [];
+  const owners = shown === undefined ? pods.flatMap(({ metadata }) => metadata.ownerReferences ?? []) : [];
+  const uids = [
+    ...new Set([...[...related, ...pods].map(({ metadata }) => metadata), ...owners].map(({ uid }) => uid)),
+  ];
+  const isNow = moment.kind === 'now';
   return (
     <article className="application-detail">
-      <header className="opening">
-        <a className="back" href={routing.href({ chosen: [] })}>
-          All applications
-        </a>
-        <h1>
-          {name} <small>{`${label} in ${namespace}, ${readyText(application)}`}</small>
-        </h1>
-        <p className="images">{images.join(', ')}</p>
-        <div className="tools">
-          {wanted === undefined || kind === 'daemonsets' ? null : <ScaleForm at={at} wanted={wanted} />}
-          {hasTemplate ? (
-            <>
-              <ActionButton question="Restart all replicas?" act={() => restart(at, Date.now())}>
-                Restart
-              </ActionButton>
-              <a className="button" href={routing.href({ view: 'rollouts', chosen: [kind, namespace, name] })}>
-                Rollout
-              </a>
-            </>
-          ) : null}
-        </div>
-      </header>
-      <section aria-labelledby="copies-title">
-        <h2 id="copies-title">Replicas</h2>
-        <ReplicaTable
-          replicas={replicas}
-          shown={shown}
-          application={application}
-          routing={routing}
-          onShell={setShellPod}
+      <Header application={application} urls={urlsOf(services, routes)} routing={routing} />
+      <HealthSection application={application} claimNames={claimNames} routing={routing} />
+      <Part title="Replicas">
+        <ReplicaTable application={application} shown={shown} routing={routing} onShell={setShellPod} />
+      </Part>
+      {isNow && shellPod !== undefined ? (
+        <ShellPanel key={shellPod} pod={shellPod} namespace={namespace} onClose={() => setShellPod(undefined)} />
+      ) : null}
+      {isNow && mayReadLogs ? <LogPanel key={`logs ${shown?.name}`} name={shown?.name ?? name} pods={pods} /> : null}
+      <div className="application-parts">
+        {services.length === 0 ? null : <AddressSection services={services} routes={routes} routing={routing} />}
+        {claimNames.length === 0 ? null : (
+          <VolumeSection namespace={namespace} claimNames={claimNames} routing={routing} />
+        )}
+        {autoscalers.map((autoscaler) => (
+          <AutoscalerSection key={autoscaler.metadata.uid} autoscaler={autoscaler} routing={routing} />
+        ))}
+      </div>
+      <Part title={shown === undefined ? 'Resource usage' : `Resource usage of ${shown.name}`}>
+        <UsageGraphs
+          subject={
+            shown !== undefined || kind === 'pods'
+              ? { kind: 'pod', namespace, name: shown?.name ?? name }
+              : { kind: 'workload', resource: kind, namespace, name }
+          }
         />
-      </section>
-      <ServiceTable services={services} />
-      {moment.kind === 'past' ? null : (
-        <>
-          {shellPod === undefined ? null : (
-            <ShellPanel key={shellPod} pod={shellPod} namespace={namespace} onClose={() => setShellPod(undefined)} />
-          )}
-          <LogPanel key={shown?.name ?? ''} replicas={shown === undefined ? replicas : [shown]} />
-        </>
+      </Part>
+      {routes.length === 0 ? null : (
+        <Part title="Traffic">
+          <RouteGraphs namespace={namespace} services={services.map(({ metadata }) => metadata.name)} />
+        </Part>
       )}
+      <Part title={shown === undefined ? 'Events' : `Events of ${shown.name}`}>
+        <EventList namespace={namespace} uids={uids} />
+      </Part>
     </article>
   );
 }
 
-interface ReplicaTableProps {
-  readonly replicas: readonly Replica[];
-  readonly shown: Replica | undefined;
+interface HeaderProps {
   readonly application: Application;
+  readonly urls: readonly ApplicationUrl[];
   readonly routing: Routing;
-  onShell(pod: string): void;
 }
 
-function ReplicaTable({ application, replicas, onShell, routing, shown }: ReplicaTableProps): ReactElement {
-  const nowMs = useClock();
-  const { moment } = useViewing();
-  const { kind, name, namespace } = application;
-  if (replicas.length === 0) return <p>There are no pods.</p>;
-  return (
-    <Wide>
-      <table>
-        <thead>
-          <tr>
-            <th scope="col">Pod</th>
-            <th scope="col">State</th>
-            <th scope="col">Node</th>
-            <th scope="col">Restarts</th>
-            <th scope="col">Age</th>
-            <th scope="col">
-              <span className="unseen">Actions</span>
-            </th>
-          </tr>
-        </thead>
-        <tbody>
-          {replicas.map((replica) => {
-            const { metadata, spec, status } = replica.pod;
-            const restarts = (status?.containerStatuses ?? []).reduce((sum, { restartCount }) => sum + restartCount, 0);
-            const isShown = replica === shown;
-            const chosen = isShown ? [kind, namespace, name] : [kind, namespace, name, replica.name];
-            return (
-              <tr key={metadata.uid} aria-current={isShown}>
-                <td>
-                  <a className="name" href={routing.href({ chosen })}>
-                    {replica.name}
-                  </a>
-                </td>
-                <td>
-                  <ConditionText health={replica.health} label={replica.label} />
-                </td>
-                <td>
-                  {spec.nodeName === undefined ? (
-                    <a href={routing.href({ view: 'why', chosen: [namespace, replica.name] })}>none: why?</a>
-                  ) : (
-                    <a className="name" href={routing.href({ view: 'fleet', chosen: ['node', spec.nodeName] })}>
-                      {spec.nodeName}
-                    </a>
-                  )}
-                </td>
-                <td className="figure">{restarts}</td>
-                <td className="figure">{formatAge(metadata.creationTimestamp, nowMs)}</td>
-                <td>
-                  {moment.kind === 'now' && status?.phase === 'Running' ? (
-                    <button type="button" className="quiet" onClick={() => onShell(replica.name)}>
-                      Shell
-                    </button>
-                  ) : null}
-                </td>
-              </tr>
-            );
-          })}
-        </tbody>
-      </table>
-    </Wide>
+const urlsMax = 6;
+
+function Header({ application, routing, urls }: HeaderProps): ReactElement {
+  const { images, kind, label, name, namespace, object } = application;
+  const apiKind = useApiKinds()?.find(
+    ({ group, resource }) => resource === kind && ['', 'apps', 'batch'].includes(group),
   );
-}
-
-function ServiceTable({ services }: { readonly services: readonly Stored<Service>[] }): ReactElement | null {
-  if (services.length === 0) return null;
+  const hasRollouts = kind === 'deployments' || kind === 'statefulsets' || kind === 'daemonsets';
   return (
-    <section aria-labelledby="services-title">
-      <h2 id="services-title">Services</h2>
-      <Wide>
-        <table>
-          <thead>
-            <tr>
-              <th scope="col">Service</th>
-              <th scope="col">DNS name</th>
-              <th scope="col">Address</th>
-              <th scope="col">Ports</th>
-            </tr>
-          </thead>
-          <tbody>
-            {services.map(({ metadata, spec }) => (
-              <tr key={metadata.uid}>
-                <td className="name">{metadata.name}</td>
-                <td className="name">{`${metadata.name}.${metadata.namespace}`}</td>
-                <td className="name">{spec.clusterIP}</td>
-                <td className="name">{(spec.ports ?? []).map(portText).join(', ')}</td>
-              </tr>
-            ))}
-          </tbody>
-        </table>
-      </Wide>
-    </section>
-  );
-}
-
-type Port = NonNullable<Service['spec']['ports']>[number];
-
-/** `80`, or with its node port: `80 (30080 on every node)`. */
-function portText({ nodePort, port }: Port): string {
-  return nodePort === undefined ? String(port) : `${port} (${nodePort} on every node)`;
-}
-
-function ScaleForm({ at, wanted }: { readonly at: ObjectAt; readonly wanted: number }): ReactElement | null {
-  const { moment } = useViewing();
-  const [errorText, setErrorText] = useState('');
-  if (moment.kind === 'past') return null;
-  const submit = async (event: FormEvent<HTMLFormElement>): Promise<void> => {
-    event.preventDefault();
-    const count = Number(new FormData(event.currentTarget).get('count'));
-    setErrorText('');
-    await scale(at, count).catch((error: unknown) =>
-      setErrorText(error instanceof Error ? error.message : String(error)),
-    );
-  };
-  return (
-    <form className="together" onSubmit={(event) => void submit(event)}>
-      <label className="together">
-        Replicas
-        <input key={wanted} name="count" type="number" min={0} max={10_000} required defaultValue={wanted} />
-      </label>
-      <button type="submit">Scale</button>
-      {errorText === '' ? null : (
-        <span className="fault" role="alert">
-          {errorText}
-        </span>
+    <header className="opening">
+      <a className="back" href={routing.href({ chosen: [] })}>
+        All applications
+      </a>
+      <h1>
+        {name} <small>{`${label} in ${namespace}, ${readyText(application)}`}</small>
+      </h1>
+      <div>
+        <p className="images">{images.join(', ')}</p>
+        {urls.slice(0, urlsMax).map(({ isLink, text }) => (
+          <p className="name url" key={text}>
+            {isLink ? (
+              <a href={text} target="_blank" rel="noreferrer">
+                {text}
+              </a>
+            ) : (
+              text
+            )}
+          </p>
+        ))}
+      </div>
+      {apiKind === undefined ? null : (
+        <div className="tools">
+          <ObjectActions kind={apiKind} object={object} routing={routing} />
+          <div className="together">
+            {hasRollouts ? (
+              <a className="button" href={routing.href({ view: 'rollouts', chosen: [kind, namespace, name] })}>
+                Rollout
+              </a>
+            ) : null}
+            <a
+              className="button"
+              href={routing.href({ view: 'resources', chosen: objectRoute(apiKind.id, namespace, name) })}
+            >
+              YAML and history
+            </a>
+          </div>
+        </div>
       )}
-    </form>
+    </header>
   );
 }

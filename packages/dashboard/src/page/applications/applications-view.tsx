@@ -1,25 +1,44 @@
 import { type ReactElement, useState } from 'react';
 import { type Application, readyText } from '../model/applications.ts';
 import { Mark } from '../shell/mark.tsx';
-import { Empty, noticeOf } from '../shell/notice.tsx';
+import { Empty, Loading, noticeOf } from '../shell/notice.tsx';
 import type { Routing } from '../shell/routing.ts';
 import { ApplicationDetail } from './application-detail.tsx';
 import { useApplications } from './use-applications.ts';
 
 /** Lists the workloads by their top-level objects. */
 export function ApplicationsView({ routing }: { readonly routing: Routing }): ReactElement {
-  const { applications, pods } = useApplications();
+  const { applications, isLoading, pods } = useApplications();
   const [searchText, setSearchText] = useState('');
   const notice = noticeOf('pods', pods);
   const chosen = chosenAmong(applications, routing.route.chosen);
   if (chosen !== undefined)
-    return <ApplicationDetail application={chosen.application} podName={chosen.podName} routing={routing} />;
-  if (notice !== undefined && applications.length === 0) return notice;
+    return (
+      <ApplicationDetail
+        key={chosen.application.object.metadata.uid}
+        summary={chosen.application}
+        podName={chosen.podName}
+        routing={routing}
+      />
+    );
+  const [, , sought] = routing.route.chosen;
+  if (notice !== undefined && (applications.length === 0 || sought !== undefined)) return notice;
+  if (sought !== undefined)
+    return isLoading ? (
+      <Loading what={sought} />
+    ) : (
+      <Empty title={`${sought} does not exist`}>
+        <p>
+          It may have been deleted. <a href={routing.href({ chosen: [] })}>All applications</a>
+        </p>
+      </Empty>
+    );
   if (applications.length === 0)
     return (
       <Empty title="No applications yet">
         <p>
-          <code>berth apply -f FILE</code> creates an application from a manifest.
+          <a href={routing.href({ view: 'editor', chosen: [] })}>Paste a manifest or a Compose file</a>, or run{' '}
+          <code>berth apply -f FILE</code>.
         </p>
       </Empty>
     );

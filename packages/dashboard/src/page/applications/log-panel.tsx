@@ -1,61 +1,127 @@
-import { type ReactElement, useEffect, useMemo, useRef, useState } from 'react';
-import { followLogs, type LogLine } from '../cluster/log-stream.ts';
-import type { Replica } from '../model/applications.ts';
+import type { Pod, Stored } from '@berth/api';
+import { memo, type ReactElement, useDeferredValue, useEffect, useMemo, useRef, useState } from 'react';
+import { downloadLogs, LogFollower, type LogState } from '../cluster/log-stream.ts';
+import {
+  containerNames,
+  defaultContainer,
+  type LogLine,
+  type LogSource,
+  logSources,
+  splitAtMatches,
+} from '../model/log-lines.ts';
+import { saveFile } from '../shell/save-file.ts';
 
-/** The maximum number of pods whose logs are shown together; more would be unreadable. */
-const sourcesMax = 8;
+/** Each log needs a WebSocket, and a browser allows about 200. A download includes the other replicas too. */
+const followedMax = 50;
+/** Older lines are not rendered, but a search finds them. */
+const renderedMax = 1_000;
 /** The log auto-scrolls while the view is within this many pixels of the end. */
 const nearEnd = 40;
 
-/** Streams the container logs of some replicas. */
-export function LogPanel({ replicas }: { readonly replicas: readonly Replica[] }): ReactElement | null {
-  const running = replicas.filter(({ pod }) => pod.spec.nodeName !== undefined).slice(0, sourcesMax);
-  const containers = [...new Set(running.flatMap(({ pod }) => pod.spec.containers.map(({ name }) => name)))];
-  const [container, setContainer] = useState<string>();
-  const [lines, setLines] = useState<readonly LogLine[]>([]);
-  const [errorText, setErrorText] = useState('');
-  const box = useRef<HTMLDivElement>(null);
-  const follows = useRef(true);
-  const shown = container ?? containers[0];
-  // Memoize on the pod names, because a watch constantly produces new objects.
-  const named = running.map(({ name, pod }) => `${pod.metadata.namespace}/${name}`).join(' ');
+interface LogPanelProps {
+  /** The name of the application or the pod, for the title and the downloaded file. */
+  readonly name: string;
+  /** In order of interest. */
+  readonly pods: readonly Stored<Pod>[];
+}
+
+/** The logs of some replicas, merged by time. */
+export function LogPanel({ name, pods }: LogPanelProps): ReactElement | null {
+  const containers = useMemo(() => containerNames(pods), [pods]);
+  const [chosenContainer, setContainer] = useState<string>();
+  const [isPrevious, setPrevious] = useState(false);
+  const [showsTimes, setShowsTimes] = useState(false);
+  const [searchText, setSearchText] = useState('');
+  const container = containers.find((each) => each === chosenContainer) ?? defaultContainer(pods) ?? '';
   const sources = useMemo(
-    () =>
-      named
-        .split(' ')
-        .filter((each) => each !== '')
-        .map((each) => {
-          const [namespace = '', pod = ''] = each.split('/');
-          return { namespace, pod, container: shown };
-        }),
-    [named, shown],
+    () => logSources(pods, container, isPrevious ? 'previous' : 'current'),
+    [pods, container, isPrevious],
   );
-  useEffect(() => {
-    setLines([]);
-    setErrorText('');
-    return followLogs(sources, setLines, setErrorText);
-  }, [sources]);
-  useEffect(() => {
-    if (follows.current && lines.length > 0) box.current?.scrollTo({ top: box.current.scrollHeight });
-  }, [lines]);
-  if (sources.length === 0) return null;
+  if (pods.length === 0) return null;
   return (
     <section className="logs" aria-labelledby="logs-title">
       <header>
-        <h2 id="logs-title">{sources.length === 1 ? `Logs of ${sources[0]?.pod}` : 'Logs'}</h2>
-        {replicas.length > sourcesMax ? <small>of the first {sourcesMax} replicas</small> : null}
+        <h2 id="logs-title" tabIndex={-1}>
+          {pods.length === 1 ? `Logs of ${pods[0]?.metadata.name}` : 'Logs'}
+        </h2>
+        <input
+          type="search"
+          aria-label="Search the logs"
+          placeholder="Search the logs"
+          value={searchText}
+          onChange={(event) => setSearchText(event.currentTarget.value)}
+        />
         {containers.length > 1 ? (
-          <select aria-label="Container" value={shown} onChange={(event) => setContainer(event.currentTarget.value)}>
-            {containers.map((name) => (
-              <option key={name}>{name}</option>
+          <select
+            aria-label="Container"
+            value={container}
+            onChange={(event) => setContainer(event.currentTarget.value)}
+          >
+            {containers.map((each) => (
+              <option key={each}>{each}</option>
             ))}
           </select>
         ) : null}
+        <label>
+          <input type="checkbox" checked={isPrevious} onChange={() => setPrevious(!isPrevious)} /> Previous container
+        </label>
+        <label>
+          <input type="checkbox" checked={showsTimes} onChange={() => setShowsTimes(!showsTimes)} /> Times
+        </label>
+        <DownloadButton fileName={`${name}-${container}${isPrevious ? '-previous' : ''}.log`} sources={sources} />
       </header>
+      <LogLines
+        key={`${container} ${isPrevious}`}
+        sources={sources}
+        search={searchText}
+        showsPods={pods.length > 1}
+        showsTimes={showsTimes}
+        withoutSources={isPrevious ? 'No container has restarted.' : 'No container has started yet.'}
+      />
+    </section>
+  );
+}
+
+interface LogLinesProps {
+  readonly sources: readonly LogSource[];
+  readonly search: string;
+  readonly showsPods: boolean;
+  readonly showsTimes: boolean;
+  readonly withoutSources: string;
+}
+
+function LogLines({ search, showsPods, showsTimes, sources, withoutSources }: LogLinesProps): ReactElement {
+  const [{ lines, unreadable }, setState] = useState<LogState>({ lines: [], unreadable: [] });
+  const follower = useMemo(() => new LogFollower(setState), []);
+  useEffect(() => follower.follow(sources.slice(0, followedMax)), [follower, sources]);
+  useEffect(() => () => follower.stop(), [follower]);
+  const sought = useDeferredValue(search).toLowerCase();
+  const matching = useMemo(
+    () => (sought === '' ? lines : lines.filter(({ text }) => text.toLowerCase().includes(sought))),
+    [lines, sought],
+  );
+  const box = useRef<HTMLDivElement>(null);
+  const follows = useRef(true);
+  useEffect(() => {
+    if (follows.current && matching.length > 0) box.current?.scrollTo({ top: box.current.scrollHeight });
+  }, [matching]);
+  const count = (amount: number): string => amount.toLocaleString('en');
+  const notes = [
+    lines.length > 0 ? '' : sources.length === 0 ? withoutSources : unreadable.length > 0 ? '' : 'No logs yet.',
+    sought === '' ? '' : `${count(matching.length)} of the last ${count(lines.length)} lines match.`,
+    matching.length > renderedMax ? `The last ${count(renderedMax)} lines are shown.` : '',
+    sources.length > followedMax
+      ? `${followedMax} of ${count(sources.length)} replicas are followed, unhealthy ones first. The download has all.`
+      : '',
+  ];
+  return (
+    <>
       <div
         ref={box}
         role="log"
         aria-label="Container logs"
+        // A busy log would keep a screen reader talking.
+        aria-live="off"
         // biome-ignore lint/a11y/noNoninteractiveTabindex: a scrollable region must be keyboard accessible.
         tabIndex={0}
         onScroll={({ currentTarget: { clientHeight, scrollHeight, scrollTop } }) => {
@@ -63,17 +129,58 @@ export function LogPanel({ replicas }: { readonly replicas: readonly Replica[] }
         }}
       >
         <ol>
-          {lines.map(({ id, pod, text }) => (
-            <li key={id}>
-              {sources.length === 1 ? null : <span className="who">{pod.split('-').at(-1)}</span>}
-              {text}
-            </li>
+          {matching.slice(-renderedMax).map((line) => (
+            <Line key={line.id} line={line} search={sought} showsPod={showsPods} showsTime={showsTimes} />
           ))}
         </ol>
       </div>
-      <p className={errorText === '' ? 'hint' : 'fault'} role="status">
-        {errorText === '' && lines.length === 0 ? 'No logs yet.' : errorText}
+      <p className="hint">{notes.filter(Boolean).join(' ')}</p>
+      <p className="fault" role="status">
+        {unreadable.length === 0
+          ? ''
+          : `The logs of ${unreadable.length === 1 ? unreadable[0] : `${unreadable.length} replicas`} cannot be read.`}
       </p>
-    </section>
+    </>
+  );
+}
+
+interface LineProps {
+  readonly line: LogLine;
+  readonly search: string;
+  readonly showsPod: boolean;
+  readonly showsTime: boolean;
+}
+
+const Line = memo(({ line: { pod, text, time }, search, showsPod, showsTime }: LineProps) => (
+  <li>
+    {showsTime && time !== '' ? <time dateTime={time}>{new Date(time).toLocaleTimeString('en-GB')} </time> : null}
+    {showsPod ? (
+      <span className="who" title={pod}>
+        {pod.split('-').at(-1)}{' '}
+      </span>
+    ) : null}
+    {splitAtMatches(text, search).map((part, index) =>
+      // biome-ignore lint/suspicious/noArrayIndexKey: the parts of a line have no identity.
+      index % 2 === 0 ? part : <mark key={index}>{part}</mark>,
+    )}
+  </li>
+));
+
+interface DownloadButtonProps {
+  readonly fileName: string;
+  readonly sources: readonly LogSource[];
+}
+
+function DownloadButton({ fileName, sources }: DownloadButtonProps): ReactElement {
+  const [done, setDone] = useState<number>();
+  const download = async (): Promise<void> => {
+    setDone(0);
+    saveFile(fileName, await downloadLogs(sources, setDone));
+    setDone(undefined);
+  };
+  return (
+    <button type="button" disabled={sources.length === 0 || done !== undefined} onClick={() => void download()}>
+      {done === undefined ? 'Download' : `Downloading ${done} of ${sources.length}…`}
+    </button>
   );
 }

@@ -3,23 +3,39 @@ import type { Objects } from '../cluster/object-source.ts';
 import { useObjects } from '../cluster/viewing.ts';
 import { type Application, applicationsOf } from '../model/applications.ts';
 
-/** All applications at the selected time. `pods` carries the loading state. */
-export function useApplications(): { readonly applications: readonly Application[]; readonly pods: Objects<unknown> } {
-  const pods = useObjects('pods');
-  const { items: deployments } = useObjects('deployments');
-  const { items: statefulsets } = useObjects('statefulsets');
-  const { items: daemonsets } = useObjects('daemonsets');
-  const { items: replicasets } = useObjects('replicasets');
-  const { items: jobs } = useObjects('jobs');
-  const { items: cronjobs } = useObjects('cronjobs');
-  const { items: services } = useObjects('services');
-  const applications = useMemo(
-    () =>
-      applicationsOf(
-        { cronjobs, daemonsets, deployments, jobs, pods: pods.items, replicasets, statefulsets },
-        services,
+interface Applications {
+  /** With summaries of their pods. */
+  readonly applications: readonly Application[];
+  /** Carries the error state. */
+  readonly pods: Objects<unknown>;
+  readonly isLoading: boolean;
+}
+
+/** All applications at the selected time. */
+export function useApplications(): Applications {
+  const pods = useObjects('pods', 'summary');
+  const deployments = useObjects('deployments');
+  const statefulsets = useObjects('statefulsets');
+  const daemonsets = useObjects('daemonsets');
+  const replicasets = useObjects('replicasets');
+  const jobs = useObjects('jobs');
+  const cronjobs = useObjects('cronjobs');
+  return useMemo(
+    () => ({
+      applications: applicationsOf({
+        cronjobs: cronjobs.items,
+        daemonsets: daemonsets.items,
+        deployments: deployments.items,
+        jobs: jobs.items,
+        pods: pods.items,
+        replicasets: replicasets.items,
+        statefulsets: statefulsets.items,
+      }),
+      pods,
+      isLoading: [cronjobs, daemonsets, deployments, jobs, pods, replicasets, statefulsets].some(
+        ({ state }) => state === 'loading',
       ),
-    [cronjobs, daemonsets, deployments, jobs, pods.items, replicasets, services, statefulsets],
+    }),
+    [cronjobs, daemonsets, deployments, jobs, pods, replicasets, statefulsets],
   );
-  return { applications, pods };
 }

@@ -5,9 +5,11 @@ import type {
   Deployment,
   EndpointSlice,
   Event,
+  HorizontalPodAutoscaler,
   Job,
   Namespace,
   Node,
+  PersistentVolumeClaim,
   Pod,
   ReplicaSet,
   Service,
@@ -23,9 +25,11 @@ export interface KindTypes {
   readonly deployments: Deployment;
   readonly endpointslices: EndpointSlice;
   readonly events: Event;
+  readonly horizontalpodautoscalers: HorizontalPodAutoscaler;
   readonly jobs: Job;
   readonly namespaces: Namespace;
   readonly nodes: Node;
+  readonly persistentvolumeclaims: PersistentVolumeClaim;
   readonly pods: Pod;
   readonly replicasets: ReplicaSet;
   readonly services: Service;
@@ -42,9 +46,11 @@ const groupPaths: Readonly<Record<KindName, string>> = {
   deployments: '/apis/apps/v1',
   endpointslices: '/apis/discovery.k8s.io/v1',
   events: '/api/v1',
+  horizontalpodautoscalers: '/apis/autoscaling/v2',
   jobs: '/apis/batch/v1',
   namespaces: '/api/v1',
   nodes: '/api/v1',
+  persistentvolumeclaims: '/api/v1',
   pods: '/api/v1',
   replicasets: '/apis/apps/v1',
   services: '/api/v1',

@@ -1,67 +1,139 @@
+import { inTimeOrder, type LogLine, type LogSource, lineLengthMax, parseLogLine } from '../model/log-lines.ts';
 import { openSocket } from './api-request.ts';
 
-/** One line that a container has written. */
-export interface LogLine {
-  readonly id: number;
-  readonly pod: string;
-  readonly text: string;
-}
-
-export interface LogSource {
-  readonly namespace: string;
-  readonly pod: string;
-  /** Required for a pod with several containers. */
-  readonly container?: string | undefined;
-}
-
-/** The number of existing lines to load for each pod. */
-const tailLines = 200;
-/** Older lines are dropped. */
-const linesMax = 3_000;
+/** Older lines are dropped. The existing lines that are loaded first are shared among the replicas. */
+export const linesMax = 10_000;
 const batchMs = 100;
-/** Terminal escape sequences (CSI and OSC) and other control characters. */
-const controls =
-  // biome-ignore lint/suspicious/noControlCharactersInRegex: the pattern exists to find them.
-  /\u001b(?:\[[0-?]*[ -/]*[@-~]|\][^\u0007\u001b]*(?:\u0007|\u001b\\))|[\u0000-\u0008\u000b-\u001f\u007f]/g;
+const reconnectMs = { min: 2_000, max: 30_000 } as const;
+const concurrentDownloads = 4;
+/** A download has at most this much of each log, from its beginning. */
+const downloadBytesMax = 50 * 2 ** 20;
 
-/** Follows container logs until the returned function is called. `show` receives all retained lines, oldest first. */
-export function followLogs(
-  sources: readonly LogSource[],
-  show: (lines: readonly LogLine[]) => void,
-  onError: (errorText: string) => void,
-): () => void {
-  let lines: LogLine[] = [];
-  let count = 0;
-  let batchTimer: ReturnType<typeof setTimeout> | undefined;
-  const add = (pod: string, texts: readonly string[]): void => {
-    for (const text of texts) lines.push({ id: count++, pod, text: text.replaceAll(controls, '') });
-    batchTimer ??= setTimeout(() => {
-      batchTimer = undefined;
-      lines = lines.slice(-linesMax);
-      show(lines);
-    }, batchMs);
-  };
-  const sockets = sources.map(({ container, namespace, pod }) => {
-    const path = `/api/v1/namespaces/${encodeURIComponent(namespace)}/pods/${encodeURIComponent(pod)}/log`;
-    const query = { follow: 'true', tailLines: String(tailLines), ...(container === undefined ? {} : { container }) };
-    const socket = openSocket(path, query, 'binary.k8s.io');
+export interface LogState {
+  /** Oldest first. */
+  readonly lines: readonly LogLine[];
+  /** The pods whose logs cannot be read at the moment. */
+  readonly unreadable: readonly string[];
+}
+
+const pathOf = ({ namespace, pod }: LogSource): string =>
+  `/api/v1/namespaces/${encodeURIComponent(namespace)}/pods/${encodeURIComponent(pod)}/log`;
+
+const queryOf = ({ container, isPrevious }: LogSource): Record<string, string> => ({
+  container,
+  timestamps: 'true',
+  previous: String(isPrevious),
+});
+
+/** Follows the logs of a changing set of containers, merged by time. The lines of a container that is gone stay. */
+export class LogFollower {
+  readonly #show: (state: LogState) => void;
+  readonly #following = new Map<string, AbortController>();
+  readonly #unreadable = new Map<string, string>();
+  /** The time of each pod's last line, so that a log that is opened again adds no line twice. */
+  readonly #lastTimes = new Map<string, string>();
+  #lines: LogLine[] = [];
+  #count = 0;
+  #batchTimer: ReturnType<typeof setTimeout> | undefined;
+
+  constructor(show: (state: LogState) => void) {
+    this.#show = show;
+  }
+
+  follow(sources: readonly LogSource[]): void {
+    const keys = new Set(sources.map(({ key }) => key));
+    for (const [key, following] of this.#following) {
+      if (keys.has(key)) continue;
+      following.abort();
+      this.#following.delete(key);
+      if (this.#unreadable.delete(key)) this.#publishSoon();
+    }
+    for (const source of sources) {
+      if (this.#following.has(source.key)) continue;
+      const following = new AbortController();
+      this.#following.set(source.key, following);
+      this.#connect(source, Math.floor(linesMax / 2 / sources.length), following.signal, reconnectMs.min);
+    }
+  }
+
+  stop(): void {
+    this.follow([]);
+    clearTimeout(this.#batchTimer);
+  }
+
+  #connect(source: LogSource, tailLines: number, signal: AbortSignal, pauseMs: number): void {
+    if (signal.aborted) return;
+    const { key, pod } = source;
+    const knownUntil = this.#lastTimes.get(pod) ?? '';
+    const query = { ...queryOf(source), follow: String(!source.isPrevious), tailLines: String(tailLines) };
+    const socket = openSocket(pathOf(source), query, 'binary.k8s.io');
+    const leave = (): void => socket.close();
+    signal.addEventListener('abort', leave, { once: true });
     socket.binaryType = 'arraybuffer';
     const decoder = new TextDecoder();
     let rest = '';
+    let wasOpen = false;
+    socket.addEventListener('open', () => {
+      wasOpen = true;
+      if (this.#unreadable.delete(key)) this.#publishSoon();
+    });
     socket.addEventListener('message', ({ data }: MessageEvent<ArrayBuffer>) => {
       const parts = (rest + decoder.decode(data, { stream: true })).split('\n');
-      rest = parts.pop() ?? '';
-      if (parts.length > 0) add(pod, parts);
+      rest = (parts.pop() ?? '').slice(0, 2 * lineLengthMax);
+      this.#add(pod, parts, knownUntil);
     });
-    socket.addEventListener('error', () => onError(`The logs of ${pod} cannot be read.`));
-    socket.addEventListener('close', () => {
-      if (rest !== '') add(pod, [rest]);
-      rest = '';
+    socket.addEventListener('close', ({ wasClean }) => {
+      signal.removeEventListener('abort', leave);
+      if (signal.aborted) return;
+      if (wasClean) return this.#add(pod, rest === '' ? [] : [rest], knownUntil);
+      this.#unreadable.set(key, pod);
+      this.#publishSoon();
+      const waitMs = wasOpen ? reconnectMs.min : pauseMs;
+      setTimeout(() => this.#connect(source, tailLines, signal, Math.min(2 * waitMs, reconnectMs.max)), waitMs);
     });
-    return socket;
-  });
-  return () => {
-    clearTimeout(batchTimer);
-    for (const socket of sockets) socket.close();
+  }
+
+  #add(pod: string, texts: readonly string[], knownUntil: string): void {
+    for (const { text, time } of texts.map(parseLogLine)) {
+      if (time !== '' && time <= knownUntil) continue;
+      if (time !== '') this.#lastTimes.set(pod, time);
+      this.#lines.push({ id: this.#count++, pod, text, time: this.#lastTimes.get(pod) ?? '' });
+    }
+    this.#publishSoon();
+  }
+
+  #publishSoon(): void {
+    this.#batchTimer ??= setTimeout(() => {
+      this.#batchTimer = undefined;
+      this.#lines = inTimeOrder(this.#lines).slice(-linesMax);
+      this.#show({ lines: [...this.#lines], unreadable: [...this.#unreadable.values()] });
+    }, batchMs);
+  }
+}
+
+/** The whole logs as one file, one replica after the other. A log that cannot be read is replaced by the reason. */
+export async function downloadLogs(sources: readonly LogSource[], onProgress: (done: number) => void): Promise<Blob> {
+  const parts: BlobPart[][] = [];
+  const waiting = sources.entries();
+  let done = 0;
+  const work = async (): Promise<void> => {
+    for (const [index, source] of waiting) {
+      parts[index] = [`==> ${source.pod}/${source.container} <==\n`, ...(await readLog(source)), '\n'];
+      onProgress(++done);
+    }
   };
+  await Promise.all(Array.from({ length: concurrentDownloads }, work));
+  return new Blob(parts.flat(), { type: 'text/plain' });
+}
+
+async function readLog(source: LogSource): Promise<readonly BlobPart[]> {
+  try {
+    const query = new URLSearchParams({ ...queryOf(source), limitBytes: String(downloadBytesMax) });
+    const response = await fetch(`${pathOf(source)}?${query}`);
+    if (!response.ok) throw new Error(((await response.json()) as { readonly message?: string }).message);
+    const log = await response.blob();
+    return log.size < downloadBytesMax ? [log] : [log, '\nThe log is cut here. Use `berth logs` to read all of it.\n'];
+  } catch (error) {
+    return [`The log cannot be read: ${error instanceof Error ? error.message : String(error)}\n`];
+  }
 }

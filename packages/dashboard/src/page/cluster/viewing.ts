@@ -26,6 +26,11 @@ export function useObjects<K extends KindName>(kind: K, detail: Detail = 'whole'
   return useObjectsAt({ path: pathOfKind(kind, useViewing().namespace), detail });
 }
 
+/** All objects of a kind in one namespace, whichever namespace the page shows. */
+export function useObjectsIn<K extends KindName>(kind: K, namespace: string): Objects<ObjectOf<K>> {
+  return useObjectsAt(pathOfKind(kind, namespace));
+}
+
 const nothing: Objects<never> = { items: [], state: 'current' };
 
 /** The objects of a collection path or a selection, at the selected time. Without one, nothing is requested. */

@@ -1,4 +1,4 @@
-import type { ApiObject, Pod, PodTemplateSpec, Service, Stored } from '@berth/api';
+import type { ApiObject, LabelSelector, Pod, PodTemplateSpec, Service, Stored } from '@berth/api';
 import type { ObjectOf } from '../cluster/kinds.ts';
 import { byName } from './fleet.ts';
 import { type Condition, type Health, healths, podCondition } from './health.ts';
@@ -15,6 +15,8 @@ const kindNames: Readonly<Record<WorkloadKind, string>> = {
   replicasets: 'ReplicaSet',
   pods: 'Pod',
 };
+
+const ownerKinds: ReadonlySet<string> = new Set(Object.values(kindNames).filter((name) => name !== 'Pod'));
 
 export interface Replica extends Condition {
   readonly pod: Stored<Pod>;
@@ -34,14 +36,13 @@ export interface Application {
   readonly wanted: number | undefined;
   readonly replicas: readonly Replica[];
   readonly images: readonly string[];
-  readonly services: readonly Stored<Service>[];
   readonly object: Stored<ApiObject>;
 }
 
 export type Workloads = { readonly [K in WorkloadKind]: readonly ObjectOf<K>[] };
 
-/** Groups pods by their top-level owner. Pods and ReplicaSets are applications only if they have no controller. */
-export function applicationsOf(all: Workloads, services: readonly Stored<Service>[]): readonly Application[] {
+/** Groups pods by their top-level owner. A workload or pod whose controller is of another kind is an application too. */
+export function applicationsOf(all: Workloads): readonly Application[] {
   const owners = new Map<string, string>();
   for (const kind of ['replicasets', 'jobs'] as const)
     for (const { metadata } of all[kind]) {
@@ -62,7 +63,7 @@ export function applicationsOf(all: Workloads, services: readonly Stored<Service
     for (const object of all[kind]) {
       if (ownerOf(object.metadata) !== undefined) continue;
       const own = (replicas.get(object.metadata.uid) ?? []).toSorted((left, right) => byName(left.name, right.name));
-      applications.push(applicationOf(kind, object, own, services));
+      applications.push(applicationOf(kind, object, own));
     }
   return applications.toSorted(
     (left, right) => byName(left.namespace, right.namespace) || byName(left.name, right.name),
@@ -70,7 +71,7 @@ export function applicationsOf(all: Workloads, services: readonly Stored<Service
 }
 
 function ownerOf({ ownerReferences = [] }: ApiObject['metadata']): string | undefined {
-  return ownerReferences.find(({ controller }) => controller === true)?.uid;
+  return ownerReferences.find(({ controller, kind }) => controller === true && ownerKinds.has(kind))?.uid;
 }
 
 const replicaCache = new WeakMap<Stored<Pod>, Replica>();
@@ -84,12 +85,7 @@ export function replicaOf(pod: Stored<Pod>): Replica {
   return replica;
 }
 
-function applicationOf(
-  kind: WorkloadKind,
-  object: Stored<ApiObject>,
-  replicas: readonly Replica[],
-  services: readonly Stored<Service>[],
-): Application {
+function applicationOf(kind: WorkloadKind, object: Stored<ApiObject>, replicas: readonly Replica[]): Application {
   const { name, namespace = '' } = object.metadata;
   const template = templateOf(kind, object);
   const wanted = wantedBy(kind, object);
@@ -103,13 +99,13 @@ function applicationOf(
     object,
     health: healthOf(replicas, wanted),
     images: [...new Set((template.spec?.containers ?? []).map(({ image = '' }) => image))],
-    services: services.filter((service) => isFor(service, namespace, template.metadata?.labels ?? {})),
   };
 }
 
 /** The spec fields that the page reads from any workload kind. */
 interface WorkloadSpec {
   readonly replicas?: number;
+  readonly selector?: LabelSelector;
   readonly template?: PodTemplateSpec;
   readonly jobTemplate?: { readonly spec?: { readonly template?: PodTemplateSpec } };
 }
@@ -146,6 +142,49 @@ function isFor(
 ): boolean {
   const wanted = Object.entries(spec.selector ?? {});
   return metadata.namespace === namespace && wanted.length > 0 && wanted.every(([key, value]) => labels[key] === value);
+}
+
+/** The Services that select the application's pods. */
+export function servicesOf(
+  { kind, namespace, object, replicas }: Application,
+  all: readonly Stored<Service>[],
+): readonly Stored<Service>[] {
+  const labelSets = [templateOf(kind, object), ...replicas.map(({ pod }) => pod)].map(
+    ({ metadata }) => metadata?.labels ?? {},
+  );
+  return all.filter((service) => labelSets.some((labels) => isFor(service, namespace, labels)));
+}
+
+/** Selects the application's pods, and perhaps others. */
+export function podSelectionOf({ kind, name, object }: Application): {
+  readonly labelSelector?: string;
+  readonly fieldSelector?: string;
+} {
+  if (kind === 'pods') return { fieldSelector: `metadata.name=${name}` };
+  if (kind === 'cronjobs') return { labelSelector: 'job-name' };
+  const labels = Object.entries((object as Workload).spec?.selector?.matchLabels ?? {});
+  return { labelSelector: labels.map(([key, value]) => `${key}=${value}`).join(',') };
+}
+
+/** Replaces the summaries of an application's pods with the whole pods, as far as they have loaded. Unhealthy replicas come first. */
+export function withWholePods(application: Application, pods: readonly Stored<Pod>[]): Application {
+  const byUid = new Map(pods.map((pod) => [pod.metadata.uid, pod]));
+  const rank = ({ health }: Replica): number => healths.indexOf(health);
+  const replicas = application.replicas
+    .map(({ pod }) => replicaOf(byUid.get(pod.metadata.uid) ?? pod))
+    .toSorted((left, right) => rank(left) - rank(right));
+  return { ...application, replicas, object: byUid.get(application.object.metadata.uid) ?? application.object };
+}
+
+/** The names of the claims that the application's pods or its template mount. */
+export function claimNamesOf({ kind, object, replicas }: Application): readonly string[] {
+  const named = (templateOf(kind, object).spec?.volumes ?? []).map((volume) => volume.persistentVolumeClaim?.claimName);
+  const mounted = replicas.flatMap(({ name, pod }) =>
+    (pod.spec.volumes ?? []).map((volume) =>
+      volume.ephemeral === undefined ? volume.persistentVolumeClaim?.claimName : `${name}-${volume.name}`,
+    ),
+  );
+  return [...new Set([...named, ...mounted])].filter((name) => name !== undefined).toSorted(byName);
 }
 
 /** `3 of 4 ready`, or `done`. Workloads without a desired replica count show their pod count. */

@@ -14,6 +14,8 @@ import type { Condition } from './health.ts';
 export interface RouteBackend {
   /** The host and path, or the match, whose requests it gets. */
   readonly match: string;
+  /** The hosts with their paths, such as `shop.example.com/api`. The host `*` stands for all hosts. */
+  readonly locations: readonly string[];
   readonly namespace: string;
   readonly service: string;
   /** `web:8080`, with the namespace if it is another one, and with the weight if there are several. */
@@ -49,6 +51,7 @@ export function ingressRoute({ metadata, spec, status }: Stored<Ingress>): Netwo
       : [
           {
             match,
+            locations: match.includes('/') ? [match] : [],
             namespace,
             service: service.name,
             text: `${service.name}:${service.port?.number ?? service.port?.name}`,
@@ -97,10 +100,12 @@ export function gatewayRoute(
     const match = matches.map(({ headers = [], path }) =>
       [path?.value ?? '/', ...headers.map((each) => `${each.name}: ${each.value}`)].join(', '),
     );
+    const paths = matches.length === 0 ? ['/'] : matches.map(({ path }) => path?.value ?? '/');
+    const locations = hosts.flatMap((host) => (kind === 'HTTPRoute' ? paths.map((path) => host + path) : host));
     return backendRefs.map(({ name: service, namespace: own = namespace, port, weight = 1 }) => {
       const share = backendRefs.length > 1 && total > 0 ? ` (${Math.round((100 * weight) / total)}%)` : '';
       const text = `${own === namespace ? '' : `${own}/`}${service}${port === undefined ? '' : `:${port}`}${share}`;
-      return { match: match.join(' or ') || 'all requests', namespace: own, service, text };
+      return { match: match.join(' or ') || 'all requests', locations, namespace: own, service, text };
     });
   });
   return {

@@ -1,4 +1,5 @@
 import { type ReactElement, type ReactNode, useId, useState } from 'react';
+import { saveFile } from '../shell/save-file.ts';
 import { Wide } from '../shell/wide.tsx';
 
 export function Section({ children, title }: { readonly title: string; readonly children: ReactNode }): ReactElement {
@@ -108,15 +109,13 @@ export function DownloadButton({
   readonly content: BlobPart;
   readonly fileName: string;
 }): ReactElement {
-  const download = (): void => {
-    const link = document.createElement('a');
-    link.href = URL.createObjectURL(new Blob([content], { type: 'application/octet-stream' }));
-    link.download = fileName;
-    link.click();
-    setTimeout(() => URL.revokeObjectURL(link.href), outcomeMs);
-  };
   return (
-    <button type="button" className="quiet" aria-label={`Download ${fileName}`} onClick={download}>
+    <button
+      type="button"
+      className="quiet"
+      aria-label={`Download ${fileName}`}
+      onClick={() => saveFile(fileName, content)}
+    >
       Download
     </button>
   );

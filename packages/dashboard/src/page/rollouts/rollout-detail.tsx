@@ -1,6 +1,7 @@
 import { formatAge } from '@berth/api';
 import type { ReactElement } from 'react';
 import { patchObject } from '../cluster/actions.ts';
+import { useCan } from '../cluster/permissions.ts';
 import { useClock } from '../cluster/viewing.ts';
 import { type Revision, type Rollout, stateTexts } from '../model/rollouts.ts';
 import { ActionButton } from '../shell/action-button.tsx';
@@ -20,6 +21,7 @@ export function RolloutDetail({
   const { current, earlier, kind, name, namespace, state, waitsFor, label } = rollout;
   const before = earlier[0];
   const at = { kind, name, namespace };
+  const mayPatch = useCan({ verb: 'patch', group: 'apps', resource: kind, namespace, name });
   const rollBack = ({ rollbackPatch: { body, form } }: Revision): Promise<void> => patchObject(at, form, body);
   return (
     <article className="rollout-detail">
@@ -31,7 +33,7 @@ export function RolloutDetail({
           {name} <small>{`${label} in ${namespace}, ${stateTexts[state]}`}</small>
         </h1>
         <div className="tools">
-          {before === undefined ? null : (
+          {before === undefined || !mayPatch ? null : (
             <ActionButton question={`Roll back to revision ${before.number}?`} act={() => rollBack(before)}>
               Roll back
             </ActionButton>
@@ -60,7 +62,7 @@ export function RolloutDetail({
               key={revision.name}
               revision={revision}
               isCurrent={revision === current}
-              rollBack={rollBack}
+              rollBack={mayPatch ? rollBack : undefined}
             />
           ))}
         </ol>
@@ -72,7 +74,8 @@ export function RolloutDetail({
 interface RevisionEntryProps {
   readonly revision: Revision;
   readonly isCurrent: boolean;
-  rollBack(revision: Revision): Promise<void>;
+  /** Undefined if the user may not roll back. */
+  readonly rollBack: ((revision: Revision) => Promise<void>) | undefined;
 }
 
 function RevisionEntry({ rollBack, isCurrent, revision }: RevisionEntryProps): ReactElement {
@@ -87,7 +90,7 @@ function RevisionEntry({ rollBack, isCurrent, revision }: RevisionEntryProps): R
         <p className="images">{revision.images.join(', ')}</p>
         <FieldChanges fields={revision.changes} />
       </div>
-      {isCurrent ? null : (
+      {isCurrent || rollBack === undefined ? null : (
         <ActionButton question={`Roll back to revision ${revision.number}?`} act={() => rollBack(revision)}>
           Roll back to this revision
         </ActionButton>

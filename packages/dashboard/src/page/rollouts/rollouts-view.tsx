@@ -1,5 +1,7 @@
+import type { Pod, Stored } from '@berth/api';
 import { type ReactElement, useMemo } from 'react';
-import { useObjects } from '../cluster/viewing.ts';
+import { pathOfKind } from '../cluster/kinds.ts';
+import { useObjects, useObjectsAt, useViewing } from '../cluster/viewing.ts';
 import { type Rollout, rolloutsOf, stateTexts } from '../model/rollouts.ts';
 import { Empty, noticeOf } from '../shell/notice.tsx';
 import type { Routing } from '../shell/routing.ts';
@@ -14,7 +16,7 @@ export function RolloutsView({ routing }: { readonly routing: Routing }): ReactE
   const { items: daemonsets } = useObjects('daemonsets');
   const { items: replicasets } = useObjects('replicasets');
   const { items: controllerrevisions } = useObjects('controllerrevisions');
-  const { items: pods } = useObjects('pods');
+  const pods = useRolloutPods();
   const deployments = seen.items;
   const rollouts = useMemo(
     () => rolloutsOf({ controllerrevisions, daemonsets, deployments, pods, replicasets, statefulsets }),
@@ -56,6 +58,17 @@ export function RolloutsView({ routing }: { readonly routing: Routing }): ReactE
       </ul>
     </>
   );
+}
+
+/** Summaries of all pods. Pending ones are read whole, because their status says why they are waiting. */
+function useRolloutPods(): readonly Stored<Pod>[] {
+  const { items: summaries } = useObjects('pods', 'summary');
+  const path = pathOfKind('pods', useViewing().namespace);
+  const { items: pending } = useObjectsAt<Stored<Pod>>({ path, fieldSelector: 'status.phase=Pending' });
+  return useMemo(() => {
+    const whole = new Map(pending.map((pod) => [pod.metadata.uid, pod]));
+    return summaries.map((pod) => whole.get(pod.metadata.uid) ?? pod);
+  }, [summaries, pending]);
 }
 
 function summaryOf(open: readonly Rollout[]): string {

@@ -37,7 +37,8 @@ export function TimeSlider({ onDrag, onSettle }: TimeSliderProps): ReactElement 
   const atMs = (step: number): number | undefined => (step >= steps ? undefined : startMs + (step * spanMs) / steps);
   const shownMs = place === undefined ? (moment.kind === 'past' ? moment.atMs : undefined) : atMs(place);
   const shownPlace = shownMs === undefined ? steps : Math.round(((shownMs - startMs) / spanMs) * steps);
-  const text = shownMs === undefined ? 'now' : `${timeText(shownMs)}, ${formatDuration(endMs - shownMs)} ago`;
+  const text =
+    shownMs === undefined ? 'now' : `${timeText(shownMs)}, ${formatDuration(Math.max(0, endMs - shownMs))} ago`;
   const settle = (): void => {
     if (place === undefined) return;
     pace.stop();
