@@ -1,4 +1,4 @@
-import { type ControllerRevision, formatAge, type ReplicaSet, type StatefulSet, type Stored } from '@berth/api';
+import { type ControllerRevision, type ReplicaSet, type StatefulSet, type Stored } from '@berth/api';
 import { counted } from '@berth/scenario';
 import { type ReactElement, useState } from 'react';
 import { patchObject, restart } from '../cluster/actions.ts';
@@ -7,6 +7,7 @@ import { useAutoscalerWarning } from '../cluster/autoscaler.ts';
 import { pathOfKind } from '../cluster/kinds.ts';
 import { useApiQuery } from '../cluster/use-api-query.ts';
 import { useClock, useObjectsAt } from '../cluster/viewing.ts';
+import { ageText } from '../model/amount-text.ts';
 import { objectPath } from '../model/api-kind.ts';
 import type { Consequence } from '../model/consequences.ts';
 import { type RolledKind, rolloutsOf } from '../model/rollouts.ts';
@@ -171,7 +172,7 @@ export function RollbackDialog({ kind, object, onClose }: ActionDialogProps): Re
                     onChange={() => setNumber(revision.number)}
                   />
                   <span>
-                    Revision {revision.number} <small>created {formatAge(revision.createdAt, nowMs)} ago</small>
+                    Revision {revision.number} <small>created {ageText(revision.createdAt, nowMs)} ago</small>
                     <br />
                     <span className="images">{revision.images.join(', ')}</span>
                   </span>

@@ -1,5 +1,4 @@
 import {
-  formatAge,
   type HorizontalPodAutoscaler,
   metricTexts,
   readScalingDecisions,
@@ -9,6 +8,7 @@ import {
 } from '@berth/api';
 import type { ReactElement } from 'react';
 import { useClock } from '../cluster/viewing.ts';
+import { ageText } from '../model/amount-text.ts';
 import { objectRoute } from '../model/api-kind.ts';
 import { ConditionText } from '../shell/mark.tsx';
 import type { Routing } from '../shell/routing.ts';
@@ -50,7 +50,7 @@ export function AutoscalerSection({ autoscaler, routing }: AutoscalerSectionProp
             <strong>
               From {decision.from} to {decision.to} replicas
             </strong>{' '}
-            <small>{formatAge(decision.at, nowMs)} ago</small>
+            <small>{ageText(decision.at, nowMs)} ago</small>
             <p>
               {scalingDecisionText(decision)}
               {decision.wanted === undefined ? '' : `. The metric asked for ${decision.wanted}.`}

@@ -1,7 +1,7 @@
-import { formatAge } from '@berth/api';
 import { type ReactElement, useState } from 'react';
 import { useCan } from '../cluster/permissions.ts';
 import { useClock, useViewing } from '../cluster/viewing.ts';
+import { ageText } from '../model/amount-text.ts';
 import { objectRoute } from '../model/api-kind.ts';
 import type { Application, Replica } from '../model/applications.ts';
 import { ConditionText } from '../shell/mark.tsx';
@@ -71,7 +71,7 @@ export function ReplicaTable({ application, onShell, routing, shown }: ReplicaTa
                   </td>
                   <td>{nodeCell(replica)}</td>
                   <td className="figure">{restarts}</td>
-                  <td className="figure">{formatAge(metadata.creationTimestamp, nowMs)}</td>
+                  <td className="figure">{ageText(metadata.creationTimestamp, nowMs)}</td>
                   <td>
                     <a
                       href={routing.href({ view: 'resources', chosen: objectRoute('pods', namespace, replica.name) })}

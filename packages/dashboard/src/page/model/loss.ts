@@ -22,8 +22,8 @@ export function lossOutcome(run: PlanRun): LossOutcome {
     notSettled: { health: 'unknown', label: 'Not settled' },
     passed:
       warning === undefined
-        ? { health: 'good', label: 'Survives' }
-        : { health: 'waiting', label: 'Survives with warnings' },
+        ? ({ health: 'good', label: 'Survives' } as const)
+        : ({ health: 'waiting', label: 'Survives with warnings' } as const),
   } as const;
   return {
     ...conditions[verdictOf({ runs: [run] })],

@@ -1,7 +1,8 @@
-import { type ContainerStatus, formatAge, type Pod } from '@berth/api';
+import { type ContainerStatus, type Pod } from '@berth/api';
 import type { ReactElement } from 'react';
 import { useCan } from '../cluster/permissions.ts';
 import { useClock } from '../cluster/viewing.ts';
+import { ageText } from '../model/amount-text.ts';
 import type { Condition } from '../model/health.ts';
 import { textAt } from '../model/object-facts.ts';
 import { ConditionText } from '../shell/mark.tsx';
@@ -41,8 +42,7 @@ export function ContainerList({ pod, routing }: { readonly pod: Pod; readonly ro
                   ['Restarts', known?.restartCount],
                   [
                     'Last exit',
-                    last &&
-                      `${last.reason ?? 'Exited'}, code ${last.exitCode}, ${formatAge(last.finishedAt, nowMs)} ago`,
+                    last && `${last.reason ?? 'Exited'}, code ${last.exitCode}, ${ageText(last.finishedAt, nowMs)} ago`,
                   ],
                   [
                     'Ports',

@@ -1,6 +1,7 @@
-import { type ApiObject, formatAge, formatDuration, repeatsSecret } from '@berth/api';
+import { type ApiObject, formatDuration, repeatsSecret } from '@berth/api';
 import { type ReactElement, type ReactNode, useState } from 'react';
 import { useClock } from '../cluster/viewing.ts';
+import { ageText } from '../model/amount-text.ts';
 import type { ApiKind } from '../model/api-kind.ts';
 import { conditionHealth, factTables, plainFields, textAt } from '../model/object-facts.ts';
 import { podOf, valuesAt } from '../model/object-references.ts';
@@ -162,7 +163,7 @@ function Conditions({ object }: { readonly object: ApiObject }): ReactElement | 
     ].map((field) => textAt(condition, field));
     const health = reason === 'PodCompleted' ? 'ended' : conditionHealth(type, status);
     const state = health === undefined ? status : <ConditionText key={type} health={health} label={status} />;
-    return [type, state, reason, since && formatAge(since, Math.max(nowMs, Date.parse(since) || 0)), message];
+    return [type, state, reason, since && ageText(since, Math.max(nowMs, Date.parse(since) || 0)), message];
   });
   return (
     <Section title="Conditions">

@@ -1,8 +1,8 @@
-import { formatAge } from '@berth/api';
 import type { ReactElement } from 'react';
 import { patchObject } from '../cluster/actions.ts';
 import { useCan } from '../cluster/permissions.ts';
 import { useClock } from '../cluster/viewing.ts';
+import { ageText } from '../model/amount-text.ts';
 import { type Revision, type Rollout, stateTexts } from '../model/rollouts.ts';
 import { ActionButton } from '../shell/action-button.tsx';
 import { FieldChanges } from '../shell/field-changes.tsx';
@@ -84,7 +84,7 @@ function RevisionEntry({ rollBack, isCurrent, revision }: RevisionEntryProps): R
     <li>
       <h3>
         {revision.number}
-        <small>{isCurrent ? 'current' : `created ${formatAge(revision.createdAt, nowMs)} ago`}</small>
+        <small>{isCurrent ? 'current' : `created ${ageText(revision.createdAt, nowMs)} ago`}</small>
       </h3>
       <div>
         <p className="images">{revision.images.join(', ')}</p>
