@@ -163,7 +163,7 @@ function Conditions({ object }: { readonly object: ApiObject }): ReactElement | 
     ].map((field) => textAt(condition, field));
     const health = reason === 'PodCompleted' ? 'ended' : conditionHealth(type, status);
     const state = health === undefined ? status : <ConditionText key={type} health={health} label={status} />;
-    return [type, state, reason, since && ageText(since, Math.max(nowMs, Date.parse(since) || 0)), message];
+    return [type, state, reason, since && ageText(since, nowMs), message];
   });
   return (
     <Section title="Conditions">
