@@ -42,7 +42,7 @@ test.each(names)('%s depends on the workspace packages that it imports, and on n
     .filter((file) => file.startsWith(`packages/${name}/src/`) && /\.tsx?$/.test(file))
     .flatMap((file) => [...readSource(file).matchAll(/(?:from|import\()\s*'(@berth\/[^']+)'/g)].map(([, at]) => at));
   const named = Object.keys(dependencies).filter((dependency) => dependency.startsWith('@berth/'));
-  expect(named.sort()).toEqual([...new Set(imported)].sort());
+  expect(named.sort()).toEqual([...new Set(imported.map((specifier) => specifier?.split('/', 2).join('/')))].sort());
   expect({ license, isPrivate }).toEqual({ license: 'Apache-2.0', isPrivate: true });
 });
 

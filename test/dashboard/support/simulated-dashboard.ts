@@ -32,7 +32,7 @@ export interface SimulatedDashboard extends AsyncDisposable {
 
 const smallCluster: SimulatedTopology = { dataCenters: 3, nodesPerDataCenter: 4, servers: 3, demo: true };
 
-export async function openSimulatedDashboard(topology: Partial<SimulatedTopology> = {}): Promise<SimulatedDashboard> {
+async function openSimulatedDashboard(topology: Partial<SimulatedTopology> = {}): Promise<SimulatedDashboard> {
   await using parts = new AsyncDisposableStack();
   const browser = parts.adopt(await openBrowser(), (opened) => opened.close());
   const { openSimulatedCluster, serveFork } = await loadForks();

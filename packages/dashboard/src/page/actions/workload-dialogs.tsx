@@ -1,4 +1,4 @@
-import { type ControllerRevision, type ReplicaSet, type StatefulSet, type Stored } from '@berth/api';
+import type { ControllerRevision, ReplicaSet, StatefulSet, Stored } from '@berth/api';
 import { counted } from '@berth/scenario';
 import { type ReactElement, useState } from 'react';
 import { patchObject, restart } from '../cluster/actions.ts';

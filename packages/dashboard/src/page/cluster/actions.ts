@@ -23,10 +23,6 @@ export async function patchObject(at: ObjectAt, form: keyof typeof patchTypes, b
   await apiRequest(pathOfObject(at), { method: 'PATCH', contentType: patchTypes[form], body });
 }
 
-export async function scale(at: ObjectAt, replicas: number): Promise<void> {
-  await patchObject(at, 'merge', { spec: { replicas } });
-}
-
 /** Replaces all replicas with a rollout, like `kubectl rollout restart`. */
 export async function restart(at: ObjectAt, nowMs: number): Promise<void> {
   const annotations = { 'kubectl.kubernetes.io/restartedAt': new Date(nowMs).toISOString() };

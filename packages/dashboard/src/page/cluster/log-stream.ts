@@ -2,7 +2,7 @@ import { inTimeOrder, type LogLine, type LogSource, lineLengthMax, parseLogLine 
 import { openSocket } from './api-request.ts';
 
 /** Older lines are dropped. The existing lines that are loaded first are shared among the replicas. */
-export const linesMax = 10_000;
+const linesMax = 10_000;
 const batchMs = 100;
 const reconnectMs = { min: 2_000, max: 30_000 } as const;
 const concurrentDownloads = 4;

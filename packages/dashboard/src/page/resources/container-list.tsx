@@ -1,4 +1,4 @@
-import { type ContainerStatus, type Pod } from '@berth/api';
+import type { ContainerStatus, Pod } from '@berth/api';
 import type { ReactElement } from 'react';
 import { useCan } from '../cluster/permissions.ts';
 import { useClock } from '../cluster/viewing.ts';
