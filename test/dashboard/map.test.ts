@@ -107,15 +107,22 @@ test('without a target, the backups view says how to set one and marks the claim
   await expectAccessible(page, 'backups-no-target');
 });
 
-test('the map simulates the loss of the selected zone, and a check of every zone can be cancelled', async () => {
+// A server runs plans at a low priority, so they take long on a busy machine.
+test('the map simulates the loss of the selected zone, and a check of every zone can be cancelled', {
+  timeout: 240_000,
+}, async () => {
   const zone = await zoneOfDatabase();
   const { page } = await dashboard().open('#/map');
   await page.getByRole('heading', { name: '3 sites healthy' }).waitFor();
+  // The second plan gets no response, so the check cannot finish before it is cancelled.
+  let plans = 0;
+  await page.route('**/berth/v1/plan', (route) => (++plans === 2 ? undefined : route.continue()));
   await page.getByRole('button', { name: 'Check every zone' }).click();
-  await page.getByText('Simulating the loss of dc-1 (1 of 3)').waitFor();
+  await expect.poll(() => plans, { timeout: 120_000 }).toBe(2);
+  await page.getByText('Simulating the loss of dc-2 (2 of 3)').waitFor();
   await rowOf(page, 'Loss of each zone', /^dc-1.*4 nodes.*1 server/).waitFor();
   await page.getByRole('button', { name: 'Cancel' }).click();
-  await page.getByText(/[12] of 3 zones checked/).waitFor();
+  await page.getByText('1 of 3 zones checked').waitFor();
   const sites = page.getByRole('list', { name: 'Sites' });
   await sites.getByRole('link', { name: /^dc-1.*Leader/ }).focus();
   await page.keyboard.press('ArrowRight');

@@ -47,7 +47,7 @@ export function mapLayout(regions: readonly string[], width: number): MapLayout 
     width < 560 ? Number(regions.length <= 4) : Math.floor(width / (card.width + 2 * gap)),
   );
   const row = card.height + label + 2 * gap;
-  const margin = isFew ? 64 : 16;
+  const margin = isFew ? 64 : 36;
   // The offset of each site along its side. A new region needs space for its label.
   const offsets = (side: Side): readonly number[] => {
     const isRow = side === 'top' || side === 'bottom';
@@ -80,6 +80,8 @@ export function mapLayout(regions: readonly string[], width: number): MapLayout 
       const y = top + label + gap;
       const { x: dx, y: dy } = inward[side];
       const port = { x: x + (card.width * (1 + dx)) / 2, y: y + (card.height * (1 + dy)) / 2 };
+      // A site in a corner has its port at the inner end of its edge, away from the column beside it.
+      if (dx === 0) port.x = clamp(betweenColumns(port.x, card.width, width), x + gap, x + card.width - gap);
       places[index] = { ...card, x, y, side, port };
     }
   }
@@ -114,6 +116,16 @@ function regionBoxes(regions: readonly string[], places: readonly Place[]): MapL
   });
 }
 
+function clamp(value: number, least: number, most: number): number {
+  return Math.min(most, Math.max(least, value));
+}
+
+/** The nearest position that is clear of both columns of sites. */
+function betweenColumns(x: number, cardWidth: number, width: number): number {
+  const edge = Math.min(width / 2, cardWidth + 72);
+  return clamp(x, edge, width - edge);
+}
+
 export interface Curve {
   /** The `d` attribute of an SVG path. */
   readonly d: string;
@@ -127,7 +139,7 @@ export function curveBetween(from: Place, to: Place, width: number): Curve {
   const free = width - from.width - to.width;
   const reach = Math.min(free * 0.6, Math.max(from.side === to.side ? 48 : 24, distance * 0.4));
   const control = ({ port, side }: Place): Point => ({
-    x: port.x + inward[side].x * reach,
+    x: betweenColumns(port.x + inward[side].x * reach, from.width, width),
     y: port.y + inward[side].y * reach,
   });
   const [a, b, c, d] = [from.port, control(from), control(to), to.port];
