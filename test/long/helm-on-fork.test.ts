@@ -1,7 +1,12 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
+import { ApiClient } from '../../packages/cli/src/client/api-client.ts';
+import { loadKubeconfig } from '../../packages/cli/src/client/kubeconfig.ts';
 import { startSimulatedCluster } from '../../packages/cli/test/simulated-cluster.ts';
+import { forkStateOf, readSource } from '../../packages/rehearsal/src/forks.ts';
+import { writesAtRest } from '../../packages/rehearsal/test/forked-state.ts';
 
 // Needs `helm` on PATH. Debian has no package of it.
 test('Helm installs, upgrades and rolls back a release on a fork', async () => {
@@ -24,4 +29,12 @@ test('Helm installs, upgrades and rolls back a release on a fork', async () => {
   await helm(...onFork, 'rollback', 'site', '1', '--wait');
   expect(await image()).toBe('nginx:1');
   expect(await helm('list', '--short')).toBe('');
+
+  expect((await cluster.berth('fork', 'advance', '1m')).code).toBe(0);
+  using client = new ApiClient(loadKubeconfig(fork.kubeconfig));
+  const bytes = await buffer(await client.open({ path: '/berth/v1/export' }));
+  const settled = forkStateOf(await readSource({ kind: 'export', bytes }));
+  expect(settled.pods.filter(({ metadata }) => metadata.namespace === 'default')).toHaveLength(1);
+  // The demo in the namespace `shop` has a CronJob, which may be due.
+  expect((await writesAtRest(settled)).filter((object) => !object.includes('/shop/'))).toEqual([]);
 });

@@ -1,5 +1,6 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { UsageHistoryResponse } from '@berth/api';
 import type { PlanResult } from '@berth/scenario';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ApiClient } from '../src/client/api-client.ts';
@@ -12,6 +13,24 @@ beforeAll(async () => {
   cluster = await startSimulatedCluster();
 });
 afterAll(() => cluster[Symbol.asyncDispose]());
+
+test('the hour before the start has usage, also for a node that is lost before anybody reads it', async () => {
+  using client = new ApiClient(loadKubeconfig(cluster.kubeconfig));
+  const power = (state: string) =>
+    client.json({ method: 'POST', path: '/berth/v1/simulation', body: { power: { name: 'node-1', state } } });
+  await power('off');
+  const { series } = await client.json<UsageHistoryResponse>({ path: '/berth/v1/usage/nodes/node-1' });
+  await power('on');
+  expect(series.cpuCores?.slice(0, 100)).not.toContain(null);
+  expect(series.cpuCores).toHaveLength(121);
+  await client.json({ method: 'POST', path: '/berth/v1/simulation', body: { advance: '30s' } });
+});
+
+test('berth fork names a port that is in use', async () => {
+  const { port } = new URL(loadKubeconfig(cluster.kubeconfig).server);
+  expect((await cluster.berth('fork', '--port', port)).stderr).toContain(`--port: port ${port} is in use`);
+  expect(existsSync(join(cluster.directory, 'dev-forks'))).toBe(false);
+});
 
 test('berth plan deploys a Compose file on a fork, and exits with 1 for pods that do not fit', async () => {
   const file = join(cluster.directory, 'compose.yaml');

@@ -1,15 +1,23 @@
 import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
 import { get } from 'node:https';
 import { type AddressInfo, createServer } from 'node:net';
+import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
-import { kindOfResource } from '@berth/api';
+import { kindOfResource, resources } from '@berth/api';
 import { type ClusterExport, decodeExport } from '@berth/control-plane';
 import { parseStorageKey } from '@berth/registry';
+import { temporaryDirectory } from '@berth/testing';
 import { SeededRandom } from '@berth/world';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { extensionTarget } from '../../control-plane/src/aggregation/extension-server.ts';
+import { networkOutbound } from '../../control-plane/src/webhooks/network-outbound.ts';
+import { ApiClient, adminIdentity } from '../../control-plane/test/server/running-server.ts';
+import { LocalNode } from '../../control-plane/test/streams/local-node.ts';
 import { openTeamCluster, type TeamCluster } from '../../control-plane/test/tenancy/team-cluster.ts';
-import { forkStateOf } from '../src/forks.ts';
-import { deployment, plan, writesAtRest } from './forked-state.ts';
+import { forkStateOf, openFork, openSimulatedCluster, serveFork } from '../src/forks.ts';
+import { serverPlanner } from '../src/index.ts';
+import { applyAll, deployment, plan, stateOf, writesAtRest } from './forked-state.ts';
 
 const rbac = '/apis/rbac.authorization.k8s.io/v1';
 const namespaces = ['shop', 'bank'];
@@ -143,5 +151,64 @@ test('a fork connects to no webhook, names it, and leaves its source unchanged',
   expect([verdict, connections, cluster.store.status().revision]).toEqual(['failed', 0, exported.header.revision]);
   // The real server does call the mock.
   await cluster.admin.send('/apis/apps/v1/namespaces/shop/deployments', { method: 'POST', body: deployment('new', 0) });
+  expect(connections).toBe(1);
+});
+
+test('a fork neither probes nor calls an extension API server, and names it', async () => {
+  let connections = 0;
+  await using mock = createServer((socket) => {
+    connections++;
+    socket.destroy();
+  }).listen(0, '127.0.0.1');
+  await once(mock, 'listening');
+  // Endpoints may not have loopback addresses, so the mock stands for a pod, which needs a node.
+  const topology = { dataCenters: 1, nodesPerDataCenter: 1, servers: 1, demo: false };
+  await using source = await openSimulatedCluster(topology, Date.now());
+  const ports = [{ port: 443, targetPort: (mock.address() as AddressInfo).port }];
+  const service = { namespace: 'default', name: 'extension' };
+  const priorities = { groupPriorityMinimum: 1000, versionPriority: 15 };
+  await applyAll(source, 'default', [
+    { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'shop' } },
+    deployment('extension', 1),
+    { apiVersion: 'v1', kind: 'Service', metadata: service, spec: { selector: { app: 'extension' }, ports } },
+    {
+      apiVersion: 'apiregistration.k8s.io/v1',
+      kind: 'APIService',
+      metadata: { name: 'v1.example.com' },
+      spec: { group: 'example.com', version: 'v1', service, insecureSkipTLSVerify: true, ...priorities },
+    },
+  ]);
+  await source.world.runFor(60_000);
+  const state = await stateOf(source);
+  const flunder = { apiVersion: 'example.com/v1', kind: 'Flunder', metadata: { name: 'one' } };
+  const { runs } = await plan(state, { steps: [{ apply: { objects: [flunder] } }, { delete: 'namespace/shop' }] });
+  expect(runs[0]?.notSimulated).toEqual([
+    'flunder/one, whose kind the fork does not serve',
+    'extension API server v1.example.com',
+  ]);
+
+  const fork = await openFork(state, { seed: 1 });
+  await fork.world.runFor(60_000);
+  const options = { kind: 'fork', name: 'test', port: 0, planner: serverPlanner, onStop: () => undefined } as const;
+  await using served = await serveFork(fork, options);
+  await using directory = await temporaryDirectory('fork');
+  const kubeconfig = join(directory.path, 'kubeconfig');
+  writeFileSync(kubeconfig, served.kubeconfig);
+  const client = new ApiClient(served.url, await adminIdentity(kubeconfig));
+  expect((await client.get('/apis/example.com/v1/flunders')).status).toBe(404);
+  const apiService = fork.core.cache.of(resources.apiServices).get('v1.example.com');
+  if (apiService === undefined) throw new Error('the fork has no APIService');
+  // Even a failed probe would have set a condition.
+  expect([connections, apiService.status?.conditions ?? []]).toEqual([0, []]);
+
+  // With the outbound port of a real server, the same objects do lead to the mock.
+  const outbound = networkOutbound(new LocalNode().openStream);
+  const frontProxy = { certificate: () => Promise.reject(new Error('no request is sent')) };
+  const target = extensionTarget({ ...fork.core, outbound, frontProxy }, apiService);
+  const connected = once(mock, 'connection');
+  const connection = await outbound.connectToTarget(target, new AbortController().signal);
+  connection.on('error', () => undefined);
+  await connected;
+  connection.destroy();
   expect(connections).toBe(1);
 });

@@ -1,5 +1,7 @@
-import { type PlanResult, parsePlanRequest } from '@berth/scenario';
+import { type Manifest, type PlanResult, parsePlanRequest } from '@berth/scenario';
 import { prefixRange } from '@berth/store';
+import { expect } from 'vitest';
+import { ObjectWrites } from '../src/fork/object-writes.ts';
 import { type Fork, type ForkState, forkStateOf, openFork, planForks } from '../src/forks.ts';
 
 /** The present state of a fork, as the start of further forks. */
@@ -7,6 +9,15 @@ export async function stateOf({ core, state, world }: Fork): Promise<ForkState> 
   const { kvs, revision } = await core.store.range({ ...prefixRange('/registry/'), consistency: { kind: 'local' } });
   const objects = kvs.filter(({ key }) => !key.startsWith('/registry/events/'));
   return forkStateOf({ header: { ...state.header, revision, wallMs: world.clock.wallMs() }, objects, deletedPods: [] });
+}
+
+/** Applies manifests to a fork. A rejected one fails the test. */
+export async function applyAll(fork: Fork, namespace: string, manifests: readonly object[]): Promise<void> {
+  const writes = new ObjectWrites(fork, namespace);
+  for (const manifest of manifests) {
+    const { detail, kind, subject } = await fork.world.run(writes.apply(manifest as Manifest, 'client'));
+    expect.soft(kind, `${subject}: ${detail}`).not.toBe('rejected');
+  }
 }
 
 export function plan(state: ForkState, request: object): Promise<PlanResult> {

@@ -127,3 +127,25 @@ test('a fork without nodes keeps the zones of the endpoints', async () => {
   const written = await writesAtRest(forkStateOf({ header, objects, deletedPods: [] }));
   expect(written.filter((object) => object.startsWith('endpointslices'))).toEqual([]);
 });
+
+test('an assumption for an image that no pod uses is reported', async () => {
+  const assume = ['new:1', 'new:2', 'registry.example/shop/api:41'].map((image) => ({ image, readyAfter: '1s' }));
+  const { notSimulated } = await runOf({ steps: [apply(deployment('new', 1))], assume });
+  expect(notSimulated).toEqual(['the assumption for new:2, because no pod uses that image']);
+});
+
+test('deleting or scaling a withheld object is not simulated, but a missing object is rejected', async () => {
+  const objects = state.kvs.filter(({ key }) => key.startsWith('/registry/'));
+  const header = { ...state.header, withheld: { secrets: [], 'statefulsets.apps': [] } };
+  const steps = [
+    { delete: 'secret/db' },
+    { scale: { object: 'statefulset/other', replicas: 2 } },
+    { delete: 'configmap/absent' },
+  ];
+  const { runs } = await plan(forkStateOf({ header, objects, deletedPods: [] }), { steps });
+  expect(runs[0]?.effects.map(({ detail }) => detail)).toEqual([
+    'not simulated, because it is withheld',
+    'not simulated, because it is withheld',
+    'configmaps "absent" not found',
+  ]);
+});

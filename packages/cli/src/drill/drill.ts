@@ -110,7 +110,7 @@ async function predict(terminal: Terminal, client: ApiClient, scenario: Scenario
   const request = { ...scenario, namespace, eachZone: false, seeds: 1, strict: false, upgrade: false };
   using cleanup = new DisposableStack();
   terminal.status('predicting the result on a fork');
-  const source = await clusterSource(client, { withSecrets: secretNamespacesOf(request) }, cleanup);
+  const source = await clusterSource(client, {}, cleanup, secretNamespacesOf(request));
   const { runs, source: forked } = await runPlan(source, request);
   const [run] = runs;
   if (run === undefined) throw new Error('the plan has no result');

@@ -18,3 +18,17 @@ export function stopSignal(): StopSignal {
     },
   };
 }
+
+/** Runs `cleanUp` when the result is disposed of, or before a signal ends the process. */
+export function cleanUpOnExit(cleanUp: () => void): Disposable {
+  const dispose = (): void => {
+    for (const signal of signals) process.off(signal, onSignal);
+    cleanUp();
+  };
+  const onSignal = (signal: NodeJS.Signals): void => {
+    dispose();
+    if (process.listenerCount(signal) === 0) process.kill(process.pid, signal);
+  };
+  for (const signal of signals) process.on(signal, onSignal);
+  return { [Symbol.dispose]: dispose };
+}

@@ -6,6 +6,7 @@ import { pipeline } from 'node:stream/promises';
 import type { ForkSource } from '@berth/rehearsal';
 import type { World } from '@berth/world';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
+import { cleanUpOnExit } from '../machine/stop-signal.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 
 export interface PlanContext {
@@ -36,14 +37,17 @@ export function snapshotSource(path: string, { at, schedulerConfig, withSecrets 
 
 /**
  * Downloads what the user may list. A server of a release without exports gives an administrator a snapshot instead,
- * whose file is removed with `cleanup`.
+ * whose file is removed with `cleanup`. The values of the Secrets in `usefulSecrets` are included if the server can
+ * export them.
  */
 export async function clusterSource(
   client: ApiClient,
   flags: SourceFlags,
   cleanup: DisposableStack,
+  usefulSecrets: readonly string[] = [],
 ): Promise<ForkSource> {
-  const { at, withSecrets = [] } = flags;
+  const { at } = flags;
+  const withSecrets = [...(flags.withSecrets ?? []), ...usefulSecrets];
   if (flags.schedulerConfig !== undefined)
     throw new Error('--scheduler-config requires --snapshot: a cluster exports its profiles');
   try {
@@ -54,9 +58,12 @@ export async function clusterSource(
   }
   if (at !== undefined)
     throw new Error(`${client.server} cannot export a past state: upgrade the servers, or omit --at`);
-  const directory = cleanup.adopt(mkdtempSync(join(tmpdir(), 'berth-fork-')), (path) =>
-    rmSync(path, { recursive: true }),
-  );
+  if (flags.withSecrets !== undefined)
+    throw new Error(
+      `${client.server} cannot export the values of Secrets: upgrade the servers, or omit --with-secrets`,
+    );
+  const directory = mkdtempSync(join(tmpdir(), 'berth-fork-'));
+  cleanup.use(cleanUpOnExit(() => rmSync(directory, { recursive: true, force: true })));
   const path = join(directory, 'cluster.snapshot');
   await pipeline(await client.open({ path: '/berth/v1/snapshot' }), createWriteStream(path, { mode: 0o600 }));
   return { kind: 'snapshot', path };

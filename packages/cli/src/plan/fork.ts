@@ -1,12 +1,12 @@
-import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
+import { existsSync, readdirSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 import { type ForkSource, loadForks, serverPlanner } from '@berth/rehearsal';
 import { counted } from '@berth/scenario';
 import { controlSimulation, simulationStatus } from '../client/simulation.ts';
 import { typed } from '../installation.ts';
-import { removeEmptyDirectory } from '../machine/empty-directory.ts';
 import { stopSignal } from '../machine/stop-signal.ts';
 import type { Terminal } from '../terminal/terminal.ts';
+import { claimForkDirectory } from './fork-directory.ts';
 import type { PlanContext } from './fork-source.ts';
 import { clusterSource, type SourceFlags, snapshotSource } from './fork-source.ts';
 
@@ -14,6 +14,11 @@ export interface ForkFlags extends SourceFlags {
   readonly name?: string;
   readonly port?: number;
 }
+
+const portProblems: Readonly<Record<string, string>> = {
+  EADDRINUSE: 'is in use by another process',
+  EACCES: 'requires root',
+};
 
 const kubeconfigOf = (directory: string, name: string): string => join(directory, name, 'kubeconfig');
 
@@ -27,10 +32,6 @@ export async function runFork(
     throw new Error(`--name: expected lowercase letters, digits and hyphens, got "${flags.name}"`);
   if (flags.port !== undefined && flags.port > 65_535)
     throw new Error(`--port: expected 0 to 65535, got ${flags.port}`);
-  const running = await runningForks(directory);
-  const numbered = Array.from({ length: running.length + 1 }, (_, index) => `fork-${index + 1}`);
-  const name = flags.name ?? numbered.find((each) => !running.includes(each)) ?? '';
-  if (running.includes(name)) throw new Error(`the fork ${name} is already running`);
   const { forkStateOf, openFork, readSource, serveFork } = await loadForks();
   const load = async (source: ForkSource) => forkStateOf(await readSource(source));
   let origin = flags.snapshot ?? '';
@@ -48,28 +49,21 @@ export async function runFork(
   const fork = await openFork(state, { seed: 1, recordsEvents: true });
   await fork.world.runFor(fork.graceMs);
   using stop = stopSignal();
-  await using server = await serveFork(fork, {
-    kind: 'fork',
-    name,
-    port: flags.port ?? 0,
-    planner: serverPlanner,
-    onStop: stop.request,
+  using own = claimForkDirectory(directory, flags.name);
+  const { name } = own;
+  const port = flags.port ?? 0;
+  const options = { kind: 'fork', name, port, planner: serverPlanner, onStop: stop.request } as const;
+  await using server = await serveFork(fork, options).catch((error: NodeJS.ErrnoException) => {
+    const problem = error.syscall === 'listen' ? portProblems[error.code ?? ''] : undefined;
+    throw problem === undefined ? error : new Error(`--port: port ${port} ${problem}: choose another, or 0 for any`);
   });
   const kubeconfig = kubeconfigOf(directory, name);
-  mkdirSync(dirname(kubeconfig), { recursive: true, mode: 0o700 });
-  try {
-    writeFileSync(kubeconfig, server.kubeconfig, { mode: 0o600 });
-    const size = `${counted(source.nodes, 'node')}, ${counted(source.pods, 'pod')}`;
-    terminal.line(
-      `Fork of ${origin} at revision ${source.revision} (${size}), paced in real time. Ctrl-C discards it.`,
-    );
-    if (withheld.resources.length > 0) terminal.line(`Withheld from you: ${withheld.resources.join(', ')}.`);
-    terminal.line(`  export KUBECONFIG=${kubeconfig}`);
-    await stop.requested;
-  } finally {
-    rmSync(dirname(kubeconfig), { recursive: true, force: true });
-    removeEmptyDirectory(directory);
-  }
+  writeFileSync(kubeconfig, server.kubeconfig, { mode: 0o600 });
+  const size = `${counted(source.nodes, 'node')}, ${counted(source.pods, 'pod')}`;
+  terminal.line(`Fork of ${origin} at revision ${source.revision} (${size}), paced in real time. Ctrl-C discards it.`);
+  if (withheld.resources.length > 0) terminal.line(`Withheld from you: ${withheld.resources.join(', ')}.`);
+  terminal.line(`  export KUBECONFIG=${kubeconfig}`);
+  await stop.requested;
 }
 
 async function runningForks(directory: string): Promise<readonly string[]> {

@@ -1,6 +1,6 @@
 import type { ApiObject } from '@berth/api';
 import { applyOne, type ManifestObject } from '@berth/client';
-import { type PlanRequest, parsePlanRequest } from '@berth/scenario';
+import { type PlanRequest, parsePlanRequest, ScenarioError } from '@berth/scenario';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import { loadManifests, type ManifestChoice } from '../client/manifest-files.ts';
 import type { ProjectFlags } from '../stack/stack-project.ts';
@@ -39,6 +39,11 @@ export async function planRequestOf(context: Context, flags: PlanFlags): Promise
   if (flags.stack === undefined && (flags.composeFile ?? flags.envFile ?? flags.profile) !== undefined)
     throw new Error('--compose-file, --env-file and --profile require --stack NAME');
   if (seeds !== undefined && (seeds < 1 || seeds > 100)) throw new Error(`--seeds: expected 1 to 100, got ${seeds}`);
+  if (count !== undefined) {
+    check({ steps: [{ addNodes: { count, like: 'any' } }] }, 'steps[0].addNodes.count', '--add-nodes');
+    check({ steps: [{ addNodes: { count, like } }] }, 'steps[0].addNodes.like', '--like');
+  }
+  check({ namespace: flags.namespace }, 'namespace', '--namespace');
   const faults = [
     ...(flags.delete ?? []).map((text) => ({
       delete: matched('--delete', text, /^[^/]+(\/[^/]+){1,2}$/, 'TYPE/NAME')[0],
@@ -58,6 +63,7 @@ export async function planRequestOf(context: Context, flags: PlanFlags): Promise
         /^(?:zone\/([^:]+)|([^:/]+):([^:/]+))$/,
         'ZONE:ZONE or zone/NAME',
       );
+      if (zone === from) throw new Error(`--cut: expected two different zones, got "${text}"`);
       return { cut: { zone, from } };
     }),
   ];
@@ -68,6 +74,7 @@ export async function planRequestOf(context: Context, flags: PlanFlags): Promise
       /^(.+)=(never|\d[\d.a-z]*)$/,
       'IMAGE=DURATION or IMAGE=never',
     );
+    check({ assume: [{ image, readyAfter }] }, 'assume[0].readyAfter', '--assume');
     return { image, readyAfter };
   });
   const namespace = flags.namespace ?? context.client?.namespace ?? 'default';
@@ -78,6 +85,15 @@ export async function planRequestOf(context: Context, flags: PlanFlags): Promise
     ...faults,
   ];
   return parsePlanRequest({ steps, namespace, assume, eachZone: lose.includes('each-zone'), seeds, strict, upgrade });
+}
+
+/** Validates a part of a request. An error has `name` in place of `path`, because the user wrote no request. */
+function check(part: object, path: string, name: string): void {
+  try {
+    parsePlanRequest(part);
+  } catch (error) {
+    throw error instanceof ScenarioError ? new Error(error.message.replace(path, () => name)) : error;
+  }
 }
 
 function matched(flag: string, text: string, form: RegExp, expected: string): RegExpExecArray {
@@ -96,7 +112,10 @@ async function fileSteps({ terminal }: Context, flags: PlanFlags): Promise<reado
   if (flags.filename === undefined && flags.kustomize === undefined) return [];
   const { errors, manifests } = await loadManifests(flags, (message) => terminal.error(`Warning: ${message}`));
   if (errors.length > 0) throw new Error(errors.join('\n'));
-  return [{ apply: { objects: manifests.map(({ object }) => object) } }];
+  const step = { apply: { objects: manifests.map(({ object }) => object) } };
+  const flag = flags.kustomize === undefined ? '--filename' : '--kustomize';
+  check({ steps: [step] }, 'steps[0].apply.', `${flag}: `);
+  return [step];
 }
 
 /** What `berth stack deploy` would write and delete. No image is built or pulled. */

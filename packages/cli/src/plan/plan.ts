@@ -26,9 +26,14 @@ export async function plan(commands: PlanContext, flags: PlanFlags): Promise<voi
     const request = await planRequestOf({ ...commands, client: undefined }, flags);
     process.exitCode = print(terminal, await run(terminal, source, request, flags), flags.snapshot, flags);
   } catch (error) {
-    terminal.error(error instanceof ApiFailure ? failureLine(error) : `berth: ${messageOf(error)}`);
+    terminal.error(error instanceof ApiFailure ? failureLine(error) : `berth: ${withFlagName(messageOf(error))}`);
     process.exitCode = planExitCodes.notRun;
   }
+}
+
+/** The user gave a flag, not a step: `steps[0]: addNodes is ...` becomes `--add-nodes is ...`. */
+function withFlagName(message: string): string {
+  return message.replace(/^steps\[\d+\]: (\w+)/, (_, kind: string) => `--${kind.replace('addNodes', 'add-nodes')}`);
 }
 
 async function planCluster(commands: PlanContext, client: ApiClient, flags: PlanFlags): Promise<number> {
@@ -39,8 +44,7 @@ async function planCluster(commands: PlanContext, client: ApiClient, flags: Plan
     flags.askWebhooks === true ? await askWebhooks(context, written) : { request: written, rejections: [] };
   using cleanup = new DisposableStack();
   terminal.status('exporting the cluster');
-  const withSecrets = [...(flags.withSecrets ?? []), ...secretNamespacesOf(request)];
-  const source = await clusterSource(client, { ...flags, withSecrets }, cleanup);
+  const source = await clusterSource(client, flags, cleanup, secretNamespacesOf(request));
   const result = await run(terminal, source, request, flags, (access) => mayWrite(client, access));
   return print(terminal, withRejections(result, rejections), client.server, flags);
 }

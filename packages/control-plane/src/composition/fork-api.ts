@@ -23,6 +23,8 @@ export interface ForkApiOptions
   readonly port: number;
   /** A `Warning` header for every response. It must be plain ASCII. */
   readonly warning?: string;
+  /** Called before each request is handled. */
+  onRequest(method: string, url: string): void;
   /** Whether a modelled server is running and reachable. */
   isServerUp(name: string): boolean;
   /** Serves `GET /berth/v1/simulation`. */
@@ -82,6 +84,7 @@ export async function openForkApi(core: Core, options: ForkApiOptions): Promise<
     const header = warningHeaderOf(options.warning);
     api.app.server.prependListener('request', (_request, response) => void response.setHeader('warning', header));
   }
+  api.app.server.prependListener('request', ({ method = '', url = '' }) => options.onRequest(method, url));
   const url = `https://127.0.0.1:${(await api.listen('127.0.0.1', options.port)).port}`;
   const kubeconfig = printKubeconfig({
     server: url,

@@ -65,10 +65,10 @@ export class UsageHistory implements Disposable {
     return slot === this.#steppedSlot + 1 ? this.#steppedSlot : slot;
   }
 
-  /** Samples the whole past hour with the present objects. Only a model can report usage for a past time. */
-  fillPast(): void {
-    const last = this.lastSlot;
-    for (let slot = last - slotCount + 1; slot <= last; slot++) Array.from(this.#sample(slot));
+  /** Samples the past hour up to the slot `last` with the present objects. Only a model can report past usage. */
+  fillPast(last: number = this.lastSlot): void {
+    const first = slotAt(this.#options.world.clock.wallMs()) - slotCount + 1;
+    for (let slot = first; slot <= last; slot++) Array.from(this.#sample(slot));
   }
 
   #awaitStep(): void {

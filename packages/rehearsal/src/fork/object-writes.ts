@@ -29,6 +29,8 @@ export interface RecordedWrite {
 /** How long a manifest waits for the CustomResourceDefinition before it to be established. */
 const definitionWaitMs = 500;
 const manager = 'berth-apply';
+/** A withheld object may exist, so only the permission to change it can be checked. */
+const withheldEffect = { kind: 'unchanged', detail: 'not simulated, because it is withheld' } as const;
 
 /** Writes objects into a fork, as its user would with `berth apply`, `delete` and `scale`. */
 export class ObjectWrites {
@@ -77,7 +79,11 @@ export class ObjectWrites {
   async delete(path: ObjectPath, onRemoving: (kind: Kind, name: ObjectName) => void): Promise<StepEffect> {
     const kind = this.#kindNamed(path.type);
     const name = this.#nameOf(kind, path);
-    return await this.#attempt(kind, name, async (_before, record) => {
+    return await this.#attempt(kind, name, async (before, record) => {
+      if (before === undefined && this.#isWithheld(kind, name)) {
+        record('delete');
+        return withheldEffect;
+      }
       onRemoving(kind, name);
       await this.#fork.core.registry.delete(kind, name, { propagation: 'Background' }, this.#contextFor(kind));
       record('delete');
@@ -90,7 +96,11 @@ export class ObjectWrites {
     if (!kind.subresources.some(({ name }) => name === 'scale'))
       throw new ScenarioError(`${kind.plural} cannot be scaled`);
     const name = this.#nameOf(kind, path);
-    return await this.#attempt(kind, name, async (_before, record) => {
+    return await this.#attempt(kind, name, async (before, record) => {
+      if (before === undefined && this.#isWithheld(kind, name)) {
+        record('patch', undefined, 'scale');
+        return withheldEffect;
+      }
       let from = 0;
       const withReplicas: Parameters<Fork['core']['registry']['scale']>[2] = (scale) => {
         from = scale.spec?.replicas ?? 0;
@@ -110,7 +120,7 @@ export class ObjectWrites {
       record: (verb: string, after?: Stored<ApiObject>, subresource?: string) => void,
     ) => Promise<Omit<StepEffect, 'subject'>>,
   ): Promise<StepEffect> {
-    const { core, skipped, state } = this.#fork;
+    const { core, skipped } = this.#fork;
     const subject = subjectOf(kind, name);
     const record = (verb: string, after?: Stored<ApiObject>, subresource?: string): void => {
       const { group, plural, version } = kind;
@@ -125,8 +135,7 @@ export class ObjectWrites {
       };
       this.writes.push({ subject, access: { verb, path: '', resource }, kind, name, after });
     };
-    if (state.withheld.has(kind.resource, name.namespace))
-      skipped.set(`the present state of ${subject}, which is withheld`, 1);
+    if (this.#isWithheld(kind, name)) skipped.set(`the present state of ${subject}, which is withheld`, 1);
     try {
       const read = await core.registry.read(kind, name, { kind: 'local' }).catch((error: unknown) => {
         if (!(error instanceof ApiError && error.reason === 'NotFound')) throw error;
@@ -169,6 +178,10 @@ export class ObjectWrites {
       await world.timers.sleep(definitionWaitMs);
       return (await registry.create(kind, name.namespace, wanted, context)).object();
     }
+  }
+
+  #isWithheld({ resource }: Kind, { namespace }: ObjectName): boolean {
+    return this.#fork.state.withheld.has(resource, namespace);
   }
 
   #contextFor({ group }: Kind): WriteContext {

@@ -6,7 +6,7 @@ import { workloadKeyOf } from './pod-times.ts';
 export interface ModelledHistoryOptions {
   readonly core: Core;
   readonly usage: ModelledUsage;
-  /** Whether to invent network, volume and route figures, and the hour before the start. A fork has none of them. */
+  /** Whether to invent network, volume and route figures. A fork has none of them. */
   readonly isInvented: boolean;
   /** Where the latest jump of the clock ends. Steps that have expired by then are skipped. */
   jumpEndMs(): number;
@@ -24,7 +24,7 @@ const keptMs = 62 * 60_000;
 /** The usage history of a fork that is served. A plan has none. */
 export function openModelledHistory({ core, isInvented, jumpEndMs, usage }: ModelledHistoryOptions): UsageHistory {
   const { cache, registry, world } = core;
-  const history = new UsageHistory({
+  return new UsageHistory({
     cache,
     world,
     kinds: registry.kinds,
@@ -36,8 +36,6 @@ export function openModelledHistory({ core, isInvented, jumpEndMs, usage }: Mode
     },
     trafficOf: (backends, atMs) => (isInvented ? backends.flatMap((each) => trafficOf(core, each, atMs)) : undefined),
   });
-  if (isInvented) history.fillPast();
-  return history;
 }
 
 function withActivity({ cache }: Core, nodeName: string, usage: KnownUsage): KnownUsage {

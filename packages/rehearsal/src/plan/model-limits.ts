@@ -1,5 +1,5 @@
 import { localVolumeDriver, type Pod, podClaims, resources } from '@berth/api';
-import { controllerOf, counted, podControllers } from '@berth/scenario';
+import { type Assumption, controllerOf, counted, podControllers } from '@berth/scenario';
 import type { Fork } from '../fork/fork.ts';
 import type { RecordedWrite } from '../fork/object-writes.ts';
 
@@ -32,6 +32,20 @@ export function noteOutsideParts({ core: { cache }, skipped, state }: Fork): Dis
     else if (resource === resources.namespaces.resource && after?.metadata.deletionTimestamp !== undefined)
       for (const { metadata, spec } of cache.of(apiServices).list())
         if (spec.service) note(`extension API server ${metadata.name}`);
+  });
+}
+
+/** Records each assumption as skipped until a pod has its image, so that a mistyped image is reported. */
+export function noteUnusedAssumptions({ core: { cache }, skipped }: Fork, assume: readonly Assumption[]): Disposable {
+  if (assume.length === 0) return new DisposableStack();
+  const textOf = (image = ''): string => `the assumption for ${image}, because no pod uses that image`;
+  const notePod = ({ spec: { containers, initContainers = [] } }: Pod): void => {
+    for (const { image } of [...containers, ...initContainers]) skipped.delete(textOf(image));
+  };
+  for (const { image } of assume) skipped.set(textOf(image), 1);
+  for (const pod of cache.of(pods).list()) notePod(pod);
+  return cache.onChange(({ after, resource }) => {
+    if (resource === pods.resource && after !== undefined) notePod(after as unknown as Pod);
   });
 }
 

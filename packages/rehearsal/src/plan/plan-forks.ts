@@ -18,7 +18,7 @@ import { ForkDriver } from '../fork/fork-driver.ts';
 import { zonesOf } from '../fork/machines.ts';
 import type { ForkState } from '../state/fork-state.ts';
 import { freeCapacity, missingCapacity } from './capacity.ts';
-import { assumed, noteOutsideParts, notSimulated, rolledBack } from './model-limits.ts';
+import { assumed, noteOutsideParts, noteUnusedAssumptions, notSimulated, rolledBack } from './model-limits.ts';
 import { checkUpgrade } from './upgrade-check.ts';
 
 export interface PlanHost {
@@ -87,6 +87,7 @@ async function runOnce(
   skipped.clear();
   times.assumed.clear();
   using _noting = noteOutsideParts(fork);
+  using _unused = noteUnusedAssumptions(fork, request.assume);
   const driver = new ForkDriver(fork, request.namespace);
   const measured = await runScenario(driver, request, { settleLimitMs: host.settleLimitMs, keepsFaults: true });
   const isPlaced = state.source.placement !== 'none';

@@ -1,4 +1,4 @@
-import { badRequest, formatTime } from '@berth/api';
+import { badRequest, formatTime, usageHistoryPath } from '@berth/api';
 import { type ForkApi, openForkApi, type Planner } from '@berth/control-plane';
 import { Field, ScenarioError } from '@berth/scenario';
 import type { Fork } from '../fork/fork.ts';
@@ -43,6 +43,7 @@ export async function serveFork(fork: Fork, options: ForkServerOptions): Promise
   const jump = { endMs: 0 };
   const isInvented = options.kind === 'simulated';
   const usageHistory = parts.use(openModelledHistory({ core, usage, isInvented, jumpEndMs: () => jump.endMs }));
+  let unfilledSlot = isInvented ? usageHistory.lastSlot : undefined;
   parts.use(world.pace());
   const { revision, schedulers, timings } = state.header;
   const describe = (): SimulationStatus => statusOf(fork, options);
@@ -57,6 +58,13 @@ export async function serveFork(fork: Fork, options: ForkServerOptions): Promise
       ...(options.kind === 'fork'
         ? { warning: `this is a fork at revision ${revision}: nothing real is changed` }
         : {}),
+      // Inventing the hour before the start takes seconds in a large cluster, so it waits until a client reads it.
+      // It must also precede the first write, which would otherwise change the past.
+      onRequest(method, url) {
+        if (unfilledSlot === undefined || (method === 'GET' && !url.startsWith(usageHistoryPath))) return;
+        usageHistory.fillPast(unfilledSlot);
+        unfilledSlot = undefined;
+      },
       isServerUp: (name) =>
         servers.servers.some(
           (server) => server.name === name && (servers.leader ? servers.isFollowing(server) : server.isUp),
