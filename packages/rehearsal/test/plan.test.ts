@@ -149,3 +149,9 @@ test('deleting or scaling a withheld object is not simulated, but a missing obje
     'configmaps "absent" not found',
   ]);
 });
+
+test('a CronJob that runs at the time limit does not hide a failure', async () => {
+  // The limit of 15 minutes ends just after 00:20, when the demo's CronJob is due.
+  const steps = [{ scale: { object: 'deployment/api', replicas: 30 } }, { wait: '4m' }];
+  expect((await plan(state, { steps })).verdict).toBe('failed');
+});

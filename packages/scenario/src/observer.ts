@@ -38,10 +38,16 @@ export class Observer {
   #startMs: number | undefined;
   #nowMs = 0;
   #changedMs = 0;
+  #unscheduledChangeMs = 0;
 
   /** The time of the last change of a measured figure, relative to `begin`. */
   get changedMs(): number {
     return this.#changedMs;
+  }
+
+  /** Like `changedMs`, but without the Jobs of CronJobs, which never stop starting. */
+  get unscheduledChangeMs(): number {
+    return this.#unscheduledChangeMs;
   }
 
   /** Whether the servers have a leader and every workload of these namespaces has all its pods. */
@@ -217,13 +223,17 @@ export class Observer {
   }
 
   #update(workload: WorkloadState): void {
-    if (this.#startMs !== undefined) this.#note(workload.update(this.#nowMs));
+    if (this.#startMs !== undefined) this.#note(workload.update(this.#nowMs), scheduledJobId.test(workload.id));
   }
 
-  #note(isChanged: boolean): void {
+  #note(isChanged: boolean, isScheduled = false): void {
     if (isChanged) this.#changedMs = this.#nowMs;
+    if (isChanged && !isScheduled) this.#unscheduledChangeMs = this.#nowMs;
   }
 }
+
+/** A CronJob ends the name of each Job with its scheduled time, in minutes since 1970. */
+const scheduledJobId = /^job\/.+-\d{8}$/;
 
 const workloadResources: ReadonlySet<string> = new Set([
   'deployments.apps',

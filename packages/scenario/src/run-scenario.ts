@@ -205,11 +205,12 @@ class ScenarioRun {
   async #settle(limitMs: number): Promise<boolean> {
     const driver = this.#driver;
     const endMs = this.#elapsedMs + Math.min(limitMs, this.#remainingMs);
-    const quietInMs = (): number => Math.max(this.observer.changedMs, this.#actedMs) + driver.quietMs - this.#elapsedMs;
+    const quietInMs = (changedMs = this.observer.changedMs): number =>
+      Math.max(changedMs, this.#actedMs) + driver.quietMs - this.#elapsedMs;
     const isHealthy = (): boolean => this.#isHealthy() && driver.isBusy?.() !== true;
     while (this.#elapsedMs < endMs && !(quietInMs() <= 0 && isHealthy()))
       await this.#watch(Math.min(endMs - this.#elapsedMs, Math.max(1_000, quietInMs())));
-    return quietInMs() <= 0;
+    return quietInMs(this.observer.unscheduledChangeMs) <= 0;
   }
 
   async #runChaos(step: ChaosStep): Promise<void> {
