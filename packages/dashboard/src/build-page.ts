@@ -41,7 +41,9 @@ for (const font of [
 }
 await chmod(fresh, 0o755);
 await writeFile(join(fresh, stampName), stamp);
-await rm(builtDirectory, { recursive: true, force: true });
+// If another process has finished the same build, a server may be reading it right now.
+const builtStamp = await readFile(join(builtDirectory, stampName), 'utf8').catch(() => '');
+if (builtStamp !== stamp) await rm(builtDirectory, { recursive: true, force: true });
 await rename(fresh, builtDirectory).catch(async (error: NodeJS.ErrnoException) => {
   await rm(fresh, { recursive: true, force: true });
   // Another process finished first.

@@ -88,12 +88,13 @@ export function exportRoutes(
       throw error instanceof ScenarioError ? badRequest(error.message) : error;
     }
   };
-  app.register(async (scope) => {
+  void app.register((scope, _options, registered) => {
     keepLargeIntegers(scope);
     scope.post('/berth/v1/plan', (request) => runPlan(request, undefined));
     scope.post<{ Params: { namespace: string } }>('/apis/berth.dev/v1/namespaces/:namespace/plans', (request) =>
       runPlan(request, request.params.namespace),
     );
+    registered();
   });
 }
 
