@@ -26,6 +26,10 @@ export const namespaceLifecycle: AdmissionStep = {
     if (metadata.deletionTimestamp !== undefined || status?.phase === 'Terminating')
       throw beingTerminated(kind, namespace, name);
     additionalOps.addCondition({ key, target: 'mod', is: '=', revision: kv.modRevision });
+    // A lagging server would admit objects without a quota that it has not seen yet. A new revision of the namespace
+    // makes the condition above fail for those writes, so they are admitted again on the newest state.
+    if (kind.resource === resources.resourceQuotas.resource)
+      additionalOps.addOperations({ kind: 'put', key, value: new Uint8Array(kv.value) });
   },
 };
 
