@@ -6,12 +6,12 @@ const dashboard = simulatedDashboard({ dataCenters: 24, nodesPerDataCenter: 50 }
 afterAll(() => reportTimes(inject('timesFile')));
 
 test('the views open on 1,200 nodes and 10,000 pods, and the start page loads neither editor nor charts', async () => {
-  const { advance, open, send, url } = dashboard();
+  const { open, send, url } = dashboard();
   const labels = { app: 'bulk' };
   const template = { metadata: { labels }, spec: { containers: [{ name: 'main', image: 'registry.example/bulk:1' }] } };
   const body = { metadata: { name: 'bulk' }, spec: { replicas: 9_615, selector: { matchLabels: labels }, template } };
   await send({ method: 'POST', path: '/apis/apps/v1/namespaces/shop/deployments', body });
-  await advance('2m');
+  await send({ method: 'POST', path: '/berth/v1/simulation', body: { advance: '2m' }, timeoutMs: 600_000 });
   const page = await (await open('#/timeline')).page.context().newPage();
   page.setDefaultTimeout(120_000);
   const scripts: string[] = [];

@@ -34,7 +34,7 @@ describe('a list', () => {
     await server.registry.create('pods', 'default', pod('p'), admin);
     const { json } = await server.call('GET', `/api/v1/pods?${parameter}=true`);
     expect(json).toMatchObject({ kind: 'PodList', items: [{ metadata: { name: 'p' }, status: { phase: 'Pending' } }] });
-    expect(json.items[0].spec).toEqual({ containers: [{ name: 'c', resources: {} }] });
+    expect(json.items[0].spec).toEqual({ containers: [{ name: 'c', image: 'web:1', resources: {} }] });
   });
 
   test('is compressed for browsers but not for other clients', async () => {
