@@ -25,7 +25,7 @@ async function visitPod(): Promise<{ readonly page: Page; pageErrors(): readonly
   await page.getByLabel('Or sign in with a token').fill(token);
   await page.getByRole('button', { name: 'Sign in' }).click();
   await page.getByRole('heading', { level: 1, name: 'box' }).waitFor();
-  // Requests before the sign-in get 401, and this server has no health model or usage history.
+  // Requests before the sign-in get 401, and this server has no reviews, health model or usage history.
   return { page, pageErrors: () => pageErrors.filter((each) => !/401|404/.test(each)) };
 }
 

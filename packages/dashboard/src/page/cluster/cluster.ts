@@ -1,7 +1,7 @@
 import type { ApiObject, Stored } from '@berth/api';
 import { noNamespace } from '../model/api-kind.ts';
 import type { UserRules } from '../model/permission.ts';
-import { apiRequest } from './api-request.ts';
+import { ApiError, apiRequest } from './api-request.ts';
 import { LiveObjects } from './live-objects.ts';
 import type { Selection } from './object-pages.ts';
 import type { ObjectSource } from './object-source.ts';
@@ -83,5 +83,11 @@ export class Cluster {
 async function reviewRules(namespace: string): Promise<UserRules> {
   const path = '/apis/authorization.k8s.io/v1/selfsubjectrulesreviews';
   const body = { apiVersion: 'authorization.k8s.io/v1', kind: 'SelfSubjectRulesReview', spec: { namespace } };
-  return (await apiRequest<{ readonly status: UserRules }>(path, { method: 'POST', body })).status;
+  try {
+    return (await apiRequest<{ readonly status: UserRules }>(path, { method: 'POST', body })).status;
+  } catch (error) {
+    if (!(error instanceof ApiError) || (error.code !== 403 && error.code !== 404)) throw error;
+    // A user who cannot review their own rules may still have permissions, so the page offers everything.
+    return { resourceRules: [], nonResourceRules: [], incomplete: true };
+  }
 }
