@@ -108,9 +108,7 @@ test('without a target, the backups view says how to set one and marks the claim
 });
 
 // A server runs plans at a low priority, so they take long on a busy machine.
-test('the map simulates the loss of the selected zone, and a check of every zone can be cancelled', {
-  timeout: 240_000,
-}, async () => {
+test('the map simulates the loss of the selected zone, and a check of every zone can be cancelled', async () => {
   const zone = await zoneOfDatabase();
   const { page } = await dashboard().open('#/map');
   await page.getByRole('heading', { name: '3 sites healthy' }).waitFor();

@@ -43,9 +43,7 @@ function pageExamples(path: string): readonly Example[] {
   });
 }
 
-test('a fork of a settled cluster with all examples of the repository writes nothing', {
-  timeout: 300_000,
-}, async () => {
+test('a fork of a settled cluster with all examples of the repository writes nothing', async () => {
   const find = (...patterns: string[]): readonly string[] => globSync(patterns, { cwd: root }).sort();
   const monitoring = await loadManifests({ kustomize: join(root, 'deploy/monitoring') }, () => undefined);
   expect(monitoring.errors).toEqual([]);
