@@ -1,5 +1,5 @@
 import { type FormEvent, type ReactElement, type ReactNode, useState } from 'react';
-import { messageOf } from '../cluster/use-task.ts';
+import { messageOf } from '../cluster/api-request.ts';
 import type { Consequence } from '../model/consequences.ts';
 import { Mark } from '../shell/mark.tsx';
 

@@ -1,5 +1,5 @@
 import { type ApiObject, parseExactJson, type Stored } from '@berth/api';
-import { ApiError, openSocket } from './api-request.ts';
+import { ApiError, messageOf, openSocket } from './api-request.ts';
 import { listPages, type Selection, selectorQuery } from './object-pages.ts';
 import { type ObjectSource, type Objects, Published } from './object-source.ts';
 
@@ -131,7 +131,7 @@ export class LiveObjects<T extends Stored<ApiObject>> implements ObjectSource<T>
   #publishError(error: unknown): void {
     const { items } = this.#published.read();
     const isDenied = error instanceof ApiError && error.code < 500 && error.code !== 429;
-    const problem = error instanceof Error ? error.message : String(error);
+    const problem = messageOf(error);
     this.#published.publish({ items: isDenied ? [] : items, state: isDenied ? 'denied' : 'stale', problem });
   }
 }

@@ -1,5 +1,5 @@
 import { inTimeOrder, type LogLine, type LogSource, lineLengthMax, parseLogLine } from '../model/log-lines.ts';
-import { openSocket } from './api-request.ts';
+import { messageOf, openSocket } from './api-request.ts';
 
 /** Older lines are dropped. The existing lines that are loaded first are shared among the replicas. */
 const linesMax = 10_000;
@@ -134,6 +134,6 @@ async function readLog(source: LogSource): Promise<readonly BlobPart[]> {
     const log = await response.blob();
     return log.size < downloadBytesMax ? [log] : [log, '\nThe log is cut here. Use `berth logs` to read all of it.\n'];
   } catch (error) {
-    return [`The log cannot be read: ${error instanceof Error ? error.message : String(error)}\n`];
+    return [`The log cannot be read: ${messageOf(error)}\n`];
   }
 }

@@ -1,4 +1,5 @@
 import type { ApiObject, Stored } from '@berth/api';
+import { messageOf } from './api-request.ts';
 import { listPages, type Selection } from './object-pages.ts';
 import { type ObjectSource, type Objects, Published } from './object-source.ts';
 
@@ -44,7 +45,7 @@ export class PastObjects<T extends Stored<ApiObject>> implements ObjectSource<T>
       this.#published.publish({ items, state: 'current' });
     } catch (error) {
       if (pending.signal.aborted) return;
-      const problem = error instanceof Error ? error.message : String(error);
+      const problem = messageOf(error);
       this.#published.publish({ items: [], state: 'denied', problem });
     }
   }

@@ -1,7 +1,7 @@
 import { parseExactJson, type Table } from '@berth/api';
 import { useEffect, useState } from 'react';
 import { type Column, type Row, rowKey } from '../model/resource-table.ts';
-import { ApiError, apiResponse, bodyOf } from './api-request.ts';
+import { ApiError, apiResponse, bodyOf, messageOf } from './api-request.ts';
 import { paused } from './live-objects.ts';
 import { type Selection, selectorQuery } from './object-pages.ts';
 import type { Objects } from './object-source.ts';
@@ -161,7 +161,7 @@ class TableFollower {
     const code = error instanceof ApiError ? error.code : 503;
     const isDenied = code < 500 && code !== 429;
     if (isDenied) this.#rows = new Map();
-    const problem = error instanceof Error ? error.message : String(error);
+    const problem = messageOf(error);
     this.#show(code === 404 ? { state: 'current' } : { state: isDenied ? 'denied' : 'stale', problem });
   }
 }

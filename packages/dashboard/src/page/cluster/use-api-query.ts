@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'react';
-import { ApiError, apiRequest } from './api-request.ts';
+import { ApiError, apiRequest, messageOf } from './api-request.ts';
 
 export interface QueryResult<T> {
   /** The last response, which is kept during a refresh. */
@@ -35,7 +35,7 @@ export function useApiQuery<T>(path: string | undefined, { everyMs, of }: QueryO
         setAnswer({ path, value, problem: undefined });
       } catch (error) {
         if (signal.aborted) return;
-        const problem = error instanceof Error ? error.message : String(error);
+        const problem = messageOf(error);
         const isForbidden = error instanceof ApiError && error.code === 403;
         setAnswer((before) => ({ path, value: before.path === path ? before.value : undefined, problem, isForbidden }));
       }

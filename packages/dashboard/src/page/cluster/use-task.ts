@@ -1,13 +1,10 @@
 import { useEffect, useRef, useState } from 'react';
+import { messageOf } from './api-request.ts';
 
 export type TaskState<T> =
   | { readonly kind: 'running' }
   | { readonly kind: 'done'; readonly value: T }
   | { readonly kind: 'failed'; readonly message: string };
-
-export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
-}
 
 /** Rejects when the signal is aborted. */
 export function pause(durationMs: number, signal?: AbortSignal): Promise<void> {

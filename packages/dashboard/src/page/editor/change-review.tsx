@@ -110,7 +110,7 @@ function Change({
   );
 }
 
-/** Without the fields that the server invents anew in each dry run. */
+/** Without the fields that the server generates again in each dry run. */
 function written(object: object | undefined): object | undefined {
   const { metadata, status: _status, ...rest } = fieldsOf(object);
   return object && { ...rest, metadata: { ...fieldsOf(metadata), uid: undefined, creationTimestamp: undefined } };

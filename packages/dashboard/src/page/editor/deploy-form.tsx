@@ -1,8 +1,8 @@
 import { decodeYamlText } from '@berth/api';
 import type { SingleFile } from '@berth/compose';
 import { type ChangeEvent, type ReactElement, useCallback, useEffect, useMemo, useRef, useState } from 'react';
+import { messageOf } from '../cluster/api-request.ts';
 import type { ApiSchemas } from '../cluster/api-schemas.ts';
-import { messageOf } from '../cluster/use-task.ts';
 import { useViewing } from '../cluster/viewing.ts';
 import { draftAt, keepDraft } from './drafts.ts';
 import { checkManifests, isComposeFile, readManifests } from './manifest-check.ts';

@@ -1,7 +1,7 @@
 import { nameSuggestion } from '@berth/api';
 import { type Manifest, parseManifests } from '@berth/client';
+import { messageOf } from '../cluster/api-request.ts';
 import type { ApiSchemas } from '../cluster/api-schemas.ts';
-import { messageOf } from '../cluster/use-task.ts';
 import { type ApiKind, findKind } from '../model/api-kind.ts';
 import { fieldsOf } from '../model/object-yaml.ts';
 import { fieldProblem, problemOf, type TextProblem } from '../model/text-problem.ts';

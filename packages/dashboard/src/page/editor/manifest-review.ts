@@ -8,8 +8,9 @@ import {
   type ResourceInfo,
   targetOf,
 } from '@berth/client';
+import { messageOf } from '../cluster/api-request.ts';
 import { jsonClient } from '../cluster/json-client.ts';
-import { messageOf, pause } from '../cluster/use-task.ts';
+import { pause } from '../cluster/use-task.ts';
 import { fieldProblem, rejectionProblems, type TextProblem } from '../model/text-problem.ts';
 import { isDefinedIn, readManifests } from './manifest-check.ts';
 import {

@@ -1,7 +1,8 @@
 import { counted } from '@berth/scenario';
 import { type ReactElement, useEffect, useState } from 'react';
+import { messageOf } from '../cluster/api-request.ts';
 import { refreshApiKinds } from '../cluster/discovery.ts';
-import { messageOf, useTask } from '../cluster/use-task.ts';
+import { useTask } from '../cluster/use-task.ts';
 import { type ApiKind, findKind, objectRoute } from '../model/api-kind.ts';
 import type { MergeChoices } from '../model/concurrent-merge.ts';
 import type { TextProblem } from '../model/text-problem.ts';

@@ -25,8 +25,9 @@ import {
   type StackPlan,
   writeStack,
 } from '@berth/compose';
+import { messageOf } from '../cluster/api-request.ts';
 import { jsonClient } from '../cluster/json-client.ts';
-import { messageOf, pause } from '../cluster/use-task.ts';
+import { pause } from '../cluster/use-task.ts';
 import { problemOf, type TextProblem } from '../model/text-problem.ts';
 import type { AppliedStep, ObjectChange, Review } from './review.ts';
 

@@ -1,7 +1,8 @@
 import { counted } from '@berth/scenario';
 import { type ReactElement, type ReactNode, useEffect, useLayoutEffect, useMemo, useRef, useState } from 'react';
+import { messageOf } from '../cluster/api-request.ts';
 import { ApiSchemas } from '../cluster/api-schemas.ts';
-import { messageOf, pause, useTask } from '../cluster/use-task.ts';
+import { pause, useTask } from '../cluster/use-task.ts';
 import type { ApiKind } from '../model/api-kind.ts';
 import { cursorPlace } from '../model/cursor-place.ts';
 import { movedProblems, type TextProblem } from '../model/text-problem.ts';

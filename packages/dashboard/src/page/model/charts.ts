@@ -93,7 +93,7 @@ export function usageCharts({ series }: UsageHistoryResponse): readonly Chart[] 
   });
 }
 
-/** More lines cannot be told apart. The busiest routes come first. */
+/** More lines cannot be distinguished. The busiest routes come first. */
 export const routeLinesMax = 5;
 
 const routeLayout: readonly (readonly [title: string, unit: Unit, column: TrafficColumn])[] = [

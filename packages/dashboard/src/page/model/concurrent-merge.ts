@@ -1,6 +1,6 @@
 import { deepEqual } from '@berth/api';
 
-/** A field that the user and somebody else changed to different values. An undefined value was removed. */
+/** A field that the user and another client changed to different values. An undefined value was removed. */
 export interface MergeConflict {
   /** It includes the other value, so that a choice lapses when that value changes again. */
   readonly id: string;

@@ -1,5 +1,6 @@
 import { parseLabelQuery } from '@berth/api';
 import { type ReactElement, useDeferredValue, useMemo, useState } from 'react';
+import { messageOf } from '../cluster/api-request.ts';
 import { useResourceTable } from '../cluster/resource-table.ts';
 import { useSettled } from '../cluster/use-settled.ts';
 import { useViewing } from '../cluster/viewing.ts';
@@ -121,6 +122,6 @@ function problemOf(selector: string): string | undefined {
     parseLabelQuery(selector);
     return undefined;
   } catch (error) {
-    return error instanceof Error ? error.message : String(error);
+    return messageOf(error);
   }
 }

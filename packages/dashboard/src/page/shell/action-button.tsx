@@ -1,4 +1,5 @@
 import { type ReactElement, type ReactNode, useState } from 'react';
+import { messageOf } from '../cluster/api-request.ts';
 import { useViewing } from '../cluster/viewing.ts';
 
 interface ActionButtonProps {
@@ -20,7 +21,7 @@ export function ActionButton({ act, children, question }: ActionButtonProps): Re
     try {
       await act();
     } catch (error) {
-      setErrorText(error instanceof Error ? error.message : String(error));
+      setErrorText(messageOf(error));
     }
     setState('idle');
   };

@@ -1,5 +1,5 @@
 import { type ReactElement, Suspense, useCallback, useEffect, useMemo, useState } from 'react';
-import { onSessionExpired } from '../cluster/api-request.ts';
+import { messageOf, onSessionExpired } from '../cluster/api-request.ts';
 import { Cluster, type Moment } from '../cluster/cluster.ts';
 import { parseMoment, printMoment } from '../cluster/moment.ts';
 import { type SessionUser, signIn, signOut, takeLinkCode, whoAmI } from '../cluster/session.ts';
@@ -62,7 +62,7 @@ async function find(signal: AbortSignal, setAccess: (access: Access) => void): P
     } catch (error) {
       if (signal.aborted) return;
       if (code !== undefined) {
-        setAccess({ kind: 'signedOut', problem: error instanceof Error ? error.message : String(error) });
+        setAccess({ kind: 'signedOut', problem: messageOf(error) });
         return;
       }
       await new Promise((resolve) => setTimeout(resolve, retryMs));

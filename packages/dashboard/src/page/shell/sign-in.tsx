@@ -1,4 +1,5 @@
 import { type FormEvent, type ReactElement, useId, useState } from 'react';
+import { messageOf } from '../cluster/api-request.ts';
 import { type SessionUser, signIn } from '../cluster/session.ts';
 import { Wordmark } from './wordmark.tsx';
 
@@ -19,7 +20,7 @@ export function SignIn({ onSignIn, problem }: SignInProps): ReactElement {
     try {
       onSignIn(await signIn({ token: String(new FormData(event.currentTarget).get('token') ?? '') }));
     } catch (error) {
-      setErrorText(error instanceof Error ? error.message : String(error));
+      setErrorText(messageOf(error));
       setBusy(false);
     }
   };

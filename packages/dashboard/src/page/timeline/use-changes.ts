@@ -1,6 +1,6 @@
 import type { ChangeRecord } from '@berth/api';
 import { useCallback, useEffect, useState } from 'react';
-import { apiRequest } from '../cluster/api-request.ts';
+import { apiRequest, messageOf } from '../cluster/api-request.ts';
 import { useViewing } from '../cluster/viewing.ts';
 import type { ChangeList } from '../model/change.ts';
 
@@ -72,7 +72,7 @@ export function useChanges(by: string | undefined, objectPath?: string): Changes
               const list = await firstChanges(read, { before: String(before) });
               setKnown((last) => ({ ...last, items: [...last.items, ...list.items], before: list.before }));
             } catch (error) {
-              setProblem(error instanceof Error ? error.message : String(error));
+              setProblem(messageOf(error));
             }
           },
   };
@@ -109,7 +109,7 @@ async function follow(
       }
       setProblem(undefined);
     } catch (error) {
-      if (!signal.aborted) setProblem(error instanceof Error ? error.message : String(error));
+      if (!signal.aborted) setProblem(messageOf(error));
     }
     if (until !== undefined) return;
     await new Promise((resolve) => setTimeout(resolve, everyMs));
