@@ -5,6 +5,7 @@ import { FakeWorld } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { Server, ServerCredentials } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
+import { EngineError } from '../src/engine/engine-error.ts';
 import { FakeEngine } from '../src/engine/fake-engine.ts';
 import { ContainerProber, type ProbeReport } from '../src/probe/container-prober.ts';
 import { type CheckTarget, type HealthResult, HostHealthChecker } from '../src/probe/health-check.ts';
@@ -62,6 +63,19 @@ test.each(['readinessProbe', 'livenessProbe'])(
     expect(prober.timings.map(({ tookMs }) => tookMs)).toEqual([0, 0, 0, 0, 300]);
   },
 );
+
+test.each([
+  { code: 'unreachable', expected: [] },
+  { code: 'conflict', expected: [{ unhealthy: 'Container web failed liveness probe, will be restarted' }] },
+] as const)('a liveness command is a failure only if the engine responds: $code', async ({ code, expected }) => {
+  const { world, reports, checks, set } = proberOf({ livenessProbe: { ...any, periodSeconds: 1 } });
+  const engine = new FakeEngine({ world });
+  engine.failNext('exec', new EngineError(code, 'the command was not run'));
+  set(new HostHealthChecker(engine, world).check({ exec: { command: ['true'] } }, target, second));
+  await world.advance(5 * second);
+  expect(reports).toEqual(expected);
+  expect(checks).toHaveLength(code === 'unreachable' ? 6 : 3);
+});
 
 test('a probe waits for its initial delay, then runs every period', async () => {
   const { world, checks, prober } = proberOf({ readinessProbe: { ...any, initialDelaySeconds: 5, periodSeconds: 3 } });

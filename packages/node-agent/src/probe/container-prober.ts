@@ -102,6 +102,10 @@ export class ContainerProber implements Disposable {
     const { checker, target } = this.#options;
     const verdict = await checker.check(probe.probe, target, probe.timeoutMs);
     if (this.#closed) return;
+    if (!verdict.ok && verdict.isInconclusive) {
+      this.#schedule(probe, probe.periodMs);
+      return;
+    }
     this.#options.onOutcome(probe.kind, verdict.ok, (clock.monotonicMs() - beganMs) / 1000);
     if (verdict.ok && probe.kind === this.#timed) {
       this.#timings.push({ startedMs: beganMs, tookMs: clock.monotonicMs() - beganMs });

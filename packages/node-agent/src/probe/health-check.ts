@@ -1,7 +1,7 @@
 import { type LifecycleHandler, type Pod, type ProbeHandler, secondsToMs } from '@berth/api';
 import type { World } from '@berth/world';
 import type { Engine } from '../engine/engine.ts';
-import { messageOf } from '../engine/engine-error.ts';
+import { isUnreachable, messageOf } from '../engine/engine-error.ts';
 import { checkGrpc } from './grpc-check.ts';
 import { checkHttp } from './http-check.ts';
 import { portNumber } from './probe-settings.ts';
@@ -12,8 +12,14 @@ const outputBytesMax = 10 * 1024;
 
 export type HealthResult =
   | { readonly ok: true }
-  /** `responded` means that the request itself succeeded, but the response indicates failure. */
-  | { readonly ok: false; readonly message: string; readonly responded?: true };
+  | {
+      readonly ok: false;
+      readonly message: string;
+      /** The request itself succeeded, but the response indicates failure. */
+      readonly responded?: true;
+      /** The engine did not respond, so the result says nothing about the container. */
+      readonly isInconclusive?: true;
+    };
 
 /** The target of a probe or hook. */
 export interface CheckTarget {
@@ -42,7 +48,7 @@ export class HostHealthChecker implements HealthChecker {
     try {
       return await this.#run(handler, target, timeoutMs);
     } catch (error) {
-      return { ok: false, message: messageOf(error) };
+      return { ok: false, message: messageOf(error), ...(isUnreachable(error) && { isInconclusive: true }) };
     }
   }
 
