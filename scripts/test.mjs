@@ -1,6 +1,8 @@
 // npm test: sets the machine up, then checks types, style and dead code, and runs all unit, integration and system tests.
 // Arguments go to vitest: `npm test -- --project integration packages/store`.
-import { availableParallelism } from 'node:os';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { availableParallelism, tmpdir } from 'node:os';
+import { join, relative } from 'node:path';
 import { runChecks, toolEnvironment } from './checks.mjs';
 import { ensureDocker, ensurePackages, ensureTools, runHere } from './setup.mjs';
 import { fail } from './terminal.mjs';
@@ -15,29 +17,48 @@ function runTests(args, env = {}) {
   return runHere('vitest', ['run', ...args], { env: { ...toolEnvironment, ...env } });
 }
 
+/** The names of the failed tests in a JSON report of Vitest. A file that failed outside its tests is named alone. */
+function failuresIn(report) {
+  const files = JSON.parse(readFileSync(report, 'utf8')).testResults.filter(({ status }) => status === 'failed');
+  return files.flatMap(({ assertionResults, message, name }) => {
+    const file = relative(process.cwd(), name);
+    const failed = assertionResults.filter(({ status }) => status === 'failed');
+    const line = (what, reason = '') => `FAILED ${what}: ${reason.split('\n')[0].slice(0, 200)}\n`;
+    if (failed.length === 0) return [line(file, message)];
+    return failed.map(({ failureMessages, fullName }) => line(`${file} > ${fullName}`, failureMessages[0]));
+  });
+}
+
+/** Runs one group of tests. Groups share a terminal, so their reports may not redraw it. */
+async function runGroup(name, args, env = {}) {
+  const directory = mkdtempSync(join(tmpdir(), 'berth-test-report-'));
+  const report = join(directory, 'report.json');
+  try {
+    const reporters = ['--reporter=default', '--reporter=json', `--outputFile.json=${report}`];
+    const code = await runTests([...args, ...reporters], { CI: 'true', ...env });
+    return { name, code, failures: existsSync(report) ? failuresIn(report) : [] };
+  } finally {
+    rmSync(directory, { recursive: true, force: true });
+  }
+}
+
 /**
  * Runs the unit and browser tests first, on all cores. System tests run one after the other and mostly wait, so the integration
  * tests run beside them, on half of the cores.
  */
 async function runAll() {
   await runChecks();
-  const unit = await runTests(['--project', 'unit'], { CI: 'true' });
-  const browser = await runTests([browserTests], { CI: 'true' });
-  const workers = String(Math.ceil(availableParallelism() / 2));
-  // Two reports on one terminal: neither may redraw it.
-  const plain = { CI: 'true' };
-  const [integration, system] = await Promise.all([
-    runTests(['--project', 'integration', '--exclude', `${engineTests}**`, '--exclude', `${browserTests}**`], {
-      ...plain,
-      VITEST_MAX_WORKERS: workers,
-    }),
-    runTests([engineTests, 'test/system/', '.system.ts'], plain),
+  const unit = await runGroup('unit', ['--project', 'unit']);
+  const browser = await runGroup('browser', [browserTests]);
+  const others = ['--project', 'integration', '--exclude', `${engineTests}**`, '--exclude', `${browserTests}**`];
+  const concurrent = await Promise.all([
+    runGroup('integration', others, { VITEST_MAX_WORKERS: String(Math.ceil(availableParallelism() / 2)) }),
+    runGroup('engine and system', [engineTests, 'test/system/', '.system.ts']),
   ]);
-  const outcome = (code) => (code === 0 ? 'passed' : 'FAILED');
-  process.stdout.write(
-    `\nunit tests ${outcome(unit)}; browser tests ${outcome(browser)}; integration tests ${outcome(integration)}; engine and system tests ${outcome(system)}\n`,
-  );
-  return unit || browser || integration || system;
+  const groups = [unit, browser, ...concurrent];
+  const outcomes = groups.map(({ name, code }) => `${name} tests ${code === 0 ? 'passed' : 'FAILED'}`);
+  process.stdout.write(`\n${groups.flatMap(({ failures }) => failures).join('')}${outcomes.join('; ')}\n`);
+  return groups.find(({ code }) => code !== 0)?.code ?? 0;
 }
 
 try {
