@@ -5,7 +5,14 @@ export * as sectionV1 from './generated/berth/agent/v1/section.ts';
 export * as consensusV1 from './generated/berth/consensus/v1/consensus.ts';
 export * as serverV1 from './generated/berth/server/v1/server.ts';
 export * as registrationV1 from './generated/kubelet/pluginregistration/v1/registration.ts';
-export { grpcNetwork, type RpcClientClass, type RpcNetwork, type RpcServer } from './rpc-network.ts';
+export {
+  grpcNetwork,
+  type RpcClientClass,
+  type RpcNetwork,
+  type RpcServer,
+  tcpKeepAliveMs,
+  withTcpKeepAlive,
+} from './rpc-network.ts';
 export { type ChannelEnd, type ChannelMessage, ChannelSocket, channel, drained } from './streams/channel-socket.ts';
 export { ChannelWebSocket } from './streams/channel-web-socket.ts';
 export { SpdyConnection } from './streams/spdy-connection.ts';

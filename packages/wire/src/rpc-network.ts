@@ -1,4 +1,10 @@
-import { type ChannelCredentials, type ChannelOptions, Server, type ServiceDefinition } from '@grpc/grpc-js';
+import {
+  ChannelCredentials,
+  type ChannelOptions,
+  type experimental,
+  Server,
+  type ServiceDefinition,
+} from '@grpc/grpc-js';
 
 /** A generated gRPC client class. */
 export interface RpcClientClass<Client> {
@@ -19,7 +25,48 @@ export interface RpcNetwork {
   createServer(options: ChannelOptions): RpcServer;
 }
 
+/** How long a client's connection is idle before TCP checks that the peer still knows it. */
+export const tcpKeepAliveMs = 5_000;
+
+/**
+ * gRPC has no timeout for the TLS and HTTP/2 handshakes, and starts its own keepalive only after them. Without TCP
+ * keepalive, a client whose server loses power during a handshake would wait forever, and never connect again.
+ */
+export function withTcpKeepAlive(credentials: ChannelCredentials): ChannelCredentials {
+  return new KeepAliveCredentials(credentials);
+}
+
+/** Credentials are the only place where grpc-js exposes the socket. */
+class KeepAliveCredentials extends ChannelCredentials {
+  readonly #inner: ChannelCredentials;
+
+  constructor(inner: ChannelCredentials) {
+    super();
+    this.#inner = inner;
+  }
+
+  _isSecure(): boolean {
+    return this.#inner._isSecure();
+  }
+
+  _equals(other: ChannelCredentials): boolean {
+    return other instanceof KeepAliveCredentials && this.#inner._equals(other.#inner);
+  }
+
+  _createSecureConnector(
+    ...args: Parameters<ChannelCredentials['_createSecureConnector']>
+  ): experimental.SecureConnector {
+    const connector = this.#inner._createSecureConnector(...args);
+    return {
+      connect: (socket) => connector.connect(socket.setKeepAlive(true, tcpKeepAliveMs)),
+      waitForReady: () => connector.waitForReady(),
+      getCallCredentials: () => connector.getCallCredentials(),
+      destroy: () => connector.destroy(),
+    };
+  }
+}
+
 export const grpcNetwork: RpcNetwork = {
-  connect: (Client, address, credentials, options) => new Client(address, credentials(), options),
+  connect: (Client, address, credentials, options) => new Client(address, withTcpKeepAlive(credentials()), options),
   createServer: (options) => new Server(options),
 };

@@ -1,4 +1,4 @@
-import { channelOptions } from '@berth/wire';
+import { channelOptions, withTcpKeepAlive } from '@berth/wire';
 import { CertificateTrust } from '@berth/world';
 import type { CallOptions, ServiceError } from '@grpc/grpc-js';
 import { type ChannelCredentials, type ClientUnaryCall, credentials, type Metadata } from '@grpc/grpc-js';
@@ -24,8 +24,8 @@ export const etcdChannelOptions: ReturnType<typeof channelOptions> = channelOpti
 });
 
 export function etcdCredentials(tls: EtcdEndpoints['tls']): ChannelCredentials {
-  if (tls === undefined) return credentials.createInsecure();
-  return credentials.createFromSecureContext(new CertificateTrust(tls).secureContext);
+  if (tls === undefined) return withTcpKeepAlive(credentials.createInsecure());
+  return withTcpKeepAlive(credentials.createFromSecureContext(new CertificateTrust(tls).secureContext));
 }
 
 /** A generated unary gRPC method. */
