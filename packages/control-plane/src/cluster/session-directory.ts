@@ -27,13 +27,16 @@ const absencesMax = 32;
  */
 export class SessionDirectory {
   readonly #clock: Clock;
+  readonly #onIsolated: () => void;
   readonly #nodes = new Map<string, KnownNode>();
   readonly #listeners = new Set<(nodeName: string) => void>();
   #connected = 0;
   #connectedSinceMs: number | undefined;
 
-  constructor(clock: Clock) {
+  /** `onIsolated` is called when agents are connected, but no server succeeds in reporting them. */
+  constructor(clock: Clock, onIsolated: () => void = () => undefined) {
     this.#clock = clock;
+    this.#onIsolated = onIsolated;
   }
 
   /** Returns undefined if the node has not been reported in this leadership term. */
@@ -59,7 +62,10 @@ export class SessionDirectory {
     if (known !== undefined) this.#endAbsence(known, known.processId);
     const node = known ?? this.#add(nodeName);
     node.sinceMonotonicMs = this.#clock.monotonicMs();
+    // The first time, the report may only be late.
+    const isIsolated = node.isUnreported && this.#connected === 0;
     node.isUnreported = true;
+    if (isIsolated) this.#onIsolated();
   }
 
   /** The monotonic time since which at least one agent has always been connected, or undefined if none is. */

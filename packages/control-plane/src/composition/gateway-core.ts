@@ -1,5 +1,5 @@
 import type { ObjectCache, Registry } from '@berth/registry';
-import type { MemberAddress, Store } from '@berth/store';
+import type { MemberAddress, Members, Store } from '@berth/store';
 import type { World } from '@berth/world';
 import type { Logger } from 'pino';
 import type { Registry as MetricsRegistry } from 'prom-client';
@@ -23,6 +23,8 @@ import { sectionProviders } from './node-sections.ts';
 
 export interface GatewayCoreOptions {
   readonly store: Store;
+  /** Undefined with etcd. */
+  readonly members: Pick<Members, 'list' | 'transfer'> | undefined;
   readonly cache: ObjectCache;
   readonly registry: Registry;
   readonly recordEvent: RecordEvent;
@@ -49,6 +51,20 @@ export interface GatewayCore {
   readonly clocks: ServerClocks;
   /** `host:port` of the other servers' gateways. */
   otherGateways(): readonly string[];
+}
+
+/** A leader that receives no session reports would take every failure of a node for an outage of all nodes. */
+function transferLeadership({ log, members, self, world }: GatewayCoreOptions): void {
+  const all = members?.list() ?? [];
+  const others = all.filter(
+    ({ name, role, unreachable }) => name !== self.name && role === 'voter' && unreachable === undefined,
+  );
+  const next = others[world.random.integer(Math.max(1, others.length))];
+  if (next === undefined) return;
+  log.warn({ to: next.name }, 'no session reports reach this server: transferring the leadership');
+  members
+    ?.transfer(next.memberId)
+    .catch((error: unknown) => log.warn({ err: error }, 'failed to transfer the leadership'));
 }
 
 /**
@@ -93,7 +109,7 @@ export async function openGatewayCore(
   });
   const hasSession = (nodeName: string) => gateway.hasSession(nodeName);
   starting.use(startProxyStatusWriter({ cache, registry, reports: gateway.feeds.reports, hasSession, world, log }));
-  const directory = new SessionDirectory(world.clock);
+  const directory = new SessionDirectory(world.clock, () => transferLeadership(options));
   const servers = starting.use(new ServerService({ store, gateway, directory, usage, world }));
   starting.use(await openRpcListener({ ...options.listener, gateway, servers, world }));
   starting.use(

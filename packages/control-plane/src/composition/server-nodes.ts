@@ -63,6 +63,7 @@ export async function openNodes(
   const { gateway, directory, usage, clocks, otherGateways } = await openGatewayCore(
     {
       store,
+      members: state.group?.members,
       cache,
       registry,
       self,

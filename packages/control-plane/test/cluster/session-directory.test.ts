@@ -72,3 +72,16 @@ test('losing a server disconnects its agents, except those that have moved', () 
   expect(directory.get('n1')?.connected).toBe(true);
   expect(directory.get('n2')?.connected).toBe(false);
 });
+
+test('a leader is isolated when a node returns twice without a report, and no other session is reported', () => {
+  let isolations = 0;
+  const directory = new SessionDirectory({ monotonicMs: () => 0, wallMs: () => 0 }, () => isolations++);
+  directory.noteReady('n2');
+  directory.update('s1', [n1]);
+  directory.noteReady('n2');
+  directory.lose('s1');
+  directory.noteReady('n1');
+  expect(isolations).toBe(0);
+  directory.noteReady('n1');
+  expect(isolations).toBe(1);
+});
