@@ -12,7 +12,7 @@ import { settledProblems } from './invariants/settled-state.ts';
 import { appOf, isActive } from './invariants/stored-state.ts';
 import type { Problem, Violation } from './invariants/violation.ts';
 import { Network } from './machine/network.ts';
-import { namespaces, plainSettings, type Scenario } from './scenario/scenario.ts';
+import { type Fault, namespaces, plainSettings, type Scenario } from './scenario/scenario.ts';
 import { User } from './user.ts';
 
 export interface ClusterResult {
@@ -29,6 +29,8 @@ export interface ClusterResult {
 /** The time that the cluster has to reach its goal. It covers the back-off of crashed containers and failed Jobs. */
 const convergenceMs = 120_000;
 const pollMs = 250;
+/** The time after which a client's write has been proposed. */
+const writeStartMs = 3;
 /** The cluster is at rest once it has been at its goal without a write for this long. */
 const quietMs = 2_000;
 /** Longer than the grace period of a new leader. */
@@ -166,9 +168,18 @@ class ClusterRun {
       await this.#runFor(Math.max(0, observer.startMs + step.atMs - virtual.nowMs));
       if (observer.violation !== undefined) return;
       if ('change' in step) this.#user.make(step.change);
-      else this.#faults.inject(step.fault, step.forMs);
+      else await this.#injectDuringWrites(step.fault, step.forMs);
     }
     while (this.#faults.temporary > 0 && observer.violation === undefined) await this.#runFor(pollMs);
+  }
+
+  /** A fault of a server begins while every server has a write in progress. */
+  async #injectDuringWrites(fault: Fault, forMs: number | undefined): Promise<void> {
+    if ('hosts' in fault && fault.hosts.some((name) => !name.startsWith('node-'))) {
+      createConcurrently(this.#cluster, this.observer, 'open');
+      await this.#runFor(writeStartMs);
+    }
+    this.#faults.inject(fault, forMs);
   }
 
   /** The cluster must reach its goal and stay there. */

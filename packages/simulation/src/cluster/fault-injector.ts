@@ -1,4 +1,5 @@
 import { unreachable } from '@berth/api';
+import { agentParts } from '@berth/node-agent';
 import type { Cluster } from './hosts/cluster.ts';
 import type { ClusterHost } from './hosts/environment.ts';
 import type { Observer } from './invariants/observer.ts';
@@ -85,13 +86,19 @@ export class FaultInjector {
         add(servers, fault.delayMs, ({ disk }, by) => Object.assign(disk, { extraSyncMs: disk.extraSyncMs + by }));
         return;
       case 'lagging-cache':
-        add(servers, fault.delayMs, (server, by) => Object.assign(server, { watchDelayMs: server.watchDelayMs + by }));
+      case 'stalling-cache': {
+        const field = fault.kind === 'lagging-cache' ? 'watchDelayMs' : 'watchStallMs';
+        add(servers, fault.delayMs, ({ storeFaults: all }, by) => Object.assign(all, { [field]: all[field] + by }));
         return;
+      }
       case 'full-disk':
         hold(servers, ({ disk }, isFull) => Object.assign(disk, { isFull }));
         return;
       case 'lost-answers':
-        hold(servers, (server, losesAnswers) => Object.assign(server, { losesAnswers }));
+        hold(servers, ({ storeFaults }, losesAnswers) => Object.assign(storeFaults, { losesAnswers }));
+        return;
+      case 'rejected-writes':
+        hold(servers, ({ storeFaults }, rejectsWrites) => Object.assign(storeFaults, { rejectsWrites }));
         return;
       case 'engine-down':
         hold(nodes, ({ engine }, isDown) => engine.setResponding(!isDown));
@@ -100,6 +107,7 @@ export class FaultInjector {
         this.#killAfterWrites(fault.writes, undo);
         return;
       case 'kill-container':
+      case 'crash-loop':
       case 'fail-probe':
         this.#breakContainer(fault, undo);
         return;
@@ -161,15 +169,19 @@ export class FaultInjector {
 
   #breakContainer({ kind, pick }: Extract<Fault, { pick: number }>, undo: DisposableStack): void {
     const running = this.#cluster.nodes.flatMap(({ engine }) =>
-      engine.containers.flatMap(({ id, name, state }) =>
-        state.kind === 'running' && name.startsWith('berth_main_') ? [{ engine, id }] : [],
+      engine.containers.flatMap(({ id, labels, name, state }) =>
+        state.kind === 'running' && name.startsWith('berth_main_') ? [{ engine, id, labels }] : [],
       ),
     );
     const target = running[pick % running.length];
     if (target === undefined) return;
-    const { engine, id } = target;
-    if (kind === 'kill-container') engine.killContainer(id);
-    else engine.failingProbes.add(id);
-    undo.defer(() => void engine.failingProbes.delete(id));
+    const { engine, id, labels } = target;
+    const mark = (set: Set<string>, item: string): void => {
+      set.add(item);
+      undo.defer(() => void set.delete(item));
+    };
+    if (kind === 'crash-loop') mark(engine.crashingPods, agentParts.parseIdentity(labels)?.uid ?? '');
+    if (kind === 'fail-probe') mark(engine.failingProbes, id);
+    else engine.killContainer(id);
   }
 }

@@ -4,13 +4,16 @@ import type { Registry, WriteContext } from '@berth/registry';
 import { SeededRandom } from '@berth/world';
 import type { Cluster } from './hosts/cluster.ts';
 import type { Observer } from './invariants/observer.ts';
-import { appOf, isActive } from './invariants/stored-state.ts';
-import { type Manifest, manifest, manifestsOf, userFinalizer } from './scenario/manifests.ts';
+import { claimKeyOf } from './invariants/placement.ts';
+import { appOf, isActive, isDeleting } from './invariants/stored-state.ts';
+import { type Manifest, manifest, manifestsOf, trafficLabel, userFinalizer } from './scenario/manifests.ts';
 import { type Change, namespaces, templateQuota, type Workload } from './scenario/scenario.ts';
 
 const context: WriteContext = { requester: { user: 'admin', groups: ['system:masters'] }, cause: 'user:admin' };
 const timeoutMs = 3_000;
 const retryMs = 200;
+/** The time that the owner of a finalizer takes for its work. */
+const finalizationMs = 1_000;
 
 /** Makes changes through any server that acknowledges them. Changes of different workloads are concurrent. */
 export class User {
@@ -51,9 +54,15 @@ export class User {
       for (const name of namespaces)
         await this.#request((registry) => registry.delete(resources.namespaces, { name }, {}, context), 404);
       const patch = { type: 'merge', value: { metadata: { finalizers: null } } } as const;
-      for (const { metadata } of this.#observer.state.of(resources.secrets).list())
-        if (metadata.finalizers?.includes(userFinalizer))
-          await this.#request((registry) => registry.patch(resources.secrets, metadata, 'object', patch, context), 404);
+      const held = () =>
+        this.#observer.state
+          .of(resources.secrets)
+          .list()
+          .filter(({ metadata }) => metadata.finalizers?.includes(userFinalizer));
+      await this.#until(() => held().every(isDeleting));
+      await this.#cluster.environment.virtual.timers.sleep(finalizationMs);
+      for (const { metadata } of held())
+        await this.#request((registry) => registry.patch(resources.secrets, metadata, 'object', patch, context), 404);
     });
   }
 
@@ -63,6 +72,7 @@ export class User {
       if (change.kind === 'apply') await this.#applyWorkload(change.workload);
       else if (change.kind === 'delete')
         await this.#deleteWorkload(change.workload, change.foreground ? 'Foreground' : 'Background');
+      else if (change.kind === 'orphan') await this.#orphan(change.workload);
       else if ('node' in change) await this.#cordon(change.node, { isCordoned: change.kind === 'cordon' });
       else await this.#disrupt(change);
     }, subjectOf(change));
@@ -98,16 +108,39 @@ export class User {
     this.#workloads.delete(workload.name);
   }
 
+  async #orphan(workload: Workload): Promise<void> {
+    const [own] = manifestsOf(workload);
+    if (own === undefined) return;
+    const { kind, name } = own;
+    const { namespace } = workload;
+    await this.#request(
+      (registry) => registry.delete(kind, { namespace, name }, { propagation: 'Orphan' }, context),
+      404,
+    );
+    await this.#until(() => this.#observer.state.of(kind).get(`${namespace}/${name}`) === undefined);
+    await this.#applyWorkload(workload);
+  }
+
+  async #until(holds: () => boolean): Promise<void> {
+    while (!holds()) await this.#cluster.environment.virtual.timers.sleep(retryMs);
+  }
+
   async #disrupt({ app, kind, pick }: Extract<Change, { pick: number }>): Promise<void> {
     const pods = this.#observer.state.pods.filter((pod) => (app === undefined ? isActive(pod) : appOf(pod) === app));
-    const metadata = pods[pick % pods.length]?.metadata;
-    if (metadata === undefined) return;
-    const options = { preconditions: { uid: metadata.uid } };
-    if (kind === 'delete-pod') this.#observer.objects.deletedByUser.add(metadata.uid);
-    const send = (registry: Registry): Promise<unknown> =>
-      kind === 'delete-pod'
-        ? registry.delete(resources.pods, metadata, options, context)
-        : registry.evict(metadata, { deleteOptions: options }, context);
+    const pod = pods[pick % pods.length];
+    if (pod === undefined) return;
+    const { metadata } = pod;
+    const { abandoned, deletedByUser } = this.#observer.objects;
+    const isForced = kind === 'force-delete-pod' && claimKeyOf(pod) === undefined;
+    const options = { preconditions: { uid: metadata.uid }, ...(isForced && { gracePeriodSeconds: 0 }) };
+    const unlabel = { type: 'merge', value: { metadata: { labels: { [trafficLabel]: null } } } } as const;
+    const send = (registry: Registry): Promise<unknown> => {
+      if (kind === 'unlabel-pod') return registry.patch(resources.pods, metadata, 'object', unlabel, context);
+      if (kind === 'evict-pod') return registry.evict(metadata, { deleteOptions: options }, context);
+      deletedByUser.add(metadata.uid);
+      if (isForced) abandoned.add(metadata.uid);
+      return registry.delete(resources.pods, metadata, options, context);
+    };
     await this.#request(send, 404, 409, 429);
   }
 

@@ -15,7 +15,10 @@ export const clusterSettings = {
 /** What the hosts report to the invariants. */
 export interface HostObserver {
   storeOpened(server: string, store: Store): void;
+  proposed(request: TxnRequest): void;
   acknowledged(request: TxnRequest, response: TxnResponse): void;
+  /** The store has reported that the transaction was certainly not applied. */
+  rejected(request: TxnRequest): void;
   containerStarted(node: string, container: agentParts.ContainerRecord): void;
   /** The agent signals or removes a running container. */
   containerStopping(node: string, container: agentParts.ContainerRecord, how: { readonly isKilled: boolean }): void;

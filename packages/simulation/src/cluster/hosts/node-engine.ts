@@ -17,6 +17,9 @@ const registry = Object.fromEntries(
 );
 /** The time after its start at which a program passes its probe. */
 export const warmUpMs = 500;
+const crashAfterMs = 1_000;
+/** One in so many runs of a flaky probe fails. */
+const flakyEvery = 4;
 
 /** The container engine of a node. It outlives the agent, and its containers outlive both. */
 export class NodeEngine {
@@ -29,6 +32,10 @@ export class NodeEngine {
   #responding = new AbortController();
   /** The IDs of the containers whose probe fails. */
   readonly failingProbes: Set<string> = new Set();
+  /** The UIDs of the pods that are in a crash loop. */
+  readonly crashingPods: Set<string> = new Set();
+  /** How often each probe of each container has run. */
+  readonly #probeRuns = new Map<string, number>();
 
   constructor(environment: Environment, host: Host) {
     const { scenario, virtual } = environment;
@@ -43,7 +50,11 @@ export class NodeEngine {
     this.#engine = new FakeEngine({ world: { clock, random, timers }, images: { sandbox: {} }, registry, latencyMs });
     const event = ({ containerId, kind }: { readonly containerId: string; readonly kind: string }): void => {
       const started = kind === 'started' ? this.#running(containerId) : undefined;
-      if (started !== undefined) environment.observer.containerStarted(host.name, started);
+      if (started === undefined) return;
+      environment.observer.containerStarted(host.name, started);
+      const identity = agentParts.parseIdentity(started.labels);
+      if (identity?.role === 'container' && this.crashingPods.has(identity.uid))
+        this.#kernel.schedule(crashAfterMs, () => this.killContainer(containerId));
     };
     void this.#engine.watch({}, { opened: () => undefined, event }, new AbortController().signal);
   }
@@ -53,7 +64,7 @@ export class NodeEngine {
   }
 
   killContainer(id: string): void {
-    this.#engine.end(id, 137);
+    if (this.#running(id) !== undefined) this.#engine.end(id, 137);
   }
 
   setResponding(isResponding: boolean): void {
@@ -97,7 +108,7 @@ export class NodeEngine {
       },
       exec: async (id, request) => {
         await engine.exec(id, request);
-        return { kind: 'exited', exitCode: this.#isServing(id) ? 0 : 1, output: '' };
+        return { kind: 'exited', exitCode: this.#passes(id, request.command) ? 0 : 1, output: '' };
       },
       watch: (labels, watcher, signal) =>
         engine.watch(
@@ -118,6 +129,13 @@ export class NodeEngine {
 
   #running(id: string): Container | undefined {
     return this.containers.find((container) => container.id === id && container.state.kind === 'running');
+  }
+
+  #passes(id: string, [probe, flaky]: readonly string[]): boolean {
+    if (probe === 'ready' && !this.#isServing(id)) return false;
+    const runs = (this.#probeRuns.get(`${id} ${probe}`) ?? 0) + 1;
+    this.#probeRuns.set(`${id} ${probe}`, runs);
+    return flaky === undefined || runs % flakyEvery !== 0;
   }
 
   #isServing(id: string): boolean {

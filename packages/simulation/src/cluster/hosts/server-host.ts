@@ -16,9 +16,6 @@ import {
   openEmbeddedStore,
   PeerCredentials,
   runCore,
-  type Store,
-  StoreError,
-  type WatchSink,
 } from '@berth/store';
 import type { RpcNetwork } from '@berth/wire';
 import { SeededRandom } from '@berth/world';
@@ -29,6 +26,7 @@ import { simulatedRpc } from '../machine/rpc-client.ts';
 import type { ServerCall } from '../machine/rpc-server.ts';
 import { gatewayPort, peerPort } from '../scenario/scenario.ts';
 import { type ClusterHost, clusterSettings, type Environment, logOf } from './environment.ts';
+import { faultyStore, type StoreFaults } from './faulty-store.ts';
 
 const dataDirectory = '/data';
 const tls = { ca: '', cert: '', key: '' };
@@ -60,10 +58,7 @@ export class ServerHost implements ClusterHost {
   running: RunningServer | undefined;
   /** How an empty disk is initialized. */
   found: NonNullable<EmbeddedStoreOptions['found']> = { kind: 'bootstrap' };
-  /** The delay of watch events, as with a remote store. */
-  watchDelayMs = 0;
-  /** Some writes that were applied are answered with a timeout. */
-  losesAnswers = false;
+  readonly storeFaults: StoreFaults = { watchDelayMs: 0, watchStallMs: 0, losesAnswers: false, rejectsWrites: false };
 
   constructor(environment: Environment, host: Host) {
     const { seed, settings } = environment.scenario;
@@ -114,13 +109,14 @@ export class ServerHost implements ClusterHost {
     const rpc = simulatedRpc(network, process);
     const embedded = await this.#openStore(process, rpc);
     observer.storeOpened(this.host.name, embedded);
-    const store = this.#withFaults(embedded, process);
+    const store = faultyStore(embedded, this.storeFaults, { ...this.#environment, process, random: this.#random });
     const self = { memberId: embedded.memberId, ...this.addresses };
     const log = logOf(self.name, observer) as unknown as GatewayCoreOptions['log'];
     const core = openCore(store, world, { self, settings: clusterSettings, signer: placeholderSigner(caBundle), log });
     const { directory, usage } = await openGatewayCore(
       {
         ...core,
+        members: embedded.members,
         recordEvent: core.events.record,
         clusterDomain: clusterSettings.clusterDomain,
         authorities: () => caBundle,
@@ -179,54 +175,6 @@ export class ServerHost implements ClusterHost {
       onFatal: fail,
       onDamage: fail,
     });
-  }
-
-  #withFaults(store: Store, process: SimProcess): Store {
-    const { observer, virtual } = this.#environment;
-    const txn: Store['txn'] = async (request) => {
-      const response = await store.txn(request);
-      observer.acknowledged(request, response);
-      if (!this.losesAnswers || this.#random.chance(0.7)) return response;
-      throw new StoreError('timeout', 'request timed out: the write may have been applied, or may still be applied');
-    };
-    const watch: Store['watch'] = (request, sink) => {
-      const send = orderedDelivery(virtual, (run) => process.deliver(run));
-      let waiting = 0;
-      let isOpen = true;
-      const pass = (run: () => boolean): boolean => {
-        if (waiting === 0 && this.watchDelayMs === 0) return run();
-        waiting++;
-        send(this.watchDelayMs, () => {
-          waiting--;
-          if (isOpen) run();
-        });
-        return true;
-      };
-      const delayed: WatchSink = {
-        events: (events, revision) => pass(() => sink.events(events, revision)),
-        bookmark: (revision) => pass(() => sink.bookmark?.(revision) ?? true),
-        end: (reason) => void pass(() => sink.end(reason) === undefined),
-      };
-      const watching = store.watch(request, delayed);
-      return {
-        [Symbol.dispose]() {
-          isOpen = false;
-          watching[Symbol.dispose]();
-        },
-      };
-    };
-    return {
-      clusterId: store.clusterId,
-      txn,
-      watch,
-      range: (request) => store.range(request),
-      compact: (revision) => store.compact(revision),
-      status: () => store.status(),
-      onLeadership: (listener) => store.onLeadership(listener),
-      revisionAt: (wallMs) => store.revisionAt(wallMs),
-      history: (request) => store.history(request),
-      [Symbol.asyncDispose]: () => store[Symbol.asyncDispose](),
-    };
   }
 }
 

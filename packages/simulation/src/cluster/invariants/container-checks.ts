@@ -20,7 +20,10 @@ type Identity = NonNullable<ReturnType<typeof agentParts.parseIdentity>>;
 /** The grace period of the simulated pods, less the rounding of stored times to whole seconds. */
 const graceMs = 1_000;
 /** The time in which a node without faults reports a failing probe or an exit. */
-const reportMs = 3_000;
+const reportMs = 4_000;
+
+/** From its second restart on, a container waits at least this long. */
+const backoffMs = 10_000;
 
 interface PodRecord {
   /** Its last stored state. */
@@ -28,6 +31,12 @@ interface PodRecord {
   deletedMs?: number;
   /** When each container was first started, by name. */
   readonly startedMs: Map<string, number>;
+  /** The IDs of all its containers that were started. */
+  readonly containerIds: Set<string>;
+  /** When each container was last started, by name. */
+  readonly restartedMs: Map<string, number>;
+  /** Whether its agent has had it, and has dropped it since. */
+  assignment?: 'held' | 'dropped';
   /** Since when it has been ready without a serving container. */
   wronglyReadyMs?: number | undefined;
 }
@@ -36,7 +45,7 @@ export interface ContainerCheckPorts {
   readonly state: StoredState;
   readonly faults: FaultHistory;
   readonly fail: Fail;
-  /** The UIDs of the pods that were deleted while their node was lost. */
+  /** The UIDs of the pods that were deleted by force, or while their node was lost. */
   readonly abandoned: ReadonlySet<string>;
   nodes(): readonly NodeHost[];
   nowMs(): number;
@@ -56,7 +65,12 @@ export class ContainerChecks {
     if (pod.spec.nodeName === undefined) return;
     const { fail, faults, nowMs } = this.#ports;
     const { name, uid } = pod.metadata;
-    const record: PodRecord = this.#pods.get(uid) ?? { pod, startedMs: new Map() };
+    const record: PodRecord = this.#pods.get(uid) ?? {
+      pod,
+      startedMs: new Map(),
+      restartedMs: new Map(),
+      containerIds: new Set(),
+    };
     const before = record.pod;
     record.pod = pod;
     this.#pods.set(uid, record);
@@ -65,10 +79,13 @@ export class ContainerChecks {
       const count = pod.status?.containerStatuses?.find((status) => status.name === container)?.restartCount ?? 0;
       if (count < restartCount) fail(12, `the restart count of pod ${name} fell from ${restartCount} to ${count}`);
     }
+    for (const { containerID, state } of pod.status?.containerStatuses ?? [])
+      if (state?.running !== undefined && !record.containerIds.has(containerID?.split('//')[1] ?? ''))
+        fail(12, `pod ${name} reports the container ${containerID}, which is not one of its own`);
     const [was, is] = [before, pod].map((each) => conditionOf(each, 'ContainersReady')?.status);
     const mayFail =
       pod.spec.restartPolicy === 'Never' ||
-      faults.hasOccurred('fail-probe', 'kill-container', 'power-loss', 'engine-down', 'skew');
+      faults.hasOccurred('fail-probe', 'kill-container', 'crash-loop', 'power-loss', 'engine-down', 'skew');
     if (was === 'True' && is !== 'True' && isActive(pod) && !mayFail)
       fail(8, `pod ${name} became unready, although neither a container nor a probe has failed`);
     if (!isReady(pod) || isReady(before)) return;
@@ -80,14 +97,15 @@ export class ContainerChecks {
   }
 
   started(node: string, container: Container): void {
-    const { fail, nodes, nowMs } = this.#ports;
+    const { fail, faults, nodes, nowMs } = this.#ports;
     const identity = agentParts.parseIdentity(container.labels);
     const record = this.#pods.get(identity?.uid ?? '');
     if (identity === undefined || record?.pod.spec.nodeName !== node) {
       fail(12, `${node} started ${container.name}, whose pod is not bound to it`);
       return;
     }
-    const { pod, startedMs } = record;
+    const { containerIds, pod, restartedMs, startedMs } = record;
+    containerIds.add(container.id);
     for (const other of nodes().flatMap(({ engine }) => engine.containers)) {
       const rival =
         other.state.kind === 'running' && other !== container ? agentParts.parseIdentity(other.labels) : undefined;
@@ -100,6 +118,10 @@ export class ContainerChecks {
       if (pod.spec.restartPolicy === 'Never' && startedMs.has(identity.container))
         fail(8, `${node} started ${container.name} again in spite of the restart policy Never`);
       if (isFinished(pod) && !isDeleting(pod)) fail(7, `${node} started ${container.name}, whose pod has finished`);
+      const sinceMs = nowMs() - (restartedMs.get(identity.container) ?? Number.NEGATIVE_INFINITY);
+      if (identity.attempt > 1 && sinceMs < backoffMs && !faults.hasOccurred('power-loss', 'skew', 'engine-down'))
+        fail(10, `${node} started ${container.name} ${Math.round(sinceMs)} ms after its last restart`);
+      restartedMs.set(identity.container, nowMs());
     }
     if (!startedMs.has(identity.container)) startedMs.set(identity.container, nowMs());
   }
@@ -110,6 +132,7 @@ export class ContainerChecks {
     const pod = identity?.role === 'container' ? state.podWithUid(identity.uid) : undefined;
     if (pod === undefined) return;
     if (isActive(pod)) fail(8, `${node} stopped ${container.name}, although its pod should run`);
+    if (this.#ports.abandoned.has(pod.metadata.uid)) return;
     const sinceMs = nowMs() - (this.#pods.get(pod.metadata.uid)?.deletedMs ?? Number.NEGATIVE_INFINITY);
     if (sinceMs >= graceMs || !faults.isQuiet([node], ['transfer-leadership'])) return;
     if (isKilled) fail(8, `${node} killed ${container.name} ${Math.round(sinceMs)} ms into its grace period`);
@@ -149,6 +172,26 @@ export class ContainerChecks {
       record.wronglyReadyMs = isWrong ? (record.wronglyReadyMs ?? nowMs()) : undefined;
       if (nowMs() - (record.wronglyReadyMs ?? nowMs()) > reportMs)
         fail(12, `pod ${name} is still ready ${reportMs / 1000} s after its container or probe has failed`);
+    }
+  }
+
+  /** Call periodically. An agent never returns to an older state, whichever server it connects to. */
+  checkAssignments(): void {
+    const { fail, faults, nodes, state } = this.#ports;
+    for (const { checkpoint, host } of nodes()) {
+      const held = new Set(checkpoint.keysOf('pods'));
+      for (const [uid, record] of this.#pods) {
+        if (record.pod.spec.nodeName !== host.name) continue;
+        if (held.has(uid) && record.assignment === 'dropped')
+          fail(12, `${host.name} has got the removed pod ${record.pod.metadata.name} again`);
+        if (held.has(uid)) record.assignment = 'held';
+        else if (
+          record.assignment === 'held' &&
+          !faults.hasOccurred('power-loss') &&
+          state.podWithUid(uid) === undefined
+        )
+          record.assignment = 'dropped';
+      }
     }
   }
 

@@ -2,7 +2,7 @@ import { resources, type StatefulSet, zoneLabel } from '@berth/api';
 import { agentParts } from '@berth/node-agent';
 import type { Cluster } from '../hosts/cluster.ts';
 import type { NodeHost } from '../hosts/node-host.ts';
-import { imageOf } from '../scenario/manifests.ts';
+import { imageOf, trafficLabel } from '../scenario/manifests.ts';
 import type { Workload } from '../scenario/scenario.ts';
 import { claimKeyOf, isDaemon, obstacleOf, targetNodeOf } from './placement.ts';
 import {
@@ -179,7 +179,7 @@ function* nodeProblems(
 
 /** The ready pods or, if there are none, those that were ready when their node was lost. */
 export function servingPods(state: StoredState, workload: Workload): readonly StoredPod[] {
-  const pods = state.podsOf(workload).filter(isActive);
+  const pods = state.podsOf(workload).filter((pod) => isActive(pod) && trafficLabel in (pod.metadata.labels ?? {}));
   return pods.some(isReady)
     ? pods.filter(isReady)
     : pods.filter((pod) => conditionOf(pod, 'ContainersReady')?.status === 'True');

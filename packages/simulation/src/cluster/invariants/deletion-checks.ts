@@ -22,6 +22,8 @@ export class DeletionChecks {
   readonly #awaited = new Map<string, readonly Stored<ApiObject>[]>();
   /** The names of the StatefulSets that ever had a policy that deletes claims. */
   readonly #deletingSets = new Set<string>();
+  /** The UIDs of the workloads that were deleted without their dependents. */
+  readonly #orphaning = new Set<string>();
   /** The last state of each StatefulSet that was deleted and not created again. */
   readonly deletedSets: Map<string, Stored<StatefulSet>> = new Map();
 
@@ -39,6 +41,7 @@ export class DeletionChecks {
       if (Object.values(set.spec.persistentVolumeClaimRetentionPolicy ?? {}).includes('Delete'))
         this.#deletingSets.add(set.metadata.name);
     }
+    if (after?.metadata.finalizers?.includes('orphan')) this.#orphaning.add(after.metadata.uid);
     if (before === undefined) return;
     const { uid } = before.metadata;
     if (!isDeleting(before) && (after === undefined || isDeleting(after))) {
@@ -46,6 +49,12 @@ export class DeletionChecks {
       if (!isTearingDown) this.#checkOwner(resource, key, before);
     }
     if (after !== undefined) return;
+    const dependents =
+      this.#orphaning.has(uid) && !isTearingDown ? this.#state.objectsIn(before.metadata.namespace ?? '') : [];
+    const owned = dependents.find(
+      (object) => !isDeleting(object) && object.metadata.ownerReferences?.some((owner) => owner.uid === uid),
+    );
+    if (owned !== undefined) this.#fail(7, `${resource} ${key} was removed before ${owned.metadata.name} was orphaned`);
     if (!isTearingDown && before.metadata.finalizers?.includes(userFinalizer))
       this.#fail(7, `${resource} ${key} was removed in spite of its finalizer`);
     const awaited = new Set(this.#awaited.get(uid)?.map(({ metadata }) => metadata.uid));

@@ -5,6 +5,14 @@ const aftermathMs = 15_000;
 /** The age of the newest change that a controller may not know of while no fault acts on the servers. */
 const quietLagMs = 1_500;
 
+/** These faults delay the controllers, but leave no doubt about which writes were applied. */
+export const delayingFaults: readonly Fault['kind'][] = [
+  'lost-answers',
+  'rejected-writes',
+  'lagging-cache',
+  'stalling-cache',
+];
+
 interface Entry {
   readonly kind: Fault['kind'];
   readonly hosts: readonly string[];

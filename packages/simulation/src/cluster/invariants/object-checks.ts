@@ -65,7 +65,7 @@ export class ObjectChecks {
   readonly #wereLost = new Set<string>();
   /** The UIDs of the pods that the user deletes. */
   readonly deletedByUser: Set<string> = new Set();
-  /** The UIDs of the pods that were deleted while their node was lost. Their containers may still run. */
+  /** The UIDs of the pods that were deleted by force, or while their node was lost. Their containers may still run. */
   readonly abandoned: Set<string> = new Set();
   outage: Outage | undefined;
   /** The user deletes everything, so owners and finalizers no longer protect anything. */
@@ -245,8 +245,11 @@ export class ObjectChecks {
     const ordinalOf = ({ metadata }: StoredPod): number => Number(metadata.name.split('-').at(-1));
     const owned = this.#state.of(resources.pods).ownedBy(set.metadata.uid);
     const isObserved = set.status?.observedGeneration === set.metadata.generation;
-    if (!isObserved || !isReady(pod) || ordinalOf(pod) < (set.spec.replicas ?? 1) || !this.#faults.isQuiet()) return;
-    const later = owned.find((other) => ordinalOf(other) > ordinalOf(pod) && isActive(other));
+    if (!isReady(pod) || ordinalOf(pod) < (set.spec.replicas ?? 1) || !this.#faults.isQuiet()) return;
+    // The rollout of an earlier specification may delete a pod after it has updated the later ones.
+    const isNext = (other: StoredPod): boolean =>
+      isObserved || (isReady(other) && other.spec.containers[0]?.image === pod.spec.containers[0]?.image);
+    const later = owned.find((other) => ordinalOf(other) > ordinalOf(pod) && isActive(other) && isNext(other));
     if (later !== undefined && pod.metadata.ownerReferences?.[0]?.uid === set.metadata.uid)
       this.#fail(6, `pod ${pod.metadata.name} was deleted before ${later.metadata.name}`);
   }

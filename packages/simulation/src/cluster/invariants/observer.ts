@@ -78,12 +78,21 @@ export class Observer implements HostObserver {
         this.#store.checkResumption(host.name, running.store);
       }
       this.#containers.checkReadiness();
+      this.#containers.checkAssignments();
       this.#noteOutage(cluster);
     });
   }
 
   storeOpened(server: string, store: Store): void {
     this.#store.follow(server, store);
+  }
+
+  proposed(request: TxnRequest): void {
+    this.#store.proposed(request);
+  }
+
+  rejected(request: TxnRequest): void {
+    this.#store.rejected(request);
   }
 
   acknowledged(request: TxnRequest, response: TxnResponse): void {

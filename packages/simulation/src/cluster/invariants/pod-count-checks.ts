@@ -1,5 +1,5 @@
 import { type Job, type ReplicaSet, resources, type Stored } from '@berth/api';
-import type { FaultHistory } from './fault-history.ts';
+import { delayingFaults, type FaultHistory } from './fault-history.ts';
 import { targetNodeOf } from './placement.ts';
 import { appOf, isActive, isDeleting, isFinished, type StoredPod, type StoredState } from './stored-state.ts';
 import type { Fail } from './violation.ts';
@@ -43,8 +43,9 @@ export class PodCountChecks {
 
   podCreated(pod: StoredPod): void {
     const owner = pod.metadata.ownerReferences?.[0];
-    // A write whose answer is lost may be repeated.
-    if (owner === undefined || !this.#faults.isQuiet()) return;
+    const isQuiet = (...nodes: string[]): boolean => this.#faults.isQuiet(nodes, delayingFaults);
+    // A write that has timed out may be applied after it was repeated.
+    if (owner === undefined || !isQuiet()) return;
     const active = this.#state.of(resources.pods).ownedBy(owner.uid).filter(isActive);
     const limit = (count: number, max: number | undefined): void => {
       if (max !== undefined && count > max)
@@ -56,10 +57,10 @@ export class PodCountChecks {
         .of(resources.pods)
         .ownedBy(owner.uid)
         .filter((other) => targetNodeOf(other) === node);
-      limit(rivals.filter((other) => (this.#faults.isQuiet([node]) ? !isFinished(other) : isActive(other))).length, 1);
+      limit(rivals.filter((other) => (isQuiet(node) ? !isFinished(other) : isActive(other))).length, 1);
     }
     if (owner.kind === 'ReplicaSet') {
-      const reachable = active.filter(({ spec }) => this.#faults.isQuiet([spec.nodeName ?? '']));
+      const reachable = active.filter(({ spec }) => isQuiet(spec.nodeName ?? ''));
       limit(reachable.length, this.#mostReplicas.get(owner.uid));
     }
     const job = this.#state.of(resources.jobs).get(`${pod.metadata.namespace}/${appOf(pod)}`);

@@ -14,6 +14,8 @@ import type { Fail } from './violation.ts';
 /** The checksum of each value that a revision wrote, by key; -1 for a deletion. */
 type Written = ReadonlyMap<string, number>;
 
+type Put = readonly [key: string, checksum: number];
+
 /** Invariants 1 and 2: one history for all servers, which contains every acknowledged write. */
 export class StoreChecks {
   readonly #state: StoredState;
@@ -23,7 +25,9 @@ export class StoreChecks {
   /** The first and last revision that was written with the fence of each term. */
   readonly #terms = new Map<number, { first: number; last: number }>();
   /** Acknowledged writes whose revision no watch has delivered yet. */
-  #acknowledged: { readonly revision: number; readonly puts: readonly (readonly [string, number])[] }[] = [];
+  #acknowledged: { readonly revision: number; readonly puts: readonly Put[] }[] = [];
+  /** How often each key may still get each value: its proposals, less those that were rejected or applied. */
+  readonly #possible = new Map<string, number>();
   /** The revision at which each cache was last compared. */
   readonly #comparedAt = new WeakMap<ObjectCache, number>();
   readonly #resumedAt = new WeakMap<Store, number>();
@@ -60,13 +64,23 @@ export class StoreChecks {
     );
   }
 
-  acknowledged({ cause = '', fence, success }: TxnRequest, { revision, succeeded }: TxnResponse): void {
-    const puts = success.filter((operation) => operation.kind === 'put');
+  proposed(request: TxnRequest): void {
+    for (const put of putsOf(request)) this.#possible.set(put.join(), (this.#possible.get(put.join()) ?? 0) + 1);
+  }
+
+  rejected(request: TxnRequest): void {
+    for (const put of putsOf(request)) this.#settle(put);
+  }
+
+  acknowledged(request: TxnRequest, { revision, succeeded }: TxnResponse): void {
+    const { cause = '', fence } = request;
+    const puts = putsOf(request);
+    if (!succeeded) this.rejected(request);
     if (!succeeded || puts.length === 0) return;
     this.causes.set(revision, cause);
-    this.#acknowledged.push({ revision, puts: puts.map(({ key, value }) => [key, crc32(value)]) });
+    this.#acknowledged.push({ revision, puts });
     const isOfLeader =
-      /^(controller:|scheduler)/.test(cause) && puts.some(({ key }) => !key.startsWith('/registry/events'));
+      /^(controller:|scheduler)/.test(cause) && puts.some(([key]) => !key.startsWith('/registry/events'));
     if (fence === undefined && isOfLeader) this.#fail(1, `a write of ${cause} would be accepted from a deposed leader`);
     if (fence === undefined) return;
     const term = Number(fence.token);
@@ -122,6 +136,13 @@ export class StoreChecks {
     }
   }
 
+  #settle(put: Put): void {
+    const possible = this.#possible.get(put.join());
+    if (possible === 0)
+      this.#fail(1, `a write of ${put[0]} was applied twice, or although it was reported as rejected`);
+    if (possible !== undefined) this.#possible.set(put.join(), possible - 1);
+  }
+
   #compare(server: string, events: readonly StoreEvent[], revision: Revision): void {
     const written: Written = new Map(
       events.map((event) => (event.kind === 'put' ? [event.kv.key, crc32(event.kv.value)] : [event.key, -1])),
@@ -130,6 +151,7 @@ export class StoreChecks {
     if (known === undefined) {
       if (revision > Math.max(this.#state.revision, 1) + 1) this.#fail(2, `${server} skipped to revision ${revision}`);
       this.#history.set(revision, written);
+      for (const put of written) this.#settle(put);
       this.#committed(events, revision, crc32([...written].join()));
     } else if ([...known].join() !== [...written].join())
       this.#fail(
@@ -137,4 +159,8 @@ export class StoreChecks {
         `revision ${revision} on ${server} changes ${[...written.keys()]}, but it changed ${[...known.keys()]} before, or to other values`,
       );
   }
+}
+
+function putsOf({ success }: TxnRequest): Put[] {
+  return success.flatMap((operation) => (operation.kind === 'put' ? [[operation.key, crc32(operation.value)]] : []));
 }

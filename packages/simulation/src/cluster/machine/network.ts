@@ -131,7 +131,10 @@ export class Socket {
     const died = (): void => {
       // After a power loss, the peer learns nothing until one of its packets reaches the restarted host.
       if (this.local.isUp) this.close();
-      else this.#queue = [];
+      else {
+        this.#queue = [];
+        this.#hasSentReset = false;
+      }
       this.#isClosed = true;
     };
     process.died.addEventListener('abort', died);
@@ -165,6 +168,14 @@ export class Socket {
       this.send(0, () => this.peer.send(0, () => timeout[Symbol.dispose]()));
     };
     this.#resources.use(timers.every(intervalMs, ping));
+  }
+
+  /** Sends empty packets, which a peer that no longer knows the connection answers with a reset. */
+  probe(intervalMs: number): Disposable {
+    const probing = new DisposableStack();
+    const send = (): void => this.send(0, () => undefined);
+    probing.use(this.#process?.world.timers.every(intervalMs, send));
+    return this.#resources.use(probing);
   }
 
   /** Data that was sent before still arrives, possibly much later. */

@@ -1,5 +1,5 @@
 import { Duplex } from 'node:stream';
-import type { RpcClientClass, RpcNetwork } from '@berth/wire';
+import { type RpcClientClass, type RpcNetwork, tcpKeepAliveMs } from '@berth/wire';
 import { type CallOptions, type ChannelOptions, connectivityState, status } from '@grpc/grpc-js';
 import type { SimProcess } from './host.ts';
 import type { Network, Socket } from './network.ts';
@@ -163,10 +163,13 @@ class Channel {
   #dial(): Socket {
     const socket = this.#network.dial(this.process, this.#address, () => {
       this.#isReady = true;
+      tcpKeepAlive[Symbol.dispose]();
       applyKeepAlive(socket, this.#options);
       for (const call of this.#calls) call.begin(socket);
       for (const changed of this.#watchers.splice(0)) changed();
     });
+    // After the handshake, gRPC's own keepalive notices a lost peer first.
+    const tcpKeepAlive = socket.probe(tcpKeepAliveMs);
     socket.onClose = () => {
       const details = this.#isReady ? 'Connection dropped' : 'No connection established';
       this.#socket = undefined;

@@ -9,6 +9,8 @@ export interface Manifest {
 }
 
 export const userFinalizer = 'example.com/hold';
+/** Services select this label, and workloads do not. */
+export const trafficLabel = 'traffic';
 
 const workloadKinds = {
   Deployment: resources.deployments,
@@ -55,7 +57,9 @@ export function manifestsOf(workload: Workload): readonly Manifest[] {
     add(resources.podDisruptionBudgets, { spec: { minAvailable, selector: { matchLabels: labels } } });
   if (service !== undefined) {
     const type = service === 'Headless' ? { clusterIP: 'None' } : { type: service };
-    add(resources.services, { spec: { ...type, selector: labels, ports: [{ port: 80 }] } });
+    add(resources.services, {
+      spec: { ...type, selector: { ...labels, [trafficLabel]: 'on' }, ports: [{ port: 80 }] },
+    });
   }
   return manifests;
 }
@@ -66,7 +70,7 @@ function claimSpec(accessMode: string): object {
 
 function specOf(workload: Workload): object {
   const { bounds, claim, deletesClaims, deletesScaledClaims, name, parallel, recreate, replicas } = workload;
-  const template = { metadata: { labels: { app: name } }, spec: podSpec(workload) };
+  const template = { metadata: { labels: { app: name, [trafficLabel]: 'on' } }, spec: podSpec(workload) };
   const selected = { selector: { matchLabels: { app: name } }, template, minReadySeconds: workload.minReadySeconds };
   const policy = (deletes: true | undefined): string => (deletes ? 'Delete' : 'Retain');
   const specs: Record<Workload['kind'], object> = {
@@ -94,6 +98,18 @@ function specOf(workload: Workload): object {
   return specs[workload.kind];
 }
 
+/** The simulated engine reads the commands. */
+function probesOf({ hasFlakyProbes, probe }: Workload): object {
+  const run = (failureThreshold: number, ...command: string[]) => ({
+    exec: { command },
+    periodSeconds: 1,
+    failureThreshold,
+  });
+  if (probe === undefined) return {};
+  if (hasFlakyProbes === undefined) return { readinessProbe: run(1, 'ready') };
+  return { readinessProbe: run(2, 'ready', 'flaky'), livenessProbe: run(2, 'alive', 'flaky') };
+}
+
 function podSpec(workload: Workload): object {
   const { claim, cpuMillis, hostPort, kind, name, secret, tolerationSeconds, zone } = workload;
   const volumes = [
@@ -107,7 +123,7 @@ function podSpec(workload: Workload): object {
     image: imageOf(workload),
     resources: { requests: { cpu: `${cpuMillis}m` } },
     ports: [{ containerPort: 80, hostPort }],
-    readinessProbe: workload.probe && { exec: { command: ['check'] }, periodSeconds: 1, failureThreshold: 1 },
+    ...probesOf(workload),
     volumeMounts: claim && [{ name: 'data', mountPath: '/data' }],
   };
   const apart = { topologyKey: hostnameLabel, labelSelector: { matchLabels: { app: name } } };

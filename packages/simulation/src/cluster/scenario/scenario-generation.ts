@@ -2,6 +2,7 @@ import { SeededRandom } from '@berth/world';
 import {
   type Fault,
   gatewayPort,
+  hasShortLifetimes,
   hostNames,
   peerPort,
   type Scenario,
@@ -11,15 +12,26 @@ import {
 } from './scenario.ts';
 import { drawChanges } from './workload-generation.ts';
 
-/** Draws a topology, timings, workloads and a subset of the kinds of faults. A short scenario has 6 s of steps on at most three servers and three nodes. */
+/**
+ * Draws a topology, timings, workloads and a subset of the kinds of faults. A short scenario has 6 s of steps on at
+ * most three servers and three nodes.
+ *
+ * Faults suspend the checks that depend on timely reactions. So two seeds in five are busy instead: they have more
+ * changes, room for their pods, and no fault that stops a host or cuts a connection.
+ */
 export function generateScenario(seed: number, { isShort = false }: { readonly isShort?: boolean } = {}): Scenario {
   const random = new SeededRandom(seed, 'cluster scenario');
-  const drawn = drawSettings(random);
+  const isBusy = random.chance(0.4);
+  const drawn = { ...drawSettings(random), ...(isBusy && drawRoomySettings(random)) };
   const settings = isShort
     ? { ...drawn, servers: Math.min(drawn.servers, 3), nodes: Math.min(drawn.nodes, 3), isCompared: false }
     : drawn;
   const durationMs = isShort ? 6_000 : random.pick([12_000, 18_000, 24_000]);
-  const steps = [...drawChanges(random, settings, durationMs), ...drawFaults(random, settings, durationMs)];
+  const steps = [
+    ...drawChanges(random, settings, { durationMs, isBusy }),
+    ...(isBusy ? drawContainerFaults(random, durationMs) : drawFaults(random, settings, durationMs)),
+    ...(random.chance(isBusy ? 0.55 : 0.15) ? drawStoreFaults(random, settings, durationMs) : []),
+  ];
   return { seed, settings, steps: steps.sort((a, b) => a.atMs - b.atMs) };
 }
 
@@ -41,6 +53,37 @@ function drawSettings(random: SeededRandom): Settings {
     hasDefaultObjects: random.chance(0.1),
     isCompared: random.chance(0.2),
   };
+}
+
+function drawRoomySettings(random: SeededRandom): Partial<Settings> {
+  return {
+    servers: random.pick([1, 1, 1, 3]),
+    nodes: random.between(2, 3),
+    nodeCpuMillis: random.pick([2_000, 4_000, 4_000]),
+    podQuota: random.pick([6, 100, 100]),
+    hasDefaultObjects: false,
+    isCompared: false,
+  };
+}
+
+function drawContainerFaults(random: SeededRandom, durationMs: number): Step[] {
+  return Array.from({ length: random.pick([0, 0, 1, 2]) }, () => ({
+    atMs: random.between(2_000, durationMs),
+    fault: { kind: random.pick(['kill-container', 'crash-loop', 'fail-probe'] as const), pick: random.between(0, 99) },
+    forMs: random.between(500, 6_000),
+  }));
+}
+
+/** These faults act on all servers during all changes, so that every kind of write meets them. */
+function drawStoreFaults(random: SeededRandom, settings: Settings, durationMs: number): Step[] {
+  const hosts = hostNames('server', settings.servers);
+  const faults: Fault[] = [
+    { kind: 'lost-answers', hosts },
+    { kind: 'rejected-writes', hosts },
+    { kind: random.pick(['lagging-cache', 'stalling-cache'] as const), hosts, delayMs: random.pick([100, 300, 600]) },
+  ];
+  const chosen = random.shuffled(faults).slice(0, random.between(1, 3));
+  return chosen.map((fault) => ({ atMs: 0, fault, forMs: durationMs }));
 }
 
 function drawFaults(random: SeededRandom, settings: Settings, durationMs: number): Step[] {
@@ -82,10 +125,11 @@ function drawFaults(random: SeededRandom, settings: Settings, durationMs: number
     () => ({ kind: 'slow-disk', hosts: server(), delayMs: random.pick([50, 400, 2_000]) }),
     () => ({ kind: 'full-disk', hosts: random.pick([server(), servers]) }),
     () => ({ kind: 'lagging-cache', hosts: server(), delayMs: random.pick([50, 400, 2_000]) }),
-    () => ({ kind: 'lost-answers', hosts: servers }),
+    () => ({ kind: 'stalling-cache', hosts: server(), delayMs: random.pick([400, 2_000]) }),
+    () => ({ kind: random.pick(['lost-answers', 'rejected-writes'] as const), hosts: servers }),
     () => ({ kind: 'engine-down', hosts: node() }),
     () => ({ kind: 'kill-after-writes', writes: random.between(1, 12) }),
-    () => ({ kind: 'kill-container', pick: random.between(0, 99) }),
+    () => ({ kind: random.pick(['kill-container', 'crash-loop'] as const), pick: random.between(0, 99) }),
     () => ({ kind: 'fail-probe', pick: random.between(0, 99) }),
     () => ({ kind: 'transfer-leadership' }),
   ];
@@ -102,7 +146,7 @@ function drawFaults(random: SeededRandom, settings: Settings, durationMs: number
     const hosts = server();
     steps.push({ atMs: atMs(), fault: random.chance(0.3) ? { kind: 'power-loss', hosts } : serverCut(hosts) });
   }
-  if (random.chance(0.45)) {
+  if (random.chance(hasShortLifetimes(settings) ? 0.8 : 0.35)) {
     const hosts = node();
     const faults: Fault[] = [
       { kind: 'power-loss', hosts },

@@ -3,7 +3,7 @@ import { plainSettings, type Scenario, type Settings, type Step, type Workload }
 const optionalFields = [
   ...['service', 'minAvailable', 'finalizer', 'secret', 'probe', 'initContainer', 'secondContainer', 'ignoresSigterm'],
   ...['tolerationSeconds', 'onePerNode', 'hostPort', 'zone', 'parallel', 'deletesScaledClaims', 'claim'],
-  ...['secretVersion', 'minReadySeconds', 'indexed'],
+  ...['secretVersion', 'minReadySeconds', 'indexed', 'hasFlakyProbes'],
 ] as const satisfies readonly (keyof Workload)[];
 
 /**

@@ -73,6 +73,8 @@ export interface Workload {
   readonly minReadySeconds?: number;
   readonly indexed?: true;
   readonly probe?: true;
+  /** Its probes fail now and then, but never twice in a row, which is within their threshold. */
+  readonly hasFlakyProbes?: true;
   readonly initContainer?: true;
   readonly secondContainer?: true;
   readonly ignoresSigterm?: true;
@@ -88,9 +90,14 @@ export interface Workload {
 export type Change =
   | { readonly kind: 'apply'; readonly workload: Workload }
   | { readonly kind: 'delete'; readonly workload: Workload; readonly foreground?: true }
+  /** Deletes the workload without its dependents, and creates it again, so that it adopts them. */
+  | { readonly kind: 'orphan'; readonly workload: Workload }
   | { readonly kind: 'cordon' | 'uncordon'; readonly node: string }
   /** `pick` selects one of the pods that exist at that time, or of the workload `app`. */
-  | { readonly kind: 'delete-pod' | 'evict-pod'; readonly pick: number; readonly app?: string };
+  | { readonly kind: PodChange; readonly pick: number; readonly app?: string };
+
+/** `unlabel-pod` removes the label that the pod's Service selects. Pods with a claim are never deleted by force. */
+export type PodChange = 'delete-pod' | 'force-delete-pod' | 'evict-pod' | 'unlabel-pod';
 
 /** A host is `server-N` or `node-N`. `leader` is the server that leads when the fault begins. */
 export type Fault =
@@ -104,11 +111,20 @@ export type Fault =
       readonly only?: 'incoming' | 'outgoing';
       readonly port?: number;
     }
-  | { readonly kind: 'slow-disk' | 'lagging-cache'; readonly hosts: readonly string[]; readonly delayMs: number }
-  | { readonly kind: 'full-disk' | 'lost-answers' | 'engine-down'; readonly hosts: readonly string[] }
+  /** A lagging cache gets each change late. A stalling cache gets all changes of `delayMs` at once. */
+  | {
+      readonly kind: 'slow-disk' | 'lagging-cache' | 'stalling-cache';
+      readonly hosts: readonly string[];
+      readonly delayMs: number;
+    }
+  | {
+      readonly kind: 'full-disk' | 'lost-answers' | 'rejected-writes' | 'engine-down';
+      readonly hosts: readonly string[];
+    }
   /** Kills the leader after so many more writes, which is often between two writes of one plan. */
   | { readonly kind: 'kill-after-writes'; readonly writes: number }
-  | { readonly kind: 'kill-container' | 'fail-probe'; readonly pick: number }
+  /** In a crash loop, every container of the pod exits one second after its start. */
+  | { readonly kind: 'kill-container' | 'crash-loop' | 'fail-probe'; readonly pick: number }
   | { readonly kind: 'transfer-leadership' };
 
 export type Step =
@@ -123,6 +139,11 @@ export const peerPort = 6445;
 
 export function hostNames(role: 'server' | 'node', count: number): string[] {
   return Array.from({ length: count }, (_, index) => `${role}-${index + 1}`);
+}
+
+/** Whether the pods of a lost node can be removed within a run. */
+export function hasShortLifetimes({ lostPodLifetimeMs }: Settings): boolean {
+  return lostPodLifetimeMs < plainSettings.lostPodLifetimeMs;
 }
 
 export function zoneOf(hostIndex: number, { zones }: Pick<Settings, 'zones'>): string {

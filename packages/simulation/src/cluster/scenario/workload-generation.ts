@@ -1,35 +1,39 @@
 import type { SeededRandom } from '@berth/world';
-import { type Change, hostNames, namespaces, type Settings, type Step, type Workload, zoneOf } from './scenario.ts';
+import {
+  type Change,
+  hasShortLifetimes,
+  hostNames,
+  namespaces,
+  type PodChange,
+  type Settings,
+  type Step,
+  type Workload,
+  zoneOf,
+} from './scenario.ts';
 
 const kinds = ['Deployment', 'Deployment', 'Deployment', 'StatefulSet', 'StatefulSet', 'DaemonSet', 'Job'] as const;
 
+const podChanges: readonly PodChange[] = ['delete-pod', 'force-delete-pod', 'evict-pod', 'unlabel-pod'];
+
+interface Pace {
+  readonly durationMs: number;
+  /** There are more workloads and edits. */
+  readonly isBusy: boolean;
+}
+
 /** Draws workloads, and edits of them throughout `durationMs`. */
-export function drawChanges(random: SeededRandom, settings: Settings, durationMs: number): Step[] {
+export function drawChanges(random: SeededRandom, settings: Settings, pace: Pace): Step[] {
+  const { durationMs, isBusy } = pace;
   const steps: Step[] = [];
-  const count = random.between(2, 4);
+  const count = isBusy ? random.between(3, 5) : random.between(2, 4);
   let kind = random.pick(kinds);
   for (let index = 1; index <= count; index++) {
     // Two workloads of one kind find the bugs that mix them up.
     if (random.chance(0.7)) kind = random.pick(kinds);
-    let workload = drawWorkload(random, settings, kind, index);
-    let atMs = random.chance(0.8) ? random.between(0, 500) : random.between(0, durationMs / 2);
-    let change: Change = { kind: 'apply', workload };
-    for (let edits = random.between(0, 4); atMs < durationMs && edits >= 0; edits--) {
-      steps.push({ atMs, change });
-      if (change.kind === 'delete' && change.foreground) break;
-      atMs += Math.round(random.chance(0.2) ? random.logUniform(5, 500) : random.between(2_000, durationMs / 3));
-      const isDeleted: boolean = change.kind !== 'delete' && random.chance(kind === 'Job' ? 1 : 0.12);
-      if (!isDeleted && kind !== 'Job') workload = edited(random, workload);
-      change = isDeleted
-        ? { kind: 'delete', workload, ...(random.chance(0.4) ? { foreground: true } : {}) }
-        : { kind: 'apply', workload };
-    }
-    if (kind === 'StatefulSet' && workload.claim !== undefined && random.chance(0.5))
-      steps.push(...retirement(random, steps, workload));
-    if (workload.minAvailable !== undefined) steps.push(...evictionOfAll(random, workload, durationMs));
+    steps.push(...drawLife(random, drawWorkload(random, settings, kind, index), pace));
   }
-  for (let left = random.between(0, 3); left > 0; left--) {
-    const change = { kind: random.pick(['delete-pod', 'evict-pod'] as const), pick: random.between(0, 99) };
+  for (let left = random.between(0, isBusy ? 5 : 3); left > 0; left--) {
+    const change = { kind: random.pick(podChanges), pick: random.between(0, 99) };
     const atMs = random.between(2_000, durationMs);
     steps.push({ atMs, change });
     if (random.chance(0.5)) steps.push({ atMs, change: { ...change, pick: change.pick + 1 } });
@@ -43,6 +47,39 @@ export function drawChanges(random: SeededRandom, settings: Settings, durationMs
   return steps;
 }
 
+/** The creation of a workload, and what the user does to it afterwards. */
+function drawLife(random: SeededRandom, first: Workload, { durationMs, isBusy }: Pace): Step[] {
+  const steps: Step[] = [];
+  const { kind, name } = first;
+  let workload = first;
+  let atMs = random.chance(0.8) ? random.between(0, 500) : random.between(0, durationMs / 2);
+  let change: Change = { kind: 'apply', workload };
+  for (let edits = random.between(isBusy ? 2 : 0, 4); atMs < durationMs && edits >= 0; edits--) {
+    steps.push({ atMs, change });
+    // A pod that is deleted while it starts still has reports on their way.
+    if (kind === 'StatefulSet' && random.chance(0.2))
+      steps.push({ atMs: atMs + random.between(50, 1_500), change: { kind: 'force-delete-pod', pick: 0, app: name } });
+    if (change.kind === 'delete' && change.foreground) break;
+    const exists: boolean = change.kind !== 'delete';
+    atMs += Math.round(
+      random.chance(exists ? 0.2 : 0.6) ? random.logUniform(5, 500) : random.between(2_000, durationMs / 3),
+    );
+    if (exists && random.chance(kind === 'Job' ? 1 : 0.12))
+      change = { kind: 'delete', workload, ...(random.chance(0.4) ? { foreground: true } : {}) };
+    else if (exists && workload.claim === undefined && random.chance(0.08)) change = { kind: 'orphan', workload };
+    else {
+      if (kind !== 'Job') workload = edited(random, workload);
+      change = { kind: 'apply', workload };
+    }
+    // Most Jobs have time to finish.
+    if (kind === 'Job' && exists && random.chance(0.6)) atMs += 6_000;
+  }
+  if (kind === 'StatefulSet' && workload.claim !== undefined && random.chance(0.5))
+    steps.push(...retirement(random, steps, workload));
+  if (workload.minAvailable !== undefined) steps.push(...evictionOfAll(random, workload, durationMs));
+  return steps;
+}
+
 /** Like a drain, it asks for the eviction of all pods at once or in quick succession. */
 function evictionOfAll(random: SeededRandom, { name }: Workload, durationMs: number): Step[] {
   const [atMs, gapMs] = [random.between(2_000, durationMs), random.pick([0, 60])];
@@ -51,7 +88,7 @@ function evictionOfAll(random: SeededRandom, { name }: Workload, durationMs: num
 
 /** A StatefulSet is often scaled down and given another retention policy before it is deleted. */
 function retirement(random: SeededRandom, steps: readonly Step[], workload: Workload): Step[] {
-  const last = steps.at(-1);
+  const last = steps.findLast((step) => 'change' in step && 'workload' in step.change);
   if (last === undefined || !('change' in last) || last.change.kind !== 'apply') return [];
   const scaled = { ...workload, replicas: random.between(0, 1) };
   const changes: Change[] = [
@@ -95,19 +132,19 @@ function drawWorkload(random: SeededRandom, settings: Settings, kind: Workload['
     version: 1,
     cpuMillis: random.pick([0, 100, 250, 500, 1_000]),
     ...maybe(isService ? 0.7 : 0, { service: random.pick(['ClusterIP', 'NodePort', 'Headless'] as const) }),
-    ...maybe(isService ? 0.4 : 0, { probe: true }),
+    ...maybe(isService ? 0.4 : 0, { probe: true, ...maybe(0.4, { hasFlakyProbes: true }) }),
     ...maybe(isService ? 0.15 : 0, { secondContainer: true }),
     ...maybe(0.4, { secret: true, ...maybe(0.3, { finalizer: true }) }),
     ...maybe(0.2, isService ? { minReadySeconds: 2 } : { indexed: true }),
     ...maybe(0.2, { initContainer: true }),
-    ...maybe(0.2, { ignoresSigterm: true }),
+    ...maybe(0.3, { ignoresSigterm: true }),
     ...maybe(0.1, { hostPort: random.between(8080, 8081) }),
     ...maybe(0.1, { zone: zoneOf(random.between(0, settings.nodes - 1), settings) }),
   };
   if (kind === 'DaemonSet' || kind === 'Job') return common;
   const replicated: Workload = {
     ...common,
-    ...maybe(0.35, { tolerationSeconds: random.between(6, 8) }),
+    ...maybe(hasShortLifetimes(settings) ? 0.7 : 0.3, { tolerationSeconds: random.between(6, 8) }),
     ...maybe(0.15, { onePerNode: true }),
     ...maybe(0.3, { minAvailable: random.between(1, 2) }),
   };
