@@ -26,8 +26,11 @@ export interface ClusterResult {
   readonly trace: readonly string[];
 }
 
-/** The time that the cluster has to reach its goal. It covers the back-off of crashed containers and failed Jobs. */
-const convergenceMs = 120_000;
+/**
+ * The time that the cluster has to reach its goal. It covers the back-off of crashed containers and failed Jobs, and
+ * the two minutes for which a budget counts an eviction that was interrupted.
+ */
+const convergenceMs = 130_000;
 const pollMs = 250;
 /** The time after which a client's write has been proposed. */
 const writeStartMs = 3;

@@ -1,4 +1,5 @@
 import { blindMutants } from './blind-mutants.ts';
+import { freshMutants } from './fresh-mutants.ts';
 import type { Mutant } from './mutant.ts';
 
 type Replacement = readonly [file: string, find: string, replace: string];
@@ -86,4 +87,4 @@ const plantedBugs: readonly Mutant[] = [
 ];
 
 /** The bugs that the simulation of the whole cluster must find. */
-export const clusterMutants: readonly Mutant[] = [...formerBugs, ...plantedBugs, ...blindMutants];
+export const clusterMutants: readonly Mutant[] = [...formerBugs, ...plantedBugs, ...blindMutants, ...freshMutants];

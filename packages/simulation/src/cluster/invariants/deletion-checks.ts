@@ -22,8 +22,8 @@ export class DeletionChecks {
   readonly #awaited = new Map<string, readonly Stored<ApiObject>[]>();
   /** The names of the StatefulSets that ever had a policy that deletes claims. */
   readonly #deletingSets = new Set<string>();
-  /** The UIDs of the workloads that were deleted without their dependents. */
-  readonly #orphaning = new Set<string>();
+  /** The UIDs of the objects that existed when a workload was deleted without its dependents, by the workload's UID. */
+  readonly #toOrphan = new Map<string, Set<string>>();
   /** The last state of each StatefulSet that was deleted and not created again. */
   readonly deletedSets: Map<string, Stored<StatefulSet>> = new Map();
 
@@ -41,16 +41,20 @@ export class DeletionChecks {
       if (Object.values(set.spec.persistentVolumeClaimRetentionPolicy ?? {}).includes('Delete'))
         this.#deletingSets.add(set.metadata.name);
     }
-    if (after?.metadata.finalizers?.includes('orphan')) this.#orphaning.add(after.metadata.uid);
     if (before === undefined) return;
-    const { uid } = before.metadata;
+    const { namespace = '', uid } = before.metadata;
+    // As in Kubernetes, a dependent that a lagging controller creates after this moment may be collected.
+    if (after?.metadata.finalizers?.includes('orphan') && !this.#toOrphan.has(uid))
+      this.#toOrphan.set(uid, new Set(this.#state.objectsIn(namespace).map(({ metadata }) => metadata.uid)));
     if (!isDeleting(before) && (after === undefined || isDeleting(after))) {
       this.#awaited.set(uid, this.#dependenciesOf(resource, key, after ?? before));
       if (!isTearingDown) this.#checkOwner(resource, key, before);
     }
     if (after !== undefined) return;
-    const dependents =
-      this.#orphaning.has(uid) && !isTearingDown ? this.#state.objectsIn(before.metadata.namespace ?? '') : [];
+    const earlier = isTearingDown ? undefined : this.#toOrphan.get(uid);
+    const dependents = earlier
+      ? this.#state.objectsIn(namespace).filter(({ metadata }) => earlier.has(metadata.uid))
+      : [];
     const owned = dependents.find(
       (object) => !isDeleting(object) && object.metadata.ownerReferences?.some((owner) => owner.uid === uid),
     );

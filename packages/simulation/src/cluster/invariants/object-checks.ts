@@ -156,7 +156,7 @@ export class ObjectChecks {
     if (after?.spec.nodeName !== undefined && before?.spec.nodeName === undefined) this.#checkBinding(key, after);
     if (before === undefined) return;
     const { uid } = before.metadata;
-    this.#nodes.podChanged(before, after);
+    if (after !== undefined || !this.abandoned.has(uid)) this.#nodes.podChanged(before, after);
     this.#counts.podChanged(after ?? before, { isRemoved: after === undefined });
     if (after !== undefined && isReady(after) && !isReady(before)) this.#readyMs.set(uid, this.#nowMs());
     if (isDisconnected(after)) this.#wereLost.add(uid);
