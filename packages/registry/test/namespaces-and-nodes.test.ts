@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import {
   addNode,
   admin,
@@ -250,6 +250,34 @@ describe('a pod', () => {
       disruptionsAllowed: 1,
       disruptedPods: { a: '2026-05-02T10:00:00Z', b: '2026-05-02T10:00:00Z' },
     });
+  });
+
+  test.each([
+    { next: { phase: 'Running', conditions: [{ type: 'Ready', status: 'True' }] }, outcome: 'TooManyRequests' },
+    { next: { phase: 'Pending', message: 'pulling the image' }, outcome: 'evicted' },
+  ])('is judged again if it changes to $next.phase during its eviction: $outcome', async ({ next, outcome }) => {
+    await guarded(['a']);
+    const report = (status: object) =>
+      engine.registry.modify(
+        ref('a'),
+        'status',
+        (now) => ({ ...now, status: { qosClass: 'BestEffort', ...status } }),
+        admin,
+      );
+    await report({ phase: 'Pending' });
+    const range = engine.store.range.bind(engine.store);
+    vi.spyOn(engine.store, 'range').mockImplementationOnce(async (request) => {
+      const response = await range(request);
+      await report(next);
+      return response;
+    });
+    const eviction = engine.registry.typed.evict(ref('a'), {}, admin);
+    expect(
+      await eviction.then(
+        () => 'evicted',
+        ({ reason }) => reason,
+      ),
+    ).toBe(outcome);
   });
 
   test('is not protected by a budget in another namespace', async () => {

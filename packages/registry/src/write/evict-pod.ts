@@ -1,4 +1,5 @@
 import {
+  ApiError,
   disruptionBudgetExceeded,
   type Eviction,
   evictionMessage,
@@ -28,6 +29,10 @@ import { groupResource, type WriteDependencies } from './write-dependencies.ts';
 
 const { podDisruptionBudgets, pods } = resources;
 
+const disruption = { reason: 'EvictionByEvictionAPI', message: 'Eviction API: evicting' };
+/** As in Kubernetes. */
+const attemptsMax = 20;
+
 export const evictionKind: BodyKind<Eviction> = {
   group: 'policy',
   version: 'v1',
@@ -55,28 +60,41 @@ export async function evictPod(
   checkPodName('eviction', eviction.metadata?.name, name.name);
   const request = deleteRequestOf(eviction.deleteOptions ?? {});
   const context = contextOf(eviction, requested.context);
-  const reader = new StateReader(dependencies.store, { kind: 'linearizable' });
-  const kv = await reader.get(storageKey(pods, name));
-  if (kv === undefined) throw notFound(groupResource(pods), name.name);
-  const pod = decodeStored<Pod>(kv);
-  const budget = countsForBudgets(pod) ? await budgetOf(pod, reader) : undefined;
-  if (budget !== undefined) await takeFrom(dependencies, budget, pod, context);
-  const { uid } = pod.metadata;
-  const disruption = { reason: 'EvictionByEvictionAPI', message: 'Eviction API: evicting' };
-  const preconditions = { uid, ...request.preconditions };
-  // The eviction has passed dynamic admission, so the resulting deletion skips it.
-  await deleteObject(
-    { ...dependencies, dynamicAdmission: undefined },
-    pods,
-    name,
-    { ...request, preconditions, disruption },
-    context,
-  );
+  for (let attempt = 1; ; attempt++) {
+    const reader = new StateReader(dependencies.store, { kind: 'linearizable' });
+    const kv = await reader.get(storageKey(pods, name));
+    if (kv === undefined) throw notFound(groupResource(pods), name.name);
+    const pod = decodeStored<Pod>(kv);
+    const budget = countsForBudgets(pod) ? await budgetOf(pod, reader) : undefined;
+    if (budget !== undefined) await takeFrom(dependencies, budget, pod, context);
+    const { resourceVersion, uid } = pod.metadata;
+    const asked = { uid, ...request.preconditions };
+    // A pod that becomes ready before it is deleted must be judged again.
+    const isPinned = mayBecomeReady(pod) && asked.uid === uid && asked.resourceVersion === undefined;
+    const preconditions = isPinned ? { uid, resourceVersion } : asked;
+    try {
+      // The eviction has passed dynamic admission, so the resulting deletion skips it.
+      const unchecked = { ...dependencies, dynamicAdmission: undefined };
+      await deleteObject(unchecked, pods, name, { ...request, preconditions, disruption }, context);
+      return;
+    } catch (error) {
+      const hasChanged = isPinned && error instanceof ApiError && error.reason === 'Conflict';
+      if (!hasChanged || attempt === attemptsMax) throw error;
+    }
+  }
 }
 
 /** An eviction may ask for a dry run in its body. */
 function contextOf({ deleteOptions }: Partial<Eviction>, context: WriteContext): WriteContext {
   return (deleteOptions?.dryRun?.length ?? 0) > 0 ? { ...context, dryRun: true } : context;
+}
+
+function isReady({ status }: Stored<Pod>): boolean {
+  return status?.conditions?.some((each) => each.type === 'Ready' && each.status === 'True') === true;
+}
+
+function mayBecomeReady(pod: Stored<Pod>): boolean {
+  return !isReady(pod) && !isFinalPhase(pod.status?.phase) && pod.metadata.deletionTimestamp === undefined;
 }
 
 function countsForBudgets({ metadata, status }: Stored<Pod>): boolean {
@@ -109,7 +127,6 @@ async function takeFrom(
   pod: Stored<Pod>,
   context: WriteContext,
 ): Promise<void> {
-  const isReady = pod.status?.conditions?.some(({ status, type }) => type === 'Ready' && status === 'True') === true;
   const { name, namespace = '' } = metadata;
   await changeObject(dependencies, {
     kind: podDisruptionBudgets,
@@ -121,7 +138,7 @@ async function takeFrom(
       const { currentHealthy = 0, desiredHealthy = 0, disruptionsAllowed = 0 } = status ?? {};
       // An unready pod may be evicted as long as enough other pods are healthy.
       const isEnough = currentHealthy >= desiredHealthy && desiredHealthy > 0;
-      if (!isReady && (isEnough || spec?.unhealthyPodEvictionPolicy === 'AlwaysAllow')) return undefined;
+      if (!isReady(pod) && (isEnough || spec?.unhealthyPodEvictionPolicy === 'AlwaysAllow')) return undefined;
       if ((status?.observedGeneration ?? 0) < (budget.metadata.generation ?? 0))
         throw disruptionBudgetExceeded(`The disruption budget ${name} is still being processed by the server.`);
       if (disruptionsAllowed <= 0)
