@@ -62,7 +62,9 @@ export class PlanExecution {
 
   async #executeBatch(writes: readonly Write[]): Promise<PlanOutcome | undefined> {
     const outcomes = await Promise.all(writes.map((write) => this.#attempt(write)));
-    return outcomes.find((outcome) => outcome !== undefined);
+    const failures = outcomes.filter((outcome) => outcome !== undefined);
+    // Another failure must not hide a write that may have been applied, or the loop would repeat that write.
+    return failures.find(({ kind }) => kind === 'unknown') ?? failures[0];
   }
 
   async #attempt(write: Write): Promise<PlanOutcome | undefined> {

@@ -94,6 +94,33 @@ test('when the outcome of a write is unknown, the loop catches up with the store
   expect(cluster.cache.of('configmaps').list(namespace)).toHaveLength(1);
 });
 
+test('a write with an unknown outcome is not repeated when another write of its batch is rejected', async () => {
+  let calls = 0;
+  const maker = standing((view) => {
+    const length = 3 - view.of('configmaps').list(namespace).length;
+    return { writes: Array.from({ length }, () => creation({ generateName: 'made-' })) };
+  });
+  await using cluster = await open({
+    controllers: [maker],
+    around: (registry) => ({
+      ...registry,
+      async create(...given) {
+        const call = ++calls;
+        if (call === 2) throw new ApiError('ServiceUnavailable', 'the store is busy');
+        if (call === 3) cluster.store.hold();
+        const made = await registry.create(...given);
+        if (call === 3) throw new ApiError('Timeout', 'no answer in time; the write may still be applied');
+        return made;
+      },
+    }),
+  });
+  cluster.start();
+  await cluster.world.pass(1_000);
+  cluster.store.deliver();
+  await cluster.world.pass(1_000);
+  expect(cluster.cache.of('configmaps').list(namespace)).toHaveLength(3);
+});
+
 test('the loops wait while the store accepts no writes, and resume within a second afterwards', async () => {
   let isAway = true;
   await using cluster = await open({
