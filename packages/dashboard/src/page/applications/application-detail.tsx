@@ -4,6 +4,7 @@ import { ObjectActions } from '../actions/object-actions.tsx';
 import { useApiKinds } from '../cluster/discovery.ts';
 import { pathOfKind } from '../cluster/kinds.ts';
 import { useCan } from '../cluster/permissions.ts';
+import { useRoutes } from '../cluster/use-routes.ts';
 import { useObjectsAt, useObjectsIn, useViewing } from '../cluster/viewing.ts';
 import { RouteGraphs, UsageGraphs } from '../graphs/usage-graphs.tsx';
 import { objectRoute } from '../model/api-kind.ts';
@@ -16,7 +17,6 @@ import {
   servicesOf,
   withWholePods,
 } from '../model/applications.ts';
-import { useRoutes } from '../network/route-list.tsx';
 import { EventList } from '../resources/event-list.tsx';
 import { Part } from '../shell/data-table.tsx';
 import type { Routing } from '../shell/routing.ts';

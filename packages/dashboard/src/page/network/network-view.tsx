@@ -21,9 +21,10 @@ import { ConditionText } from '../shell/mark.tsx';
 import { ObjectLink } from '../shell/object-link.tsx';
 import type { Routing } from '../shell/routing.ts';
 import '../style/network.css';
+import { useRoutes } from '../cluster/use-routes.ts';
 import { PolicyList } from './policy-list.tsx';
 import { ReachForm } from './reach-form.tsx';
-import { Lines, RouteList, useRoutes } from './route-list.tsx';
+import { Lines, RouteList } from './route-list.tsx';
 
 /** How traffic enters the cluster, and which connections the policies allow within it. */
 export function NetworkView({ routing }: { readonly routing: Routing }): ReactElement {

@@ -1,50 +1,18 @@
-import {
-  type Gateway,
-  type GatewayRoute,
-  gatewayResources,
-  type Ingress,
-  type RouteCertificateList,
-  routeCertificatesPath,
-} from '@berth/api';
-import { type ReactElement, useMemo } from 'react';
-import { emptyText, useListable } from '../cluster/listable.ts';
+import { type RouteCertificateList, routeCertificatesPath } from '@berth/api';
+import type { ReactElement } from 'react';
+import { emptyText } from '../cluster/listable.ts';
 import type { Objects } from '../cluster/object-source.ts';
 import { useApiQuery } from '../cluster/use-api-query.ts';
+import { routeKey } from '../cluster/use-routes.ts';
 import { useClock, useViewing } from '../cluster/viewing.ts';
 import { RouteGraphs } from '../graphs/usage-graphs.tsx';
 import { objectRoute } from '../model/api-kind.ts';
-import { byName } from '../model/fleet.ts';
-import { healths } from '../model/health.ts';
-import { certificateCondition, gatewayRoute, ingressRoute, type NetworkRoute } from '../model/routes.ts';
+import { certificateCondition, type NetworkRoute } from '../model/routes.ts';
 import { DataTable, Part } from '../shell/data-table.tsx';
 import { Dialog } from '../shell/dialog.tsx';
 import { ConditionText } from '../shell/mark.tsx';
 import { ObjectLink } from '../shell/object-link.tsx';
 import type { Routing } from '../shell/routing.ts';
-
-/** Ingresses and Gateway API routes, the failing ones first. */
-export function useRoutes(): Objects<NetworkRoute> {
-  const { namespace } = useViewing();
-  const { grpcRoutes, httpRoutes, tlsRoutes } = gatewayResources;
-  const ingresses = useListable<Ingress>('ingresses.networking.k8s.io', namespace);
-  const gateways = useListable<Gateway>(gatewayResources.gateways, namespace).items;
-  const http = useListable<GatewayRoute>(httpRoutes, namespace).items;
-  const grpc = useListable<GatewayRoute>(grpcRoutes, namespace).items;
-  const tls = useListable<GatewayRoute>(tlsRoutes, namespace).items;
-  return useMemo(() => {
-    const items = [
-      ...ingresses.items.map(ingressRoute),
-      ...http.map((route) => gatewayRoute({ id: httpRoutes, kind: 'HTTPRoute' }, route, gateways)),
-      ...grpc.map((route) => gatewayRoute({ id: grpcRoutes, kind: 'GRPCRoute' }, route, gateways)),
-      ...tls.map((route) => gatewayRoute({ id: tlsRoutes, kind: 'TLSRoute' }, route, gateways)),
-    ].sort((a, b) => healths.indexOf(a.health) - healths.indexOf(b.health) || byName(keyOf(a), keyOf(b)));
-    return { ...ingresses, items };
-  }, [ingresses, gateways, http, grpc, tls]);
-}
-
-function keyOf({ kindId, name, namespace }: NetworkRoute): string {
-  return objectRoute(kindId, namespace, name).join('/');
-}
 
 export function RouteList({
   routes,
@@ -58,7 +26,7 @@ export function RouteList({
   const secrets = routes.items.flatMap((route) => route.secrets ?? []).join();
   const path = moment.kind === 'now' && secrets !== '' ? `${routeCertificatesPath}${query}` : undefined;
   const { value: certificates } = useApiQuery<RouteCertificateList>(path, { of: secrets, everyMs: 15_000 });
-  const chosen = routes.items.find((route) => keyOf(route) === routing.route.chosen.join('/'));
+  const chosen = routes.items.find((route) => routeKey(route) === routing.route.chosen.join('/'));
   return (
     <Part title="Routes">
       {routes.items.length === 0 ? (
@@ -71,7 +39,7 @@ export function RouteList({
       ) : (
         <DataTable label="Routes" columns={['Route', 'Hosts', 'Backends', 'Certificate', 'State']} items={routes.items}>
           {(route) => (
-            <tr key={keyOf(route)} data-health={route.health}>
+            <tr key={routeKey(route)} data-health={route.health}>
               <td>
                 <a
                   className="name"
