@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { ApiError, type Kind, resources } from '@berth/api';
+import { ApiError, type ApiObject, type Kind, resources } from '@berth/api';
 import type { Registry, WriteContext } from '@berth/registry';
 import { SeededRandom } from '@berth/world';
 import type { Cluster } from './hosts/cluster.ts';
@@ -10,6 +10,7 @@ import { type Manifest, manifest, manifestsOf, trafficLabel, userFinalizer } fro
 import { type Change, namespaces, templateQuota, type Workload } from './scenario/scenario.ts';
 
 const context: WriteContext = { requester: { user: 'admin', groups: ['system:masters'] }, cause: 'user:admin' };
+const adoptedKinds = [resources.pods, resources.replicaSets, resources.controllerRevisions];
 const timeoutMs = 3_000;
 const retryMs = 200;
 /** The time that the owner of a finalizer takes for its work. */
@@ -119,6 +120,11 @@ export class User {
     );
     await this.#until(() => this.#observer.state.of(kind).get(`${namespace}/${name}`) === undefined);
     await this.#applyWorkload(workload);
+    // A later deletion would rightly leave the dependents that have not been adopted yet.
+    const dependents = () => adoptedKinds.flatMap((each) => this.#observer.state.of<ApiObject>(each).list(namespace));
+    const isOrphan = ({ metadata }: ApiObject): boolean =>
+      metadata.labels?.['app'] === name && !metadata.ownerReferences?.length && !metadata.deletionTimestamp;
+    await this.#until(() => !dependents().some(isOrphan));
   }
 
   async #until(holds: () => boolean): Promise<void> {

@@ -1,8 +1,4 @@
-import type { Mutant } from './mutant.ts';
-
-function mutant(id: string, bug: string, file: string, find: string, replace: string): Mutant {
-  return { id, bug, expected: 'search', patches: [{ file, find, replace }] };
-}
+import { type Mutant, plantedMutant as mutant } from './mutant.ts';
 
 const store: readonly Mutant[] = [
   mutant(

@@ -17,3 +17,8 @@ export interface Mutant {
   readonly expected: 'search' | 'script' | 'both';
   readonly patches: readonly Patch[];
 }
+
+/** A mutant of one replacement, which the search should find. */
+export function plantedMutant(id: string, bug: string, file: string, find: string, replace: string): Mutant {
+  return { id, bug, expected: 'search', patches: [{ file, find, replace }] };
+}
