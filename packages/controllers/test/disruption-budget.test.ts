@@ -53,7 +53,9 @@ test('a pending eviction counts until its pod is gone or it times out', () => {
   cluster.editStatus(resource, key, { disruptedPods: { a: time } });
   loops.settle();
   expect(cluster.at(resource, key).status).toMatchObject({ disruptionsAllowed: 1, currentHealthy: 2 });
-  cluster.advance(121_000);
+  cluster.advance(100_000);
+  expect(disruptionBudgetController.reconcile(cluster, key, cluster.now).requeueAfterMs).toBe(20_000);
+  cluster.advance(21_000);
   loops.wakeAll(disruptionBudgetController, key);
   loops.settle();
   expect(cluster.at(resource, key).status).toMatchObject({ disruptionsAllowed: 2, currentHealthy: 3 });

@@ -44,7 +44,8 @@ export const disruptionBudgetController: Controller = {
       .filter((pod) => isSelected(budget, pod) && !isFinished(pod));
     const disrupted = pendingEvictions(budget, selected, now);
     const status = statusOf(budget, selected, disrupted, view, now);
-    const waitMs = Object.keys(disrupted).length === 0 ? {} : { requeueAfterMs: evictionTimeoutMs };
+    const remainingMs = Object.values(disrupted).map((time) => remainingMsOf(time, now));
+    const waitMs = remainingMs.length === 0 ? {} : { requeueAfterMs: Math.min(...remainingMs) };
     const writes = statusWrites(podDisruptionBudgets, budget, status);
     return { writes: writes.length === 0 ? [] : [...writes, ...budgetEvents(budget, selected)], ...waitMs };
   },
@@ -75,6 +76,10 @@ export function isSelected({ spec }: PodDisruptionBudget, { metadata }: AnyObjec
   return spec?.selector !== undefined && matchesLabels(labelSelectorTerms(spec.selector), metadata.labels);
 }
 
+function remainingMsOf(evictionTime: string, now: Now): number {
+  return remainingDelayMs(parseTime(evictionTime) ?? 0, evictionTimeoutMs, now);
+}
+
 /** Evictions that were allowed and whose pods are still there. */
 function pendingEvictions(
   { status }: PodDisruptionBudget,
@@ -83,8 +88,7 @@ function pendingEvictions(
 ): Readonly<Record<string, string>> {
   const known = Object.entries(status?.disruptedPods ?? {}).filter(([name, time]) => {
     const pod = selected.find(({ metadata }) => metadata.name === name);
-    const isFresh = remainingDelayMs(parseTime(time) ?? 0, evictionTimeoutMs, now) > 0;
-    return pod !== undefined && !isDeleting(pod) && isFresh;
+    return pod !== undefined && !isDeleting(pod) && remainingMsOf(time, now) > 0;
   });
   return Object.fromEntries(known);
 }
