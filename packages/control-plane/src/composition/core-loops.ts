@@ -5,6 +5,7 @@ import { ExtensionObjects } from '../aggregation/extension-objects.ts';
 import { NamespaceSweeps } from '../aggregation/namespace-sweeps.ts';
 import { ChangeRecorder } from '../audit/change-recorder.ts';
 import { apiServerAddresses } from '../cluster/server-list.ts';
+import { catchUp } from '../loops/cache-barrier.ts';
 import type { EventReport } from '../loops/event-recorder.ts';
 import type { ApiServers, NodeSessions } from '../loops/loop-ports.ts';
 import { startControllers } from '../loops/start-controllers.ts';
@@ -80,6 +81,7 @@ export function startCoreLoops(core: Core, ports: CoreLoopPorts): AsyncDisposabl
         ...common,
         metrics,
         schedulers,
+        catchUp: (signal) => catchUp(common, signal),
         engine,
         recordEvent: (event) => recordEvent(schedulingReport(event)),
       }),

@@ -1,5 +1,20 @@
+import { resources } from '@berth/api';
+import { selectionOf } from '@berth/registry';
 import { revision } from '@berth/store';
-import type { LoopCache } from './loop-ports.ts';
+import type { World } from '@berth/world';
+import type { Logger } from 'pino';
+import type { LoopCache, LoopRegistry } from './loop-ports.ts';
+
+const { namespaces } = resources;
+/** Pause before asking the store again for its newest revision. */
+const catchUpRetryMs = 200;
+
+interface CatchUpOptions {
+  readonly cache: Pick<LoopCache, 'waitFor'>;
+  readonly registry: Pick<LoopRegistry, 'list'>;
+  readonly world: Pick<World, 'timers'>;
+  readonly log: Pick<Logger, 'warn'>;
+}
 
 /** An object that another client deleted first, so that the revision of the deletion is unknown. */
 export interface DeletedObject {
@@ -48,5 +63,24 @@ async function untilDeleted(
     await promise;
   } finally {
     signal.removeEventListener('abort', abort);
+  }
+}
+
+/** Gets the store's current revision with a linearizable read, then waits for the cache to reach it. */
+export async function catchUp({ cache, log, registry, world }: CatchUpOptions, signal: AbortSignal): Promise<void> {
+  for (;;) {
+    try {
+      const { revision } = await registry.list(
+        namespaces,
+        selectionOf(namespaces, {}),
+        { limit: 1 },
+        { kind: 'linearizable' },
+      );
+      return await cache.waitFor(revision, signal);
+    } catch (error) {
+      signal.throwIfAborted();
+      log.warn({ err: error }, 'the control loops are waiting for the store');
+      await world.timers.sleep(catchUpRetryMs, signal);
+    }
   }
 }

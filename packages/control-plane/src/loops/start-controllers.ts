@@ -7,10 +7,11 @@ import {
   type Resource,
   type View,
 } from '@berth/controllers';
-import { type ObjectChange, selectionOf } from '@berth/registry';
+import type { ObjectChange } from '@berth/registry';
 import type { Fence } from '@berth/store';
 import type { World } from '@berth/world';
 import type { Logger } from 'pino';
+import { catchUp } from './cache-barrier.ts';
 import { clusterView } from './cluster-view.ts';
 import { ControlLoop, type Leadership } from './control-loop.ts';
 import type { EventReport, RecordEvent } from './event-report.ts';
@@ -46,12 +47,8 @@ export interface ControllersOptions {
   readonly controllers?: readonly Controller[];
 }
 
-const { namespaces } = resources;
-
 /** The API server shares this thread, so the loops yield after this time. */
 const sliceMs = 5;
-/** Pause before asking the store again for its newest revision. */
-const catchUpRetryMs = 200;
 
 /**
  * Runs all control loops for one leadership term. They start once the cache contains every write acknowledged under
@@ -189,25 +186,6 @@ async function offerObjects(
       if (world.clock.monotonicMs() < sliceEndsMs) continue;
       await world.timers.sleep(0, signal);
       sliceEndsMs = world.clock.monotonicMs() + sliceMs;
-    }
-  }
-}
-
-/** Gets the store's current revision with a linearizable read, then waits for the cache to reach it. */
-async function catchUp({ cache, log, registry, world }: ControllersOptions, signal: AbortSignal): Promise<void> {
-  for (;;) {
-    try {
-      const { revision } = await registry.list(
-        namespaces,
-        selectionOf(namespaces, {}),
-        { limit: 1 },
-        { kind: 'linearizable' },
-      );
-      return await cache.waitFor(revision, signal);
-    } catch (error) {
-      signal.throwIfAborted();
-      log.warn({ err: error }, 'the control loops are waiting for the store');
-      await world.timers.sleep(catchUpRetryMs, signal);
     }
   }
 }

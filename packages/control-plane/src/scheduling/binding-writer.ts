@@ -2,6 +2,7 @@ import { ApiError, backoffDelay, type Pod } from '@berth/api';
 import type { Registry, WriteContext } from '@berth/registry';
 import { devicesAnnotation } from '@berth/scheduler';
 import type { World } from '@berth/world';
+import { failureOf } from '../loops/write-outcome.ts';
 
 /** The maximum number of in-flight bindings. At this limit, the scheduler makes no more decisions. */
 export const bindingsMax = 512;
@@ -22,6 +23,8 @@ export interface BindingWriterOptions {
   readonly registry: Pick<Registry, 'bind'>;
   readonly world: Pick<World, 'clock' | 'timers'>;
   readonly context: WriteContext;
+  /** Resolves when the scheduler knows of every binding that has been applied. Never rejects. */
+  catchUp(): Promise<void>;
   onResult(result: BindingResult): void;
   /** Called when the pod should be scheduled again. */
   onReleased(uid: string): void;
@@ -85,6 +88,8 @@ export class BindingWriter {
     } catch (cause) {
       const error = cause instanceof Error ? cause : new Error(String(cause));
       onResult({ pod, node, outcome: outcomeOf(error), durationMs: world.clock.monotonicMs() - startMs, error });
+      // The pod keeps its place on the node until it is known whether it was bound.
+      if (failureOf(error) === 'unknown') await this.#options.catchUp();
       this.#releaseAfterBackoff(uid);
     }
   }

@@ -26,6 +26,8 @@ export interface SchedulingEvent {
 export interface SchedulingOptions {
   readonly registry: Pick<Registry, 'bind' | 'modify' | 'delete'>;
   readonly cache: SchedulingCache;
+  /** Resolves when the cache contains every write that has been applied. Rejects with the signal's reason. */
+  catchUp(signal: AbortSignal): Promise<void>;
   /** The fence of the current leadership term. Writes after the term has ended are rejected. */
   readonly fence: Fence;
   readonly world: Pick<World, 'clock' | 'timers'>;
@@ -65,7 +67,7 @@ class SchedulingLoop {
   readonly #unschedulable: UnschedulableWriter;
   readonly #evictions: EvictionWriter;
   readonly #running: Promise<void>;
-  #isStopping = false;
+  readonly #stopping = new AbortController();
   #hasWork = false;
   #review: Disposable | undefined;
   #isReviewDue = false;
@@ -84,6 +86,7 @@ class SchedulingLoop {
       registry,
       world,
       context,
+      catchUp: () => this.#catchUp(),
       onResult: (result) => this.#settle(result),
       onReleased: (uid) => this.#feed.release(uid),
     });
@@ -121,7 +124,7 @@ class SchedulingLoop {
   }
 
   async end(): Promise<void> {
-    this.#isStopping = true;
+    this.#stopping.abort();
     this.#wakeSignal.notify();
     this.#review?.[Symbol.dispose]();
     this.#feed[Symbol.dispose]();
@@ -129,9 +132,19 @@ class SchedulingLoop {
     await Promise.all([this.#bindings.close(), this.#unschedulable.close(), this.#evictions.close()]);
   }
 
+  get #isStopping(): boolean {
+    return this.#stopping.signal.aborted;
+  }
+
+  /** The store checks only capacity, so a binding that the scheduler misses can break rules such as anti-affinity. */
+  #catchUp(): Promise<void> {
+    return this.#options.catchUp(this.#stopping.signal).catch(() => undefined);
+  }
+
   /** A scheduler that fails is restarted and given the full state. In-flight bindings are not affected. */
   async #run(): Promise<void> {
     const { log, world } = this.#options;
+    await this.#catchUp();
     while (!this.#isStopping) {
       try {
         await using engine = this.#startEngine();

@@ -33,6 +33,7 @@ test('the built-in and an external scheduler fill the same nodes concurrently an
   await using _scheduling = startScheduling({
     registry: registry.typed,
     cache,
+    catchUp: async () => undefined,
     fence: leadership.fence,
     world: realWorld,
     log: { info: () => undefined, warn: () => undefined, error: () => undefined },

@@ -1,4 +1,4 @@
-import { conflict, type PodCondition, serviceUnavailable } from '@berth/api';
+import { ApiError, conflict, type PodCondition, serviceUnavailable } from '@berth/api';
 import { expect, test } from 'vitest';
 import { bindingsMax } from '../../src/scheduling/binding-writer.ts';
 import { clusterNode, clusterPod, SmallCluster } from './small-cluster.ts';
@@ -259,4 +259,36 @@ test('the worker thread makes the same decisions as the in-process engine', asyn
     return names.map((name) => nodeOf(cluster, name));
   };
   expect(await decided('thread')).toEqual(await decided('in-process'));
+});
+
+test('a new leader binds nothing until its cache has caught up', async () => {
+  const cluster = new SmallCluster();
+  cluster.put('nodes', clusterNode('n1'));
+  cluster.put('pods', clusterPod('a'));
+  cluster.cacheLag = Promise.withResolvers();
+  await using _scheduling = cluster.start();
+  await cluster.settle();
+  const early = [...cluster.bindingCalls];
+  cluster.cacheLag.resolve();
+  await cluster.until(() => nodeOf(cluster, 'a') === 'n1');
+  expect(early).toEqual([]);
+});
+
+test('a pod whose binding has an unknown outcome keeps its place until the cache has caught up', async () => {
+  const cluster = new SmallCluster();
+  cluster.put('nodes', clusterNode('n1', '1'));
+  await using _scheduling = cluster.start();
+  cluster.cacheLag = Promise.withResolvers();
+  cluster.rejections.set('a', new ApiError('Timeout', 'the write may have been applied'));
+  cluster.put('pods', clusterPod('a'));
+  await cluster.settle();
+  cluster.put('pods', clusterPod('b'));
+  cluster.world.advance(1_000);
+  await cluster.settle();
+  const early = [...cluster.bindingCalls];
+  cluster.cacheLag.resolve();
+  await cluster.settle();
+  cluster.world.advance(1_000);
+  await cluster.until(() => cluster.bindingCalls.length === 2);
+  expect(early).toEqual(['a n1']);
 });

@@ -22,6 +22,8 @@ export class SmallCluster {
   readonly fences: Set<string | undefined> = new Set();
   /** The error that the next binding of a pod gets, by name of the pod. */
   readonly rejections: Map<string, Error> = new Map();
+  /** While it is pending, the cache does not catch up with the store. */
+  cacheLag: PromiseWithResolvers<void> | undefined;
   readonly #objects = new Map<string, Map<string, StoredObject>>();
   readonly #listeners = new Set<(change: Change) => void>();
   #held: PromiseWithResolvers<void> | undefined;
@@ -41,6 +43,7 @@ export class SmallCluster {
           return { [Symbol.dispose]: () => this.#listeners.delete(listener) };
         },
       },
+      catchUp: async () => await this.cacheLag?.promise,
       fence: { token: 'term-1' },
       world: this.world,
       log: { info: () => undefined, warn: () => undefined, error: (...all: unknown[]) => this.errors.push(all) },
