@@ -66,6 +66,21 @@ describe.each([
       { metadata: { annotations, ownerReferences } },
     ]);
   });
+
+  test('adopts the rest of its history after an adoption was interrupted', () => {
+    const running = new RunningWorkloads(kind);
+    const revisions = () => running.cluster.all('controllerrevisions.apps').map(({ metadata }) => metadata);
+    running.create('web');
+    const first = `default/${revisions()[0]?.name}`;
+    running.release('web', 'v2');
+    running.pass(15);
+    running.cluster.edit('controllerrevisions.apps', first, ({ metadata }) => ({
+      metadata: { ...metadata, ownerReferences: [] },
+    }));
+    running.cluster.apply(controller.reconcile(running.cluster, 'default/web', running.cluster.now));
+    const ownerReferences = [{ uid: running.at('web').metadata.uid }];
+    expect(revisions()).toMatchObject([{ ownerReferences }, { ownerReferences }]);
+  });
 });
 
 test('a partition counts from the first ordinal, and is named as what the rollout waits for', () => {
