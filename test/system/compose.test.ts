@@ -93,8 +93,14 @@ test('a Deployment runs on all nodes and is reachable on each node port', async 
   await kubectl.run('rollout', 'status', 'deployment', 'web', '--timeout=60s');
   await kubectl.run('expose', 'deployment', 'web', '--type=NodePort', '--port=80', '--target-port=8080');
   const port = (await kubectl.run('get', 'service', 'web', '-o', 'jsonpath={.spec.ports[0].nodePort}')).trim();
-  const nodes = (await kubectl.run('get', 'pods', '-o', 'jsonpath={.items[*].spec.nodeName}')).trim().split(' ').sort();
-  expect(nodes).toEqual(['node-1', 'node-2', 'node-3', 'node-4']);
+  // On a busy machine a node can be lost for a moment, and its pod then has a replacement until it returns.
+  const nodes = await until({
+    what: 'there are 4 pods',
+    withinMs: waitTimeoutMs,
+    poll: async () => (await kubectl.run('get', 'pods', '-o', 'jsonpath={.items[*].spec.nodeName}')).trim().split(' '),
+    condition: ({ length }) => length === 4,
+  });
+  expect(nodes.sort()).toEqual(['node-1', 'node-2', 'node-3', 'node-4']);
   for (const last of [101, 102, 103, 104]) {
     const url = `http://10.90.1.${last}:${port}/`;
     await until({
