@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { type ApiObject, type Node, type Pod, resources, type Stored } from '@berth/api';
+import { type ApiObject, isPodReady, type Node, type Pod, resources, type Stored } from '@berth/api';
 import { wasReadyWhenDisconnected } from '@berth/controllers';
 import type { ObjectCache, ObjectChange } from '@berth/registry';
 import type { agentV1 } from '@berth/wire';
@@ -140,8 +140,7 @@ function affectedServices({ key, resource, before, after }: ObjectChange): reado
 function keepsHostName(object: unknown): boolean {
   const pod = object as Stored<Pod> | undefined;
   if (pod?.spec.subdomain === undefined) return false;
-  const isReady = pod.status?.conditions?.some(({ status, type }) => type === 'Ready' && status === 'True');
-  return isReady === true || wasReadyWhenDisconnected(pod);
+  return isPodReady(pod) || wasReadyWhenDisconnected(pod);
 }
 
 /** Node objects change often, but their routes rarely do. */

@@ -6,6 +6,7 @@ import {
   formatTime,
   internalError,
   isFinalPhase,
+  isPodReady,
   type Kind,
   labelSelectorTerms,
   matchesLabels,
@@ -89,12 +90,8 @@ function contextOf({ deleteOptions }: Partial<Eviction>, context: WriteContext):
   return (deleteOptions?.dryRun?.length ?? 0) > 0 ? { ...context, dryRun: true } : context;
 }
 
-function isReady({ status }: Stored<Pod>): boolean {
-  return status?.conditions?.some((each) => each.type === 'Ready' && each.status === 'True') === true;
-}
-
 function mayBecomeReady(pod: Stored<Pod>): boolean {
-  return !isReady(pod) && !isFinalPhase(pod.status?.phase) && pod.metadata.deletionTimestamp === undefined;
+  return !isPodReady(pod) && !isFinalPhase(pod.status?.phase) && pod.metadata.deletionTimestamp === undefined;
 }
 
 function countsForBudgets({ metadata, status }: Stored<Pod>): boolean {
@@ -138,7 +135,7 @@ async function takeFrom(
       const { currentHealthy = 0, desiredHealthy = 0, disruptionsAllowed = 0 } = status ?? {};
       // An unready pod may be evicted as long as enough other pods are healthy.
       const isEnough = currentHealthy >= desiredHealthy && desiredHealthy > 0;
-      if (!isReady(pod) && (isEnough || spec?.unhealthyPodEvictionPolicy === 'AlwaysAllow')) return undefined;
+      if (!isPodReady(pod) && (isEnough || spec?.unhealthyPodEvictionPolicy === 'AlwaysAllow')) return undefined;
       if ((status?.observedGeneration ?? 0) < (budget.metadata.generation ?? 0))
         throw disruptionBudgetExceeded(`The disruption budget ${name} is still being processed by the server.`);
       if (disruptionsAllowed <= 0)
