@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
 import type { ApiServerAddress } from '@berth/controllers';
-import type { MemberAddress, Store } from '@berth/store';
+import type { MemberAddress, MemberStatus, Store } from '@berth/store';
 
 /** The servers that this server knows, sorted by name. The list always includes this server. */
 export function serverList(store: Pick<Store, 'status'>, self: MemberAddress): readonly MemberAddress[] {
@@ -31,4 +31,11 @@ export function apiServerAddresses(
 /** `host:port`, with brackets around an IPv6 address. */
 export function hostAndPort(host: string, port: number): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
+}
+
+/** The other members to which this server could transfer the leadership. */
+export function successorsAmong(members: readonly MemberStatus[], ownMemberId: string): readonly MemberStatus[] {
+  return members.filter(
+    ({ memberId, role, unreachable }) => role === 'voter' && memberId !== ownMemberId && unreachable === undefined,
+  );
 }

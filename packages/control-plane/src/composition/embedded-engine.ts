@@ -1,6 +1,6 @@
 import { dataDirectoryId, type EmbeddedStore, type EmbeddedStoreOptions, openEmbeddedStore } from '@berth/store';
 import type { World } from '@berth/world';
-import { hostAndPort } from '../cluster/server-list.ts';
+import { hostAndPort, successorsAmong } from '../cluster/server-list.ts';
 import { embeddedStoreMetrics } from '../metrics/embedded-store-metrics.ts';
 import type { TlsMaterial } from '../pki/server-certificate.ts';
 import type { ServerContext } from './server-context.ts';
@@ -78,11 +78,7 @@ function initializationOf({ clusterId, membership, origin }: ServerDataDirectory
 /** Transfers leadership before shutdown, to avoid an election timeout. */
 async function abdicate(store: EmbeddedStore, world: World): Promise<void> {
   if (store.status().leadership.kind !== 'leader') return;
-  const successor = store.members
-    .list()
-    .find(
-      ({ memberId, role, unreachable }) => role === 'voter' && memberId !== store.memberId && unreachable === undefined,
-    );
+  const [successor] = successorsAmong(store.members.list(), store.memberId);
   if (successor === undefined) return;
   const transferred = new AbortController();
   const transfer = store.members.transfer(successor.memberId).catch(() => undefined);

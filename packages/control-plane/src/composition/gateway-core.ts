@@ -9,7 +9,7 @@ import { peerQueries } from '../cluster/peer-queries.ts';
 import { openRpcListener, type RpcListenerOptions } from '../cluster/rpc-listener.ts';
 import type { ServerClients } from '../cluster/server-clients.ts';
 import { ServerClocks } from '../cluster/server-clocks.ts';
-import { serverList } from '../cluster/server-list.ts';
+import { serverList, successorsAmong } from '../cluster/server-list.ts';
 import { ServerService } from '../cluster/server-service.ts';
 import { SessionDirectory } from '../cluster/session-directory.ts';
 import { startSessionReporter } from '../cluster/session-reporter.ts';
@@ -55,10 +55,7 @@ export interface GatewayCore {
 
 /** A leader that receives no session reports would take every failure of a node for an outage of all nodes. */
 function transferLeadership({ log, members, self, world }: GatewayCoreOptions): void {
-  const all = members?.list() ?? [];
-  const others = all.filter(
-    ({ name, role, unreachable }) => name !== self.name && role === 'voter' && unreachable === undefined,
-  );
+  const others = successorsAmong(members?.list() ?? [], self.memberId);
   const next = others[world.random.integer(Math.max(1, others.length))];
   if (next === undefined) return;
   log.warn({ to: next.name }, 'no session reports reach this server: transferring the leadership');
