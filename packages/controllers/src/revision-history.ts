@@ -93,11 +93,12 @@ export function revisionHistory(workload: Workload, view: View, live: ReadonlySe
   // The name of a DaemonSet may be too long for a label; that of a StatefulSet is one of its pods' host names.
   const updateLabel = same === undefined ? (workload.kind === 'DaemonSet' ? hash : name) : labelOf(same);
   const number = int64Of(BigInt(newest?.revision ?? 0) + 1n);
+  const adopted = adoptions(workload, view);
+  const keeping: Write[] = [];
   // Revisions are numbered only after all of them have been adopted.
-  const keeping: Write[] = [...adoptions(workload, view)];
-  if (keeping.length === 0 && same === undefined)
-    keeping.push(creation(workload, { name, label: updateLabel }, data, number));
-  else if (keeping.length === 0 && same !== undefined && equal.at(-1) !== newest) {
+  if (adopted.length > 0) keeping.push(...adopted);
+  else if (same === undefined) keeping.push(creation(workload, { name, label: updateLabel }, data, number));
+  else if (equal.at(-1) !== newest) {
     const object: Stored<ControllerRevision> = { ...same, revision: number };
     keeping.push({ kind: 'update', resource: controllerRevisions.resource, object });
   }
