@@ -46,6 +46,10 @@ export type VolumeTask =
 export interface CopiedVolume extends StoredCopy {
   readonly claim: string;
   readonly directory: string;
+  /** Whether the copy shows the volume at one instant. Absent if the agent is too old to say. */
+  readonly isConsistent?: boolean;
+  /** Why the copy is not consistent. Present only if `isConsistent` is false. */
+  readonly inconsistency?: string;
 }
 
 export type TaskEvent =
