@@ -1,0 +1,95 @@
+import { resources } from '@berth/api';
+import type { Snapshot } from '@berth/restic';
+import { expect, test } from 'vitest';
+import { entriesOf } from '../src/backup/backup-catalog.ts';
+import type { BackupContext, ObjectWriter } from '../src/backup/backup-context.ts';
+import { backupsInUse, removeBackups } from '../src/backup/backup-removal.ts';
+import type { OpenedTarget } from '../src/backup/opened-target.ts';
+
+const dayMs = 86_400_000;
+const nowMs = 100 * dayMs;
+
+/** A repository in memory. It has one snapshot for each UID, with an age in days. */
+function repositoryWith(ages: Readonly<Record<string, number>>) {
+  const repository = {
+    access: { url: '' },
+    failure: undefined as Error | undefined,
+    stored: Object.entries(ages).map(
+      ([uid, days]): Snapshot => ({
+        id: uid,
+        timeMs: nowMs - days * dayMs,
+        tags: uid === 'foreign' ? {} : { uid, backup: uid, started: '0' },
+      }),
+    ),
+    snapshots: async () => repository.stored,
+    read: async () => JSON.stringify({ version: 1, volumes: [{ namespace: 'shop' }] }),
+    async remove(ids: readonly string[]) {
+      if (repository.failure !== undefined) throw repository.failure;
+      repository.stored = repository.stored.filter(({ id }) => !ids.includes(id));
+    },
+  };
+  return repository;
+}
+
+function cacheWith(kind: object, objects: readonly object[]): BackupContext['dependencies']['cache'] {
+  return { of: (asked: object) => ({ list: () => (asked === kind ? objects : []) }) } as never;
+}
+
+function scene() {
+  const catalog = repositoryWith({ removed: 1, other: 30 });
+  const volumes = repositoryWith({
+    removed: 1,
+    other: 30,
+    running: 30,
+    foreign: 30,
+    young: 6,
+    abandoned: 8,
+    failed: 1,
+  });
+  const phases = { removed: 'Completed', other: 'Completed', running: 'Running', failed: 'Failed' };
+  const backups = Object.entries(phases).map(([uid, phase]) => ({ metadata: { uid }, spec: {}, status: { phase } }));
+  const context = {
+    dependencies: { cache: cacheWith(resources.backups, backups), world: { clock: { wallMs: () => nowMs } } },
+    exclusively: (_url: string, work: () => unknown) => work(),
+  } as unknown as BackupContext;
+  const deleted: string[] = [];
+  const writer: Pick<ObjectWriter, 'delete'> = {
+    delete: async (_kind, { metadata }) => void deleted.push(metadata.uid),
+  };
+  const entries = async () => entriesOf(catalog.stored, 'default');
+  const target = { catalog, entries, volumes: () => volumes } as unknown as OpenedTarget;
+  const remove = async () => removeBackups(context, writer as ObjectWriter, target, (await entries()).slice(0, 1));
+  return { catalog, deleted, remove, copies: () => volumes.stored.map(({ id }) => id) };
+}
+
+test.each([
+  ['an old backup that stays in the target', 'other'],
+  ['a backup that has been running for weeks', 'running'],
+  ['a snapshot that Berth did not make', 'foreign'],
+  ['an unknown backup that may still be running', 'young'],
+])('the removal of a backup keeps the data of %s', async (_what, uid) => {
+  const { copies, remove } = scene();
+  await remove();
+  expect(copies()).toContain(uid);
+});
+
+test('the removal of a backup deletes its object and data, and the data of failed and abandoned backups', async () => {
+  const { catalog, copies, deleted, remove } = scene();
+  await remove();
+  expect([catalog.stored.map(({ id }) => id), deleted]).toEqual([['other'], ['removed']]);
+  expect(copies()).toEqual(['other', 'running', 'foreign', 'young']);
+});
+
+test('a backup that cannot be removed from the catalog keeps its object and its data', async () => {
+  const { catalog, copies, deleted, remove } = scene();
+  catalog.failure = new Error('locked');
+  await expect(remove()).rejects.toThrow('locked');
+  expect([copies().length, deleted]).toEqual([7, []]);
+});
+
+test('a backup is in use while a claim waits for its data', () => {
+  const texts = ['id', 'target', 'backup', 'namespace', 'snapshot', 'directory', 'replaces', 'signature'];
+  const source = { ...Object.fromEntries(texts.map((key) => [key, ''])), bytes: 1, backupUid: 'needed' };
+  const claim = { metadata: { annotations: { 'berth.dev/restore-from': JSON.stringify(source) } } };
+  expect([...backupsInUse(cacheWith(resources.persistentVolumeClaims, [claim, { metadata: {} }]))]).toEqual(['needed']);
+});
