@@ -1,7 +1,9 @@
-import { lstat, readFile } from 'node:fs/promises';
+import { lstat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { resticError } from './restic-error.ts';
+import { transferredBytes } from './activity-watch.ts';
+import { ResticError, resticError, upgradeAdvice } from './restic-error.ts';
 import { type Finished, type Invocation, type RepositoryAccess, type ResticHost, runRestic } from './restic-process.ts';
+import type { SpaceReserve } from './space-reserve.ts';
 
 export interface Snapshot {
   readonly id: string;
@@ -36,15 +38,19 @@ mount --bind "$1" "$1" && mount -o remount,bind,ro,nosymfollow "$1" &&
 const lockAttemptsMax = 30;
 const lockRetryMs = 10_000;
 const progressMs = 500;
-const reading = ['--no-lock', '--no-cache'];
+/** A target that takes longer to return its configuration counts as unavailable. */
+const openTimeoutMs = 45_000;
+const reading = ['--no-lock'];
 
 /** One restic repository. Every method rejects with a `ResticError`, or with the reason of the signal. */
 export class Repository {
   readonly access: RepositoryAccess;
   readonly #host: ResticHost;
   readonly #signal: AbortSignal;
+  readonly #reserve: SpaceReserve | undefined;
 
-  constructor(host: ResticHost, access: RepositoryAccess, signal: AbortSignal) {
+  constructor(host: ResticHost, access: RepositoryAccess, signal: AbortSignal, reserve?: SpaceReserve) {
+    this.#reserve = reserve;
     this.#host = host;
     this.access = access;
     this.#signal = signal;
@@ -52,17 +58,24 @@ export class Repository {
 
   /** Creates the repository and returns its ID. */
   async create(): Promise<string> {
-    await this.#run({ args: ['init', '--no-cache'] });
+    await this.#run({ args: ['init'] });
     return await this.id();
   }
 
   async id(): Promise<string> {
-    const { output } = await this.#run({ args: ['cat', 'config', ...reading] });
+    const { output } = await this.#run({ args: ['cat', 'config', ...reading], timeoutMs: openTimeoutMs });
     return (JSON.parse(output) as { readonly id: string }).id;
   }
 
+  /** Says what to do if this machine's restic is older than Berth supports. */
+  async versionWarning(): Promise<string | undefined> {
+    return (await this.#isAtLeast(14))
+      ? undefined
+      : `restic cannot open the repositories of newer versions: ${upgradeAdvice}`;
+  }
+
   async addPassword(password: string): Promise<void> {
-    const args = ['key', 'add', '--no-cache', '--user', 'node', '--host', 'berth'];
+    const args = ['key', 'add', '--user', 'node', '--host', 'berth'];
     await this.#write({ args, input: `${password}\n` });
   }
 
@@ -94,7 +107,10 @@ export class Repository {
     const finished = await this.#write(
       {
         wrapper: [...(isUntrusted ? unshare : []), 'sh', '-c', script, 'sh', path, dirname(path)],
-        args: ['backup', '--json', '--host', 'berth', ...this.#caching(), ...tags.map((tag) => `--tag=${tag}`)].concat([
+        keepsCache: true,
+        isBackground: true,
+        onLocked: () => onProgress?.('waiting for a lock on the repository'),
+        args: ['backup', '--json', '--host', 'berth', ...tags.map((tag) => `--tag=${tag}`)].concat([
           '--',
           basename(path),
         ]),
@@ -114,14 +130,15 @@ export class Repository {
 
   /** Restores into `path`, then reads the files again and compares them with the snapshot. */
   async restore(snapshot: string, path: string, onWritten?: (bytes: number) => void): Promise<void> {
+    const sparse = (await this.#isAtLeast(15)) ? ['--sparse'] : [];
     using polling = new DisposableStack();
     // restic 0.14 reports no progress of a restore.
     const poll = async (pid: number): Promise<void> => {
-      const written = /^wchar: (\d+)/m.exec(await readFile(`/proc/${pid}/io`, 'utf8').catch(() => ''))?.[1];
-      if (written !== undefined && !polling.disposed) onWritten?.(Number(written));
+      const counted = await transferredBytes(pid);
+      if (counted !== undefined && !polling.disposed) onWritten?.(counted.written);
     };
     const finished = await runRestic(this.#host, this.access, {
-      args: ['restore', ...reading, '--verify', '--target', path, '--', snapshot],
+      args: ['restore', ...reading, ...sparse, '--verify', '--target', path, '--', snapshot],
       signal: this.#signal,
       onStart: (pid) => void polling.use(this.#host.world.timers.every(progressMs, () => void poll(pid))),
     });
@@ -135,18 +152,37 @@ export class Repository {
 
   /** Removes the snapshots, and all data that no snapshot needs. */
   async remove(snapshots: readonly string[]): Promise<void> {
-    const command = snapshots.length === 0 ? ['prune'] : ['forget', '--prune'];
-    await this.#write({ args: [...command, ...this.#caching(), '--', ...snapshots] });
+    const write = (...args: readonly string[]) => this.#write({ args, keepsCache: true, isBackground: true });
+    try {
+      await (snapshots.length === 0 ? write('prune') : write('forget', '--prune', '--', ...snapshots));
+    } catch (error) {
+      if (!isFull(error)) throw error;
+      await this.#reserve?.release();
+      try {
+        if (snapshots.length > 0) await write('forget', '--', ...snapshots);
+        // This deletes only the files that are wholly unused, which needs no space for copies.
+        await write('prune', '--max-repack-size', '0');
+      } catch (again) {
+        if (!isFull(again)) throw again;
+        throw new ResticError(
+          'full',
+          `the target ${this.access.url} has no room for the lock and the index that a deletion writes: add space or remove other files there, and try again`,
+        );
+      } finally {
+        await this.#reserve?.fill();
+      }
+    }
   }
 
-  #caching(): readonly string[] {
-    const { cacheDirectory } = this.#host;
-    return cacheDirectory === undefined ? ['--no-cache'] : ['--cache-dir', cacheDirectory, '--cleanup-cache'];
+  /** Whether restic has the version 0.`minor` or a later one. */
+  async #isAtLeast(minor: number): Promise<boolean> {
+    const { output } = await this.#run({ args: ['version'], timeoutMs: openTimeoutMs });
+    return Number(/^restic 0\.(\d+)/.exec(output)?.[1] ?? minor) >= minor;
   }
 
   /** Waits for the locks of other processes, and removes those that a killed one has left. */
   async #write(
-    call: Omit<Invocation, 'signal'>,
+    call: Omit<Invocation, 'signal'> & { readonly onLocked?: () => void },
     isAcceptable?: (finished: Finished) => Promise<boolean>,
   ): Promise<Finished> {
     for (let attempt = 1; ; attempt += 1) {
@@ -154,8 +190,9 @@ export class Repository {
       if (finished.exitCode === 0 || (await isAcceptable?.(finished)) === true) return finished;
       const error = this.#error(finished);
       if (error.failure !== 'locked' || attempt === lockAttemptsMax) throw error;
+      call.onLocked?.();
       if (attempt > 1) await this.#host.world.timers.sleep(lockRetryMs, this.#signal);
-      await this.#run({ args: ['unlock', '--no-cache'] });
+      await this.#run({ args: ['unlock'] });
     }
   }
 
@@ -168,6 +205,10 @@ export class Repository {
   #error({ errors, exitCode }: Finished): ReturnType<typeof resticError> {
     return resticError(this.access.url, errors || `exit code ${exitCode}`, { isRestore: false });
   }
+}
+
+function isFull(error: unknown): boolean {
+  return error instanceof ResticError && error.failure === 'full';
 }
 
 interface BackupMessage {

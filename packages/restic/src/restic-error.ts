@@ -1,5 +1,8 @@
 export type ResticFailure =
   | 'not-installed'
+  | 'too-old'
+  | 'denied'
+  | 'unavailable'
   | 'wrong-password'
   | 'full'
   | 'locked'
@@ -20,25 +23,47 @@ export class ResticError extends Error {
 
 const noSpace = /no space left|quota exceeded|minimum free (?:disk|drive) threshold|storage ?full/i;
 const missing = /no such file or directory|does not exist/;
+const denied =
+  /SignatureDoesNotMatch|signature we calculated|InvalidAccessKeyId|Access Key Id you provided|Access ?Denied|ExpiredToken|Permission denied \(publickey/i;
+const failedRequest = /(?:Load|Stat|Save|List|Remove)\(.*\) (?:returned error|failed)/;
 
 /** The first match applies. restic 0.14 has the same exit code for all of them. */
 const patterns: readonly (readonly [ResticFailure, RegExp])[] = [
   ['not-installed', /restic: (?:command )?not found|failed to execute restic|spawn restic ENOENT/],
+  ['too-old', /unsupported repository version/],
+  ['denied', denied],
   ['wrong-password', /wrong password/],
   ['full', noSpace],
   ['locked', /already locked/],
   ['no-repository', new RegExp(`(?:unable to open config file|repository does not exist).*(?:${missing.source})`)],
   [
     'damaged',
-    /ciphertext|invalid data|contains errors|not found in (?:index|repo)|hash does not match|is damaged|could not load snapshot|no matching ID|(?:Load|Stat)\(<(?:data|index|snapshot)|unexpected (?:content|file size)|invalid file size/i,
+    /ciphertext|invalid data|hash does not match|unexpected (?:content|file size)|invalid file size|file (?:is )?too short/i,
   ],
+  ['damaged', new RegExp(`(?:<(?:data|index|snapshot)/|pack [\\da-f]+).*(?:${missing.source})`)],
+  // After a read that failed for any reason, restic also says that the repository contains errors.
+  ['unavailable', failedRequest],
+  ['unavailable', /dial tcp|ssh: connect|Could not resolve hostname|connection (?:lost|reset)/],
+  ['damaged', /contains errors|not found in (?:index|repo)|is damaged|could not load snapshot|no matching ID/i],
 ];
 
 /** restic retries for minutes, but these errors do not go away. */
 export function isFinalError(line: string): boolean {
-  return line.includes('retrying after') && (noSpace.test(line) || (line.includes('<data/') && missing.test(line)));
+  if (!line.includes('retrying after')) return false;
+  // The delay doubles, so the target has not opened for about as long.
+  const isUnopened = line.includes('<config/') && /retrying after (?:\d\d(?:\.\d+)?s|\d+m\d)/.test(line);
+  return isUnopened || noSpace.test(line) || denied.test(line) || (line.includes('<data/') && missing.test(line));
 }
 
+/** For a call that was stopped at a time limit. restic's last line usually has the cause. */
+export function timeoutError(url: string, output: string, limit: string): ResticError {
+  const last = output.split('\n').findLast((line) => line.trim() !== '');
+  const cause = last === undefined ? '' : ` (${last.slice(0, detailLengthMax)})`;
+  return new ResticError('unavailable', `the target ${url} ${limit}${cause}: ${availabilityAdvice}`);
+}
+
+export const upgradeAdvice = 'install restic 0.14 or newer from https://restic.net on every server and node';
+const availabilityAdvice = 'check that it is running, reachable from this machine and within its usage limits';
 const detailLengthMax = 400;
 
 /** `output` is what restic wrote to its standard error. */
@@ -48,14 +73,18 @@ export function resticError(url: string, output: string, { isRestore }: { readon
   const causes = all.filter((line) => /Fatal|Host key verification failed|Permission denied|ssh: connect/.test(line));
   const lines = pattern === undefined && causes.length > 0 ? causes : all;
   const detail = (lines.find((line) => pattern?.test(line)) ?? lines.slice(0, 4).join('; ')).slice(0, detailLengthMax);
+  const holder = /by (PID \d+ on \S+)/.exec(output)?.[1] ?? 'another restic process';
   const messages: Readonly<Record<ResticFailure, string>> = {
     'not-installed':
       'restic is not installed: install the package restic on every server and node, for example with "apt install restic"',
+    'too-old': `this machine's restic is too old for the repository ${url}: ${upgradeAdvice}`,
+    denied: `the target ${url} denies access (${detail}): check the permissions of its credentials, or replace them with "berth backup target set"`,
+    unavailable: `a request to the target ${url} failed (${detail}): ${availabilityAdvice}`,
     'wrong-password': `the password is wrong for the repository ${url}`,
     full: isRestore
       ? `the disk is too full for the restored files (${detail})`
-      : `the target ${url} is full: add space, or delete backups with "berth backup delete"`,
-    locked: `the repository ${url} is locked by another restic process: try again when it has finished`,
+      : `the target ${url} is full: add space, ${url.startsWith('/') ? 'or' : 'after which you can also'} delete backups with "berth backup delete"`,
+    locked: `the repository ${url} is locked by ${holder}: try again when it has finished. If it was killed, its lock expires after 30 minutes; while nothing else uses the repository, "restic -r ${url} unlock --remove-all" removes it at once`,
     'no-repository': `there is no repository at ${url}`,
     damaged: `the repository ${url} is damaged (${detail}): examine it with "restic check --read-data", or use a new target`,
     other: `restic failed for ${url}: ${detail}`,

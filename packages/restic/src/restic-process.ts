@@ -1,10 +1,13 @@
 import { spawn } from 'node:child_process';
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { randomUUID } from 'node:crypto';
+import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
+import { getPriority } from 'node:os';
 import { basename, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { targetLocation, targetUrlError } from '@berth/api';
 import type { Timers, World } from '@berth/world';
-import { isFinalError } from './restic-error.ts';
+import { ActivityWatch, idleMaxMs } from './activity-watch.ts';
+import { isFinalError, timeoutError } from './restic-error.ts';
 
 /** The keys of a target's Secret, besides `password`, by the kind of its location. */
 export const credentialKeys = {
@@ -25,7 +28,7 @@ export interface ResticHost {
   readonly world: Pick<World, 'clock' | 'timers'>;
   /** For files with credentials, which exist only while restic runs. */
   readonly temporaryDirectory: string;
-  /** Speeds up backups. Reads never use it, so that they show the state of the target. */
+  /** Speeds up backups. Each read gets an empty cache in it, so that it shows the state of the target. */
   readonly cacheDirectory?: string;
   /** For a process in a container: the command that runs a program on the host, and the prefix of the host's files. */
   readonly enter?: { readonly command: readonly string[]; readonly filePrefix: string };
@@ -34,6 +37,12 @@ export interface ResticHost {
 export interface Invocation {
   readonly args: readonly string[];
   readonly signal: AbortSignal;
+  /** Default: `callMaxMs`. */
+  readonly timeoutMs?: number;
+  /** Uses the cache of earlier calls. Default: an empty one, without which restic fetches each directory separately. */
+  readonly keepsCache?: true;
+  /** Gives way to pods for the CPU and the disk. */
+  readonly isBackground?: true;
   /** A command that prepares the process and then executes the rest of its arguments. */
   readonly wrapper?: readonly string[];
   readonly input?: string;
@@ -52,14 +61,24 @@ export interface Finished {
 const stopTimeoutMs = 10_000;
 /** Further error output is dropped, and the run counts as failed. */
 const errorsLengthMax = 1024 * 1024;
+/** Even a call that makes progress is stopped after this time. */
+const callMaxMs = 7 * 24 * 3_600_000;
+const backgroundNiceness = 10;
+/** Distinguishes the caches of single calls from those that a killed process has left. */
+const ownCachePrefix = `once-${randomUUID()}-`;
 
-/** Runs restic to its end. Rejects with the signal's reason after stopping it. */
+/** Runs restic to its end. Rejects after stopping it, with the signal's reason or at a time limit. */
 export async function runRestic(host: ResticHost, access: RepositoryAccess, call: Invocation): Promise<Finished> {
   const prefix = host.enter?.filePrefix ?? '';
   await mkdir(prefix + host.temporaryDirectory, { recursive: true, mode: 0o700 });
   const own = await mkdtemp(join(prefix + host.temporaryDirectory, 'restic-'));
+  const directory = join(host.temporaryDirectory, basename(own));
+  const caches = host.cacheDirectory ?? directory;
+  const emptyCache = join(caches, ownCachePrefix + basename(own));
   try {
-    const directory = join(host.temporaryDirectory, basename(own));
+    await removeLeftCaches(prefix + caches);
+    await mkdir(prefix + emptyCache, { recursive: true, mode: 0o700 });
+    const caching = call.keepsCache ? ['--cache-dir', caches, '--cleanup-cache'] : ['--cache-dir', emptyCache];
     const { args, environment, files } = backendOf(access, directory);
     for (const [name, text] of Object.entries(files)) await writeFile(join(own, name), text, { mode: 0o600 });
     // Nothing else is inherited, so that restic finds no credentials of the machine.
@@ -72,11 +91,27 @@ export async function runRestic(host: ResticHost, access: RepositoryAccess, call
       RESTIC_PASSWORD: access.password,
       RESTIC_PROGRESS_FPS: '2',
     };
-    const command = [...(host.enter?.command ?? []), ...(call.wrapper ?? []), 'restic', ...args, ...call.args];
-    return await runProcess(command, env, host.world.timers, call);
+    const wrappers = [...lowPriority(call), ...(host.enter?.command ?? []), ...(call.wrapper ?? [])];
+    const command = [...wrappers, 'restic', ...args, ...caching, ...call.args];
+    const { exceeded, ...finished } = await supervise(command, env, host.world.timers, call);
+    if (exceeded !== undefined) throw timeoutError(access.url, finished.errors, exceeded);
+    return finished;
   } finally {
-    await rm(own, { recursive: true, force: true });
+    for (const path of [own, prefix + emptyCache]) await rm(path, { recursive: true, force: true });
   }
+}
+
+async function removeLeftCaches(directory: string): Promise<void> {
+  for (const name of await readdir(directory).catch(() => []))
+    if (name.startsWith('once-') && !name.startsWith(ownCachePrefix))
+      await rm(join(directory, name), { recursive: true, force: true });
+}
+
+/** restic must inherit neither the raised priority of a server or agent, nor its protection from the OOM killer. */
+function lowPriority({ isBackground }: Invocation): readonly string[] {
+  const increment = Math.max(0, (isBackground ? backgroundNiceness : 0) - getPriority());
+  const script = `{ echo 1000 >/proc/self/oom_score_adj; ${isBackground ? 'ionice -c 2 -n 7 -p $$;' : ''} } 2>/dev/null; exec "$@"`;
+  return ['nice', '-n', String(increment), 'sh', '-c', script, 'sh'];
 }
 
 interface Backend {
@@ -119,43 +154,54 @@ function backendOf({ credentials, url }: RepositoryAccess, directory: string): B
   };
 }
 
-async function runProcess(
+/** `exceeded` describes the time limit at which restic was stopped. */
+async function supervise(
   [program = '', ...args]: readonly string[],
   env: NodeJS.ProcessEnv,
   timers: Timers,
-  { input = '', onLine, onStart, signal }: Invocation,
-): Promise<Finished> {
+  { input = '', onLine, onStart, signal, timeoutMs = callMaxMs }: Invocation,
+): Promise<Finished & { readonly exceeded: string | undefined }> {
   signal.throwIfAborted();
   const child = spawn(program, args, { env });
   using cleanup = new DisposableStack();
   let isStopping = false;
   let [output, errors] = ['', ''];
-  const stop = (): void => {
-    if (isStopping) return;
-    isStopping = true;
-    child.kill('SIGINT');
-    cleanup.use(timers.after(stopTimeoutMs, () => child.kill('SIGKILL')));
+  let exceeded: string | undefined;
+  const { promise: ended, resolve } = Promise.withResolvers<number | undefined>();
+  // A process that is blocked on a dead file system may outlive SIGKILL, so nothing waits for it.
+  const kill = (): void => {
+    child.kill('SIGKILL');
+    resolve(undefined);
   };
-  signal.addEventListener('abort', stop);
-  cleanup.defer(() => signal.removeEventListener('abort', stop));
-  const ended = new Promise<number | undefined>((resolve) => {
-    child.once('close', (code) => resolve(code ?? undefined));
-    child.on('error', ({ message }) => {
-      errors += message;
-      resolve(undefined);
-    });
+  const stop = (limit?: string): void => {
+    if (isStopping) return;
+    [isStopping, exceeded] = [true, limit];
+    child.kill('SIGINT');
+    cleanup.use(timers.after(stopTimeoutMs, kill));
+  };
+  const abort = (): void => stop();
+  signal.addEventListener('abort', abort);
+  cleanup.defer(() => signal.removeEventListener('abort', abort));
+  cleanup.use(timers.after(timeoutMs, () => stop(`did not answer within ${timeoutMs / 1_000} s`)));
+  const onIdle = (): void => stop(`transferred no data for ${idleMaxMs / 60_000} minutes`);
+  const activity = cleanup.use(new ActivityWatch(child.pid ?? 0, timers, onIdle));
+  child.once('close', (code) => resolve(code ?? undefined));
+  child.on('error', ({ message }) => {
+    errors += message;
+    resolve(undefined);
   });
   child.stdin.on('error', () => undefined).end(input);
   createInterface({ input: child.stdout }).on('line', (line) => {
+    activity.printed(line);
     if (onLine === undefined) output += `${line}\n`;
     else onLine(line);
   });
   createInterface({ input: child.stderr }).on('line', (line) => {
-    if (errors.length < errorsLengthMax) errors += `${line}\n`;
+    if (!isStopping && errors.length < errorsLengthMax) errors += `${line}\n`;
     if (isFinalError(line)) stop();
   });
   if (child.pid !== undefined) onStart?.(child.pid);
   const exitCode = await ended;
   signal.throwIfAborted();
-  return { exitCode: isStopping || errors.length >= errorsLengthMax ? undefined : exitCode, output, errors };
+  return { exitCode: isStopping || errors.length >= errorsLengthMax ? undefined : exitCode, output, errors, exceeded };
 }

@@ -107,6 +107,7 @@ export class BackupRun {
           spec: { ...now.spec, repositoryId },
         }));
       await target.catalog.check();
+      await target.reserve?.fill();
       return await target.entries();
     });
     // The previous leader may have stored the backup without recording that.

@@ -9,7 +9,7 @@ import {
   targetLocation,
 } from '@berth/api';
 import type { ObjectCache } from '@berth/registry';
-import { Repository, type RepositoryAccess, ResticError, type ResticHost } from '@berth/restic';
+import { Repository, type RepositoryAccess, ResticError, type ResticHost, SpaceReserve } from '@berth/restic';
 import { type CatalogEntry, catalogUrl, entriesOf, type SavedVolume, volumesUrl } from './backup-catalog.ts';
 
 /** A backup target with its password and credentials. Its operations stop when the signal is aborted. */
@@ -18,13 +18,16 @@ export class OpenedTarget {
   readonly access: RepositoryAccess;
   /** The repository `cluster`. Only servers get its password. */
   readonly catalog: Repository;
+  /** Only a directory has one. */
+  readonly reserve: SpaceReserve | undefined;
   readonly #host: ResticHost;
   readonly #signal: AbortSignal;
 
   constructor(name: string, access: RepositoryAccess, host: ResticHost, signal: AbortSignal) {
     this.name = name;
     this.access = access;
-    this.catalog = new Repository(host, { ...access, url: catalogUrl(access.url) }, signal);
+    this.reserve = this.isDirectory ? new SpaceReserve(`${access.url}/berth-reserve`) : undefined;
+    this.catalog = new Repository(host, { ...access, url: catalogUrl(access.url) }, signal, this.reserve);
     this.#host = host;
     this.#signal = signal;
   }
@@ -68,7 +71,12 @@ export class OpenedTarget {
 
   /** The repository of a namespace's volumes, opened with the target's password. */
   volumes(namespace: string): Repository {
-    return new Repository(this.#host, { ...this.access, url: volumesUrl(this.access.url, namespace) }, this.#signal);
+    return new Repository(
+      this.#host,
+      { ...this.access, url: volumesUrl(this.access.url, namespace) },
+      this.#signal,
+      this.reserve,
+    );
   }
 
   /** What a node gets: a second password, which opens the volumes of this namespace and nothing else. */
