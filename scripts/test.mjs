@@ -34,6 +34,12 @@ function selectedFiles(args, env, directory) {
   return files;
 }
 
+/** Options alone, such as `-t TITLE`, would otherwise select the system tests and the long tests too. */
+function selectsAllFiles(args, env, directory) {
+  if (!args[0].startsWith('-') || args.includes('--project')) return false;
+  return selectedFiles(args, env, directory).length === selectedFiles([], env, directory).length;
+}
+
 async function runTests(words, directory) {
   const isSystem = words[0] === '--system';
   const selection = isSystem ? words.slice(1) : words;
@@ -43,12 +49,16 @@ async function runTests(words, directory) {
     ...(selection.length === 0 && { BERTH_OTHER_TESTS: command.other }),
     ...toolEnvironment,
   };
+  if (words.includes('--help') || words.includes('-h')) {
+    process.stdout.write(`${commands.system.other}\n${commands.default.other}\nBoth take Vitest's arguments:\n\n`);
+    return await runHere('vitest', ['run', '--help'], { env });
+  }
   if (words.length === 0) {
     await runChecks();
     linkBasePrograms(env.PATH, directory);
     return await runHere('vitest', ['run', ...command.args], { env: { ...env, PATH: directory } });
   }
-  const args = isSystem ? [...command.args, ...selection] : selection;
+  const args = isSystem || selectsAllFiles(selection, env, directory) ? [...command.args, ...selection] : selection;
   await ensureRequirements(selectedFiles(args, env, directory));
   return await runHere('vitest', ['run', ...args], { env });
 }

@@ -1,5 +1,4 @@
 import { chmodSync, copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { berthProgram } from '../src/installation.ts';
@@ -9,7 +8,8 @@ import { ServiceManager } from '../src/service/service-manager.ts';
 
 /** A fake machine with its own directories and fake system programs. */
 export class TestMachine implements AsyncDisposable {
-  readonly directory: string = mkdtempSync(join(tmpdir(), 'berth-service-'));
+  /** The installation refuses a data directory on tmpfs, which /tmp is on many distributions. */
+  readonly directory: string = mkdtempSync('/var/tmp/berth-service-');
   readonly units: string = join(this.directory, 'units');
   readonly settings: string = join(this.directory, 'settings');
   readonly #formerPath = process.env['PATH'];
@@ -39,6 +39,7 @@ export class TestMachine implements AsyncDisposable {
   view({ hasSystemd = true }: { readonly hasSystemd?: boolean } = {}): ServiceMachine {
     const { directory, settings, units } = this;
     return {
+      parentDirectories: [],
       files: new ServiceFiles({ units, packagedUnits: join(directory, 'packaged'), settings }),
       manager: new ServiceManager(join(directory, hasSystemd ? 'units' : 'nowhere')),
       program: berthProgram,

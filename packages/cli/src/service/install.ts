@@ -38,10 +38,18 @@ export interface ServiceMachine {
   readonly program: string;
   /** Whether the command runs as root. */
   readonly isRoot: boolean;
+  /** These contain the services' directories, and are removed with the services if they are empty. */
+  readonly parentDirectories: readonly string[];
 }
 
 export function thisMachine(program: string): ServiceMachine {
-  return { files: new ServiceFiles(), manager: new ServiceManager(), program, isRoot: process.geteuid?.() === 0 };
+  return {
+    files: new ServiceFiles(),
+    manager: new ServiceManager(),
+    program,
+    isRoot: process.geteuid?.() === 0,
+    parentDirectories: ['/var/lib/berth', '/run/berth'],
+  };
 }
 
 const gibibyte = 1024 ** 3;

@@ -32,7 +32,7 @@ const remainingCleanup: Readonly<Record<ServiceRole, (name: string) => string>> 
  * deleting data.
  */
 export async function uninstall(
-  { files, isRoot, manager }: ServiceMachine,
+  { files, isRoot, manager, parentDirectories }: ServiceMachine,
   terminal: Terminal,
   world: World,
   { keepData = false, yes = false }: UninstallFlags,
@@ -68,7 +68,7 @@ export async function uninstall(
     if (role === 'server') rmSync(markerFileOf(dataDir), { force: true });
   }
   await manager.reload();
-  for (const directory of ['/var/lib/berth', '/run/berth']) removeEmptyDirectory(directory);
+  for (const directory of parentDirectories) removeEmptyDirectory(directory);
   for (const { name, role } of installed)
     terminal.line(`Unless you have already removed it, ${remainingCleanup[role](name)}`);
   return 0;
