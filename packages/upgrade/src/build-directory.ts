@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
-import { mkdir, open, readdir, readFile, readlink, rename, rm, symlink, writeFile } from 'node:fs/promises';
+import { mkdir, open, readdir, readFile, readlink, rename, rm, symlink } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
+import { writeFileAtomically } from '@berth/world';
 import { buildFile, parseBuild } from './build.ts';
 import { isDigest, runProgram, unpackPackage } from './package-file.ts';
 import type { UpgradeTask } from './upgrade-state.ts';
@@ -75,9 +76,7 @@ export class BuildDirectory {
 
   async write(name: 'attempt' | 'installed' | 'seconds' | 'unhealthy' | 'reboot', text: string): Promise<void> {
     await mkdir(this.#path, { recursive: true, mode: 0o700 });
-    await writeFile(join(this.#path, `${name}.new`), text, { flush: true });
-    await rename(join(this.#path, `${name}.new`), join(this.#path, name));
-    await this.#sync();
+    await writeFileAtomically(join(this.#path, name), text, { durable: true, mode: 0o666 });
   }
 
   #remove(name: string): Promise<void> {

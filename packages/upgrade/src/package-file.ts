@@ -1,12 +1,10 @@
-import { execFile } from 'node:child_process';
-import { createHash, randomUUID } from 'node:crypto';
+import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
-import { mkdir, open, rename, rm } from 'node:fs/promises';
+import { mkdir, open } from 'node:fs/promises';
 import type { IncomingMessage } from 'node:http';
 import { get, type RequestOptions } from 'node:https';
 import { dirname, join } from 'node:path';
-import { promisify } from 'node:util';
-import { messageOf } from '@berth/world';
+import { messageOf, ProcessError, runProcess, writeFileAtomically } from '@berth/world';
 import { type Build, buildFile, parseBuild } from './build.ts';
 
 const packageBytesMax = 2 ** 30;
@@ -26,10 +24,11 @@ export async function runProgram(
   env: NodeJS.ProcessEnv = process.env,
 ): Promise<string> {
   try {
-    return (await promisify(execFile)(program, args, { env, timeout: 300_000, killSignal: 'SIGKILL' })).stdout;
+    return await runProcess(program, args, { env, timeoutMs: 300_000 });
   } catch (error) {
-    const { code, stderr = '' } = error as { readonly code?: unknown; readonly stderr?: string };
-    throw new Error(`${program} failed (${code ?? 'killed'}) ${stderr.trim().slice(-400)}`.trim(), { cause: error });
+    if (!(error instanceof ProcessError)) throw error;
+    const code = error.exitCode ?? (error.isMissing ? 'ENOENT' : 'killed');
+    throw new Error(`${program} failed (${code}) ${error.detail.slice(-400)}`, { cause: error });
   }
 }
 
@@ -67,24 +66,19 @@ export async function unpackPackage(path: string, directory: string): Promise<st
 /** Writes a package to `path`. The file appears only if its content has the digest. */
 export async function savePackage(content: AsyncIterable<Uint8Array>, digest: string, path: string): Promise<void> {
   await mkdir(dirname(path), { recursive: true, mode: 0o700 });
-  const partial = `${path}.${randomUUID()}`;
-  try {
-    await using file = await open(partial, 'wx', 0o600);
+  async function* checked(): AsyncGenerator<Uint8Array> {
     const hash = createHash('sha256');
     let bytes = 0;
     for await (const chunk of content) {
       bytes += chunk.length;
       if (bytes > packageBytesMax) throw new Error('the package is larger than 1 GiB');
       hash.update(chunk);
-      await file.writeFile(chunk);
+      yield chunk;
     }
     const found = hash.digest('hex');
     if (found !== digest) throw new Error(`the package has the SHA-256 digest ${found}, expected ${digest}`);
-    await file.sync();
-    await rename(partial, path);
-  } finally {
-    await rm(partial, { force: true });
   }
+  await writeFileAtomically(path, checked(), { durable: true, concurrent: true });
 }
 
 /** The servers to download from, as `host:port`, and the machine's credentials. */

@@ -1,4 +1,6 @@
+export { unfinishedSuffix, writeFileAtomically, writeFileAtomicallySync } from './atomic-file.ts';
 export { CertificateTrust, type TrustSettings } from './certificate-trust.ts';
+export { ProcessError, runProcess } from './child-process.ts';
 export type { Clock } from './clock.ts';
 export { scheduleCompileCacheFlush } from './compile-cache.ts';
 export { type CountedTimers, countedTimers } from './counted-timers.ts';

@@ -1,11 +1,9 @@
-import { execFile } from 'node:child_process';
 import { existsSync, globSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
-import { promisify } from 'node:util';
 import { decodeYamlText, YamlError } from '@berth/api';
 import { type Manifest, parseManifests, placeText } from '@berth/client';
-import { messageOf } from '@berth/world';
+import { messageOf, ProcessError, runProcess } from '@berth/world';
 
 /** The values of the flags `-f`, `-R` and `-k`. */
 export interface ManifestChoice {
@@ -95,20 +93,12 @@ async function download(url: string): Promise<Uint8Array> {
 
 /** Builds a kustomization with the kustomize that is built into kubectl. */
 async function kustomized(directory: string): Promise<Uint8Array> {
-  const options = { encoding: 'buffer', maxBuffer: kustomizedBytesMax } as const;
+  const options = { outputBytesMax: kustomizedBytesMax, timeoutMs: 600_000 };
   try {
-    return (await promisify(execFile)('kubectl', ['kustomize', directory], options)).stdout;
+    return Buffer.from(await runProcess('kubectl', ['kustomize', directory], options));
   } catch (error) {
-    const { code, stderr } = error as { readonly code?: unknown; readonly stderr?: Uint8Array };
-    if (code === 'ENOENT')
-      throw new Error(`-k ${directory} requires kubectl, which is not installed`, { cause: error });
-    throw new Error(
-      `${directory}: ${
-        Buffer.from(stderr ?? [])
-          .toString()
-          .trim() || (error as Error).message
-      }`,
-      { cause: error },
-    );
+    if (!(error instanceof ProcessError)) throw error;
+    if (error.isMissing) throw new Error(`-k ${directory} requires kubectl, which is not installed`, { cause: error });
+    throw new Error(`${directory}: ${error.detail}`, { cause: error });
   }
 }

@@ -1,5 +1,5 @@
-import { readFileSync, renameSync, writeFileSync } from 'node:fs';
-import { realWorld } from '@berth/world';
+import { readFileSync } from 'node:fs';
+import { realWorld, writeFileAtomicallySync } from '@berth/world';
 import type { Command } from 'commander';
 import { loadKubeconfig } from '../client/kubeconfig.ts';
 import type { WanDelays } from '../dev/isolated/wan-emulator.ts';
@@ -46,7 +46,7 @@ export function addInternals(dev: Command): void {
         world: realWorld,
         onChange: proxy.trust,
       });
-      writeWhole(flags.portFile, String(proxy.port));
+      writeFileAtomicallySync(flags.portFile, String(proxy.port), { mode: 0o666 });
     });
   dev
     .command('wan-emulator', { hidden: true })
@@ -57,7 +57,7 @@ export function addInternals(dev: Command): void {
       const read = (): WanDelays => JSON.parse(readFileSync(flags.config, 'utf8')) as WanDelays;
       const emulator = await openWanEmulator(realWorld, read());
       process.on('SIGHUP', () => emulator.replace(read()));
-      writeWhole(flags.portFile, String(emulator.port));
+      writeFileAtomicallySync(flags.portFile, String(emulator.port), { mode: 0o666 });
     });
   dev
     .command('as-root <program> [arguments...]', { hidden: true })
@@ -67,9 +67,4 @@ export function addInternals(dev: Command): void {
       const { runAsRoot } = await import('../dev/elevation/run-as-root.ts');
       process.exitCode = await runAsRoot({ program, args });
     });
-}
-
-function writeWhole(file: string, text: string): void {
-  writeFileSync(`${file}.next`, text);
-  renameSync(`${file}.next`, file);
 }

@@ -1,5 +1,6 @@
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { writeFileAtomicallySync } from '@berth/world';
 import { removeEmptyDirectory } from '../machine/empty-directory.ts';
 import { isAlive, type LaunchedProcess } from '../machine/launched-process.ts';
 import type { ClusterPlan } from './cluster-plan.ts';
@@ -54,8 +55,7 @@ export function writeState(directory: DevDirectory, state: ClusterState): void {
   mkdirSync(join(directory.path, 'logs'), { recursive: true, mode: 0o755 });
   mkdirSync(join(directory.path, 'data'), { recursive: true, mode: 0o755 });
   const file = join(directory.path, 'cluster.json');
-  writeFileSync(`${file}.next`, `${JSON.stringify(state, undefined, 2)}\n`);
-  renameSync(`${file}.next`, file);
+  writeFileAtomicallySync(file, `${JSON.stringify(state, undefined, 2)}\n`, { mode: 0o666 });
 }
 
 /** Throws if the directory contains unrelated data or logs, which would be deleted with the cluster. */

@@ -1,5 +1,5 @@
-import { readFileSync, renameSync, writeFileSync } from 'node:fs';
-import type { World } from '@berth/world';
+import { readFileSync } from 'node:fs';
+import { type World, writeFileAtomicallySync } from '@berth/world';
 import { loadKubeconfig } from '../client/kubeconfig.ts';
 import { localKubeconfig } from './local-kubeconfig.ts';
 
@@ -23,8 +23,7 @@ export function followKubeconfig({ from, name, onChange, server, to, world }: Ku
   return world.timers.every(pollIntervalMs, () => {
     const text = textOf(from);
     if (text === undefined || text === known) return;
-    writeFileSync(`${to}.next`, localKubeconfig(text, { name, server }), { mode: 0o600 });
-    renameSync(`${to}.next`, to);
+    writeFileAtomicallySync(to, localKubeconfig(text, { name, server }));
     onChange(loadKubeconfig(to).ca ?? '');
     known = text;
   });

@@ -1,18 +1,16 @@
-import { execFile } from 'node:child_process';
-import { promisify } from 'node:util';
+import { ProcessError, runProcess } from '@berth/world';
 
-const execute = promisify(execFile);
-const outputBytesMax = 16 << 20;
+/** The slowest of these commands is `docker push`. */
+const timeoutMs = 2 * 3_600_000;
 
 /** Runs a program and returns its stdout. On failure, throws an error with its stderr. */
 export async function run(program: string, ...args: readonly string[]): Promise<string> {
   try {
-    const { stdout } = await execute(program, args, { maxBuffer: outputBytesMax });
-    return stdout;
+    return await runProcess(program, args, { timeoutMs });
   } catch (error) {
-    const { code, stderr } = error as { readonly code?: unknown; readonly stderr?: string };
-    if (code === 'ENOENT') throw new Error(`the program ${program} is missing on this machine`, { cause: error });
-    throw new Error(`${[program, ...args].join(' ')}: ${stderr?.trim() || (error as Error).message}`, { cause: error });
+    if (error instanceof ProcessError && error.isMissing)
+      throw new Error(`the program ${program} is missing on this machine`, { cause: error });
+    throw error;
   }
 }
 

@@ -1,8 +1,4 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { createInterface } from 'node:readline';
-import { Readable } from 'node:stream';
-import { pipeline } from 'node:stream/promises';
+import { ProcessError, runProcess } from '@berth/world';
 
 export interface SshOptions {
   /** Values of `ssh -o`. */
@@ -18,6 +14,8 @@ interface ScriptOptions {
 
 /** Only the end of a longer error output is reported. */
 const errorCharactersMax = 4_000;
+/** A script may upload a package or install Docker over a slow link. */
+const timeoutMs = 3_600_000;
 /** The exit code with which `ssh` reports its own errors. */
 const sshFailureCode = 255;
 
@@ -44,27 +42,18 @@ export class SshHost {
     const asRoot = 'if [ "$(id -u)" = 0 ]; then exec "$@"; else exec sudo -n "$@"; fi';
     const command = ['sh', '-c', asRoot, 'sh', 'sh', '-ec', script, 'sh', ...args].map(quoted).join(' ');
     const flags = sshOption.flatMap((option) => ['-o', option]);
-    const child = spawn(sshProgram, ['-T', ...flags, '--', this.destination, command]);
-    const lines: string[] = [];
-    let errors = '';
-    createInterface({ input: child.stdout }).on('line', (line) => {
-      lines.push(line);
-      onLine?.(line);
-    });
-    child.stderr.setEncoding('utf8').on('data', (text: string) => {
-      errors = (errors + text).slice(-errorCharactersMax);
-    });
-    // A script that fails does not read its input. Its own error is the one to report.
-    const sending = pipeline(Readable.from(input), child.stdin).then(
-      () => undefined,
-      (error: unknown) => error,
-    );
-    const [code] = await once(child, 'close').catch((error: Error) => {
-      throw new Error(`cannot run ${sshProgram}: ${error.message}`, { cause: error });
-    });
-    const cause = await sending;
-    if (code === 0) return lines.join('\n');
-    const what = code === sshFailureCode ? 'cannot connect to' : 'a command failed on';
-    throw new Error(`${what} ${this.destination}: ${errors.trim() || `exit code ${code}`}`, { cause });
+    try {
+      const output = await runProcess(sshProgram, ['-T', ...flags, '--', this.destination, command], {
+        input,
+        onLine,
+        timeoutMs,
+      });
+      return output.replace(/\n$/, '');
+    } catch (error) {
+      if (!(error instanceof ProcessError)) throw error;
+      if (error.isMissing) throw new Error(`cannot run ${sshProgram}: ${error.detail}`, { cause: error });
+      const what = error.exitCode === sshFailureCode ? 'cannot connect to' : 'a command failed on';
+      throw new Error(`${what} ${this.destination}: ${error.detail.slice(-errorCharactersMax)}`, { cause: error });
+    }
   }
 }

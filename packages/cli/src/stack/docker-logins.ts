@@ -1,8 +1,8 @@
-import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { type Login, registryOfServer } from '@berth/compose';
+import { type ProcessError, runProcess } from '@berth/world';
 import type { StackContext } from './stack-context.ts';
 
 type Logins = Readonly<Record<string, Login>>;
@@ -51,12 +51,13 @@ function authOf({ auth = '', identitytoken }: Login = {}): string {
 const tokenUser = '00000000-0000-0000-0000-000000000000';
 
 async function askHelper(helper: string, server: string): Promise<string> {
-  const { promise, reject, resolve } = Promise.withResolvers<string>();
-  const child = execFile(`docker-credential-${helper}`, ['get'], { timeout: helperTimeoutMs }, (error, stdout) =>
-    error === null ? resolve(stdout) : reject(new Error(stdout.trim() || error.message.trim())),
-  );
-  child.stdin?.on('error', () => undefined).end(server);
-  const answer = parseConfig(await promise) as { readonly Username?: string; readonly Secret?: string } | undefined;
+  const output = await runProcess(`docker-credential-${helper}`, ['get'], {
+    input: server,
+    timeoutMs: helperTimeoutMs,
+  }).catch((error: ProcessError) => {
+    throw new Error(error.stdout.trim() || error.detail, { cause: error });
+  });
+  const answer = parseConfig(output) as { readonly Username?: string; readonly Secret?: string } | undefined;
   if (answer?.Secret === undefined) throw new Error('its response contains no secret');
   const username = answer.Username === '<token>' ? tokenUser : answer.Username;
   return Buffer.from(`${username}:${answer.Secret}`).toString('base64');

@@ -1,6 +1,7 @@
-import { open, readFile, rename } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { serverV1 } from '@berth/wire';
+import { writeFileAtomically } from '@berth/world';
 import { historyPage, mergePage } from './history-pages.ts';
 import type { UsageHistory } from './usage-history.ts';
 
@@ -9,19 +10,18 @@ type History = Pick<UsageHistory, 'lastSlot' | 'store'>;
 /** Writes pages, each after its length in four bytes. An empty history writes no file. */
 export async function saveHistory({ lastSlot, store }: History, path: string): Promise<void> {
   if (store.all().next().done === true) return;
-  {
-    await using file = await open(`${path}.new`, 'w', 0o600);
+  function* pages(): Generator<Uint8Array> {
     let cursor = 0;
     do {
       const page = historyPage(store, { fromSlot: 0, toSlot: lastSlot }, cursor);
       const bytes = serverV1.UsageHistoryPage.encode(page).finish();
       const length = Buffer.alloc(4);
       length.writeUInt32BE(bytes.length);
-      await file.appendFile(Buffer.concat([length, bytes]));
+      yield Buffer.concat([length, bytes]);
       ({ cursor } = page);
     } while (cursor !== 0);
   }
-  await rename(`${path}.new`, path);
+  await writeFileAtomically(path, pages());
 }
 
 /** A missing file is an empty history. Rejects at the first damaged page, and keeps the pages before it. */

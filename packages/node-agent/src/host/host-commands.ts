@@ -1,6 +1,7 @@
-import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { access, constants, readFile, readlink } from 'node:fs/promises';
 import { join } from 'node:path';
+import { ProcessError, runProcess } from '@berth/world';
 
 /** A host command failed. The message contains its output. */
 export class CommandError extends Error {
@@ -13,7 +14,6 @@ export class CommandError extends Error {
   }
 }
 
-const outputBytesMax = 64 * 2 ** 20;
 const timeoutMs = 30_000;
 /** The sbin directories are not on every user's PATH. */
 const searchPath = [process.env['PATH'] ?? '/usr/bin:/bin', '/usr/sbin', '/sbin'].join(':');
@@ -72,28 +72,13 @@ export class HostCommands {
   }
 
   /** Resolves with the program's standard output. */
-  run(program: string, args: readonly string[], input?: string): Promise<string> {
-    return new Promise((resolve, reject) => {
-      const options = {
-        env: environment,
-        maxBuffer: outputBytesMax,
-      } as const;
-      const command = [program, ...args.slice(0, 4)].join(' ');
-      const child = execFile(program, args, options, (error, stdout, stderr) => {
-        clearTimeout(timer);
-        if (error === null) return resolve(stdout);
-        const code = typeof error.code === 'number' ? error.code : undefined;
-        const output = stderr === '' ? (code === undefined ? error.message : stdout) : stderr;
-        reject(new CommandError(command, code, output));
-      });
-      // Does not wait for the exit: a program that is blocked on a dead file system may outlive SIGKILL.
-      const timer = setTimeout(() => {
-        child.kill('SIGKILL');
-        reject(new CommandError(command, undefined, `did not finish within ${timeoutMs / 1000} s`));
-      }, timeoutMs);
-      child.stdin?.on('error', () => undefined);
-      child.stdin?.end(input ?? '');
-    });
+  async run(program: string, args: readonly string[], input?: string): Promise<string> {
+    try {
+      return await runProcess(program, args, { env: environment, input, timeoutMs });
+    } catch (error) {
+      if (!(error instanceof ProcessError)) throw error;
+      throw new CommandError([program, ...args.slice(0, 4)].join(' '), error.exitCode, error.detail);
+    }
   }
 
   /** Runs one of our source files in the network namespace of process `pid`, with an IPC channel. */

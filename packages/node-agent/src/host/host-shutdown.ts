@@ -1,4 +1,4 @@
-import { execFile } from 'node:child_process';
+import { ProcessError, runProcess } from '@berth/world';
 
 /** If systemd does not answer in this time, the pods are left running. */
 const answerTimeoutMs = 5_000;
@@ -9,10 +9,9 @@ const answerTimeoutMs = 5_000;
  */
 export async function isHostShutdown(signal: NodeJS.Signals, systemctl = 'systemctl'): Promise<boolean> {
   if (signal !== 'SIGTERM') return signal === 'SIGPWR';
-  const { promise, resolve } = Promise.withResolvers<boolean>();
   // The exit code is not 0 for any state but "running".
-  execFile(systemctl, ['is-system-running'], { timeout: answerTimeoutMs }, (_error, state) =>
-    resolve(state.trim() === 'stopping'),
+  const state = await runProcess(systemctl, ['is-system-running'], { timeoutMs: answerTimeoutMs }).catch(
+    (error: unknown) => (error instanceof ProcessError ? error.stdout : ''),
   );
-  return await promise;
+  return state.trim() === 'stopping';
 }

@@ -1,8 +1,9 @@
 import { generateKeyPairSync } from 'node:crypto';
-import { readFile, rename, writeFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { OverlayKeyRole } from '@berth/api';
-import { undefinedIfMissing, unfinishedSuffix } from '../host/atomic-file.ts';
+import { writeFileAtomically } from '@berth/world';
+import { undefinedIfMissing } from '../host/atomic-file.ts';
 import type { PathChoice } from './path-prober.ts';
 
 /** In base64, as WireGuard writes keys. */
@@ -76,8 +77,7 @@ export class OverlayStateFile {
   async save(state: OverlayState): Promise<void> {
     const text = JSON.stringify(state);
     if (text === this.#written) return;
-    await writeFile(this.path + unfinishedSuffix, text, { mode: 0o600, flush: true });
-    await rename(this.path + unfinishedSuffix, this.path);
+    await writeFileAtomically(this.path, text, { durable: true });
     this.#written = text;
   }
 }

@@ -1,5 +1,6 @@
-import { mkdirSync, realpathSync, renameSync, writeFileSync } from 'node:fs';
+import { mkdirSync, realpathSync } from 'node:fs';
 import { basename, delimiter, join } from 'node:path';
+import { writeFileAtomicallySync } from '@berth/world';
 import { run } from '../../machine/machine-command.ts';
 import { hostEngineSocket } from '../host-engine.ts';
 import { machinePid } from './own-container.ts';
@@ -26,10 +27,10 @@ export async function linkHostTools(): Promise<void> {
   mkdirSync(directory, { recursive: true });
   for (const path of found.split('\n').filter((line) => line.startsWith('/'))) {
     const file = join(directory, basename(path));
-    writeFileSync(`${file}.${process.pid}`, `#!/bin/sh\nexec nsenter --target ${pid} --mount -- ${path} "$@"\n`, {
+    writeFileAtomicallySync(file, `#!/bin/sh\nexec nsenter --target ${pid} --mount -- ${path} "$@"\n`, {
       mode: 0o755,
+      concurrent: true,
     });
-    renameSync(`${file}.${process.pid}`, file);
   }
   process.env['PATH'] = [directory, process.env['PATH'] ?? ''].join(delimiter);
 }

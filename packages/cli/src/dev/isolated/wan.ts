@@ -1,6 +1,6 @@
-import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { World } from '@berth/world';
+import { type World, writeFileAtomicallySync } from '@berth/world';
 import { berthProgram } from '../../installation.ts';
 import { isAlive, type LaunchedProcess, launch, signal, terminate } from '../../machine/launched-process.ts';
 import { waitFor } from '../../machine/waiting.ts';
@@ -27,8 +27,7 @@ export async function startWan(
   world: World,
 ): Promise<void> {
   const configFile = join(runDirectory, 'wan.json');
-  writeFileSync(`${configFile}.next`, JSON.stringify(delays));
-  renameSync(`${configFile}.next`, configFile);
+  writeFileAtomicallySync(configFile, JSON.stringify(delays), { mode: 0o666 });
   const running = runningWan(runDirectory);
   if (running !== undefined) {
     signal(running.emulator, 'SIGHUP');
