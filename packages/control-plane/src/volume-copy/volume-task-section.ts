@@ -1,38 +1,58 @@
 import {
+  type ApiObject,
+  isResticTask,
+  type NodeTask,
+  nodeTasksSection,
   type PersistentVolume,
   resources,
   type Stored,
+  type TaskReport,
+  type TaskSource,
   taskReportsOf,
-  type VolumeTask,
   volumeCopiesAnnotation,
   volumeTasks,
-  volumeTasksSection,
   withTaskReports,
 } from '@berth/api';
 import type { ObjectCache, Registry } from '@berth/registry';
 import type { Store } from '@berth/store';
 import type { World } from '@berth/world';
 import type { Logger } from 'pino';
+import { resticTaskSources } from '../backup/restic-task-sources.ts';
 import { groups } from '../pki/identity.ts';
 import type { NodeReports } from '../sections/node-reports.ts';
 import type { OpenSectionProvider } from '../sections/section-provider.ts';
+import { DirectTasks, type DirectTasksOptions } from './direct-tasks.ts';
 
-const { persistentVolumes } = resources;
 /** Reports that could not be written, or that arrived before this server became the leader, wait at most this long. */
 const retryMs = 1_000;
-const noTasks: ReadonlyMap<string, VolumeTask> = new Map();
+/** A burst of changes is handled once. */
+const coalesceMs = 20;
+const noTasks: ReadonlyMap<string, NodeTask> = new Map();
 
-function hasCopies(volume: Pick<PersistentVolume, 'metadata'> | undefined): boolean {
-  return volume?.metadata.annotations?.[volumeCopiesAnnotation] !== undefined;
-}
+const copySource: TaskSource<PersistentVolume> = {
+  kind: resources.persistentVolumes,
+  part: 'object',
+  tasks: (volume) => (volume.metadata.annotations?.[volumeCopiesAnnotation] === undefined ? [] : volumeTasks(volume)),
+  withReports: withTaskReports,
+};
 
-/** Sends each node its tasks for volume moves and standby copies. */
+const sources: readonly TaskSource[] = [copySource, ...resticTaskSources.map(({ source }) => source)];
+const sourceByResource = new Map(sources.map((source) => [source.kind.resource, source]));
+
+/** Sends each node its tasks for volume moves, standby copies, backups and restores. */
 export const volumeTaskProvider: OpenSectionProvider = ({ cache }) => ({
-  section: volumeTasksSection,
-  concerns: ({ after, before, resource }) =>
-    resource === persistentVolumes.resource && (hasCopies(before) || hasCopies(after)),
+  section: nodeTasksSection,
+  concerns({ after, before, resource }) {
+    const source = sourceByResource.get(resource);
+    return source !== undefined && [before, after].some((each) => each !== undefined && source.tasks(each).length > 0);
+  },
   build() {
-    const all = cache.of(persistentVolumes).list().filter(hasCopies).flatMap(volumeTasks);
+    const all = sources.flatMap(({ kind, tasks }) =>
+      cache
+        .of(kind)
+        .list()
+        .flatMap((object) => tasks(object)),
+    );
     const byNode = Map.groupBy(all, ({ nodeName }) => nodeName);
     return (nodeName) =>
       byNode.has(nodeName) ? new Map(byNode.get(nodeName)?.map(({ id, task }) => [id, task])) : noTasks;
@@ -40,51 +60,80 @@ export const volumeTaskProvider: OpenSectionProvider = ({ cache }) => ({
 });
 
 export interface VolumeTaskWriterOptions {
-  readonly cache: Pick<ObjectCache, 'of'>;
+  readonly cache: Pick<ObjectCache, 'of' | 'onChange'>;
   readonly registry: Pick<Registry, 'modify'>;
   readonly store: Pick<Store, 'onLeadership'>;
+  readonly direct: DirectTasksOptions;
   readonly world: World;
   readonly log: Logger;
 }
 
-/** While this server is the leader, records the nodes' reports about their tasks in the volumes. */
+/** While this server is the leader, records the nodes' reports in the objects that their tasks come from. */
 export function recordVolumeTasks(options: VolumeTaskWriterOptions, reports: NodeReports): Disposable {
-  const { cache, log, registry, store, world } = options;
-  const writing = new Set<string>();
+  const { cache, store, world } = options;
+  const stack = new DisposableStack();
+  const direct = stack.use(new DirectTasks(options.direct, world.clock, () => recordAll()));
+  const write = reportWriter(options);
   let isLeader = false;
-  const record = (known: Stored<PersistentVolume>, nodeName: string): void => {
-    const { name } = known.metadata;
-    const key = `${nodeName} ${name}`;
-    const change = (volume: Stored<PersistentVolume>) =>
-      withTaskReports(
-        volume,
-        nodeName,
-        taskReportsOf(reports.get(volumeTasksSection, nodeName)?.report),
-        Math.floor(world.clock.wallMs()),
-      );
+  let pending: Disposable | undefined;
+  const recordAll = (only?: string): void => {
+    const ids = new Set<string>();
+    for (const source of isLeader ? sources : [])
+      for (const object of cache.of(source.kind).list())
+        for (const [nodeName, tasks] of Map.groupBy(source.tasks(object), (each) => each.nodeName)) {
+          for (const { id } of tasks) ids.add(id);
+          if (only !== undefined && only !== nodeName) continue;
+          const message = reports.get(nodeTasksSection, nodeName);
+          const reported = message && taskReportsOf(message.report);
+          const states = tasks.flatMap((each) => {
+            const report = isResticTask(each.task) ? direct.follow(each, reported) : reported?.get(each.id);
+            return report === undefined ? [] : [[each.id, report] as const];
+          });
+          write(source, object, nodeName, new Map(states));
+        }
+    direct.keepOnly(ids);
+  };
+  stack.use(
+    store.onLeadership(({ kind }) => {
+      isLeader = kind === 'leader';
+      if (!isLeader) direct.keepOnly(new Set());
+    }),
+  );
+  stack.defer(() => pending?.[Symbol.dispose]());
+  stack.use(
+    cache.onChange(({ resource }) => {
+      if (!isLeader || !resticTaskSources.some(({ source }) => source.kind.resource === resource)) return;
+      pending ??= world.timers.after(coalesceMs, () => {
+        pending = undefined;
+        recordAll();
+      });
+    }),
+  );
+  stack.use(reports.onChange(nodeTasksSection, recordAll));
+  stack.use(world.timers.every(retryMs, () => recordAll()));
+  return stack;
+}
+
+function reportWriter({ log, registry, world }: VolumeTaskWriterOptions) {
+  const writing = new Set<string>();
+  return (source: TaskSource, known: Stored<ApiObject>, nodeName: string, reports: ReadonlyMap<string, TaskReport>) => {
+    const { name, uid } = known.metadata;
+    const key = `${nodeName} ${uid}`;
+    const change = (object: Stored<ApiObject>) => {
+      const ids = source.tasks(object).flatMap((each) => (each.nodeName === nodeName ? [each.id] : []));
+      const current = new Map([...reports].filter(([id]) => ids.includes(id)));
+      return current.size === 0
+        ? undefined
+        : source.withReports(object, nodeName, current, Math.floor(world.clock.wallMs()));
+    };
     if (writing.has(key) || change(known) === undefined) return;
     writing.add(key);
     const requester = { user: `system:node:${nodeName}`, groups: [groups.nodes, groups.authenticated] };
     void registry
-      .modify(persistentVolumes, { name }, 'object', change, { requester, cause: `node:${nodeName}` })
+      .modify(source.kind, known.metadata, source.part, change, { requester, cause: `node:${nodeName}` })
       .catch((error: unknown) =>
-        log.warn({ node: nodeName, volume: name, err: error }, "failed to write a node's report"),
+        log.warn({ node: nodeName, kind: source.kind.kind, name, err: error }, "failed to write a node's report"),
       )
       .finally(() => writing.delete(key));
   };
-  const recordAll = (only?: string): void => {
-    if (!isLeader) return;
-    for (const volume of cache.of(persistentVolumes).list().filter(hasCopies))
-      for (const nodeName of new Set(volumeTasks(volume).map((task) => task.nodeName)))
-        if (only === undefined || only === nodeName) record(volume, nodeName);
-  };
-  const stack = new DisposableStack();
-  stack.use(
-    store.onLeadership(({ kind }) => {
-      isLeader = kind === 'leader';
-    }),
-  );
-  stack.use(reports.onChange(volumeTasksSection, recordAll));
-  stack.use(world.timers.every(retryMs, () => recordAll()));
-  return stack;
 }

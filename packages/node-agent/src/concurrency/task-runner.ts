@@ -3,17 +3,19 @@ import { messageOf, type Timers } from '@berth/world';
 
 /** Progress is stored by the servers, so it is reported at most this often. */
 const progressIntervalMs = 2_000;
+/** Longer messages are truncated, because the reports of all tasks share one message of limited size. */
+const errorLengthMax = 1_000;
 
-export interface TaskContext {
+export interface TaskContext<Progress = TaskProgress> {
   readonly id: string;
   /** Aborted when the task is withdrawn or the agent stops. */
   readonly signal: AbortSignal;
-  progress(progress: TaskProgress): void;
+  progress(progress: Progress): void;
 }
 
 export interface TaskRunnerOptions<Task> {
   /** Must be idempotent: a restarted agent runs a task again until a server has stored its result. */
-  run(task: Task, context: TaskContext): Promise<unknown>;
+  run(task: Task, context: TaskContext<TaskProgress | string>): Promise<unknown>;
   /** Tasks with the same resource run one after another, also if the earlier one was withdrawn and is still stopping. */
   resourceOf(task: Task): string;
   /** Receives the state of all assigned tasks, by ID. */
@@ -76,9 +78,12 @@ export class TaskRunner<Task> implements Disposable {
 
   async #run(id: string, task: Task, assigned: AssignedTask): Promise<void> {
     const { signal } = assigned.stop;
-    const progress = (current: TaskProgress): void => {
+    const progress = (current: TaskProgress | string): void => {
       if (signal.aborted || assigned.report.state !== 'running') return;
-      assigned.report = { state: 'running', progress: current };
+      assigned.report = {
+        state: 'running',
+        ...(typeof current === 'string' ? { text: current } : { progress: current }),
+      };
       this.#progressTimer ??= this.#options.timers.after(progressIntervalMs, () => this.#report());
     };
     try {
@@ -86,7 +91,7 @@ export class TaskRunner<Task> implements Disposable {
       const result = await this.#options.run(task, { id, signal, progress });
       assigned.report = result === undefined ? { state: 'done' } : { state: 'done', result };
     } catch (error) {
-      assigned.report = { state: 'failed', error: messageOf(error) };
+      assigned.report = { state: 'failed', error: messageOf(error).slice(0, errorLengthMax) };
     }
     if (!signal.aborted) this.#report();
   }

@@ -9,23 +9,24 @@ export interface TaskProgress {
 
 /** The state of a long task on a node, as its agent reports it. */
 export type TaskReport =
-  | { readonly state: 'running'; readonly progress?: TaskProgress }
+  | { readonly state: 'running'; readonly progress?: TaskProgress; readonly text?: string }
   | { readonly state: 'done'; readonly result?: unknown }
   | { readonly state: 'failed'; readonly error: string };
 
 /** Longer error messages are truncated, because they are stored. */
-const errorLengthMax = 500;
+const errorLengthMax = 1_000;
 
 /** The well-formed reports in a message from an agent, by task ID. */
 export function taskReportsOf(message: unknown): ReadonlyMap<string, TaskReport> {
   const reports = new Map<string, TaskReport>();
   for (const [id, sent] of Object.entries(isFields(message) ? message : {})) {
-    const { error, progress, result, state } = isFields(sent) ? sent : ({} as Readonly<Record<string, unknown>>);
+    const { error, progress, result, state, text } = isFields(sent) ? sent : ({} as Readonly<Record<string, unknown>>);
     if (state === 'done') reports.set(id, result === undefined ? { state } : { state, result });
     if (state === 'failed') reports.set(id, { state, error: String(error).slice(0, errorLengthMax) });
     if (state !== 'running') continue;
     const { bytes, percent } = isFields(progress) ? progress : ({} as Readonly<Record<string, unknown>>);
-    reports.set(id, isCount(bytes) && isCount(percent) ? { state, progress: { bytes, percent } } : { state });
+    if (typeof text === 'string') reports.set(id, { state, text: text.slice(0, errorLengthMax) });
+    else reports.set(id, isCount(bytes) && isCount(percent) ? { state, progress: { bytes, percent } } : { state });
   }
   return reports;
 }

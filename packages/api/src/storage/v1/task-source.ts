@@ -1,0 +1,73 @@
+import type { TaskReport } from '../../berth/v1/task-report.ts';
+import type { ApiObject } from '../../kind/api-object.ts';
+import type { Kind } from '../../kind/kind.ts';
+import type { Section } from '../../section/section.ts';
+import { type VolumeTask, volumeTasksSection } from './volume-tasks.ts';
+
+/** The repository of a namespace's volumes in a BackupTarget. The agent gets its credentials when it starts the task. */
+export interface RepositoryName {
+  readonly target: string;
+  readonly namespace: string;
+}
+
+interface SavedDirectory {
+  readonly repository: RepositoryName;
+  readonly snapshot: string;
+  readonly saved: string;
+  readonly bytes: number;
+}
+
+/** The tasks that `@berth/restic` describes, without credentials. */
+export type ResticTask =
+  | {
+      readonly kind: 'backup';
+      readonly repository: RepositoryName;
+      readonly namespace: string;
+      readonly tags: readonly string[];
+      readonly volumes: readonly { readonly claim: string; readonly directory: string }[];
+    }
+  | ({ readonly kind: 'verify' } & SavedDirectory)
+  | ({ readonly kind: 'stage'; readonly directory: string; readonly id: string } & SavedDirectory)
+  | {
+      readonly kind: 'commit';
+      readonly directory: string;
+      readonly id: string;
+      readonly namespace: string;
+      readonly claim: string;
+    }
+  | { readonly kind: 'discard'; readonly directory: string };
+
+export type NodeTask = VolumeTask | ResticTask;
+
+export function isResticTask(task: NodeTask): task is ResticTask {
+  return ['backup', 'verify', 'stage', 'commit', 'discard'].includes(task.kind);
+}
+
+/** The section `volume-tasks`, with the tasks of all sources. */
+export const nodeTasksSection: Section<NodeTask, Readonly<Record<string, TaskReport>>> = {
+  name: volumeTasksSection.name,
+};
+
+/** An agent that runs the restic tasks of its section always reports this ID as done. Older agents fail those tasks. */
+export const resticSupportId = 'supports-restic';
+
+/** Followed by the ID of a restic task. It returns the task with its credentials, to the node that it is assigned to. */
+export const nodeTaskPath = '/berth/v1/node-tasks/';
+
+export interface AssignedTask<Task extends NodeTask = NodeTask> {
+  /** Unique in the cluster. An agent runs an ID once, so a new attempt needs a new one. */
+  readonly id: string;
+  readonly nodeName: string;
+  readonly task: Task;
+}
+
+/** Derives the tasks of nodes from the objects of one kind, and records the nodes' reports in those objects. */
+export interface TaskSource<T extends ApiObject = ApiObject, Task extends NodeTask = NodeTask> {
+  readonly kind: Kind<T>;
+  /** The part of the object that `withReports` changes. */
+  readonly part: 'object' | 'status';
+  /** What nodes have to do for the object now. A task that is no longer listed is stopped. */
+  tasks(object: T): readonly AssignedTask<Task>[];
+  /** `reports` covers only current tasks of this object on this node, by ID. Undefined if nothing changes. */
+  withReports(object: T, nodeName: string, reports: ReadonlyMap<string, TaskReport>, nowMs: number): T | undefined;
+}

@@ -1,0 +1,13 @@
+import type { ApiObject, AssignedTask, ResticTask, Stored, TaskSource } from '@berth/api';
+import type { BackupContext } from './backup-context.ts';
+
+export interface ResticTaskSource<T extends ApiObject = ApiObject> {
+  readonly source: TaskSource<T, ResticTask>;
+  /**
+   * Throws unless the object may have this task. It runs before a node starts the task, because tasks come from a
+   * status, which a role in the namespace may allow users to write.
+   */
+  check(object: Stored<T>, assigned: AssignedTask<ResticTask>, context: BackupContext): void;
+}
+
+export const resticTaskSources: readonly ResticTaskSource[] = [];

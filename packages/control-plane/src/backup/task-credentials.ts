@@ -1,0 +1,43 @@
+import type { TLSSocket } from 'node:tls';
+import { ApiError, nodeTaskPath, unauthorized } from '@berth/api';
+import type { VolumeTask } from '@berth/restic';
+import { messageOf } from '@berth/world';
+import type { FastifyInstance } from 'fastify';
+import type { Authenticate } from '../authz/access.ts';
+import { identityOf } from '../pki/identity.ts';
+import type { BackupContext } from './backup-context.ts';
+import { findTarget } from './opened-target.ts';
+import { resticTaskSources } from './restic-task-sources.ts';
+
+/** Rejects with `Conflict` unless the task is assigned to the node now, and its source allows it. */
+export async function taskWithCredentials(context: BackupContext, nodeName: string, id: string): Promise<VolumeTask> {
+  const { cache, catchUp } = context.dependencies;
+  // A restarted agent finds tasks in its checkpoint that may have been withdrawn since.
+  await catchUp();
+  for (const { check, source } of resticTaskSources)
+    for (const object of cache.of(source.kind).list()) {
+      const assigned = source.tasks(object).find((each) => each.id === id && each.nodeName === nodeName);
+      if (assigned === undefined) continue;
+      try {
+        check(object, assigned, context);
+        const { task } = assigned;
+        if (!('repository' in task)) return task;
+        const target = context.open(findTarget(cache, task.repository.target), AbortSignal.abort());
+        return { ...task, repository: target.nodeAccess(task.repository.namespace) };
+      } catch (error) {
+        throw new ApiError('Conflict', messageOf(error));
+      }
+    }
+  throw new ApiError('Conflict', `node ${nodeName} has no current task ${JSON.stringify(id)}`);
+}
+
+/** Agents store their sections on disk, so they fetch the credentials of a task here and keep them in memory. */
+export function nodeTaskRoute(app: FastifyInstance, context: BackupContext, authenticate: Authenticate): void {
+  app.get<{ Params: { readonly task: string } }>(`${nodeTaskPath}:task`, async (request) => {
+    const socket = request.raw.socket as TLSSocket;
+    const requester = await authenticate({ socket, authorization: request.headers.authorization, path: request.url });
+    const identity = requester === undefined ? undefined : identityOf(requester);
+    if (identity?.kind !== 'node') throw unauthorized();
+    return await taskWithCredentials(context, identity.name, request.params.task);
+  });
+}

@@ -1,0 +1,65 @@
+import { isResticTask, type NodeTask, nodeTaskPath, resticSupportId, type VolumeTask } from '@berth/api';
+import type { VolumeTask as TaskWithCredentials } from '@berth/restic';
+import { messageOf, type Timers } from '@berth/world';
+import type { VolumeTasks } from './backup/volume-tasks.ts';
+import type { TaskContext, TaskRunnerOptions } from './concurrency/task-runner.ts';
+import { clusterRequest, JoinError } from './identity/cluster-request.ts';
+import type { KnownServer, NodeIdentity } from './identity/node-identity.ts';
+import { checkServerCertificate } from './identity/server-certificate.ts';
+
+const retryMs = 2_000;
+/** The task fails when every server has been asked this often without a response. */
+const fetchAttemptsMax = 30;
+
+export interface ResticTaskOptions {
+  readonly volumeTasks: Pick<VolumeTasks, 'run'>;
+  readonly identity: () => NodeIdentity;
+  readonly servers: () => readonly KnownServer[];
+}
+
+/** Adds the tasks of backups and restores to those of copies. */
+export function withResticTasks(
+  options: ResticTaskOptions,
+  copies: TaskRunnerOptions<VolumeTask>,
+): TaskRunnerOptions<NodeTask> {
+  return {
+    ...copies,
+    run: async (task, context) =>
+      isResticTask(task)
+        ? await options.volumeTasks.run(await fetchTask(options, context, copies.timers), context)
+        : await copies.run(task, context),
+    // `VolumeTasks` orders its own tasks, including those that older servers send directly.
+    resourceOf: (task) => (isResticTask(task) ? JSON.stringify(task) : copies.resourceOf(task)),
+    report: (reports) => copies.report({ ...reports, [resticSupportId]: { state: 'done' } }),
+  };
+}
+
+/** A server confirms that the task is still assigned, so an outdated checkpoint never changes a volume. */
+async function fetchTask(
+  { identity, servers }: ResticTaskOptions,
+  { id, signal }: TaskContext,
+  timers: Timers,
+): Promise<TaskWithCredentials> {
+  let failure: unknown = new Error('no server is known');
+  for (let attempt = 0; attempt < fetchAttemptsMax; attempt++) {
+    for (const { apiAddress } of servers()) {
+      const { caCertificate: ca, certificate: cert, privateKey: key } = identity();
+      try {
+        const task: unknown = await clusterRequest({
+          server: `https://${apiAddress}`,
+          path: nodeTaskPath + encodeURIComponent(id),
+          method: 'GET',
+          trust: { ca, cert, key, checkServerIdentity: (_host, peer) => checkServerCertificate(peer) },
+          signal,
+        });
+        return task as TaskWithCredentials;
+      } catch (error) {
+        // An older server responds with 403 or 404, because it does not know the path.
+        if (error instanceof JoinError && error.status === 409) throw error;
+        failure = error;
+      }
+    }
+    await timers.sleep(retryMs, signal);
+  }
+  throw new Error(`no server confirmed the task: ${messageOf(failure)}`, { cause: failure });
+}
