@@ -1,5 +1,6 @@
 import { realWorld, type World } from '@berth/world';
 import type { AgentOptions } from './agent-options.ts';
+import { serveVolumeTask } from './backup/task-endpoint.ts';
 import { messageOf } from './engine/engine-error.ts';
 import { findIdentity, loadOwnIdentity, removalWith } from './find-identity.ts';
 import { openHostLink } from './host-link.ts';
@@ -16,7 +17,7 @@ import { bridgeName } from './network/interface-names.ts';
 import { addNodeAddress } from './network/node-bridge.ts';
 import { addressTowards } from './network/own-address.ts';
 import type { NodeFacts } from './node/node-status.ts';
-import { backupEndpoint } from './node-backups.ts';
+import { openVolumeTasks } from './node-backups.ts';
 import { nodeEndpoints } from './node-endpoints.ts';
 import { describeNode } from './node-facts.ts';
 import { openMemoryGuard, shutDownNode } from './node-protection.ts';
@@ -132,7 +133,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   const kubelet = nodeEndpoints({ options, work, metrics, identity: () => identityRef.current, world });
   const containersOf = (uid: string) => work.containers.ofPod(uid);
   const policies = { enforcer: work.network.policies, commands: host.commands, containersOf };
-  const backups = backupEndpoint(options, work, world, log);
+  const volumeTasks = openVolumeTasks(options, work, world, log);
   const network = () => work.network.status();
   registerNetworkMetrics(metrics.registry, network);
   const endpoints = agentEndpoints({
@@ -142,10 +143,12 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     notReady,
     policies,
     images,
-    backups,
+    backups: (request, response) => void serveVolumeTask(volumeTasks, world.timers, request, response),
   });
   const linked = { identity: () => identityRef.current, work, world, log };
-  const { sender } = stack.use(await openVolumeCopies({ ...linked, session, servers: () => servers.list.current }));
+  const { sender } = stack.use(
+    await openVolumeCopies({ ...linked, session, volumeTasks, servers: () => servers.list.current }),
+  );
   const identity = () => identityRef.current;
   stack.use(openNodeUpgrades(options, { sections: work.sections, servers, identity, notReady, world, log }));
   stack.use(openMemoryGuard(options, linked));

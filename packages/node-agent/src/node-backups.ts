@@ -1,17 +1,15 @@
-import type { RequestListener } from 'node:http';
 import { join } from 'node:path';
 import { messageOf, type World } from '@berth/world';
 import type { AgentOptions } from './agent-options.ts';
 import type { RunningPod } from './backup/backup-hooks.ts';
-import { serveVolumeTask } from './backup/task-endpoint.ts';
 import { VolumeTasks } from './backup/volume-tasks.ts';
 import type { Log } from './logging/log.ts';
 import type { NodeWork } from './node-work.ts';
 import { isMember, isRunningMember } from './pod-model/observed-container.ts';
 import { DirectoryQuota } from './volume/directory-quota.ts';
 
-/** The endpoint through which servers back up and restore the volumes of this node. */
-export function backupEndpoint(options: AgentOptions, work: NodeWork, world: World, log: Log): RequestListener {
+/** Backs up and restores the volumes of this node. */
+export function openVolumeTasks(options: AgentOptions, work: NodeWork, world: World, log: Log): VolumeTasks {
   const { commands, directories, engine } = work.host;
   const { dataDir, machinePid, runtimeDir } = options;
   const quota = new DirectoryQuota(commands);
@@ -19,7 +17,7 @@ export function backupEndpoint(options: AgentOptions, work: NodeWork, world: Wor
     command: ['nsenter', '--target', String(machinePid), '--mount', '--'],
     filePrefix: commands.filePrefix,
   };
-  const tasks = new VolumeTasks({
+  return new VolumeTasks({
     engine,
     directories,
     dataDir,
@@ -41,7 +39,6 @@ export function backupEndpoint(options: AgentOptions, work: NodeWork, world: Wor
       ...(machinePid === undefined ? {} : { enter }),
     },
   });
-  return (request, response) => void serveVolumeTask(tasks, world.timers, request, response);
 }
 
 function runningPods({ containers, podManager }: NodeWork): readonly RunningPod[] {

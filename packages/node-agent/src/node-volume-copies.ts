@@ -1,12 +1,13 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { uptime } from 'node:os';
 import { join } from 'node:path';
-import { unreachable, type VolumeTask, volumeTasksSection } from '@berth/api';
+import { nodeTasksSection, unreachable, type VolumeTask, volumeTasksSection } from '@berth/api';
 import type { ChannelEnd } from '@berth/wire';
 import type { World } from '@berth/world';
-import { TaskRunner } from './concurrency/task-runner.ts';
+import { TaskRunner, type TaskRunnerOptions } from './concurrency/task-runner.ts';
 import type { KnownServer, NodeIdentity } from './identity/node-identity.ts';
 import type { Log } from './logging/log.ts';
+import { type ResticTaskOptions, withResticTasks } from './node-restic-tasks.ts';
 import type { NodeWork } from './node-work.ts';
 import { isMember, isRunningMember } from './pod-model/observed-container.ts';
 import type { SessionClient } from './session/session-client.ts';
@@ -19,7 +20,7 @@ import { DirectoryQuota } from './volume/directory-quota.ts';
 /** The source sends a keepalive every 5 s. A connection that is silent for this long is closed, and its pass fails. */
 const silenceMaxMs = 60_000;
 
-export interface VolumeCopiesOptions {
+export interface VolumeCopiesOptions extends ResticTaskOptions {
   readonly work: NodeWork;
   readonly identity: () => NodeIdentity;
   readonly servers: () => readonly KnownServer[];
@@ -62,7 +63,7 @@ export async function openVolumeCopies(options: VolumeCopiesOptions): Promise<Vo
   });
   const fence = createFence(options);
   await Promise.all([sender.resumeAll(), fence.load()]);
-  const runner = new TaskRunner<VolumeTask>({
+  const copies: TaskRunnerOptions<VolumeTask> = {
     run(task, context) {
       if (task.kind === 'copy') return receiver.copy(task, context);
       if (task.kind === 'remove') return receiver.remove(task, context);
@@ -71,13 +72,14 @@ export async function openVolumeCopies(options: VolumeCopiesOptions): Promise<Vo
     resourceOf: ({ directory }) => directory,
     report: (reports) => sections.report(volumeTasksSection, reports),
     timers,
-  });
+  };
+  const runner = new TaskRunner(withResticTasks(options, copies));
   const stack = new DisposableStack();
   stack.defer(() => closing.abort());
   stack.use(runner);
   stack.use(timers.every(fenceTickMs, () => fence.tick()));
   stack.use(
-    sections.subscribe(volumeTasksSection, (tasks, version) => {
+    sections.subscribe(nodeTasksSection, (tasks, version) => {
       // A server of an earlier release knows no tasks, but the leader may still count on the fences.
       if (version === 0) return;
       fence.assign([...tasks.values()].filter((task) => task.kind === 'fence'));
