@@ -749,6 +749,16 @@ export {
   localVolumeLocation,
 } from './storage/v1/local-volume.ts';
 export type * from './storage/v1/storage-class.ts';
+export {
+  type AssignedTask,
+  isResticTask,
+  type NodeTask,
+  nodeTaskPath,
+  nodeTasksSection,
+  type ResticTask,
+  resticSupportId,
+  type TaskSource,
+} from './storage/v1/task-source.ts';
 export type * from './storage/v1/volume-attachment.ts';
 export type * from './storage/v1/volume-attributes-class.ts';
 export { attachmentName, volumeReferences } from './storage/v1/volume-references.ts';

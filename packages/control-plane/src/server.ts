@@ -13,6 +13,7 @@ import { openBackups } from './composition/server-backups.ts';
 import { openServerContext, type ServerContext, type ServerEnvironment } from './composition/server-context.ts';
 import { checkAgainstStore } from './composition/server-data-directory.ts';
 import { writeMarker } from './composition/server-marker.ts';
+import { startNodeTasks } from './composition/server-node-tasks.ts';
 import { openNodes } from './composition/server-nodes.ts';
 import type { ServerReadiness } from './composition/server-readiness.ts';
 import { openState, type ServerState } from './composition/server-state.ts';
@@ -52,6 +53,7 @@ export async function startServer(options: ServerOptions, environment: ServerEnv
     state,
     environment.runOnNode ?? nodeTasks(nodes.openStream, context.world.timers),
   );
+  starting.use(startNodeTasks(state, nodes, backups, environment));
   const upgrades = await openUpgrades(context, state, nodes);
   const api = await openApi(context, state, nodes, { backups, upgrades }, starting);
   await api.listen(options.listen.host, options.listen.port);

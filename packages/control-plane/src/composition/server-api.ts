@@ -6,6 +6,7 @@ import { FailureLimiter } from '../authn/failure-limiter.ts';
 import type { Authenticate } from '../authz/access.ts';
 import type { BackupContext } from '../backup/backup-context.ts';
 import { backupRoutes } from '../backup/backup-routes.ts';
+import { nodeTaskRoute } from '../backup/task-credentials.ts';
 import { memberRoutes } from '../cluster/member-routes.ts';
 import { nodeRemovalRoutes } from '../cluster/node-removal-routes.ts';
 import { snapshotRoutes } from '../cluster/snapshot-routes.ts';
@@ -113,6 +114,7 @@ function serverOnlyRoutes(
       joinRoutes(app, { service, servingCa: () => trust.servingCa });
       streamRoute(app, { authenticate, exchange });
       packageRoute(app, upgrades, authenticate);
+      nodeTaskRoute(app, backups, authenticate);
       volumeCopyRoute(app, { authenticate, openStream, store });
     },
     guarded(app, server) {

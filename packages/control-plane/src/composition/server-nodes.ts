@@ -24,7 +24,6 @@ import type { UsageDirectory } from '../usage/usage-directory.ts';
 import type { HistoryRecovery } from '../usage-history/history-recovery.ts';
 import type { UsageHistory } from '../usage-history/usage-history.ts';
 import { standbyMetrics } from '../volume-copy/standby-metrics.ts';
-import { recordVolumeTasks } from '../volume-copy/volume-task-section.ts';
 import { openGatewayCore } from './gateway-core.ts';
 import type { ServerContext } from './server-context.ts';
 import { openHealth } from './server-health.ts';
@@ -99,7 +98,6 @@ export async function openNodes(
   const openStream = streamRouter({ gateway, exchange, clients, world, apiAddress, otherGateways });
   nodeStreams.begin(openStream);
   state.policyWarnings.begin(gateway.feeds.reports);
-  starting.use(recordVolumeTasks({ cache, registry, store, world, log }, gateway.feeds.reports));
   standbyMetrics(metrics, cache, world.clock);
   return {
     directory,
