@@ -1,0 +1,147 @@
+import { randomUUID } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import { basename, join } from 'node:path';
+import { type ApiObject, type Pod, patchForRestore, type RestoreSource, type Stored } from '@berth/api';
+import { OpenedTarget } from '@berth/control-plane';
+import { eventually, until } from '@berth/testing';
+import { realWorld } from '@berth/world';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { PodDirectories } from '../../node-agent/src/volume/pod-directories.ts';
+import type { ApiClient } from '../src/client/api-client.ts';
+import { BackupNodes } from './backup-fixture.ts';
+import { EmbeddedServers } from './embedded-servers.ts';
+
+// A real server and the agent's commit. In place of restic, staging writes the snapshot's name into the file `rows`.
+
+const { signal } = new AbortController();
+const access = { url: '/backups', password: 'right', credentials: {} };
+const target = new OpenedTarget('default', access, { world: realWorld, temporaryDirectory: '' }, signal);
+/** Runs while the snapshot with this name is staged. */
+const duringStaging = new Map<string, () => Promise<unknown>>();
+let servers: EmbeddedServers;
+let nodes: BackupNodes;
+let admin: ApiClient;
+
+const post = (path: string, body: object) => admin.json<Stored<ApiObject>>({ method: 'POST', path, body });
+const metadataOf = async (path: string) => (await admin.json<Stored<ApiObject>>({ path })).metadata;
+
+function stagingOf(directory: string): string {
+  const dataDir = join(servers.directory, 'nodes', 'old-node');
+  return new PodDirectories({ root: '', dataDir, runtimeDir: dataDir }).restoreStaging(directory);
+}
+
+async function stage(directory: string, id: string, rows: string): Promise<void> {
+  await mkdir(join(stagingOf(directory), 'new'), { recursive: true });
+  await writeFile(join(stagingOf(directory), 'new', 'rows'), rows);
+  await writeFile(join(stagingOf(directory), `complete-${id}`), '');
+}
+
+beforeAll(async () => {
+  servers = await EmbeddedServers.open();
+  nodes = new BackupNodes(join(servers.directory, 'nodes'));
+  const runOnNode: typeof nodes.runOnNode = async (node, task, stop) => {
+    if (task.kind !== 'stage') return await nodes.runOnNode(node, task, stop);
+    await duringStaging.get(task.snapshot)?.();
+    return await stage(task.directory, task.id, task.snapshot);
+  };
+  await (await servers.start('s1', [], { runOnNode })).ready();
+  admin = servers.client('s1');
+  await eventually(() => admin.json({ path: '/apis/storage.k8s.io/v1/storageclasses/standard' }));
+  const secret = { metadata: { name: 'target' }, stringData: { password: access.password } };
+  await eventually(() => post('/api/v1/namespaces/kube-system/secrets', secret));
+  const spec = { url: access.url, secretName: 'target' };
+  await post('/apis/berth.dev/v1/backuptargets', { metadata: { name: 'default' }, spec });
+});
+
+afterAll(async () => {
+  admin?.[Symbol.dispose]();
+  await servers[Symbol.asyncDispose]();
+});
+
+/** A claim whose file `rows` contains `present`. */
+async function claimIn(namespace: string, name = 'data') {
+  const root = `/api/v1/namespaces/${namespace}`;
+  if (name === 'data') await post('/api/v1/namespaces', { metadata: { name: namespace } });
+  const path = `${root}/persistentvolumeclaims/${name}`;
+  const directory = await nodes.claimWithData(admin, namespace, name, 'present');
+  const [{ uid: namespaceUid }, { uid: replaces }] = [await metadataOf(root), await metadataOf(path)];
+  const annotation = async (key: string) => (await metadataOf(path)).annotations?.[`berth.dev/restore-${key}`];
+  const rows = () => readFile(join(directory, 'rows'), 'utf8');
+  return {
+    directory,
+    rows,
+    pod: {
+      containers: [{ name: 'c', image: 'i' }],
+      volumes: [{ name: 'v', persistentVolumeClaim: { claimName: name } }],
+    },
+    source(fields: Partial<RestoreSource> = {}): string {
+      const backup = { target: 'default', backup: 'b', backupUid: 'b', snapshot: 'saved', directory: 'd', bytes: 1 };
+      const source = { ...backup, id: randomUUID(), namespace, replaces, ...fields };
+      return JSON.stringify({ signature: target.signature(source, namespaceUid, name), ...source });
+    },
+    request: (source: string | null) =>
+      patchForRestore(admin, path, { metadata: { annotations: { 'berth.dev/restore-from': source } } }),
+    /** The data and the error after the request has ended. */
+    async outcome() {
+      await until(async () => (await annotation('from')) === undefined);
+      return [await rows(), await annotation('error')];
+    },
+  };
+}
+
+describe('a claim with the annotation berth.dev/restore-from', () => {
+  test.each([
+    ['unsigned', { signature: '0'.repeat(64) }, 'was not issued for this claim'],
+    ['for-new-claim', { replaces: '' }, 'it already has a volume'],
+    ['for-earlier-claim', { replaces: 'earlier' }, 'it already has a volume'],
+  ])('keeps its data if the source is %s', async (namespace, fields, message) => {
+    const claim = await claimIn(namespace);
+    await claim.request(claim.source(fields));
+    expect(await claim.outcome()).toEqual(['present', expect.stringContaining(message)]);
+  });
+
+  test('keeps its data while a pod without a controller uses it', async () => {
+    const claim = await claimIn('bare');
+    await post('/api/v1/namespaces/bare/pods', { metadata: { name: 'db' }, spec: claim.pod });
+    await claim.request(claim.source());
+    expect(await claim.outcome()).toEqual(['present', expect.stringContaining('pod db uses it and has no controller')]);
+  });
+
+  test('keeps its data if a claim that is annotated during the staging cannot be restored', async () => {
+    const [data, log] = [await claimIn('both'), await claimIn('both', 'log')];
+    let requested: Promise<unknown> | undefined;
+    duringStaging.set('slow', () => (requested ??= log.request(log.source({ snapshot: 'damaged' }))));
+    duringStaging.set('damaged', () => Promise.reject(new Error('the repository is damaged')));
+    await data.request(data.source({ snapshot: 'slow' }));
+    const unchanged = ['present', expect.stringMatching(/^no data was changed, because claim log .* is damaged/)];
+    expect([await data.outcome(), await log.outcome()]).toEqual([unchanged, unchanged]);
+    await until(() => !existsSync(stagingOf(basename(data.directory))));
+  });
+
+  test('is restored once, so the same annotation does not undo later writes', async () => {
+    const claim = await claimIn('once');
+    const source = claim.source();
+    await claim.request(source);
+    expect(await claim.outcome()).toEqual(['saved', undefined]);
+    await writeFile(join(claim.directory, 'rows'), 'later');
+    await claim.request(source);
+    expect(await claim.outcome()).toEqual(['later', undefined]);
+  });
+});
+
+test('an agent commits only the complete files of the same restore, and only while no pod runs', async () => {
+  const claim = await claimIn('agent');
+  const directory = basename(claim.directory);
+  const commit = (id: string) =>
+    nodes.runOnNode('old-node', { kind: 'commit', directory, id, namespace: 'agent', claim: 'data' }, signal);
+  await stage(directory, 'first', 'saved');
+  await expect(commit('second')).rejects.toThrow('the restored files are not complete');
+  const pod = { metadata: { name: 'db', namespace: 'agent' }, spec: claim.pod } as unknown as Pod;
+  nodes.running.push({ pod, containers: new Map([['c', 'c1']]) });
+  await expect(commit('first')).rejects.toThrow('pod db still uses the volume');
+  expect(await claim.rows()).toBe('present');
+  nodes.running.pop();
+  await commit('first');
+  expect(await claim.rows()).toBe('saved');
+});
