@@ -114,7 +114,7 @@ export type * from './batch/v1/job.ts';
 export type * from './batch/v1/job-spec.ts';
 export type * from './batch/v1/pod-failure-policy.ts';
 export type * from './batch/v1/success-policy.ts';
-export { type Backup, type BackupStatus, isBackupFinished } from './berth/v1/backup.ts';
+export { type Backup, type BackupStatus, inconsistencyOf, isBackupFinished } from './berth/v1/backup.ts';
 export { type BackupRetention, type BackupSchedule, nextBackupTime } from './berth/v1/backup-schedule.ts';
 export {
   type BackupTarget,
@@ -123,6 +123,7 @@ export {
   targetLocation,
   targetUrlError,
 } from './berth/v1/backup-target.ts';
+export type { BackupVolume } from './berth/v1/backup-volume.ts';
 export {
   activeDrillFaults,
   type Drill,
@@ -138,6 +139,7 @@ export { type HealthReport, healthReportExpiryMs } from './berth/v1/health-repor
 export {
   type BackupContents,
   type StoredBackup,
+  storedBackupNote,
   storedBackups,
   type VerificationEvent,
 } from './berth/v1/stored-backup.ts';
@@ -713,6 +715,7 @@ export { base64Decode, base64Encode } from './schema/base64.ts';
 export { deepEqual } from './schema/deep-equal.ts';
 export { applyDefaults } from './schema/defaulting.ts';
 export { duplicateFields, endOfString, fieldProblemsInOrder } from './schema/duplicate-fields.ts';
+export { given } from './schema/field-builder.ts';
 export { validateFields } from './schema/field-validation.ts';
 export { type Int64, int64Of, parseExactJson, secondsToMs } from './schema/int64.ts';
 export type { Draft, Message } from './schema/message.ts';

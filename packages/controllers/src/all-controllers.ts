@@ -1,4 +1,6 @@
 import { autoscalerController } from './autoscaler/autoscaler-controller.ts';
+import { backupController } from './backup/backup-controller.ts';
+import { backupScheduleController } from './backup/backup-schedule-controller.ts';
 import { certificateRequestExpiryController, podCertificateExpiryController } from './certificate-request-expiry.ts';
 import { configRolloutController } from './config-rollout.ts';
 import type { Controller } from './controller.ts';
@@ -55,6 +57,9 @@ import { copyCleanupController } from './volume-copy/copy-cleanup-controller.ts'
 import { volumeMoveController } from './volume-copy/move-controller.ts';
 import { standbyController } from './volume-copy/standby-controller.ts';
 
+/** They need a backup target, which a fork does not have. */
+export const backupControllers: readonly Controller[] = [backupController, backupScheduleController];
+
 /** All controllers of a cluster. The order does not matter: they interact only through the store. */
 export function allControllers(settings: ControllerSettings): readonly Controller[] {
   return [
@@ -96,6 +101,7 @@ export function allControllers(settings: ControllerSettings): readonly Controlle
     claimController,
     volumeController,
     attachmentController,
+    ...backupControllers,
     volumeMoveController,
     standbyController,
     copyCleanupController,

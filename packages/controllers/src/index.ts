@@ -1,4 +1,9 @@
-export { allControllers } from './all-controllers.ts';
+export { allControllers, backupControllers } from './all-controllers.ts';
+export { claimsToBackUp, isInPlace } from './backup/backup-claims.ts';
+export { backupTaskSource } from './backup/backup-node-tasks.ts';
+export { expiredBackups, lastGoodBackups, type RetainedCopy } from './backup/backup-retention.ts';
+export { namespacesInProgress, withVerification } from './backup/backup-status.ts';
+export { type TargetResult, type TargetTask, targetTasks, withTargetResult } from './backup/backup-target-tasks.ts';
 export { withCurrentConfiguration } from './config-rollout.ts';
 export type * from './controller.ts';
 export { everyKind } from './controller.ts';

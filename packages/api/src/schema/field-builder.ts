@@ -13,6 +13,15 @@ type Optional<Value> = Field<Value, 'optional'>;
 type TextOptions = FieldOptions<string> & Omit<TextType, 'kind'>;
 type IntegerOptions = FieldOptions<number> & Omit<IntegerType, 'kind' | 'bits'>;
 
+/** A text field whose type is the union of its values. */
+export function choice<const Value extends string>(
+  number: number,
+  description: string,
+  facts: { readonly values: readonly Value[] },
+): Optional<Value> {
+  return text(number, description, facts) as unknown as Optional<Value>;
+}
+
 export function text(number: number, description: string, facts: TextOptions = {}): Optional<string> {
   const { values, format, bytesMax, ...rest } = facts;
   return optional(number, description, { kind: 'text', ...given({ values, format, bytesMax }) }, rest);

@@ -1,9 +1,12 @@
 import {
   type Backup,
+  type BackupSchedule,
   clusterBackupNamespace,
   formatTime,
+  inconsistencyOf,
   isBackupFinished,
   type StoredBackup,
+  storedBackupNote,
   storedBackups,
   type VerificationEvent,
 } from '@berth/api';
@@ -23,11 +26,15 @@ export interface Selection {
   readonly target: string;
 }
 
-export interface CreateFlags extends Selection {
+interface ContentFlags extends Selection {
+  readonly verify?: boolean;
+}
+
+export interface CreateFlags extends ContentFlags {
   readonly wait: boolean;
 }
 
-export interface ScheduleFlags extends Selection {
+export interface ScheduleFlags extends ContentFlags {
   readonly cron: string;
   readonly timeZone?: string;
   readonly keepLast?: number;
@@ -37,6 +44,7 @@ export interface ScheduleFlags extends Selection {
 }
 
 export const pollMs = 250;
+const oldServerAdvice = 'the servers are too old for --verify. Upgrade them, or run "berth backup verify"';
 
 function pathOf(plural: string, namespace: string | undefined, name?: string): string {
   const scope = namespace === undefined ? '' : `/namespaces/${encodeURIComponent(namespace)}`;
@@ -47,8 +55,8 @@ export function storedPath(namespace: string | undefined, name?: string): string
   return pathOf(storedBackups.plural, namespace, name);
 }
 
-function contentOf({ namespace, target }: Selection): { readonly target: string; readonly scope: string } {
-  return { target, scope: namespace === undefined ? 'Cluster' : 'Namespace' };
+function contentOf({ namespace, target, verify }: ContentFlags): object {
+  return { target, verify, scope: namespace === undefined ? 'Cluster' : 'Namespace' };
 }
 
 /** Tells the user of a namespace how to avoid the request for the whole cluster. */
@@ -59,7 +67,7 @@ function withHint<T>({ namespace }: Selection, request: Promise<T>): Promise<T> 
   });
 }
 
-/** Exit code 1 unless the backup is complete. The backup continues if this command is interrupted. */
+/** Exit code 1 unless the backup is complete, and verified if asked. The backup continues if this command is interrupted. */
 export async function create(
   client: ApiClient,
   terminal: Terminal,
@@ -81,11 +89,16 @@ export async function create(
     await world.timers.sleep(pollMs);
     backup = await client.withRetries(world).json<Backup>({ path: pathOf('backups', namespace, name) });
   }
-  const { message, phase, warning } = backup.status ?? {};
+  const { message, phase, verifiedAt, warning } = backup.status ?? {};
   if (phase === 'Completed') terminal.line(`backup ${name} completed: ${message}`);
   else terminal.error(`backup ${name} ${phase === 'Failed' ? 'failed' : 'is incomplete'}: ${message}`);
-  if (warning !== undefined) terminal.error(`Warning: ${warning}`);
-  return phase === 'Completed' ? 0 : 1;
+  for (const text of [inconsistencyOf(backup.status), warning])
+    if (text !== undefined) terminal.error(`Warning: ${text}`);
+  const isUnverified = flags.verify === true && verifiedAt === undefined;
+  if (verifiedAt !== undefined) terminal.line('everything that is stored was restored and matches what was backed up');
+  else if (isUnverified && phase !== 'Failed' && warning === undefined)
+    terminal.error(`backup ${name} was not verified: ${oldServerAdvice}`);
+  return phase === 'Completed' && !isUnverified ? 0 : 1;
 }
 
 const logIntervalMs = 10_000;
@@ -118,7 +131,9 @@ export async function schedule(
   );
   const kept = Object.entries(keep).flatMap(([period, count]) => (count ? [`${count} ${period}`] : []));
   terminal.line(`schedule ${name} saved: it runs at "${cron}" (${timeZone ?? 'UTC'}) and keeps ${kept.join(', ')}`);
-  return 0;
+  if (flags.verify !== true || (await client.json<BackupSchedule>({ path })).spec.verify === true) return 0;
+  terminal.error(`its backups will not be verified: ${oldServerAdvice}`);
+  return 1;
 }
 
 export async function list(client: ApiClient, terminal: Terminal, flags: Selection & OutputFlags): Promise<number> {
@@ -179,9 +194,9 @@ function listedBackups(stored: readonly StoredBackup[], objects: readonly Backup
     objects.find(({ metadata }) => metadata.name === name && metadata.namespace === namespace);
   const inTarget = stored.map((entry): ListedBackup => {
     const { bytes, isComplete, name, namespace, scope, time, volumes } = entry;
-    const { message, verifiedAt, warning } = objectOf(entry)?.status ?? {};
-    const note = warning ?? (isComplete ? verifiedAt && `verified ${verifiedAt}` : message);
-    const state = isComplete ? 'Completed' : 'PartiallyFailed';
+    const { status = {} } = objectOf(entry) ?? {};
+    const note = storedBackupNote(entry, status) ?? (status.verifiedAt && `verified ${status.verifiedAt}`);
+    const state = status.phase === 'Running' ? 'Running' : isComplete ? 'Completed' : 'PartiallyFailed';
     return { name, namespace, scope, startedAt: time, state, volumes, bytes, note };
   });
   const others = objects

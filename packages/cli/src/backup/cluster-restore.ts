@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { cp, mkdir, mkdtemp, readdir, rename, rm } from 'node:fs/promises';
 import { hostname, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import type { StoredBackup } from '@berth/api';
 import {
   contentDirectory,
   contentFiles,
@@ -60,6 +61,29 @@ export function listTarget(terminal: Terminal, world: World, flags: SourceFlags 
   return withTarget(world, flags, async (target) => printBackups(terminal, flags, await target.entries()));
 }
 
+/** What the backup lacks, and which backup lacks nothing. */
+function gapsOf(
+  { failed, volumes }: Awaited<ReturnType<typeof readManifest>>,
+  { name }: StoredBackup,
+  entries: readonly StoredBackup[],
+): readonly string[] {
+  const complete = failed.length === 0 ? undefined : entries.findLast(({ isComplete }) => isComplete);
+  return [
+    ...volumes
+      .filter(({ isConsistent }) => isConsistent === false)
+      .map(
+        ({ claim, inconsistency, namespace }) =>
+          `the copy of claim ${namespace}/${claim} is not consistent: ${inconsistency}`,
+      ),
+    ...failed.map(({ claim, namespace, reason }) => `${name} lacks the data of claim ${namespace}/${claim}: ${reason}`),
+    ...(complete === undefined
+      ? []
+      : [
+          `the newest complete backup is ${complete.name} (${complete.time}): restore those claims from it later, or run this command again with that name and --replace`,
+        ]),
+  ];
+}
+
 /** Makes the data directory of a new cluster's first server. It is not touched until the whole backup has been checked. */
 export async function restoreCluster(
   terminal: Terminal,
@@ -78,12 +102,13 @@ export async function restoreCluster(
   const steps = terminalSteps(terminal, world.clock);
   await withTarget(world, flags, async (target, temporary) => {
     const entries = (await target.entries()).filter(isOfCluster);
-    const entry = entries.findLast((each) => (backup === 'latest' ? each.isComplete : each.name === backup));
+    const entry = entries.findLast((each) => backup === 'latest' || each.name === backup);
     if (entry === undefined)
       throw new Error(
-        `${flags.from} has no ${backup === 'latest' ? 'complete backup of the cluster' : `backup of the cluster named ${backup}`}: "berth backup list --from" shows the backups`,
+        `${flags.from} has no ${backup === 'latest' ? 'backup of the cluster' : `backup of the cluster named ${backup}`}: "berth backup list --from" shows the backups`,
       );
     const manifest = await readManifest(target.catalog, entry);
+    if (!keepsNodes) for (const text of gapsOf(manifest, entry, entries)) terminal.error(`Warning: ${text}`);
     const snapshot = join(temporary, contentDirectory, contentFiles.state);
     await steps.run(`read the state and the keys of ${entry.name} (${entry.time})`, async (progress) => {
       await target.catalog.restore(entry.snapshot, temporary, (bytes) => progress(byteSize(bytes)));

@@ -84,7 +84,12 @@ export async function setTarget(
   const { repositoryId, warnings } = await client.json<{ repositoryId: string; warnings: readonly string[] }>({
     method: 'POST',
     path: '/berth/v1/backup-target',
-    body: { ...access, readOnly, repositoryId: present?.spec.url === url ? present.spec.repositoryId : undefined },
+    body: {
+      ...access,
+      namespaces,
+      readOnly,
+      repositoryId: present?.spec.url === url ? present.spec.repositoryId : undefined,
+    },
   });
   const stringData = { password: access.password, ...access.credentials };
   const secret = { apiVersion: 'v1', kind: 'Secret', metadata: { name: secretName }, stringData };

@@ -23,6 +23,7 @@ export function backupCommand(backup: Command, commands: ObjectCommands): void {
   backup.description('back up and restore the cluster, a namespace or a volume');
   targetCommand(backup.command('target').description('choose where backups are stored'), commands);
   selecting('create [name]', 'back up the objects and the data of local volumes')
+    .option('--verify', 'also restore it into temporary directories and compare every file')
     .option('--no-wait', 'return immediately; default: show the progress until the backup ends')
     .action((name: string | undefined, flags: CreateFlags) =>
       withClient(async (client) => (await backups()).create(client, terminal, world, name, flags)),
@@ -30,6 +31,7 @@ export function backupCommand(backup: Command, commands: ObjectCommands): void {
   selecting('schedule <name>', 'create or change a schedule, with the backups that it keeps')
     .requiredOption('--cron <schedule>', 'when to back up, as in a CronJob, e.g. "0 3 * * *"')
     .option('--time-zone <name>', 'time zone of the schedule; default: UTC')
+    .option('--verify', 'verify each backup before older ones expire')
     .option('--keep-last <count>', 'keep the newest backups', wholeNumber)
     .option(
       '--keep-daily <count>',

@@ -1,10 +1,4 @@
-import {
-  type ApiObject,
-  type BackupRetention,
-  clusterBackupNamespace,
-  formatTime,
-  type StoredBackup,
-} from '@berth/api';
+import { type ApiObject, clusterBackupNamespace, formatTime, type StoredBackup } from '@berth/api';
 import type { CopiedVolume, Repository, Snapshot } from '@berth/restic';
 
 // A target holds the repository `cluster`, with one snapshot for each backup, and a repository `volumes/NAMESPACE` for
@@ -25,6 +19,8 @@ export interface CatalogEntry extends StoredBackup {
   /** Distinguishes the namespace from an earlier one with the same name. */
   readonly namespaceUid: string;
   readonly timeMs: number;
+  /** Earlier snapshots of the same backup, which it stored while it was running. */
+  readonly superseded: readonly string[];
 }
 
 export interface SavedVolume extends CopiedVolume {
@@ -62,7 +58,7 @@ export function volumesUrl(targetUrl: string, namespace: string): string {
   return `${targetUrl.replace(/\/+$/, '')}/volumes/${namespace}`;
 }
 
-export function tagsOf(entry: Omit<CatalogEntry, 'snapshot' | 'target' | 'time'>): readonly string[] {
+export function tagsOf(entry: Omit<CatalogEntry, 'snapshot' | 'superseded' | 'target' | 'time'>): readonly string[] {
   return [
     `backup=${entry.name}`,
     `uid=${entry.uid}`,
@@ -73,13 +69,18 @@ export function tagsOf(entry: Omit<CatalogEntry, 'snapshot' | 'target' | 'time'>
     `started=${entry.timeMs}`,
     `complete=${entry.isComplete}`,
     `volumes=${entry.volumes}`,
+    `inconsistent=${entry.inconsistentVolumes ?? 0}`,
     `bytes=${entry.bytes}`,
   ];
 }
 
 /** Oldest first. Snapshots that Berth did not make are left out. */
 export function entriesOf(snapshots: readonly Snapshot[], target: string): readonly CatalogEntry[] {
-  return snapshots.flatMap(({ id, tags }) => {
+  const entries = [...Map.groupBy(snapshots, ({ tags }) => tags['uid']).values()].flatMap((alike) => {
+    // The clocks of two leaders may differ, but a backup only gains volumes.
+    const ordered = alike.toSorted((a, b) => Number(a.tags['volumes']) - Number(b.tags['volumes']));
+    const { id, tags } = ordered.pop() as Snapshot;
+    const inconsistentVolumes = Number(tags['inconsistent']);
     const { backup: name, namespace = '', schedule = '', scope = '', uid } = tags;
     const timeMs = Number(tags['started']);
     if (name === undefined || uid === undefined || !Number.isFinite(timeMs)) return [];
@@ -89,6 +90,8 @@ export function entriesOf(snapshots: readonly Snapshot[], target: string): reado
       {
         ...identity,
         ...sizes,
+        ...(inconsistentVolumes > 0 && { inconsistentVolumes }),
+        superseded: ordered.map((each) => each.id),
         scope,
         schedule,
         timeMs,
@@ -97,6 +100,7 @@ export function entriesOf(snapshots: readonly Snapshot[], target: string): reado
       },
     ];
   });
+  return entries.toSorted((a, b) => a.timeMs - b.timeMs);
 }
 
 export function isOfCluster({ namespace, scope }: Pick<StoredBackup, 'namespace' | 'scope'>): boolean {
@@ -110,32 +114,4 @@ export async function readManifest(catalog: Repository, { name, snapshot }: Cata
   if (manifest.version !== 1)
     throw new Error(`backup ${name} has format ${manifest.version}: it was made by a newer Berth`);
   return manifest;
-}
-
-const dayMs = 86_400_000;
-const periods: Readonly<Record<keyof BackupRetention, (timeMs: number, index: number) => unknown>> = {
-  last: (_timeMs, index) => index,
-  daily: (timeMs) => Math.floor(timeMs / dayMs),
-  // Weeks begin on Monday. The epoch was a Thursday.
-  weekly: (timeMs) => Math.floor((timeMs / dayMs + 3) / 7),
-  monthly: (timeMs) => formatTime(timeMs).slice(0, 7),
-};
-
-/**
- * The backups of one schedule that the retention no longer selects. It is applied once to all backups and once to the
- * complete ones, so that partial backups never displace a complete one.
- */
-export function expiredBackups<T extends Pick<CatalogEntry, 'isComplete' | 'timeMs'>>(
-  entries: readonly T[],
-  keep: BackupRetention,
-): readonly T[] {
-  const newestFirst = entries.toReversed().toSorted((a, b) => b.timeMs - a.timeMs);
-  const kept = [newestFirst, newestFirst.filter(({ isComplete }) => isComplete)].flatMap((series) =>
-    Object.entries(periods).flatMap(([name, periodOf]) =>
-      [...Map.groupBy(series, ({ timeMs }, index) => periodOf(timeMs, index)).values()]
-        .slice(0, keep[name as keyof BackupRetention] ?? 0)
-        .map(([newest]) => newest),
-    ),
-  );
-  return entries.filter((entry) => !kept.includes(entry));
 }

@@ -1,6 +1,8 @@
-import { type ApiObject, type BackupContents, type RestoreSource, resources } from '@berth/api';
+import { isDeepStrictEqual } from 'node:util';
+import { type ApiObject, type BackupContents, type RestoreSource, resources, type Secret } from '@berth/api';
 import type { Requester } from '@berth/registry';
 import type { Authorize } from '../authz/access.ts';
+import { recentSecretsMs } from '../rest/read-scope.ts';
 import {
   type CatalogEntry,
   contentDirectory,
@@ -74,9 +76,10 @@ export function signedSource(
 }
 
 async function readableObjects(
-  { authorize, context, namespace, requester }: ContentsRequest,
+  request: ContentsRequest,
   all: readonly ApiObject[],
 ): Promise<Pick<BackupContents, 'objects' | 'withheld'>> {
+  const { authorize, context, namespace, requester } = request;
   const readable: (readonly ApiObject[])[] = [];
   const withheld: string[] = [];
   for (const [name, alike] of Map.groupBy(all, ({ apiVersion, kind }) => `${kind} (${apiVersion})`)) {
@@ -89,5 +92,28 @@ async function readableObjects(
     else if ((await authorize(requester, { verb: 'list', path: '', resource })).allowed) readable.push(alike);
     else withheld.push(`${name}: you may not list ${resource.plural} in ${namespace}`);
   }
-  return { objects: readable.flat(), withheld };
+  const hidden = await hiddenSecrets(request, readable.flat());
+  for (const { metadata } of hidden)
+    withheld.push(
+      `Secret ${metadata.name}: it was changed or deleted since the backup, and its old value needs the permission to list "secrets/history" in ${namespace}`,
+    );
+  return { objects: readable.flat().filter((object) => !hidden.includes(object)), withheld };
+}
+
+/** A backup reveals no Secret value that the history of the store would refuse to the same user. */
+async function hiddenSecrets(
+  { authorize, context, entry, namespace, requester }: ContentsRequest,
+  objects: readonly ApiObject[],
+): Promise<readonly ApiObject[]> {
+  const { cache, world } = context.dependencies;
+  if (Math.abs(world.clock.wallMs() - entry.timeMs) <= recentSecretsMs) return [];
+  const resource = { group: '', version: 'v1', plural: 'secrets', subresource: 'history', namespace };
+  if ((await authorize(requester, { verb: 'list', path: '', resource })).allowed) return [];
+  // `kubectl apply` repeats the values in an annotation.
+  const valuesOf = (secret: Secret | undefined) => secret && [{ ...secret.data }, { ...secret.metadata.annotations }];
+  return objects.filter((object) => {
+    if (object.apiVersion !== 'v1' || object.kind !== 'Secret') return false;
+    const present = cache.of(resources.secrets).get(`${namespace}/${object.metadata.name}`);
+    return !isDeepStrictEqual(valuesOf(present), valuesOf(object as Secret));
+  });
 }

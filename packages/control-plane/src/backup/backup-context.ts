@@ -12,7 +12,7 @@ import { accessOf, OpenedTarget } from './opened-target.ts';
 
 export interface BackupDependencies {
   readonly cache: Pick<ObjectCache, 'of' | 'onChange' | 'synced' | 'waitFor'>;
-  readonly registry: Pick<Registry, 'create' | 'delete' | 'kinds' | 'modify'>;
+  readonly registry: Pick<Registry, 'delete' | 'kinds' | 'modify'>;
   /** Resolves once the cache has every write that was acknowledged before. */
   readonly catchUp: () => Promise<void>;
   readonly runOnNode: RunOnNode;
@@ -78,16 +78,6 @@ export class ObjectWriter {
     this.#context = context;
   }
 
-  async create<T extends ApiObject>(
-    kind: Kind<T>,
-    object: Pick<ApiObject, 'metadata'> & { readonly spec: unknown },
-  ): Promise<void> {
-    const { cache, registry } = this.#dependencies;
-    const { apiVersion } = kind;
-    const value = { apiVersion, kind: kind.kind, ...object };
-    await cache.waitFor((await registry.create(kind, object.metadata.namespace, value, this.#context)).modRevision);
-  }
-
   async delete<T extends ApiObject>(kind: Kind<T>, { metadata }: Stored<T>): Promise<void> {
     const { cache, registry } = this.#dependencies;
     const { written } = await registry.delete(kind, metadata, { preconditions: { uid: metadata.uid } }, this.#context);
@@ -105,15 +95,6 @@ export class ObjectWriter {
     const ifSame = (current: Stored<T>): unknown =>
       current.metadata.uid === metadata.uid ? change(current) : undefined;
     await cache.waitFor((await registry.modify(kind, name, part, ifSame, this.#context)).written.modRevision);
-  }
-
-  /** Sets fields of the status; undefined removes one. */
-  status<T extends ApiObject & { readonly status?: object }>(
-    kind: Kind<T>,
-    object: T,
-    fields: { readonly [Key in keyof NonNullable<T['status']>]?: NonNullable<T['status']>[Key] | undefined },
-  ): Promise<void> {
-    return this.change(kind, object, 'status', (current) => ({ ...current, status: merged(current.status, fields) }));
   }
 
   /** Sets annotations; undefined removes one. */

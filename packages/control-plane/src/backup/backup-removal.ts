@@ -15,12 +15,16 @@ export function backupsInUse(cache: Pick<ObjectCache, 'of'>): Set<string> {
   );
 }
 
-/** Removes backups from the target, with their Backup objects. A backup disappears before its data does. */
+/**
+ * Removes backups from the target, with their Backup objects. A backup disappears before its data does. The data of a
+ * namespace that `isBusy` stays until a later removal finds it abandoned.
+ */
 export async function removeBackups(
   context: BackupContext,
   writer: ObjectWriter,
   target: OpenedTarget,
   removed: readonly CatalogEntry[],
+  isBusy: (namespace: string) => boolean = () => false,
 ): Promise<void> {
   if (removed.length === 0) return;
   const { cache, world } = context.dependencies;
@@ -28,7 +32,7 @@ export async function removeBackups(
   for (const entry of removed)
     for (const { namespace } of (await readManifest(target.catalog, entry)).volumes) namespaces.add(namespace);
   const remaining = await context.exclusively(target.catalog.access.url, async () => {
-    await target.catalog.remove(removed.map(({ snapshot }) => snapshot));
+    await target.catalog.remove(removed.flatMap(({ snapshot, superseded }) => [...superseded, snapshot]));
     return new Set((await target.entries()).map(({ uid }) => uid));
   });
   const ended = new Set(removed.map(({ uid }) => uid));
@@ -39,14 +43,19 @@ export async function removeBackups(
     else if (backup.status?.phase === 'Failed') ended.add(uid);
     else if (!isBackupFinished(backup)) running.add(uid);
   }
+  const failures: unknown[] = [];
   for (const namespace of namespaces) {
     const repository = target.volumes(namespace);
-    await context.exclusively(repository.access.url, async () => {
-      const unused = (await repository.snapshots()).filter(({ tags: { uid }, timeMs }) => {
-        if (uid === undefined || remaining.has(uid) || running.has(uid)) return false;
-        return ended.has(uid) || timeMs < world.clock.wallMs() - abandonedAfterMs;
-      });
-      await repository.remove(unused.map(({ id }) => id));
-    });
+    await context
+      .exclusively(repository.access.url, async () => {
+        if (isBusy(namespace)) return;
+        const unused = (await repository.snapshots()).filter(({ tags: { uid }, timeMs }) => {
+          if (uid === undefined || remaining.has(uid) || running.has(uid)) return false;
+          return ended.has(uid) || timeMs < world.clock.wallMs() - abandonedAfterMs;
+        });
+        await repository.remove(unused.map(({ id }) => id));
+      })
+      .catch((error: unknown) => failures.push(error));
   }
+  if (failures.length > 0) throw failures[0];
 }

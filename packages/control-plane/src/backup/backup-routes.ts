@@ -3,8 +3,9 @@ import {
   type BackupTarget,
   badRequest,
   checkDnsSubdomain,
-  formatTime,
+  isBackupFinished,
   isNodeReady,
+  localVolumeLocation,
   parseTime,
   resources,
   type StoredBackup,
@@ -13,6 +14,7 @@ import {
   tooManyRequests,
   type VerificationEvent,
 } from '@berth/api';
+import { withVerification } from '@berth/controllers';
 import { type Query, queryFlag, queryText, type Requester } from '@berth/registry';
 import { messageOf } from '@berth/world';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
@@ -135,9 +137,9 @@ async function visibleEntries({ context, isAdministrator, namespace, target }: C
 }
 
 function described({ isAdministrator }: Call, entry: CatalogEntry): StoredBackup {
-  const { namespaceUid: _namespaceUid, timeMs: _timeMs, uid: _uid, ...stored } = entry;
+  const { namespaceUid: _namespaceUid, superseded: _superseded, timeMs: _timeMs, uid: _uid, ...stored } = entry;
   // The size of a cluster backup describes other namespaces.
-  return isOfCluster(entry) && !isAdministrator ? { ...stored, volumes: 0, bytes: 0 } : stored;
+  return isOfCluster(entry) && !isAdministrator ? { ...stored, volumes: 0, inconsistentVolumes: 0, bytes: 0 } : stored;
 }
 
 async function findEntry(call: Call): Promise<CatalogEntry> {
@@ -214,12 +216,11 @@ async function verify(call: Call, reply: FastifyReply): Promise<FastifyReply> {
     const failures = await verifyBackup({ ...call, entry, report });
     const backup = cache.of(resources.backups).get(`${entry.namespace}/${entry.name}`);
     const isWhole = !isOfCluster(entry) || call.namespace === undefined;
-    const result =
-      failures.length === 0
-        ? { verifiedAt: formatTime(world.clock.wallMs()), warning: undefined }
-        : { warning: `the verification failed for ${failures[0]}` };
-    if (isWhole && backup?.metadata.uid === entry.uid)
-      await call.context.writer().status(resources.backups, backup, result);
+    if (isWhole && backup?.metadata.uid === entry.uid && isBackupFinished(backup))
+      await call.context.writer().change(resources.backups, backup, 'status', (now) => ({
+        ...now,
+        status: withVerification(now.status ?? {}, failures[0], world.clock.wallMs()),
+      }));
   } catch (error) {
     report({ kind: 'failed', text: messageOf(error) });
   }
@@ -228,11 +229,12 @@ async function verify(call: Call, reply: FastifyReply): Promise<FastifyReply> {
   return reply;
 }
 
-/** Opens or creates the repository of a target before it is saved, and tries it on every ready node. */
+/** Opens or creates the repository of a target before it is saved, and tries it on the nodes that have volumes. */
 async function probe(context: BackupContext, body: unknown, signal: AbortSignal): Promise<unknown> {
-  const { cache, runOnNode, world } = context.dependencies;
+  const { runOnNode, world } = context.dependencies;
   const {
     credentials = {},
+    namespaces,
     password,
     readOnly,
     repositoryId: knownId,
@@ -252,8 +254,10 @@ async function probe(context: BackupContext, body: unknown, signal: AbortSignal)
   const repositoryId = await target.open(typeof knownId === 'string' ? knownId : undefined, {
     mayCreate: readOnly !== true,
   });
-  const nodes = cache.of(resources.nodes).list().filter(isNodeReady);
-  if (readOnly === true || nodes.length === 0) return { repositoryId, warnings: [] };
+  const tooOld = await target.catalog.versionWarning();
+  const own = tooOld === undefined ? [] : [`on the server, ${tooOld}`];
+  const nodes = nodesWithVolumes(context, Array.isArray(namespaces) ? namespaces : []);
+  if (readOnly === true || nodes.length === 0) return { repositoryId, warnings: own };
   // Nodes never get the password of the repository `cluster`, so they are tried with another one.
   await target.prepareVolumes(probeNamespace);
   const repository = target.nodeAccess(probeNamespace);
@@ -261,7 +265,7 @@ async function probe(context: BackupContext, body: unknown, signal: AbortSignal)
   const late = new AbortController();
   using _timeout = world.timers.after(probeTimeoutMs, () => late.abort(new Error('no answer in time')));
   const warnings = await Promise.all(
-    nodes.map(async ({ metadata: { name } }) => {
+    nodes.map(async (name) => {
       const found = await runOnNode(name, { kind: 'probe', repository }, AbortSignal.any([signal, late.signal])).catch(
         (error: unknown) => error,
       );
@@ -272,7 +276,21 @@ async function probe(context: BackupContext, body: unknown, signal: AbortSignal)
         : [`the volumes of node ${name} cannot be backed up: ${why}${target.sharingAdvice}`];
     }),
   );
-  return { repositoryId, warnings: warnings.flat() };
+  return { repositoryId, warnings: [...own, ...warnings.flat()] };
+}
+
+/** The ready nodes with volumes of these namespaces, or of any if none is given. The credentials can delete all backups. */
+function nodesWithVolumes(
+  { dependencies: { cache } }: BackupContext,
+  namespaces: readonly unknown[],
+): readonly string[] {
+  const volumes = cache
+    .of(resources.persistentVolumes)
+    .list()
+    .filter(({ spec }) => namespaces.length === 0 || namespaces.includes(spec?.claimRef?.namespace));
+  const names = new Set(volumes.map((volume) => localVolumeLocation(volume)?.nodeName));
+  const ready = cache.of(resources.nodes).list().filter(isNodeReady);
+  return ready.map(({ metadata }) => metadata.name).filter((name) => names.has(name));
 }
 
 /** No namespace can have this name. */

@@ -34,7 +34,7 @@ export async function verifyBackup(verification: Verification): Promise<readonly
     }
   };
   const manifest = await readManifest(target.catalog, entry);
-  if (namespace === undefined) await step('the state, the keys and the objects', () => verifyCluster(verification));
+  if (namespace === undefined) await step('the state, the keys and the objects', () => verifyObjects(verification));
   else
     await step('the objects', () =>
       target.catalog.read(entry.snapshot, `/${contentDirectory}/${contentFiles.objects(namespace)}`),
@@ -53,11 +53,15 @@ export async function verifyBackup(verification: Verification): Promise<readonly
   return failures;
 }
 
-async function verifyCluster({ context, entry, target }: Verification): Promise<void> {
+export async function verifyObjects({
+  context,
+  entry,
+  target,
+}: Pick<Verification, 'context' | 'entry' | 'target'>): Promise<void> {
   await using temporary = await context.temporaryDirectory();
   await target.catalog.restore(entry.snapshot, temporary.path);
   const state = join(temporary.path, contentDirectory, contentFiles.state);
-  // A cluster with etcd has no such file.
+  // Backups of a namespace, and of a cluster with etcd, have no such file.
   if (existsSync(state)) await verifySnapshot(state);
 }
 

@@ -1,6 +1,7 @@
 import { createHmac } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import {
+  type Backup,
   type BackupTarget,
   clusterBackupNamespace,
   mayUseTarget,
@@ -149,6 +150,15 @@ export function findTarget(cache: Pick<ObjectCache, 'of'>, name: string, namespa
   if (namespace !== undefined && !mayUseTarget(target, namespace))
     throw new Error(
       `the namespace ${namespace} may not use the backup target ${name}: an administrator can add it to spec.namespaces`,
+    );
+  return target;
+}
+
+export function findWritableTarget(cache: Pick<ObjectCache, 'of'>, { metadata, spec }: Backup): BackupTarget {
+  const target = findTarget(cache, spec.target, metadata.namespace);
+  if (target.spec.readOnly === true)
+    throw new Error(
+      `the backup target ${spec.target} is read-only: "berth backup target enable --name ${spec.target}" allows backups`,
     );
   return target;
 }

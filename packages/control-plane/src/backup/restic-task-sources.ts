@@ -1,5 +1,7 @@
 import type { ApiObject, AssignedTask, ResticTask, Stored, TaskSource } from '@berth/api';
+import { backupTaskSource } from '@berth/controllers';
 import type { BackupContext } from './backup-context.ts';
+import { checkBackupTask } from './backup-task-check.ts';
 
 export interface ResticTaskSource<T extends ApiObject = ApiObject> {
   readonly source: TaskSource<T, ResticTask>;
@@ -10,4 +12,4 @@ export interface ResticTaskSource<T extends ApiObject = ApiObject> {
   check(object: Stored<T>, assigned: AssignedTask<ResticTask>, context: BackupContext): void;
 }
 
-export const resticTaskSources: readonly ResticTaskSource[] = [];
+export const resticTaskSources: readonly ResticTaskSource[] = [{ source: backupTaskSource, check: checkBackupTask }];

@@ -1,12 +1,20 @@
 import { parseTime, resources } from '@berth/api';
-import { saveSnapshot } from '@berth/store';
+import { type Fence, saveSnapshot } from '@berth/store';
 import { Gauge } from 'prom-client';
 import { BackupContext } from '../backup/backup-context.ts';
 import type { RunOnNode } from '../backup/node-tasks.ts';
+import { ResticTarget } from '../backup/restic-target.ts';
+import { TargetTaskRunner } from '../backup/target-task-runner.ts';
 import type { ServerContext } from './server-context.ts';
 import type { ServerState } from './server-state.ts';
 
-/** What the routes and the leader's loop need for backups. Forks have neither. */
+/** Runs on the leader. */
+export function startTargetTasks(context: BackupContext, fence: Fence): AsyncDisposable {
+  const writer = context.writer(fence);
+  return new TargetTaskRunner({ ...context.dependencies, writer, openPort: () => new ResticTarget(context, writer) });
+}
+
+/** What the routes and the leader's tasks need for backups. Forks have neither. */
 export function openBackups(
   { dataDirectory, log, metrics, world }: ServerContext,
   { cache, group, newest, registry }: ServerState,

@@ -1,6 +1,6 @@
 import { type Endpoints, resources, type Stored } from '@berth/api';
 import { type Core, openCore, placeholderSigner, startCoreLoops } from '@berth/control-plane';
-import { type Controller, defaultTimings } from '@berth/controllers';
+import { backupControllers, type Controller, defaultTimings } from '@berth/controllers';
 import type { Assumption } from '@berth/scenario';
 import { type MemberAddress, memoryStore, revision } from '@berth/store';
 import { VirtualWorld } from '@berth/world';
@@ -77,9 +77,11 @@ export async function openFork(state: ForkState, options: ForkOptions): Promise<
       timings: header.timings,
       apiServers: () => apiServers,
       adapt: (controller) =>
-        withheld.guard(withoutUnknownMetrics(controller, hasUsage, skip), (resource) =>
-          skip(`controller ${controller.name}, which needs the withheld ${resource}`),
-        ),
+        backupControllers.includes(controller)
+          ? { ...controller, watches: [] }
+          : withheld.guard(withoutUnknownMetrics(controller, hasUsage, skip), (resource) =>
+              skip(`controller ${controller.name}, which needs the withheld ${resource}`),
+            ),
     }),
   );
   return {

@@ -5,8 +5,9 @@ import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, textColumn } from '../../kind/table-column.ts';
+import { type Condition, condition } from '../../meta/v1/condition.ts';
 import { required } from '../../schema/field.ts';
-import { flag, int32, nested, text, time } from '../../schema/field-builder.ts';
+import { flag, int32, list, nested, text, time } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { formatAge } from '../../text/age.ts';
 import { checkDnsLabel } from '../../text/name-format.ts';
@@ -24,11 +25,13 @@ export interface BackupScheduleSpec extends BackupContent {
   readonly timeZone?: string;
   readonly suspend?: boolean;
   readonly keep: BackupRetention;
+  readonly verify?: boolean;
 }
 
 export interface BackupScheduleStatus {
   readonly lastScheduleTime?: string;
   readonly lastSuccessfulTime?: string;
+  readonly conditions?: readonly Condition[];
 }
 
 export interface BackupSchedule extends ApiObject {
@@ -56,6 +59,7 @@ const spec: Message<BackupScheduleSpec> = message({
     timeZone: text(4, 'The time zone of the schedule. The default is UTC.'),
     suspend: flag(5, 'Starts no further backups.'),
     keep: required(nested(6, 'Which backups of this schedule are kept.', retention)),
+    verify: flag(7, 'Verifies each backup before older ones expire.'),
   },
 });
 
@@ -65,6 +69,7 @@ const status: Message<BackupScheduleStatus> = message({
   fields: {
     lastScheduleTime: time(1, 'When a backup was last due.'),
     lastSuccessfulTime: time(2, 'When the last complete backup began.'),
+    conditions: list(3, 'LastBackupSucceeded.', condition, { listType: 'map', mapKeys: ['type'] }),
   },
 });
 

@@ -2,11 +2,13 @@ import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, textColumn } from '../../kind/table-column.ts';
+import { type Condition, condition } from '../../meta/v1/condition.ts';
 import { filled, required } from '../../schema/field.ts';
-import { int32, nested, text, time } from '../../schema/field-builder.ts';
+import { choice, flag, int32, list, nested, text, time } from '../../schema/field-builder.ts';
 import { type FieldsOf, type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { clusterBackupNamespace } from './backup-target.ts';
+import { type BackupVolume, backupVolume } from './backup-volume.ts';
 
 /** What a Backup and a BackupSchedule have in common. */
 export interface BackupContent {
@@ -35,10 +37,13 @@ export function checkScope(
 
 export interface BackupSpec extends BackupContent {
   readonly schedule?: string;
+  readonly verify?: boolean;
 }
 
+const steps = ['Opening', 'Copying', 'Storing', 'VerifyingObjects', 'VerifyingVolumes', 'Expiring'] as const;
+
 export interface BackupStatus {
-  readonly phase?: string;
+  readonly phase?: 'Completed' | 'Failed' | 'PartiallyFailed' | 'Running';
   readonly attempts?: number;
   readonly startedAt?: string;
   readonly finishedAt?: string;
@@ -47,6 +52,11 @@ export interface BackupStatus {
   readonly verifiedAt?: string;
   /** A problem of a stored backup. */
   readonly warning?: string;
+  readonly step?: (typeof steps)[number];
+  readonly volumes?: readonly BackupVolume[];
+  readonly storesInterim?: boolean;
+  readonly interimAt?: string;
+  readonly conditions?: readonly Condition[];
 }
 
 export interface Backup extends ApiObject {
@@ -60,6 +70,7 @@ const spec: Message<BackupSpec> = message({
   fields: {
     ...backupContentFields,
     schedule: text(3, 'The BackupSchedule in this namespace whose retention applies.', { bytesMax: 63 }),
+    verify: flag(4, 'Restores the stored backup into temporary directories and compares every file.'),
   },
 });
 
@@ -67,16 +78,24 @@ const status: Message<BackupStatus> = message({
   name: 'berth.v1.BackupStatus',
   description: 'The progress and the result of a backup.',
   fields: {
-    phase: text(1, 'Absent while the backup waits. With PartiallyFailed, everything but some volumes is stored.', {
+    phase: choice(1, 'Absent while the backup waits. With PartiallyFailed, everything but some volumes is stored.', {
       values: ['Running', 'Completed', 'PartiallyFailed', 'Failed'],
     }),
-    attempts: int32(2, 'How often the backup was started. A change of the leader starts it again.'),
+    attempts: int32(2, 'How often the backup was started. A leader of an older version starts it again.'),
     startedAt: time(3, 'When the last attempt began.'),
     finishedAt: time(4, 'When the backup ended.'),
     progress: text(5, 'What a running backup is doing.'),
     message: text(6, 'What was stored, or why the backup failed.'),
     verifiedAt: time(7, 'When the backup was last verified successfully.'),
     warning: text(8, 'Why the verification or the removal of expired backups failed.'),
+    step: choice(9, 'The step that a running backup has reached.', { values: steps }),
+    volumes: list(10, 'The claims whose data belongs in the backup.', backupVolume),
+    storesInterim: flag(11, 'A backup of the cluster is storing what it has, while slow namespaces continue.'),
+    interimAt: time(12, 'When it last tried that.'),
+    conditions: list(13, 'Complete, Stored, Consistent and Verified.', condition, {
+      listType: 'map',
+      mapKeys: ['type'],
+    }),
   },
 });
 
@@ -89,6 +108,11 @@ const backupMessage: Message<Backup> = message({
     status: nested(3, 'The progress and the result.', status),
   },
 });
+
+/** Which copies of a stored backup are not known to show one instant, and why. */
+export function inconsistencyOf({ conditions }: BackupStatus = {}): string | undefined {
+  return conditions?.find(({ status, type }) => type === 'Consistent' && status !== 'True')?.message;
+}
 
 export function isBackupFinished({ status }: Backup): boolean {
   return status?.phase !== undefined && status.phase !== 'Running';

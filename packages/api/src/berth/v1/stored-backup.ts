@@ -1,4 +1,5 @@
 import type { ApiObject } from '../../kind/api-object.ts';
+import { type BackupStatus, inconsistencyOf } from './backup.ts';
 
 /**
  * The backups in a target. They are not objects of the store, so that they outlive their namespace and their cluster,
@@ -18,9 +19,22 @@ export interface StoredBackup {
   /** False if some volumes failed. */
   readonly isComplete: boolean;
   readonly volumes: number;
+  /** How many of them are known not to show one instant. */
+  readonly inconsistentVolumes?: number;
   readonly bytes: number;
   /** The ID of its snapshot in the restic repository `cluster`. */
   readonly snapshot: string;
+}
+
+/** What lists say about a stored backup. `status` is that of its Backup object, if that still exists. */
+export function storedBackupNote(
+  { inconsistentVolumes = 0, isComplete, volumes }: StoredBackup,
+  status: BackupStatus = {},
+): string | undefined {
+  const counted = inconsistentVolumes > 0 ? `not consistent: ${inconsistentVolumes} of ${volumes} volumes` : undefined;
+  return (
+    status.progress ?? status.warning ?? (isComplete ? undefined : status.message) ?? inconsistencyOf(status) ?? counted
+  );
 }
 
 /** The response of `storedbackups/restore`. The client creates the objects, so that its own permissions apply. */
@@ -28,7 +42,7 @@ export interface BackupContents {
   readonly time: string;
   readonly namespace: ApiObject;
   readonly objects: readonly ApiObject[];
-  /** For each kind whose objects are left out, the reason. */
+  /** For each kind or Secret that is left out, the reason. */
   readonly withheld: readonly string[];
   /** By claim: the value for `berth.dev/restore-from`. It is empty while the destination namespace does not exist. */
   readonly sources: Readonly<Record<string, string>>;

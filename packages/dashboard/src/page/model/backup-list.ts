@@ -1,4 +1,4 @@
-import type { Backup, BackupSchedule, StoredBackup } from '@berth/api';
+import { type Backup, type BackupSchedule, type StoredBackup, storedBackupNote } from '@berth/api';
 import type { Condition } from './health.ts';
 
 /** A backup in a target, or a Backup object that has not stored one. */
@@ -26,13 +26,16 @@ export function backupRows(
   const byKey = new Map(objects.map((object) => [`${object.metadata.namespace}/${object.metadata.name}`, object]));
   const rows = (stored ?? []).map((entry): BackupRow => {
     const { isComplete, name, namespace, scope, time } = entry;
-    const { message = '', verifiedAt, warning } = byKey.get(`${namespace}/${name}`)?.status ?? {};
+    const { status = {} } = byKey.get(`${namespace}/${name}`) ?? {};
+    const note = storedBackupNote(entry, status);
     byKey.delete(`${namespace}/${name}`);
-    const condition = phases[isComplete ? 'Completed' : 'PartiallyFailed'] as Condition;
+    const condition = phases[
+      status.phase === 'Running' ? 'Running' : isComplete ? 'Completed' : 'PartiallyFailed'
+    ] as Condition;
     return {
-      ...(isComplete && warning !== undefined ? { ...condition, health: 'waiting' } : condition),
+      ...(isComplete && note !== undefined ? { ...condition, health: 'waiting' } : condition),
       ...{ name, namespace, time, isOfCluster: scope === 'Cluster', stored: entry },
-      note: warning ?? (isComplete ? (verifiedAt === undefined ? '' : `verified at ${verifiedAt}`) : message),
+      note: note ?? (status.verifiedAt === undefined ? '' : `verified at ${status.verifiedAt}`),
     };
   });
   for (const { metadata, spec, status = {} } of byKey.values()) {

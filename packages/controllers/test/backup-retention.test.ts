@@ -1,6 +1,6 @@
 import type { BackupRetention } from '@berth/api';
 import { expect, test } from 'vitest';
-import { expiredBackups } from '../src/backup/backup-catalog.ts';
+import { expiredBackups } from '../src/backup/backup-retention.ts';
 
 /** A time that ends in `!` is a partial backup. */
 function kept(times: readonly string[], keep: BackupRetention): readonly string[] {

@@ -1,0 +1,60 @@
+import { required } from '../../schema/field.ts';
+import { choice, int64, text, time } from '../../schema/field-builder.ts';
+import { type Message, message } from '../../schema/message.ts';
+
+/** In the order in which a volume passes them. */
+const states = [
+  'Waiting',
+  // The leader checks or creates the repository of the namespace.
+  'Preparing',
+  'Prepared',
+  'Copying',
+  // The node has reported its copy.
+  'Uploaded',
+  // The volume was not moved or replaced during the copy.
+  'Copied',
+  // The catalog of the target lists the copy.
+  'Stored',
+  'Verifying',
+  'Verified',
+  'VerificationFailed',
+  'Failed',
+] as const;
+
+export interface BackupVolume {
+  readonly namespace: string;
+  readonly claim: string;
+  readonly claimUid: string;
+  readonly state: (typeof states)[number];
+  readonly startedAt?: string;
+  readonly node?: string;
+  readonly directory?: string;
+  readonly snapshot?: string;
+  readonly files?: number;
+  readonly bytes?: number;
+  readonly consistency?: 'Consistent' | 'Inconsistent' | 'Unknown';
+  readonly inconsistency?: string;
+  readonly message?: string;
+}
+
+export const backupVolume: Message<BackupVolume> = message({
+  name: 'berth.v1.BackupVolume',
+  description: 'The progress and the result of a backup for one claim.',
+  fields: {
+    namespace: required(text(1, 'The namespace of the claim.')),
+    claim: required(text(2, 'The name of the claim.')),
+    claimUid: required(text(3, 'The UID of the claim.')),
+    state: required(choice(4, 'How far the copy is. It can be restored from the state Stored on.', { values: states })),
+    startedAt: time(5, 'When the work on the namespace began.'),
+    node: text(6, 'The node that copies the volume.'),
+    directory: text(7, 'The directory of the volume on that node.'),
+    snapshot: text(8, 'The ID of the restic snapshot.'),
+    files: int64<number>(9, 'The number of files in the copy.', { min: 0 }),
+    bytes: int64<number>(10, 'The size of those files.', { min: 0 }),
+    consistency: choice(11, 'Whether the copy shows the volume at one instant. Older agents do not report it.', {
+      values: ['Consistent', 'Inconsistent', 'Unknown'],
+    }),
+    inconsistency: text(12, 'Why the copy is not consistent.'),
+    message: text(13, 'The progress of the node, or why the copy or its verification failed.'),
+  },
+});

@@ -1,0 +1,115 @@
+// Requires: root, restic, rsync
+
+import { mkdir, readdir, writeFile } from 'node:fs/promises';
+import { basename, join } from 'node:path';
+import { type Backup, type BackupContents, type PersistentVolumeClaim, patchForRestore } from '@berth/api';
+import { eventually, until } from '@berth/testing';
+import { realWorld } from '@berth/world';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { create, storedPath } from '../src/backup/backups.ts';
+import { restoreCluster } from '../src/backup/cluster-restore.ts';
+import { setTarget } from '../src/backup/targets.ts';
+import { ApiClient } from '../src/client/api-client.ts';
+import { loadKubeconfig } from '../src/client/kubeconfig.ts';
+import { BackupNodes } from './backup-fixture.ts';
+import { useCheapKeys } from './cheap-restic-keys.ts';
+import { recordingTerminal } from './cluster-fixture.ts';
+import { EmbeddedServers } from './embedded-servers.ts';
+
+// One ordered scenario with a real server and real restic.
+
+const terminal = recordingTerminal();
+const slowHook = Promise.withResolvers<void>();
+const backupPath = '/apis/berth.dev/v1/namespaces/kube-system/backups/slow';
+const shop = '/api/v1/namespaces/shop';
+const probed: string[] = [];
+let servers: EmbeddedServers;
+let nodes: BackupNodes;
+let admin: ApiClient;
+let shopData: string;
+
+const pathIn = (name: string): string => join(servers.directory, name);
+const post = <T>(path: string, body: object) => admin.json<T>({ method: 'POST', path, body });
+const statusOf = async (path = backupPath) => (await admin.json<Backup>({ path })).status ?? {};
+const output = (): string => Object.values(terminal.take()).flat().join('\n');
+
+beforeAll(async () => {
+  servers = await EmbeddedServers.open();
+  nodes = new BackupNodes(pathIn('nodes'));
+  const runOnNode: BackupNodes['runOnNode'] = async (node, task, ...rest) => {
+    if (task.kind === 'probe') probed.push(node);
+    if (task.kind === 'backup') await slowHook.promise;
+    return await nodes.runOnNode(node, task, ...rest);
+  };
+  await (await servers.start('s1', [], { runOnNode })).ready();
+  admin = servers.client('s1');
+  await eventually(() => admin.json({ path: '/apis/storage.k8s.io/v1/storageclasses/standard' }));
+  await post('/api/v1/namespaces', { metadata: { name: 'shop' } });
+  for (const name of ['deleted', 'rotated', 'same']) await post(`${shop}/secrets`, { metadata: { name }, stringData: { key: 'old' } });
+  await mkdir(pathIn('target'));
+  await writeFile(pathIn('password'), 'right\n');
+});
+
+afterAll(async () => {
+  slowHook.resolve();
+  admin?.[Symbol.dispose]();
+  await servers[Symbol.asyncDispose]();
+});
+
+test('a node without volumes does not get the credentials of a new target', async () => {
+  await post('/api/v1/nodes', { metadata: { name: 'edge' }, status: { conditions: [{ type: 'Ready', status: 'True' }] } });
+  await setTarget(admin, terminal, pathIn('target'), { name: 'default', passwordFile: pathIn('password') });
+  expect(probed).toEqual([]);
+  await useCheapKeys(pathIn('target/cluster'), ['right']);
+});
+
+test('the state can be restored while a hook hangs, and "latest" names what is missing', async () => {
+  shopData = await nodes.claimWithData(admin, 'shop', 'data', 'rows');
+  await create(admin, terminal, realWorld, 'slow', { target: 'default', wait: false, verify: true });
+  await until(async () => (await statusOf()).volumes?.[0]?.state === 'Copying', 100);
+  await patchForRestore(admin, `${backupPath}/status`, { status: { startedAt: '2020-01-01T00:00:00Z' } });
+  await until(async () => (await statusOf()).interimAt !== undefined, 100);
+  const source = { from: pathIn('target'), passwordFile: pathIn('password') };
+  await restoreCluster(terminal, realWorld, 'latest', { ...source, dataDir: pathIn('s2'), name: 's2' });
+  expect(output()).toContain('slow lacks the data of claim shop/data: its copy was not finished');
+});
+
+test('the backup then replaces its interim snapshot, and verifies itself', async () => {
+  slowHook.resolve();
+  await until(async () => (await statusOf()).finishedAt !== undefined, 100);
+  expect(await statusOf()).toMatchObject({ phase: 'Completed', verifiedAt: expect.any(String), volumes: [{ state: 'Verified', bytes: 4 }] });
+  expect(await admin.json({ path: storedPath(undefined) })).toMatchObject({ items: [{ isComplete: true }] });
+  expect(await readdir(pathIn('target/cluster/snapshots'))).toHaveLength(1);
+  await until(async () => (await readdir(pathIn('s1/backup-temporary'))).length === 0);
+});
+
+test('old values of Secrets need the permission secrets/history', async () => {
+  await admin.json({ method: 'DELETE', path: `${shop}/secrets/deleted` });
+  await patchForRestore(admin, `${shop}/secrets/rotated`, { stringData: { key: 'new' } });
+  await post('/apis/rbac.authorization.k8s.io/v1/clusterrolebindings', {
+    metadata: { name: 'editor' },
+    roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind: 'ClusterRole', name: 'edit' },
+    subjects: [{ kind: 'ServiceAccount', name: 'default', namespace: 'shop' }],
+  });
+  const { status } = await post<{ status: { token: string } }>(`${shop}/serviceaccounts/default/token`, { spec: {} });
+  const access = loadKubeconfig(pathIn('s1/admin.kubeconfig'));
+  using editor = new ApiClient({ ...access, clientCertificate: undefined, clientKey: undefined, token: status.token });
+  const read = (client: ApiClient) =>
+    client.json<BackupContents>({ method: 'POST', path: `${storedPath('shop', 'slow')}/restore`, query: { claim: 'none' } });
+  const secrets = ({ objects }: BackupContents) => objects.filter(({ kind }) => kind === 'Secret').map(({ metadata }) => metadata.name);
+  const limited = await read(editor);
+  expect([secrets(limited), secrets(await read(admin))]).toEqual([['same'], ['deleted', 'rotated', 'same']]);
+  expect(limited.withheld).toContainEqual(expect.stringMatching(/^Secret rotated: .*"secrets\/history"/));
+});
+
+test('a status cannot make a node copy the directory of another namespace', async () => {
+  await create(admin, terminal, realWorld, 'own', { target: 'default', namespace: 'default', wait: true });
+  await nodes.claimWithData(admin, 'default', 'data', 'own rows');
+  const { metadata } = await admin.json<PersistentVolumeClaim>({ path: '/api/v1/namespaces/default/persistentvolumeclaims/data' });
+  const path = '/apis/berth.dev/v1/namespaces/default/backups/own';
+  const place = { node: 'old-node', directory: basename(shopData) };
+  const volumes = [{ namespace: 'default', claim: 'data', claimUid: metadata.uid, state: 'Copying', ...place }];
+  await patchForRestore(admin, `${path}/status`, { status: { phase: 'Running', step: 'Copying', volumes } });
+  await until(async () => (await statusOf(path)).phase !== 'Running', 100);
+  expect((await statusOf(path)).message).toContain('was moved, restored or deleted before the copy');
+});

@@ -1,0 +1,208 @@
+import { join } from 'node:path';
+import {
+  type Backup,
+  type BackupVolume,
+  lastBackupAnnotation,
+  lastBackupBytesAnnotation,
+  lastBackupErrorAnnotation,
+  lastBackupTimeAnnotation,
+  parseTime,
+  resources,
+  type Stored,
+} from '@berth/api';
+import type { TargetResult } from '@berth/controllers';
+import { byteSize } from '@berth/restic';
+import { messageOf } from '@berth/world';
+import {
+  type CatalogEntry,
+  contentFiles,
+  isOfCluster,
+  type Manifest,
+  type SavedVolume,
+  tagsOf,
+} from './backup-catalog.ts';
+import type { BackupContext, ObjectWriter } from './backup-context.ts';
+import { findTarget, type OpenedTarget } from './opened-target.ts';
+import { type ObjectFiles, writeJson } from './saved-objects.ts';
+
+/** What a task of the leader works with. */
+export interface BackupWork {
+  readonly context: BackupContext;
+  readonly writer: ObjectWriter;
+  readonly backup: Stored<Backup>;
+  readonly target: OpenedTarget;
+  readonly signal: AbortSignal;
+}
+
+/** A longer reason is shortened, because it is stored. */
+export const reasonLengthMax = 1_024;
+
+/** Opens or creates the catalog. Rejects unless it is intact and accepts the backup. */
+export async function openCatalog(work: BackupWork): Promise<void> {
+  const { context, target, writer } = work;
+  await context.exclusively(target.catalog.access.url, async () => {
+    const object = findTarget(context.dependencies.cache, target.name);
+    const repositoryId = await target.open(object.spec.repositoryId, { mayCreate: true });
+    if (object.spec.repositoryId === undefined)
+      await writer.change(resources.backupTargets, object, 'object', (now) => ({
+        ...now,
+        spec: { ...now.spec, repositoryId },
+      }));
+    await target.catalog.check();
+    checkRoom(work, await target.entries());
+    await target.reserve?.fill();
+  });
+}
+
+function checkRoom({ backup: { metadata, spec }, context }: BackupWork, entries: readonly CatalogEntry[]): void {
+  const others = entries.filter(({ uid }) => uid !== metadata.uid);
+  const own = others.filter((entry) => entry.namespace === metadata.namespace && !isOfCluster(entry));
+  if ([...own, ...others.filter(isOfCluster)].some(({ name }) => name === metadata.name))
+    throw new Error(`the target already has a backup named ${metadata.name}: use another name`);
+  const { namespaceBackupsMax } = findTarget(context.dependencies.cache, spec.target).spec;
+  if (spec.scope !== 'Cluster' && own.length >= namespaceBackupsMax)
+    throw new Error(
+      `the namespace has ${own.length} backups in the target, which is its limit: remove some with "berth backup delete"`,
+    );
+}
+
+/** Writes the objects and the list of copied volumes to the catalog, in place of what this backup wrote before. */
+export async function storeBackup(work: BackupWork, files: ObjectFiles): Promise<TargetResult> {
+  const { spec, status } = work.backup;
+  const reported = new Map(status?.volumes?.map((volume) => [volume.claimUid, volume]));
+  // A new leader has saved the objects again, so their claims may differ from those in the status.
+  const listed = files.volumes.map(({ state, ...claim }): BackupVolume => {
+    const volume = reported.get(claim.claimUid);
+    reported.delete(claim.claimUid);
+    return volume ? { ...volume, ...claim } : failed({ ...claim, state }, 'it was created during the backup');
+  });
+  const volumes: BackupVolume[] = [];
+  for (const [namespace, own] of Map.groupBy(listed, (volume) => volume.namespace))
+    volumes.push(...(await confirmed(work, namespace, own)));
+  const gone = [...reported.values()].map((each) => failed(each, 'it was deleted or excluded during the backup'));
+  const manifest = manifestOf(files, [...volumes, ...gone]);
+  // A backup of a namespace is worth little without any of its data. That of the cluster still has the state and keys.
+  const isUseless = spec.scope !== 'Cluster' && manifest.failed.length > 0 && manifest.volumes.length === 0;
+  const stored = isUseless ? {} : { stored: await writeEntry(work, files, manifest) };
+  const settled = volumes.filter(({ state }) => state === 'Stored' || state === 'Failed');
+  for (const volume of settled) await annotateClaim(work, volume);
+  return { ...stored, volumes: [...settled, ...gone] };
+}
+
+function failed(volume: BackupVolume, reason: string): BackupVolume {
+  return { ...volume, state: 'Failed', message: reason.slice(0, reasonLengthMax) };
+}
+
+/** A node may have written to a directory that only has the same name as the target, so the leader looks for each copy. */
+async function confirmed(
+  { backup, context, signal, target }: BackupWork,
+  namespace: string,
+  volumes: readonly BackupVolume[],
+): Promise<readonly BackupVolume[]> {
+  const repository = target.volumes(namespace);
+  const exclusively = <T>(call: () => Promise<T>): Promise<T> => context.exclusively(repository.access.url, call);
+  // The part that was written would keep the target full.
+  if (backup.status?.step === 'Storing' && volumes.some(({ message }) => message?.includes(' is full: ')))
+    await exclusively(() => repository.remove([])).catch(() => undefined);
+  // Only a backup of the cluster stores volumes early, and no team can write its status.
+  const isOpen = ({ state }: BackupVolume): boolean =>
+    state === 'Copied' || (state === 'Stored' && backup.spec.scope !== 'Cluster');
+  const listing = volumes.some(isOpen) ? await exclusively(() => repository.snapshots()).catch(messageOf) : [];
+  signal.throwIfAborted();
+  return volumes.map((volume) => {
+    const { message = '', node, snapshot = '-' } = volume;
+    const lacksAdvice = message.includes('there is no repository') && !message.endsWith(target.sharingAdvice);
+    if (!isOpen(volume)) return lacksAdvice ? failed(volume, message + target.sharingAdvice) : volume;
+    if (typeof listing === 'string') return failed(volume, listing);
+    const found = listing.find(({ id, tags }) => id.startsWith(snapshot) && tags['uid'] === backup.metadata.uid);
+    return found === undefined
+      ? failed(volume, `the copy of node ${node} is not in the target${target.sharingAdvice}`)
+      : { ...volume, state: 'Stored', snapshot: found.id };
+  });
+}
+
+function manifestOf({ namespaces }: ObjectFiles, volumes: readonly BackupVolume[]): Manifest {
+  return {
+    version: 1,
+    namespaces,
+    volumes: volumes.filter(({ state }) => state === 'Stored').map(savedVolume),
+    failed: volumes
+      .filter(({ state }) => state !== 'Stored')
+      .map(({ claim, message = '', namespace, state }) => ({
+        namespace,
+        claim,
+        reason: state === 'Failed' ? message : 'its copy was not finished',
+      })),
+  };
+}
+
+function savedVolume(volume: BackupVolume): SavedVolume {
+  const { bytes = 0, claim, claimUid, directory = '', files = 0, namespace, node = '', snapshot = '' } = volume;
+  const { consistency = 'Unknown', inconsistency = '' } = volume;
+  const verdicts = {
+    Consistent: { isConsistent: true },
+    Inconsistent: { isConsistent: false, inconsistency },
+    Unknown: {},
+  };
+  return { namespace, claim, claimUid, node, directory, snapshot, files, bytes, ...verdicts[consistency] };
+}
+
+/** What the entries of one schedule have in common. */
+export function seriesOf({
+  backup,
+  context,
+}: BackupWork): Pick<CatalogEntry, 'namespace' | 'namespaceUid' | 'schedule' | 'scope'> {
+  const { namespace = '' } = backup.metadata;
+  const { schedule = '', scope } = backup.spec;
+  const namespaceUid = context.dependencies.cache.of(resources.namespaces).get(namespace)?.metadata.uid ?? '';
+  return { namespace, namespaceUid, schedule, scope };
+}
+
+/** Returns a description of what is stored. */
+async function writeEntry(work: BackupWork, { directory }: ObjectFiles, manifest: Manifest): Promise<string> {
+  const { backup, context, target } = work;
+  const { saveState, world } = context.dependencies;
+  const { name, uid } = backup.metadata;
+  const volumes = manifest.volumes.length;
+  const bytes = manifest.volumes.reduce((sum, volume) => sum + volume.bytes, 0);
+  const inconsistentVolumes = manifest.volumes.filter(({ isConsistent }) => isConsistent === false).length;
+  // The time decides who may read the Secrets, so a status cannot move it into the future.
+  const timeMs = Math.min(parseTime(backup.status?.startedAt ?? '') ?? 0, world.clock.wallMs());
+  const isComplete = manifest.failed.length === 0;
+  const tags = tagsOf({ ...seriesOf(work), name, uid, timeMs, isComplete, volumes, inconsistentVolumes, bytes });
+  await writeJson(join(directory, contentFiles.manifest), manifest);
+  await context.exclusively(target.catalog.access.url, async () => {
+    const entries = await target.entries();
+    checkRoom(work, entries);
+    await target.catalog.backup(directory, { tags });
+    const earlier = entries.find((entry) => entry.uid === uid);
+    // Snapshots that stay are not listed, and are removed with the backup.
+    if (earlier !== undefined)
+      await target.catalog.remove([...earlier.superseded, earlier.snapshot]).catch(() => undefined);
+  });
+  const whole = saveState === undefined ? 'the keys and namespaces (not the state in etcd)' : 'the state, the keys';
+  const count = `${volumes} ${volumes === 1 ? 'volume' : 'volumes'}`;
+  return `stored ${backup.spec.scope === 'Cluster' ? whole : 'the objects'} and ${count} (${byteSize(bytes)})`;
+}
+
+/** Never rejects: the claim may have been deleted meanwhile, or a webhook may reject the change. */
+async function annotateClaim({ backup, context, writer }: BackupWork, volume: BackupVolume): Promise<void> {
+  const { persistentVolumeClaims } = resources;
+  const { startedAt = '' } = backup.status ?? {};
+  const claim = context.dependencies.cache.of(persistentVolumeClaims).get(`${volume.namespace}/${volume.claim}`);
+  if (claim?.metadata.uid !== volume.claimUid) return;
+  const recordedAt = claim.metadata.annotations?.[lastBackupTimeAnnotation] ?? '';
+  const isOvertaken =
+    recordedAt > startedAt && (parseTime(recordedAt) ?? Number.NaN) <= context.dependencies.world.clock.wallMs();
+  if (isOvertaken) return;
+  const values =
+    volume.state === 'Failed'
+      ? { [lastBackupErrorAnnotation]: volume.message }
+      : {
+          [lastBackupAnnotation]: backup.metadata.name,
+          [lastBackupTimeAnnotation]: startedAt,
+          [lastBackupBytesAnnotation]: String(volume.bytes ?? 0),
+          [lastBackupErrorAnnotation]: undefined,
+        };
+  await writer.annotate(persistentVolumeClaims, claim, values).catch(() => undefined);
+}

@@ -1,0 +1,67 @@
+import { type Backup, type Stored, unreachable } from '@berth/api';
+import type { TargetResult, TargetTask } from '@berth/controllers';
+import type { BackupContext, ObjectWriter } from './backup-context.ts';
+import { expireBackups } from './backup-expiry.ts';
+import { type BackupWork, openCatalog, storeBackup } from './backup-storage.ts';
+import { verifyObjects } from './backup-verification.ts';
+import { findWritableTarget } from './opened-target.ts';
+import { type ObjectFiles, saveObjects } from './saved-objects.ts';
+import type { TargetPort } from './target-task-runner.ts';
+
+/** Carries out the leader's tasks of one backup with restic. */
+export class ResticTarget implements TargetPort {
+  readonly #context: BackupContext;
+  readonly #writer: ObjectWriter;
+  #files: ObjectFiles | undefined;
+
+  constructor(context: BackupContext, writer: ObjectWriter) {
+    this.#context = context;
+    this.#writer = writer;
+  }
+
+  async run(backup: Stored<Backup>, task: TargetTask, signal: AbortSignal): Promise<TargetResult> {
+    const context = this.#context;
+    const object = findWritableTarget(context.dependencies.cache, backup);
+    const target = context.open(object, signal);
+    const work = { context, writer: this.#writer, backup, target, signal };
+    if (task.kind === 'open') return { volumes: (await this.#open(work)).volumes };
+    // A new leader may see another directory under the name of the target.
+    if (this.#files === undefined) await target.open(object.spec.repositoryId, { mayCreate: false });
+    switch (task.kind) {
+      case 'interim':
+      case 'store':
+        return await storeBackup(work, this.#files ?? (await this.#open(work)));
+      case 'prepare':
+        await context.exclusively(target.volumes(task.namespace).access.url, () =>
+          target.prepareVolumes(task.namespace),
+        );
+        return {};
+      case 'verify':
+        await context.exclusively(target.catalog.access.url, () => verifyOwnObjects(work));
+        return {};
+      case 'expire':
+        await expireBackups(work);
+        return {};
+      default:
+        return unreachable(task);
+    }
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#files?.[Symbol.asyncDispose]();
+  }
+
+  async #open(work: BackupWork): Promise<ObjectFiles> {
+    await openCatalog(work);
+    const files = await saveObjects(this.#context, work.backup);
+    await using _earlier = this.#files;
+    this.#files = files;
+    return files;
+  }
+}
+
+async function verifyOwnObjects({ backup, context, target }: BackupWork): Promise<void> {
+  const entry = (await target.entries()).find(({ uid }) => uid === backup.metadata.uid);
+  if (entry === undefined) throw new Error('the backup is no longer in the target');
+  await verifyObjects({ context, entry, target });
+}

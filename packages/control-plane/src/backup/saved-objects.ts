@@ -1,0 +1,62 @@
+import { cp, mkdir, writeFile } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
+import { type Backup, type BackupVolume, resources } from '@berth/api';
+import { claimsToBackUp } from '@berth/controllers';
+import { contentDirectory, contentFiles, type Manifest, type SavedObjects } from './backup-catalog.ts';
+import type { BackupContext, BackupDependencies } from './backup-context.ts';
+
+/** The objects of a running backup, in a temporary directory of the leader. */
+export interface ObjectFiles extends AsyncDisposable {
+  readonly directory: string;
+  readonly namespaces: Manifest['namespaces'];
+  /** The claims among the objects whose data belongs in the backup. */
+  readonly volumes: readonly BackupVolume[];
+}
+
+export async function saveObjects(context: BackupContext, { metadata, spec }: Backup): Promise<ObjectFiles> {
+  const { dependencies } = context;
+  await using cleanup = new AsyncDisposableStack();
+  const directory = join(cleanup.use(await context.temporaryDirectory()).path, contentDirectory);
+  await mkdir(directory);
+  if (spec.scope === 'Cluster') await saveCluster(dependencies, directory);
+  const namespaces: Record<string, string> = {};
+  const volumes: BackupVolume[] = [];
+  for (const namespace of dependencies.cache.of(resources.namespaces).list()) {
+    const { name, uid } = namespace.metadata;
+    if (spec.scope !== 'Cluster' && name !== metadata.namespace) continue;
+    namespaces[name] = uid;
+    for (const { claim } of claimsToBackUp(dependencies.cache, name))
+      volumes.push({ namespace: name, claim: claim.metadata.name, claimUid: claim.metadata.uid, state: 'Waiting' });
+    await writeJson(join(directory, contentFiles.objects(name)), { namespace, objects: objectsIn(dependencies, name) });
+  }
+  const kept = cleanup.move();
+  return { directory, namespaces, volumes, [Symbol.asyncDispose]: () => kept.disposeAsync() };
+}
+
+/** The keys are copied after the state, so that they include every key that it needs. */
+async function saveCluster({ dataDir, saveState }: BackupDependencies, directory: string): Promise<void> {
+  await saveState?.(join(directory, contentFiles.state));
+  const isShared = (path: string): boolean => !/^(?:server|admin)[.-]/.test(basename(path));
+  await cp(join(dataDir, 'pki'), join(directory, contentFiles.keys), { recursive: true, filter: isShared });
+}
+
+function objectsIn({ cache, registry }: BackupDependencies, namespace: string): SavedObjects['objects'] {
+  const names = new Set(
+    registry.kinds.all
+      .filter(({ namespaced, verbs }) => namespaced && verbs.includes('watch'))
+      .map(({ resource }) => resource),
+  );
+  return [...new Set([...names].map((resource) => registry.kinds.of(resource)))]
+    .filter(({ resource }) => resource !== resources.events.resource && resource !== resources.backups.resource)
+    .flatMap(({ apiVersion, kind, resource }) =>
+      cache
+        .of(resource)
+        .list(namespace)
+        .map((object) => ({ ...object, apiVersion, kind })),
+    );
+}
+
+export async function writeJson(path: string, value: Manifest | SavedObjects): Promise<void> {
+  await mkdir(dirname(path), { recursive: true });
+  await writeFile(path, JSON.stringify(value), { mode: 0o600 });
+}

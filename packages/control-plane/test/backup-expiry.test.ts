@@ -1,0 +1,100 @@
+import { type Kind, resources } from '@berth/api';
+import type { Snapshot } from '@berth/restic';
+import { expect, test } from 'vitest';
+import { entriesOf } from '../src/backup/backup-catalog.ts';
+import { expireBackups } from '../src/backup/backup-expiry.ts';
+import type { BackupWork } from '../src/backup/backup-storage.ts';
+
+interface Saved {
+  /** Changes the copy of the claim shop/data. With null, the backup has none. */
+  readonly copy?: object | null;
+  readonly tags?: object;
+  readonly status?: object;
+}
+
+/** Applies `--keep-last 1` after the last of these backups, and returns the indexes of those that stay. */
+async function kept(saved: readonly Saved[], claim: object | null = {}, spec: object = {}): Promise<readonly number[]> {
+  const series = { namespace: 'shop', scope: 'Namespace', schedule: 'nightly', complete: 'true', volumes: '1' };
+  let stored = saved.map(({ tags }, index): Snapshot => {
+    const id = String(index);
+    return { id, timeMs: index, tags: { ...series, backup: id, uid: id, started: id, ...tags } };
+  });
+  const backups = saved.map(({ status }, index) => ({
+    metadata: { namespace: 'shop', name: String(index), uid: String(index) },
+    spec: series,
+    status: { phase: 'Completed', ...status },
+  }));
+  const schedule = { metadata: { name: 'nightly' }, spec: { ...series, target: 'default', keep: { last: 1 }, ...spec } };
+  const objects: Record<string, readonly { readonly metadata: { readonly name: string } }[]> = {
+    [resources.backups.resource]: backups,
+    [resources.backupSchedules.resource]: [schedule],
+    persistentvolumeclaims: claim === null ? [] : [{ metadata: { name: 'data', ...claim } }],
+  };
+  const of = ({ resource }: Kind) => ({
+    list: () => objects[resource] ?? [],
+    get: (key: string) => objects[resource]?.find(({ metadata }) => `shop/${metadata.name}` === key),
+  });
+  const catalog = {
+    access: {},
+    async read(id: string) {
+      const { copy } = saved[Number(id)] ?? {};
+      const volumes = copy === null ? [] : [{ namespace: 'shop', claim: 'data', bytes: 1, isConsistent: true, ...copy }];
+      return JSON.stringify({ version: 1, volumes });
+    },
+    async remove(ids: readonly string[]) {
+      stored = stored.filter(({ id }) => !ids.includes(id));
+    },
+  };
+  const volumes = () => ({ access: {}, snapshots: async () => [], remove: async () => undefined });
+  await expireBackups({
+    backup: backups.at(-1),
+    context: { dependencies: { cache: { of } }, exclusively: (_url: string, work: () => unknown) => work() },
+    target: { name: 'default', catalog, volumes, entries: async () => entriesOf(stored, 'default') },
+    writer: { delete: async () => undefined },
+  } as unknown as BackupWork);
+  return stored.map(({ id }) => Number(id));
+}
+
+test.each<[string, Saved]>([
+  ['empty', { copy: { bytes: 0 } }],
+  ['not consistent', { copy: { isConsistent: false } }],
+  ['of unknown consistency', { copy: { isConsistent: undefined } }],
+  ['missing', { copy: null }],
+  ['damaged', { status: { conditions: [{ type: 'Verified', status: 'False' }] } }],
+])('copies that are %s do not displace the last good one while its claim exists', async (_what, bad) => {
+  expect(await kept([{}, {}, bad, bad])).toEqual([1, 3]);
+  expect(await kept([{}, {}, bad, {}])).toEqual([3]);
+  expect(await kept([{}, {}, bad, bad], null)).toEqual([3]);
+});
+
+test('a copy of an older agent is not displaced by one that is known to be inconsistent', async () => {
+  expect(await kept([{ copy: { isConsistent: undefined } }, { copy: { isConsistent: false } }])).toEqual([0, 1]);
+});
+
+test.each<Saved>([
+  { tags: { schedule: '' } },
+  { tags: { namespace: 'bank' } },
+  { tags: { 'namespace-uid': 'earlier' } },
+  { tags: { scope: 'Cluster' } },
+  { status: { phase: 'Running' } },
+])('a backup with %j does not expire', async (other) => {
+  expect(await kept([other, {}, {}])).toEqual([0, 2]);
+});
+
+test.each([{ target: 'other' }, { scope: 'Cluster' }])('a schedule that now has %j removes nothing', async (spec) => {
+  expect(await kept([{}, {}], {}, spec)).toEqual([0, 1]);
+});
+
+test('the new backup stays although the clock was ahead for an earlier one', async () => {
+  expect(await kept([{ tags: { started: '99' } }, {}])).toEqual([0, 1]);
+});
+
+test('a backup stays while a claim waits for its data', async () => {
+  const texts = ['id', 'target', 'backup', 'namespace', 'snapshot', 'directory', 'replaces', 'signature'];
+  const source = { ...Object.fromEntries(texts.map((key) => [key, ''])), bytes: 1, backupUid: '0' };
+  expect(await kept([{}, {}, {}], { annotations: { 'berth.dev/restore-from': JSON.stringify(source) } })).toEqual([0, 2]);
+});
+
+test('an interim snapshot is removed with its backup', async () => {
+  expect(await kept([{ tags: { uid: '1', volumes: '0' } }, {}, {}])).toEqual([2]);
+});

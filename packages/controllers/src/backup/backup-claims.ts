@@ -1,0 +1,68 @@
+import {
+  awaitsRestore,
+  type BackupVolume,
+  backupExcludeAnnotation,
+  directoryCreatedAnnotation,
+  isFinalPhase,
+  type LocalVolumeLocation,
+  localVolumeLocation,
+  type PersistentVolume,
+  type PersistentVolumeClaim,
+  podClaims,
+  resources,
+  type Stored,
+} from '@berth/api';
+import type { View } from '../controller.ts';
+
+type Objects = Pick<View, 'of'>;
+
+export interface LocalClaim extends LocalVolumeLocation {
+  readonly claim: Stored<PersistentVolumeClaim>;
+  readonly volume: Stored<PersistentVolume>;
+}
+
+/** The local volume that is bound to the claim. The volume must name the claim too, since anyone can name a volume. */
+export function localClaim(view: Objects, claim: Stored<PersistentVolumeClaim>): LocalClaim | undefined {
+  const volume = view.of(resources.persistentVolumes).get(claim.spec?.volumeName ?? '');
+  const location = volume && localVolumeLocation(volume);
+  return location && volume.spec?.claimRef?.uid === claim.metadata.uid ? { ...location, claim, volume } : undefined;
+}
+
+/** The claims of a namespace whose data belongs in a backup. */
+export function claimsToBackUp(view: Objects, namespace: string): readonly LocalClaim[] {
+  return view
+    .of(resources.persistentVolumeClaims)
+    .list(namespace)
+    .filter(({ metadata: { annotations, deletionTimestamp, ownerReferences = [] } }) => {
+      const isEphemeral = ownerReferences.some(({ controller, kind }) => kind === 'Pod' && controller === true);
+      return !isEphemeral && deletionTimestamp === undefined && annotations?.[backupExcludeAnnotation] !== 'true';
+    })
+    .flatMap((claim) => localClaim(view, claim) ?? [])
+    .filter(({ volume }) => volume.metadata.annotations?.[directoryCreatedAnnotation] !== undefined);
+}
+
+/** Claims that share a pod are copied from one capture. */
+export function sharingPods(view: Objects, claims: readonly LocalClaim[]): readonly (readonly LocalClaim[])[] {
+  let groups = claims.map((each) => [each]);
+  for (const pod of view.of(resources.pods).list(claims[0]?.claim.metadata.namespace)) {
+    const names = isFinalPhase(pod.status?.phase) ? [] : podClaims(pod).map(({ name }) => name);
+    const isUsed = ({ claim, nodeName }: LocalClaim) =>
+      nodeName === pod.spec.nodeName && names.includes(claim.metadata.name);
+    const used = names.length < 2 ? [] : groups.filter((group) => group.some(isUsed));
+    if (used.length > 1) groups = [...groups.filter((group) => !used.includes(group)), used.flat()];
+  }
+  return groups;
+}
+
+/** Undefined if the claim or its volume is gone. */
+export function presentClaim(view: Objects, { claim, claimUid, namespace }: BackupVolume): LocalClaim | undefined {
+  const found = view.of(resources.persistentVolumeClaims).get(`${namespace}/${claim}`);
+  return found?.metadata.uid === claimUid ? localClaim(view, found) : undefined;
+}
+
+/** Whether the claim's data is in the directory that the backup reads. */
+export function isInPlace(view: Objects, volume: BackupVolume): boolean {
+  const now = presentClaim(view, volume);
+  if (now === undefined || awaitsRestore(now.volume)) return false;
+  return now.nodeName === volume.node && now.directory === volume.directory;
+}

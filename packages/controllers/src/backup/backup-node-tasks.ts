@@ -1,0 +1,84 @@
+import {
+  type AssignedTask,
+  type Backup,
+  type BackupVolume,
+  given,
+  type ResticTask,
+  resources,
+  type TaskReport,
+  type TaskSource,
+} from '@berth/api';
+import { sameValue } from '../semantic-equality.ts';
+import { inState, stepOf, volumesOf, withProgress, withState } from './backup-status.ts';
+
+/** A longer reason from a node is truncated, because it is stored. */
+const reasonLengthMax = 300;
+
+/** What nodes do for a Backup: they copy groups of volumes, and verify the copies. */
+export const backupTaskSource: TaskSource<Backup, ResticTask> = {
+  kind: resources.backups,
+  part: 'status',
+  tasks: (backup) => workOf(backup).map(({ assigned }) => assigned),
+  withReports(backup, nodeName, reports) {
+    const changed = new Map<BackupVolume, BackupVolume | undefined>();
+    for (const { assigned, group } of workOf(backup)) {
+      const report = assigned.nodeName === nodeName ? reports.get(assigned.id) : undefined;
+      const after = report === undefined ? group : withReport(group, report);
+      for (const [index, volume] of group.entries()) changed.set(volume, after[index]);
+    }
+    const volumes = volumesOf(backup).map((volume) => changed.get(volume) ?? volume);
+    if (sameValue(volumes, volumesOf(backup))) return undefined;
+    return { ...backup, status: withProgress({ ...backup.status, volumes }) };
+  },
+};
+
+interface Work {
+  readonly assigned: AssignedTask<ResticTask>;
+  readonly group: readonly BackupVolume[];
+}
+
+function workOf(backup: Backup): readonly Work[] {
+  const step = stepOf(backup);
+  if (step !== 'Copying' && step !== 'VerifyingVolumes') return [];
+  const { name, uid } = backup.metadata;
+  const active = volumesOf(backup).filter(inState(step === 'Copying' ? 'Copying' : 'Verifying'));
+  return [...Map.groupBy(active, ({ namespace, node }) => `${namespace} ${node}`).values()].map((group) => {
+    const {
+      bytes = 0,
+      claimUid,
+      directory: saved = '',
+      namespace,
+      node = '',
+      snapshot = '',
+    } = group[0] as BackupVolume;
+    const repository = { target: backup.spec.target, namespace };
+    const volumes = group.map(({ claim, directory = '' }) => ({ claim, directory }));
+    const task: ResticTask =
+      step === 'Copying'
+        ? { kind: 'backup', repository, namespace, tags: [`backup=${name}`, `uid=${uid}`], volumes }
+        : { kind: 'verify', repository, snapshot, saved, bytes };
+    const id = `${uid}-${backup.status?.attempts}-${task.kind}-${claimUid}`;
+    return { assigned: { id, nodeName: node, task }, group };
+  });
+}
+
+function withReport(group: readonly BackupVolume[], report: TaskReport): readonly BackupVolume[] {
+  const isCopy = group.some(inState('Copying'));
+  const failed = (error: string) =>
+    group.map((each) => withState(each, isCopy ? 'Failed' : 'VerificationFailed', `node ${each.node}: ${error}`));
+  if (report.state === 'running') return group.map((each) => withState(each, each.state, report.text || undefined));
+  if (report.state === 'failed') return failed(report.error);
+  if (!isCopy) return group.map((each) => withState(each, 'Verified'));
+  const results: readonly unknown[] = Array.isArray(report.result) ? report.result : [];
+  const copies = group.flatMap((each, index) => uploaded(each, results[index]) ?? []);
+  return copies.length === group.length ? copies : failed('it reported no snapshot');
+}
+
+function uploaded(volume: BackupVolume, result: unknown): BackupVolume | undefined {
+  const { bytes, files, inconsistency, isConsistent, snapshot } = (result ?? {}) as Readonly<Record<string, unknown>>;
+  if (typeof snapshot !== 'string' || !/^[\da-f]{8,64}$/.test(snapshot)) return undefined;
+  const count = (value: unknown) => (Number.isSafeInteger(value) && Number(value) > 0 ? Number(value) : undefined);
+  const copy = given({ ...withState(volume, 'Uploaded'), snapshot, files: count(files), bytes: count(bytes) });
+  if (isConsistent !== false) return { ...copy, consistency: isConsistent === true ? 'Consistent' : 'Unknown' };
+  return { ...copy, consistency: 'Inconsistent', inconsistency: String(inconsistency).slice(0, reasonLengthMax) };
+}

@@ -1,0 +1,111 @@
+import {
+  type Backup,
+  type BackupSchedule,
+  type Condition,
+  formatTime,
+  given,
+  isBackupFinished,
+  nextBackupTime,
+  parseTime,
+  resources,
+  type Stored,
+} from '@berth/api';
+import { withCondition } from '../conditions.ts';
+import type { Controller, Now, Write } from '../controller.ts';
+import { compareAge, keyOf, objectKey } from '../object-key.ts';
+import { statusWrites } from '../status-write.ts';
+import { blocksSuccessors } from './backup-controller.ts';
+
+const { backups, backupSchedules } = resources;
+/** Older Backup objects of a schedule that failed are deleted. */
+const failedObjectsKept = 3;
+/** A correction of the clock is noticed after this time. */
+const recheckMaxMs = 60_000;
+
+/** Creates the Backups of schedules. Times that were missed, for example during an outage, result in one backup. */
+export const backupScheduleController: Controller = {
+  name: 'backup-schedule',
+  watches: [
+    { resource: backupSchedules.resource, keys: (schedule) => [objectKey(schedule)] },
+    {
+      resource: backups.resource,
+      keys(object) {
+        const { metadata, spec } = object as Stored<Backup>;
+        return spec.schedule === undefined ? [] : [keyOf(metadata.namespace, spec.schedule)];
+      },
+    },
+  ],
+  reconcile(view, key, now) {
+    const schedule = view.of(backupSchedules).get(key);
+    if (schedule === undefined || schedule.metadata.deletionTimestamp !== undefined) return { writes: [] };
+    const { creationTimestamp, name, namespace } = schedule.metadata;
+    const own = view
+      .of(backups)
+      .list(namespace)
+      .filter(({ spec }) => spec.schedule === name)
+      .toSorted(compareAge);
+    const status = statusOf(schedule, own, now);
+    const dueMs = nextBackupTime(schedule, parseTime(status.lastScheduleTime ?? creationTimestamp) ?? 0);
+    const writes = [...statusWrites(backupSchedules, schedule, status), ...oldFailures(own)];
+    if (dueMs === undefined || schedule.spec.suspend === true || own.some(blocksSuccessors)) return { writes };
+    return dueMs <= now.wallMs
+      ? { writes: [creation(schedule, now), ...writes] }
+      : { writes, requeueAfterMs: Math.min(dueMs - now.wallMs, recheckMaxMs) };
+  },
+};
+
+/** It follows from the Backups, so a leader that stops after creating one does not cause a second one. */
+function statusOf(
+  { metadata: { name }, spec, status = {} }: Stored<BackupSchedule>,
+  own: readonly Stored<Backup>[],
+  now: Now,
+): NonNullable<BackupSchedule['status']> {
+  const scheduled = own.findLast(({ metadata }) => /^-\d{8}-\d{6}$/.test(metadata.name.replace(name, '')));
+  const ended = own
+    .filter((each) => each.spec.scope === spec.scope && each.spec.target === spec.target)
+    .filter(isBackupFinished);
+  const newest = ended.at(-1);
+  return given({
+    lastScheduleTime: later(status.lastScheduleTime, scheduled?.metadata.creationTimestamp),
+    lastSuccessfulTime: later(status.lastSuccessfulTime, ended.findLast(hasSucceeded)?.status?.startedAt),
+    conditions: newest === undefined ? status.conditions : withCondition(status.conditions, resultOf(newest, now)),
+  });
+}
+
+function later(recorded: string | undefined, found: string | undefined): string | undefined {
+  return (found ?? '') > (recorded ?? '') ? found : recorded;
+}
+
+function hasSucceeded({ spec, status }: Backup): boolean {
+  return status?.phase === 'Completed' && (spec.verify !== true || status.verifiedAt !== undefined);
+}
+
+function resultOf(backup: Backup, now: Now): Condition {
+  const { message, phase = 'Failed', warning } = backup.status ?? {};
+  const isUnverified = phase === 'Completed' && !hasSucceeded(backup);
+  return {
+    type: 'LastBackupSucceeded',
+    status: hasSucceeded(backup) ? 'True' : 'False',
+    reason: isUnverified ? 'NotVerified' : phase,
+    message: `backup ${backup.metadata.name}: ${(isUnverified ? warning : message) ?? phase}`,
+    lastTransitionTime: formatTime(now.wallMs),
+  };
+}
+
+function creation({ metadata: { name, namespace = '' }, spec }: Stored<BackupSchedule>, now: Now): Write {
+  const time = formatTime(now.wallMs).replace(/[-:Z]/g, '').replace('T', '-');
+  const object = {
+    apiVersion: backups.apiVersion,
+    kind: backups.kind,
+    metadata: { namespace, name: `${name}-${time}` },
+    spec: given({ target: spec.target, scope: spec.scope, verify: spec.verify, schedule: name }),
+  };
+  return { kind: 'create', resource: backups.resource, object };
+}
+
+function oldFailures(own: readonly Stored<Backup>[]): readonly Write[] {
+  return own
+    .filter(({ metadata, status }) => status?.phase === 'Failed' && metadata.deletionTimestamp === undefined)
+    .slice(0, -failedObjectsKept)
+    .map((old) => ({ kind: 'delete', resource: backups.resource, key: objectKey(old), uid: old.metadata.uid }));
+}

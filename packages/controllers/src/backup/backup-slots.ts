@@ -1,0 +1,16 @@
+import { parseTime } from '@berth/api';
+import type { Now } from '../controller.ts';
+import { remainingDelayMs } from '../stored-time.ts';
+
+/** Further namespaces wait. */
+const parallelNamespaces = 3;
+/** A namespace that takes longer no longer counts against that limit, so that its hooks do not delay the others. */
+const slowAfterMs = 30_000;
+/** This limit includes the slow ones. */
+const parallelNamespacesMax = 16;
+
+/** How many namespaces may begin, given the start times of those in progress. */
+export function freeSlots(startTimes: readonly (string | undefined)[], now: Now): number {
+  const recent = startTimes.filter((time) => remainingDelayMs(parseTime(time ?? '') ?? 0, slowAfterMs, now) > 0);
+  return Math.max(0, Math.min(parallelNamespaces - recent.length, parallelNamespacesMax - startTimes.length));
+}

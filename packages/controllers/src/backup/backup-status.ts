@@ -1,0 +1,110 @@
+import { type Backup, type BackupStatus, type BackupVolume, formatTime, given } from '@berth/api';
+import { findCondition, withCondition } from '../conditions.ts';
+
+/** A message names this many volumes and counts the others. */
+const volumesShownMax = 5;
+
+/** Leaves out volumes that the backup does not cover, because a role may allow a team to write the status. */
+export function volumesOf({ metadata, spec, status }: Backup): readonly BackupVolume[] {
+  return (status?.volumes ?? []).filter(
+    ({ namespace }) => spec.scope === 'Cluster' || namespace === metadata.namespace,
+  );
+}
+
+export function inState(...states: readonly BackupVolume['state'][]): (volume: BackupVolume) => boolean {
+  return ({ state }) => states.includes(state);
+}
+
+export function isInProgress(volume: BackupVolume): boolean {
+  return inState('Preparing', 'Prepared', 'Copying', 'Uploaded')(volume);
+}
+
+/** Replaces the message too. */
+export function withState(volume: BackupVolume, state: BackupVolume['state'], message?: string): BackupVolume {
+  return given({ ...volume, state, message });
+}
+
+/** Undefined unless the backup is running. */
+export function stepOf({ status }: Backup): BackupStatus['step'] {
+  return status?.phase === 'Running' ? status.step : undefined;
+}
+
+/** The namespaces to whose repositories these backups are writing. */
+export function namespacesInProgress(backups: readonly Backup[]): ReadonlySet<string> {
+  const volumes = backups.filter((backup) => stepOf(backup) === 'Copying').flatMap(volumesOf);
+  return new Set(volumes.filter(isInProgress).map(({ namespace }) => namespace));
+}
+
+export function withBackupCondition(
+  status: BackupStatus,
+  type: 'Complete' | 'Consistent' | 'Stored' | 'Verified',
+  [value, reason, message]: readonly ['False' | 'True' | 'Unknown', string, string],
+  nowMs: number,
+): BackupStatus {
+  const next = { type, status: value, reason, message, lastTransitionTime: formatTime(nowMs) };
+  return { ...status, conditions: withCondition(status.conditions, next) };
+}
+
+/** `failure` names the first part that could not be restored, and the cause. */
+export function withVerification(status: BackupStatus, failure: string | undefined, nowMs: number): BackupStatus {
+  const { verifiedAt: _verifiedAt, warning: _warning, ...rest } = status;
+  if (failure === undefined) {
+    const passed = ['True', 'Verified', 'everything that is stored was restored and compared'] as const;
+    return withBackupCondition({ ...rest, verifiedAt: formatTime(nowMs) }, 'Verified', passed, nowMs);
+  }
+  const warning = `the verification failed for ${failure}`;
+  return withBackupCondition({ ...rest, warning }, 'Verified', ['False', 'VerificationFailed', warning], nowMs);
+}
+
+export function withConsistency(status: BackupStatus, nowMs: number): BackupStatus {
+  const doubtful = (status.volumes ?? []).filter(inState('Stored')).filter((each) => each.consistency !== 'Consistent');
+  if (doubtful.length === 0)
+    return withBackupCondition(status, 'Consistent', ['True', 'Consistent', 'each copy shows one instant'], nowMs);
+  const message = listed(doubtful, ({ claim, consistency, inconsistency, namespace, node }) =>
+    consistency === 'Inconsistent'
+      ? `the copy of claim ${namespace}/${claim} is not consistent: ${inconsistency}`
+      : `the agent of node ${node} is too old to say whether the copy of claim ${namespace}/${claim} is consistent`,
+  );
+  const isKnown = doubtful.some(({ consistency }) => consistency === 'Inconsistent');
+  const verdict = isKnown ? (['False', 'Inconsistent'] as const) : (['Unknown', 'NotReported'] as const);
+  return withBackupCondition(status, 'Consistent', [...verdict, message], nowMs);
+}
+
+/** Ends the backup. Its phase follows from what is stored. */
+export function finished(status: BackupStatus, nowMs: number): BackupStatus {
+  const { progress: _progress, step: _step, ...rest } = status;
+  const isStored = findCondition(status.conditions, 'Stored')?.status === 'True';
+  const phase = isStored ? (status.volumes?.some(inState('Failed')) ? 'PartiallyFailed' : 'Completed') : 'Failed';
+  const verdict = [phase === 'Completed' ? 'True' : 'False', phase, status.message ?? phase] as const;
+  return withBackupCondition({ ...rest, phase, finishedAt: formatTime(nowMs) }, 'Complete', verdict, nowMs);
+}
+
+export function failureText(volumes: readonly BackupVolume[]): string {
+  return listed(
+    volumes.filter(inState('Failed')),
+    ({ claim, message, namespace }) => `claim ${namespace}/${claim} was not backed up: ${message}`,
+  );
+}
+
+const stepTexts: Readonly<Record<NonNullable<BackupStatus['step']>, string>> = {
+  Opening: 'opening the target and saving the objects',
+  Copying: 'waiting for other backups of the same volumes',
+  Storing: 'storing the objects',
+  VerifyingObjects: 'verifying the objects',
+  VerifyingVolumes: 'verifying the volumes',
+  Expiring: 'removing expired backups',
+};
+
+export function withProgress(status: BackupStatus): BackupStatus {
+  if (status.step === undefined) return status;
+  const active = (status.volumes ?? []).filter((each) => isInProgress(each) || each.state === 'Verifying');
+  const text = listed(active, ({ claim, message, namespace, state }) =>
+    [`${namespace}/${claim}`, message ?? state.toLowerCase()].join(': '),
+  );
+  return { ...status, progress: text || stepTexts[status.step] };
+}
+
+function listed(volumes: readonly BackupVolume[], describe: (volume: BackupVolume) => string): string {
+  const more = volumes.length - volumesShownMax;
+  return [...volumes.slice(0, volumesShownMax).map(describe), ...(more > 0 ? [`${more} more claims`] : [])].join('; ');
+}

@@ -1,0 +1,83 @@
+import { awaitsRestore, type Backup, type BackupVolume, formatTime } from '@berth/api';
+import type { Now, View } from '../controller.ts';
+import { compareAge } from '../object-key.ts';
+import { isInPlace, presentClaim, sharingPods } from './backup-claims.ts';
+import { freeSlots } from './backup-slots.ts';
+import { inState, isInProgress, namespacesInProgress, volumesOf, withState } from './backup-status.ts';
+
+export function isUncopied(volume: BackupVolume): boolean {
+  return volume.state === 'Waiting' || isInProgress(volume);
+}
+
+/** Advances each namespace on its own. `others` are the other running backups. */
+export function copiedVolumes(
+  view: View,
+  backup: Backup,
+  others: readonly Backup[],
+  now: Now,
+): readonly BackupVolume[] {
+  const namespaces = [...Map.groupBy(volumesOf(backup), ({ namespace }) => namespace)].map(
+    ([name, volumes]) => [name, withNextCopy(view, volumes)] as const,
+  );
+  const busy = namespacesInProgress(others);
+  const overtaken = overtakenNamespaces(backup, others);
+  const started = namespaces.flatMap(([, volumes]) => volumes.find(isInProgress) ?? []).map((each) => each.startedAt);
+  let slots = freeSlots(started, now);
+  return namespaces.flatMap(([name, volumes]) => {
+    if (!volumes.every(inState('Waiting'))) return volumes;
+    const earlier = overtaken.get(name);
+    if (earlier !== undefined)
+      return volumes.map((each) => withState(each, 'Failed', `the backup ${earlier} is still copying its namespace`));
+    if (slots === 0 || busy.has(name)) return volumes;
+    slots -= 1;
+    return volumes.map((each) => ({ ...withState(each, 'Preparing'), startedAt: formatTime(now.wallMs) }));
+  });
+}
+
+/** What earlier backups of the same schedule have yet to copy, with their names. Waiting would let backups pile up. */
+function overtakenNamespaces(backup: Backup, others: readonly Backup[]): ReadonlyMap<string, string> {
+  const { metadata, spec } = backup;
+  const earlier = others
+    .filter((other) => spec.schedule !== undefined && other.spec.schedule === spec.schedule)
+    .filter((other) => other.metadata.namespace === metadata.namespace && compareAge(other, backup) < 0);
+  return new Map(
+    earlier.flatMap((other) =>
+      volumesOf(other)
+        .filter(isUncopied)
+        .map(({ namespace }) => [namespace, other.metadata.name ?? ''] as const),
+    ),
+  );
+}
+
+/** A namespace copies one group of claims at a time. */
+function withNextCopy(view: View, before: readonly BackupVolume[]): readonly BackupVolume[] {
+  if (before.some(inState('Copying'))) return before;
+  // The claims of a group are useful only together.
+  const isIntact = before.filter(inState('Uploaded')).every((each) => isInPlace(view, each));
+  const volumes = before.map((each) => {
+    if (each.state === 'Uploaded')
+      return isIntact
+        ? withState(each, 'Copied')
+        : withState(each, 'Failed', 'the volume was moved, restored or deleted during the copy');
+    if (each.state !== 'Prepared') return each;
+    const local = presentClaim(view, each);
+    if (local === undefined) return withState(each, 'Failed', 'it was deleted during the backup');
+    return awaitsRestore(local.volume) ? withState(each, 'Failed', 'it is being restored') : each;
+  });
+  const ready = volumes.filter(inState('Prepared')).flatMap((each) => presentClaim(view, each) ?? []);
+  const [group = []] = ready.length === 0 ? [] : sharingPods(view, ready);
+  return volumes.map((each) => {
+    const local = group.find(({ claim }) => claim.metadata.uid === each.claimUid);
+    return local === undefined ? each : { ...each, state: 'Copying', node: local.nodeName, directory: local.directory };
+  });
+}
+
+/** Each node verifies one of the volumes that it has copied at a time. */
+export function verifiedVolumes(volumes: readonly BackupVolume[]): readonly BackupVolume[] {
+  const busy = new Set(volumes.filter(inState('Verifying')).map(({ node }) => node));
+  return volumes.map((each) => {
+    if (each.state !== 'Stored' || busy.has(each.node)) return each;
+    busy.add(each.node);
+    return withState(each, 'Verifying');
+  });
+}
