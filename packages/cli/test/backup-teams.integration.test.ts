@@ -45,7 +45,8 @@ beforeAll(async () => {
   admin = servers.client('s1');
   await eventually(() => admin.json({ path: '/apis/storage.k8s.io/v1/storageclasses/standard' }));
   await post('/api/v1/namespaces', { metadata: { name: 'shop' } });
-  for (const name of ['deleted', 'rotated', 'same']) await post(`${shop}/secrets`, { metadata: { name }, stringData: { key: 'old' } });
+  for (const name of ['deleted', 'rotated', 'same'])
+    await post(`${shop}/secrets`, { metadata: { name }, stringData: { key: 'old' } });
   await mkdir(pathIn('target'));
   await writeFile(pathIn('password'), 'right\n');
 });
@@ -57,7 +58,10 @@ afterAll(async () => {
 });
 
 test('a node without volumes does not get the credentials of a new target', async () => {
-  await post('/api/v1/nodes', { metadata: { name: 'edge' }, status: { conditions: [{ type: 'Ready', status: 'True' }] } });
+  await post('/api/v1/nodes', {
+    metadata: { name: 'edge' },
+    status: { conditions: [{ type: 'Ready', status: 'True' }] },
+  });
   await setTarget(admin, terminal, pathIn('target'), { name: 'default', passwordFile: pathIn('password') });
   expect(probed).toEqual([]);
   await useCheapKeys(pathIn('target/cluster'), ['right']);
@@ -77,7 +81,11 @@ test('the state can be restored while a hook hangs, and "latest" names what is m
 test('the backup then replaces its interim snapshot, and verifies itself', async () => {
   slowHook.resolve();
   await until(async () => (await statusOf()).finishedAt !== undefined, 100);
-  expect(await statusOf()).toMatchObject({ phase: 'Completed', verifiedAt: expect.any(String), volumes: [{ state: 'Verified', bytes: 4 }] });
+  expect(await statusOf()).toMatchObject({
+    phase: 'Completed',
+    verifiedAt: expect.any(String),
+    volumes: [{ state: 'Verified', bytes: 4 }],
+  });
   expect(await admin.json({ path: storedPath(undefined) })).toMatchObject({ items: [{ isComplete: true }] });
   expect(await readdir(pathIn('target/cluster/snapshots'))).toHaveLength(1);
   await until(async () => (await readdir(pathIn('s1/backup-temporary'))).length === 0);
@@ -95,8 +103,13 @@ test('old values of Secrets need the permission secrets/history', async () => {
   const access = loadKubeconfig(pathIn('s1/admin.kubeconfig'));
   using editor = new ApiClient({ ...access, clientCertificate: undefined, clientKey: undefined, token: status.token });
   const read = (client: ApiClient) =>
-    client.json<BackupContents>({ method: 'POST', path: `${storedPath('shop', 'slow')}/restore`, query: { claim: 'none' } });
-  const secrets = ({ objects }: BackupContents) => objects.filter(({ kind }) => kind === 'Secret').map(({ metadata }) => metadata.name);
+    client.json<BackupContents>({
+      method: 'POST',
+      path: `${storedPath('shop', 'slow')}/restore`,
+      query: { claim: 'none' },
+    });
+  const secrets = ({ objects }: BackupContents) =>
+    objects.filter(({ kind }) => kind === 'Secret').map(({ metadata }) => metadata.name);
   const limited = await read(editor);
   expect([secrets(limited), secrets(await read(admin))]).toEqual([['same'], ['deleted', 'rotated', 'same']]);
   expect(limited.withheld).toContainEqual(expect.stringMatching(/^Secret rotated: .*"secrets\/history"/));
@@ -105,7 +118,9 @@ test('old values of Secrets need the permission secrets/history', async () => {
 test('a status cannot make a node copy the directory of another namespace', async () => {
   await create(admin, terminal, realWorld, 'own', { target: 'default', namespace: 'default', wait: true });
   await nodes.claimWithData(admin, 'default', 'data', 'own rows');
-  const { metadata } = await admin.json<PersistentVolumeClaim>({ path: '/api/v1/namespaces/default/persistentvolumeclaims/data' });
+  const { metadata } = await admin.json<PersistentVolumeClaim>({
+    path: '/api/v1/namespaces/default/persistentvolumeclaims/data',
+  });
   const path = '/apis/berth.dev/v1/namespaces/default/backups/own';
   const place = { node: 'old-node', directory: basename(shopData) };
   const volumes = [{ namespace: 'default', claim: 'data', claimUid: metadata.uid, state: 'Copying', ...place }];

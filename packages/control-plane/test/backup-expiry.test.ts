@@ -24,7 +24,10 @@ async function kept(saved: readonly Saved[], claim: object | null = {}, spec: ob
     spec: series,
     status: { phase: 'Completed', ...status },
   }));
-  const schedule = { metadata: { name: 'nightly' }, spec: { ...series, target: 'default', keep: { last: 1 }, ...spec } };
+  const schedule = {
+    metadata: { name: 'nightly' },
+    spec: { ...series, target: 'default', keep: { last: 1 }, ...spec },
+  };
   const objects: Record<string, readonly { readonly metadata: { readonly name: string } }[]> = {
     [resources.backups.resource]: backups,
     [resources.backupSchedules.resource]: [schedule],
@@ -38,7 +41,8 @@ async function kept(saved: readonly Saved[], claim: object | null = {}, spec: ob
     access: {},
     async read(id: string) {
       const { copy } = saved[Number(id)] ?? {};
-      const volumes = copy === null ? [] : [{ namespace: 'shop', claim: 'data', bytes: 1, isConsistent: true, ...copy }];
+      const volumes =
+        copy === null ? [] : [{ namespace: 'shop', claim: 'data', bytes: 1, isConsistent: true, ...copy }];
       return JSON.stringify({ version: 1, volumes });
     },
     async remove(ids: readonly string[]) {
@@ -60,11 +64,15 @@ test.each<[string, Saved]>([
   ['not consistent', { copy: { isConsistent: false } }],
   ['of unknown consistency', { copy: { isConsistent: undefined } }],
   ['missing', { copy: null }],
-  ['damaged', { status: { conditions: [{ type: 'Verified', status: 'False' }] } }],
 ])('copies that are %s do not displace the last good one while its claim exists', async (_what, bad) => {
   expect(await kept([{}, {}, bad, bad])).toEqual([1, 3]);
   expect(await kept([{}, {}, bad, {}])).toEqual([3]);
   expect(await kept([{}, {}, bad, bad], null)).toEqual([3]);
+});
+
+test('a backup that failed its verification displaces neither a complete backup nor the copy in a partial one', async () => {
+  const damaged = { status: { conditions: [{ type: 'Verified', status: 'False' }] } };
+  expect(await kept([{}, { tags: { complete: 'false' } }, damaged, damaged])).toEqual([0, 1, 3]);
 });
 
 test('a copy of an older agent is not displaced by one that is known to be inconsistent', async () => {
@@ -92,7 +100,9 @@ test('the new backup stays although the clock was ahead for an earlier one', asy
 test('a backup stays while a claim waits for its data', async () => {
   const texts = ['id', 'target', 'backup', 'namespace', 'snapshot', 'directory', 'replaces', 'signature'];
   const source = { ...Object.fromEntries(texts.map((key) => [key, ''])), bytes: 1, backupUid: '0' };
-  expect(await kept([{}, {}, {}], { annotations: { 'berth.dev/restore-from': JSON.stringify(source) } })).toEqual([0, 2]);
+  expect(await kept([{}, {}, {}], { annotations: { 'berth.dev/restore-from': JSON.stringify(source) } })).toEqual([
+    0, 2,
+  ]);
 });
 
 test('an interim snapshot is removed with its backup', async () => {

@@ -1,6 +1,14 @@
 import { type Backup, type BackupVolume, resources, type Stored, type TaskReport } from '@berth/api';
 import { beforeEach, expect, test } from 'vitest';
-import { backupControllers, backupTaskSource, claimsToBackUp, type TargetResult, type TargetTask, targetTasks, withTargetResult } from '../src/index.ts';
+import {
+  backupControllers,
+  backupTaskSource,
+  claimsToBackUp,
+  type TargetResult,
+  type TargetTask,
+  targetTasks,
+  withTargetResult,
+} from '../src/index.ts';
 import { FakeCluster } from './fake-cluster.ts';
 import { Loops } from './loops.ts';
 
@@ -25,11 +33,18 @@ const all = () => cluster.list<Stored<Backup>>(resource);
 const first = () => all()[0] as Stored<Backup>;
 const states = (backup: Backup = first()) => backup.status?.volumes?.map(({ state }) => state);
 const condition = (type: string) => first().status?.conditions?.find((each) => each.type === type);
-const csi = (node: string, volumeHandle: string) => ({ driver: 'folder.berth.dev', volumeHandle, volumeAttributes: { node } });
+const csi = (node: string, volumeHandle: string) => ({
+  driver: 'folder.berth.dev',
+  volumeHandle,
+  volumeAttributes: { node },
+});
 
 function claim(namespace: string, name = 'data'): void {
   const volumeName = `${namespace}-${name}`;
-  const { uid } = cluster.create('persistentvolumeclaims', { metadata: { name, namespace }, spec: { volumeName } }).metadata;
+  const { uid } = cluster.create('persistentvolumeclaims', {
+    metadata: { name, namespace },
+    spec: { volumeName },
+  }).metadata;
   cluster.create('persistentvolumes', {
     metadata: { name: volumeName, annotations: { 'folder.berth.dev/made': '2026-01-01T00:00:00Z' } },
     spec: { claimRef: { uid }, csi: csi('n1', volumeName) },
@@ -50,7 +65,12 @@ function targetResult(backup: Backup, { kind }: TargetTask): TargetResult {
     const names = new Set(cluster.all('persistentvolumeclaims').map(({ metadata }) => metadata.namespace ?? ''));
     const volumes = [...names].flatMap((namespace) =>
       claimsToBackUp(cluster, namespace).map(
-        ({ claim: { metadata } }): BackupVolume => ({ namespace, claim: metadata.name, claimUid: metadata.uid, state: 'Waiting' }),
+        ({ claim: { metadata } }): BackupVolume => ({
+          namespace,
+          claim: metadata.name,
+          claimUid: metadata.uid,
+          state: 'Waiting',
+        }),
       ),
     );
     return { volumes };
@@ -63,10 +83,15 @@ function targetResult(backup: Backup, { kind }: TargetTask): TargetResult {
 function afterOneTask(backup: Backup): Backup | undefined {
   const [own] = targetTasks(backup);
   if (own !== undefined) return withTargetResult(backup, own.id, targetResult(backup, own), cluster.now.wallMs);
-  const sent = backupTaskSource.tasks(backup).map(({ id, task }): [string, TaskReport] => [
-    id,
-    reports[`${task.kind} ${'repository' in task && task.repository.namespace}`] ?? { state: 'done', result: [copy, copy] },
-  ]);
+  const sent = backupTaskSource
+    .tasks(backup)
+    .map(({ id, task }): [string, TaskReport] => [
+      id,
+      reports[`${task.kind} ${'repository' in task && task.repository.namespace}`] ?? {
+        state: 'done',
+        result: [copy, copy],
+      },
+    ]);
   return backupTaskSource.withReports(backup, 'n1', new Map(sent), 0);
 }
 
@@ -91,7 +116,10 @@ test('the claims of a pod are one task, which keeps its ID under a new leader', 
   expect(tasks).toMatchObject([{ nodeName: 'n1', task: { volumes: [{ claim: 'data' }, { claim: 'wal' }] } }]);
   loops.restart();
   pass(1_000);
-  expect([backupTaskSource.tasks(first()), first().status?.progress]).toEqual([tasks, 'shop/data: half; shop/wal: half']);
+  expect([backupTaskSource.tasks(first()), first().status?.progress]).toEqual([
+    tasks,
+    'shop/data: half; shop/wal: half',
+  ]);
   reports = {};
   pass(0);
   expect([first().status?.phase, condition('Consistent')?.status]).toEqual(['Completed', 'True']);
@@ -141,7 +169,10 @@ test('the copy of a volume that moved meanwhile does not count', () => {
   claim('shop');
   reports['backup shop'] = { state: 'running' };
   create('shop', 'one');
-  cluster.edit('persistentvolumes', 'shop-data', (now) => ({ ...now, spec: { ...now.spec, csi: csi('n2', 'shop-data') } }));
+  cluster.edit('persistentvolumes', 'shop-data', (now) => ({
+    ...now,
+    spec: { ...now.spec, csi: csi('n2', 'shop-data') },
+  }));
   reports = {};
   pass(0);
   expect(first().status?.message).toContain('the volume was moved, restored or deleted during the copy');
@@ -152,11 +183,16 @@ test('a schedule that verifies counts only a verified backup as a success', () =
   reports['verify shop'] = { state: 'failed', error: 'damaged' };
   create('shop', 'hourly', { schedule: '@hourly', keep: { last: 1 }, verify: true }, schedules);
   pass(5 * 3_600_000);
-  expect(all().map(({ status }) => status?.warning)).toEqual(['the verification failed for claim shop/data: node n1: damaged']);
+  expect(all().map(({ status }) => status?.warning)).toEqual([
+    'the verification failed for claim shop/data: node n1: damaged',
+  ]);
   expect(cluster.at(schedules, 'shop/hourly').status).not.toHaveProperty('lastSuccessfulTime');
   reports = {};
   pass(3_600_000);
-  expect(cluster.at(schedules, 'shop/hourly').status).toMatchObject({ lastSuccessfulTime: '2026-03-01T16:00:30Z', conditions: [{ status: 'True' }] });
+  expect(cluster.at(schedules, 'shop/hourly').status).toMatchObject({
+    lastSuccessfulTime: '2026-03-01T16:00:30Z',
+    conditions: [{ status: 'True' }],
+  });
 });
 
 test('nothing expires after a backup whose objects cannot be read', () => {
@@ -171,7 +207,9 @@ test('a schedule keeps the objects of its three newest failures, and a suspended
   pass(3_600_000);
   targetErrors.open = 'unreachable';
   for (let hour = 0; hour < 5; hour += 1) pass(3_600_000);
-  expect(all().map(({ metadata }) => metadata.name)).toEqual([11, 14, 15, 16].map((hour) => `hourly-20260301-${hour}0030`));
+  expect(all().map(({ metadata }) => metadata.name)).toEqual(
+    [11, 14, 15, 16].map((hour) => `hourly-20260301-${hour}0030`),
+  );
 });
 
 test.each([
@@ -186,7 +224,12 @@ test.each([
 
 test('a status that names another namespace gives no task', () => {
   create('shop', 'one');
-  const volumes = (['Copying', 'Preparing'] as const).map((state) => ({ namespace: 'bank', claim: 'a', claimUid: 'u', state }));
+  const volumes = (['Copying', 'Preparing'] as const).map((state) => ({
+    namespace: 'bank',
+    claim: 'a',
+    claimUid: 'u',
+    state,
+  }));
   const backup: Backup = { ...first(), status: { phase: 'Running', step: 'Copying', volumes } };
   expect([...backupTaskSource.tasks(backup), ...targetTasks(backup)]).toEqual([]);
 });

@@ -1,4 +1,4 @@
-import { backupExcludeAnnotation, isBackupFinished, resources } from '@berth/api';
+import { type BackupStatus, backupExcludeAnnotation, isBackupFinished, resources } from '@berth/api';
 import { expiredBackups, lastGoodBackups, namespacesInProgress, type RetainedCopy } from '@berth/controllers';
 import { type CatalogEntry, readManifest } from './backup-catalog.ts';
 import { backupsInUse, removeBackups } from './backup-removal.ts';
@@ -15,7 +15,8 @@ export async function expireBackups(work: BackupWork): Promise<void> {
   const running = new Set(objects().flatMap((each) => (isBackupFinished(each) ? [] : each.metadata.uid)));
   const own = (await context.exclusively(target.catalog.access.url, () => target.entries()))
     .filter((entry) => Object.entries(series).every(([key, value]) => entry[key as keyof CatalogEntry] === value))
-    .filter(({ uid }) => uid === backup.metadata.uid || !running.has(uid));
+    .filter(({ uid }) => uid === backup.metadata.uid || !running.has(uid))
+    .map((entry) => ({ ...entry, isComplete: entry.isComplete && !hasFailedVerification(statusOf(work, entry)) }));
   const expired = expiredBackups(own, schedule.spec.keep);
   if (expired.length === 0) return;
   const lastGood = await lastGoodUids(work, own, expired);
@@ -47,10 +48,19 @@ async function lastGoodUids(
   return kept();
 }
 
-async function copiesOf({ context, target }: BackupWork, entry: CatalogEntry): Promise<readonly RetainedCopy[]> {
-  const object = context.dependencies.cache.of(resources.backups).get(`${entry.namespace}/${entry.name}`);
-  const { conditions = [], volumes = [] } = (object?.metadata.uid === entry.uid && object.status) || {};
-  const hasFailed = conditions.some(({ status, type }) => type === 'Verified' && status === 'False');
+function statusOf({ context }: BackupWork, { name, namespace, uid }: CatalogEntry): BackupStatus {
+  const object = context.dependencies.cache.of(resources.backups).get(`${namespace}/${name}`);
+  return object?.metadata.uid === uid ? (object.status ?? {}) : {};
+}
+
+function hasFailedVerification({ conditions = [] }: BackupStatus): boolean {
+  return conditions.some(({ status, type }) => type === 'Verified' && status === 'False');
+}
+
+async function copiesOf(work: BackupWork, entry: CatalogEntry): Promise<readonly RetainedCopy[]> {
+  const { context, target } = work;
+  const status = statusOf(work, entry);
+  const { volumes = [] } = status;
   // `berth backup verify` records no results of single volumes, so its failure counts for all of them.
   const passed = volumes.some(({ state }) => state === 'VerificationFailed')
     ? volumes.filter(({ state }) => state === 'Verified')
@@ -60,6 +70,6 @@ async function copiesOf({ context, target }: BackupWork, entry: CatalogEntry): P
     claim: `${namespace}/${claim}`,
     bytes,
     isConsistent,
-    hasFailedVerification: hasFailed && !passed.some((each) => each.claimUid === claimUid),
+    hasFailedVerification: hasFailedVerification(status) && !passed.some((each) => each.claimUid === claimUid),
   }));
 }
