@@ -38,6 +38,8 @@ const programs = {
     arch: ['kubectl'],
     opensuse: ['kubernetes-client'],
   },
+  'mkfs.ext4': { packages: ['e2fsprogs'] },
+  'mkfs.xfs': { packages: ['xfsprogs'] },
   nft: { packages: ['nftables'] },
   openssl: { packages: ['openssl'] },
   pebble: { packages: ['pebble'], fedora: ['golang-github-letsencrypt-pebble'], opensuse: null },
