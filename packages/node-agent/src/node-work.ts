@@ -14,6 +14,7 @@ import type { AgentGauges } from './metrics/agent-metrics.ts';
 import { diskSpace } from './node/host-facts.ts';
 import { nodeStatus } from './node/node-status.ts';
 import type { NodeWatch } from './node/node-watch.ts';
+import { createNodeCaptures } from './node-captures.ts';
 import { openNodeWatch } from './node-health.ts';
 import { openNodeIngress } from './node-ingress.ts';
 import { NodeNetwork, type NodeNetworkOptions } from './node-network.ts';
@@ -31,6 +32,7 @@ import { EndpointDrain } from './session/endpoint-drain.ts';
 import { EventReports } from './session/event-reports.ts';
 import { NodeSections } from './session/node-sections.ts';
 import type { ReportQueue } from './session/report-queue.ts';
+import type { PauseGate } from './suspension/pause-gate.ts';
 import { ActivityMeter } from './usage/activity-meter.ts';
 import { DiskGuard } from './usage/disk-guard.ts';
 import { diskUse } from './usage/disk-use.ts';
@@ -38,6 +40,7 @@ import { ProbeTiming } from './usage/probe-timing.ts';
 import { type AddressedPod, fetchText, SeriesReader } from './usage/series-reader.ts';
 import { StorageStats } from './usage/storage-stats.ts';
 import { UsageMeter } from './usage/usage-meter.ts';
+import type { VolumeCaptures } from './volume/capture/volume-captures.ts';
 import { PodCertificateManager, type RequestCertificate } from './volume/pod-certificate-manager.ts';
 import { HostPodFiles } from './volume/pod-files.ts';
 import { type RequestToken, TokenManager } from './volume/token-manager.ts';
@@ -62,6 +65,8 @@ export interface NodeWork extends AsyncDisposable {
   readonly files: HostPodFiles;
   readonly tokens: TokenManager;
   readonly storage: NodeStorage;
+  readonly captures: VolumeCaptures;
+  readonly pauses: PauseGate;
   readonly containers: ContainerTable;
   readonly images: EngineImageProvider;
   readonly podManager: PodManager;
@@ -133,6 +138,12 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
     onUse: (imageId) => imageUse.record(imageId),
   });
   const holdLog = logs && ((containerId: string) => logs.hold(containerId));
+  const { captures, suspension } = createNodeCaptures(context, {
+    containers,
+    storage,
+    podOf: (uid): Pod | undefined => podManager.find(uid)?.pod,
+    onChange: (uid): void => podManager.containersChanged(uid),
+  });
   const checker = new HostHealthChecker(host.engine, world);
   const components = { containers, config, network, files, storage, images, holdLog, checker, served: drain };
   const runtime = openPodRuntime({
@@ -190,9 +201,10 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
   stack.use(imageCleaner);
   // Disposed of in reverse order and in one tick, so that none of them calls another that has already stopped.
   const synchronous = stack.use(new DisposableStack());
-  for (const component of [storage, certificates, tokens, runtime, watch, diskGuard, meter]) {
+  for (const component of [storage, certificates, tokens, runtime, watch, diskGuard, meter, suspension]) {
     synchronous.use(component);
   }
+  stack.use(captures);
 
   containers.subscribe({
     onChange(uid) {
@@ -207,6 +219,8 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
   logs?.update(containers.existing());
   if (!containers.isHealthy) watch.engineResponds(false);
   sections.report(policySection, {});
+  // Not awaited: a post hook can take minutes.
+  void suspension.recover();
   await storage.start();
   await watch.refresh();
 
@@ -222,6 +236,8 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
     files,
     tokens,
     storage,
+    captures,
+    pauses: suspension.gate,
     containers,
     images,
     podManager,

@@ -162,17 +162,19 @@ export class DockerEngine implements Engine {
     }
   }
 
-  async setPaused(containerId: string, state: 'paused' | 'running'): Promise<void> {
+  async setPaused(containerId: string, state: 'paused' | 'running'): Promise<boolean> {
     const container = this.#docker.work.getContainer(containerId);
     try {
       await this.#call(`setting a container ${state}`, () =>
         state === 'paused' ? container.pause() : container.unpause(),
       );
+      return true;
     } catch (error) {
       const isMoot =
         error instanceof EngineError &&
         (['conflict', 'not-found'].includes(error.code) || /not paused/.test(error.message));
       if (!isMoot) throw error;
+      return false;
     }
   }
 

@@ -25,8 +25,8 @@ export interface Engine {
   writtenBytes(containerId: string): Promise<number>;
   /** Sends a signal, e.g. `SIGTERM`; nothing happens when the container does not run (any more). */
   signal(containerId: string, signal: string): Promise<void>;
-  /** Freezes or thaws a container's processes. Does nothing if it is in that state or does not run. */
-  setPaused(containerId: string, state: 'paused' | 'running'): Promise<void>;
+  /** Freezes or thaws a container's processes. Resolves with false if it is in that state already or does not run. */
+  setPaused(containerId: string, state: 'paused' | 'running'): Promise<boolean>;
   /** Kills and removes a container. Does nothing if it does not exist. */
   remove(containerId: string): Promise<void>;
   /** Runs a command in the container and waits for it to exit, or kills it after `timeoutMs`. */

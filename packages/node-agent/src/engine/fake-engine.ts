@@ -233,7 +233,9 @@ export class FakeEngine implements Engine {
     else if (program.ignoresSignals !== true) this.end(containerId, 143);
   }
 
-  async setPaused(): Promise<void> {}
+  async setPaused(): Promise<boolean> {
+    return false;
+  }
 
   async remove(containerId: string): Promise<void> {
     await this.#begin('remove');

@@ -1,0 +1,270 @@
+import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { backupHooksOf, type Pod } from '@berth/api';
+import { messageOf, type World } from '@berth/world';
+import { KeyedMutex } from '../concurrency/keyed-mutex.ts';
+import type { Engine } from '../engine/engine.ts';
+import { undefinedIfMissing } from '../host/atomic-file.ts';
+import type { Log } from '../logging/log.ts';
+import { type HookCall, PostHookRecords, runHook } from './hook-calls.ts';
+import { PauseGate } from './pause-gate.ts';
+import type { Watchdog } from './watchdog.ts';
+
+export interface PodSuspensionOptions {
+  readonly engine: Pick<Engine, 'exec' | 'setPaused'>;
+  podOf(uid: string): Pod | undefined;
+  /** The engine's IDs of a pod's running containers, by name. */
+  containersOf(uid: string): ReadonlyMap<string, string>;
+  /** The UID of a container's pod. Undefined unless the container runs. */
+  ownerOf(containerId: string): string | undefined;
+  /** Holds the post hooks that have to run. */
+  readonly hookDirectory: string;
+  /** Has a file for each container that may be paused. */
+  readonly pausedDirectory: string;
+  startWatchdog(): Promise<Watchdog>;
+  /** Called when `failureOf` changes. */
+  onChange(uid: string): void;
+  readonly world: Pick<World, 'clock' | 'timers'>;
+  readonly log: Pick<Log, 'warn'>;
+}
+
+export interface SuspensionRequest {
+  readonly uids: readonly string[];
+  /** Whether to run the pods' backup hooks. */
+  readonly hooks: boolean;
+  readonly signal: AbortSignal;
+  progress(text: string): void;
+}
+
+export interface Pause {
+  readonly pausedMs: number;
+  /** Only with `held` were all containers paused from the start of the work to its end. */
+  readonly outcome: 'held' | 'expired' | 'interrupted';
+}
+
+/** Pods whose pre hooks have run. */
+export interface Suspension {
+  /** Also aborted when the post hooks are due. */
+  readonly signal: AbortSignal;
+  /** Pauses the containers during `work`. At the limit they resume, and `work` continues. */
+  pause(limitMs: number, work: () => Promise<void>): Promise<Pause>;
+}
+
+type Hook = Omit<HookCall, 'command'> & Record<'pre' | 'post', readonly string[] | undefined>;
+
+const retryMs = 10_000;
+/** The time that the agent has to meet a deadline before the watchdog acts. */
+const resumeGraceMs = 1_000;
+const hookGraceMs = 10_000;
+/** The work between the hooks is aborted after this time, or after the hooks' timeout if that is longer. */
+const betweenHooksMs = 300_000;
+
+/** The only component that runs backup hooks and pauses containers. It suspends a pod for one caller at a time. */
+export class PodSuspension implements Disposable {
+  readonly gate: PauseGate;
+  readonly #options: PodSuspensionOptions;
+  readonly #records: PostHookRecords;
+  readonly #mutex = new KeyedMutex();
+  readonly #failures = new Map<string, string>();
+  readonly #retries = new Map<string, Disposable>();
+  #isClosed = false;
+
+  constructor(options: PodSuspensionOptions) {
+    this.#options = options;
+    this.#records = new PostHookRecords(options.hookDirectory);
+    this.gate = new PauseGate(options.world);
+  }
+
+  [Symbol.dispose](): void {
+    this.#isClosed = true;
+    for (const timer of this.#retries.values()) timer[Symbol.dispose]();
+  }
+
+  /** Why the pod may still be suspended. The agent keeps trying to resume it. */
+  failureOf(uid: string): string | undefined {
+    return this.#failures.get(uid);
+  }
+
+  hasHooks(uids: readonly string[]): boolean {
+    return this.#hooksOf(uids).length > 0;
+  }
+
+  /** Resumes the pods that an earlier agent has left suspended. Never rejects. */
+  async recover(): Promise<void> {
+    const { log, ownerOf } = this.#options;
+    try {
+      const ids = [...(await this.#pausedIds()), ...(await this.#records.list()).map((call) => call.containerId)];
+      await Promise.all([...new Set(ids.map((id) => ownerOf(id) ?? ''))].map((uid) => this.#retry(uid)));
+    } catch (error) {
+      log.warn({ error: messageOf(error) }, 'cannot read which pods are suspended');
+    }
+  }
+
+  /** Runs `work` between the hooks. Once a pre hook has started, its post hook runs. Rejects if a hook fails. */
+  during<T>(request: SuspensionRequest, work: (suspension: Suspension) => Promise<T>): Promise<T> {
+    // All callers take the locks in the same order.
+    const lock = ([uid, ...rest]: readonly string[]): Promise<T> =>
+      uid === undefined ? this.#suspend(request, work) : this.#mutex.run(uid, () => lock(rest));
+    return lock([...new Set(request.uids)].toSorted());
+  }
+
+  async #suspend<T>(request: SuspensionRequest, work: (suspension: Suspension) => Promise<T>): Promise<T> {
+    const { uids } = request;
+    request.signal.throwIfAborted();
+    using watchdog = await this.#options.startWatchdog();
+    using _suspended = this.gate.suspend(this.#containerIds(uids));
+    const due: HookCall[] = [];
+    const [outcome] = await Promise.allSettled([this.#prepareAndRun(request, watchdog, due, work)]);
+    const failures = outcome.status === 'rejected' ? [messageOf(outcome.reason)] : [];
+    if (due.length > 0) {
+      request.progress('running the post-backup hooks');
+      const afterMs = due.reduce((sum, { timeoutMs }) => sum + timeoutMs, hookGraceMs);
+      await watchdog.order({ kind: 'hooks', calls: due, afterMs, isPreHookRunning: false }).catch(() => undefined);
+    }
+    for (const uid of this.#byName(uids).toReversed()) {
+      const failure = await this.#release(uid);
+      if (failure !== undefined && request.hooks) failures.push(failure);
+    }
+    if (failures.length > 0 || outcome.status === 'rejected') throw new Error(failures.join('; '));
+    return outcome.value;
+  }
+
+  async #prepareAndRun<T>(
+    request: SuspensionRequest,
+    watchdog: Watchdog,
+    due: HookCall[],
+    work: (suspension: Suspension) => Promise<T>,
+  ): Promise<T> {
+    const { engine, world } = this.#options;
+    const { signal, uids } = request;
+    const pause: Suspension['pause'] = (limitMs, paused) => this.#pause(uids, watchdog, limitMs, paused);
+    const hooks = request.hooks ? this.#hooksOf(uids) : [];
+    if (hooks.length === 0) return await work({ signal, pause });
+    request.progress('running the pre-backup hooks');
+    for (const { post, pre, ...target } of hooks) {
+      signal.throwIfAborted();
+      if (post !== undefined) {
+        const call = { ...target, command: post, recordedAtMs: world.clock.wallMs() };
+        await this.#records.add(call);
+        due.unshift(call);
+      }
+      const afterMs = target.timeoutMs + hookGraceMs;
+      await watchdog.order({ kind: 'hooks', calls: due, afterMs, isPreHookRunning: true });
+      if (pre !== undefined) await runHook(engine, 'pre', { ...target, command: pre });
+    }
+    const limitMs = Math.max(betweenHooksMs, ...hooks.map(({ timeoutMs }) => timeoutMs));
+    await watchdog.order({ kind: 'hooks', calls: due, afterMs: limitMs + hookGraceMs, isPreHookRunning: false });
+    const limit = new AbortController();
+    const late = `the local copy between the backup hooks took more than ${limitMs / 1000} s: raise the pod's annotation berth.dev/backup-hook-timeout-seconds`;
+    using _timer = world.timers.after(limitMs, () => limit.abort(new Error(late)));
+    const value = await work({ signal: AbortSignal.any([signal, limit.signal]), pause });
+    const idsOf = (list: readonly Hook[]): string => list.map(({ containerId }) => containerId).join();
+    if (idsOf(this.#hooksOf(uids)) !== idsOf(hooks))
+      throw new Error('a container with backup hooks started or stopped during the copy, which may be inconsistent');
+    return value;
+  }
+
+  async #pause(
+    uids: readonly string[],
+    watchdog: Watchdog,
+    limitMs: number,
+    work: () => Promise<void>,
+  ): Promise<Pause> {
+    const { engine, pausedDirectory, world } = this.#options;
+    const containerIds = this.#containerIds(uids);
+    await mkdir(pausedDirectory, { recursive: true, mode: 0o700 });
+    for (const id of containerIds) await writeFile(join(pausedDirectory, id), '');
+    using held = new DisposableStack();
+    held.use(await this.gate.close(containerIds));
+    await watchdog.order({ kind: 'resume', containerIds, afterMs: limitMs + resumeGraceMs });
+    const startedMs = world.clock.monotonicMs();
+    const expiry = new Promise<boolean>((resolve) => held.use(world.timers.after(limitMs, () => resolve(true))));
+    const pausing = containerIds.map((id) => engine.setPaused(id, 'paused'));
+    const working = Promise.all(pausing).then(work);
+    const hasExpired = await Promise.race([expiry, Promise.allSettled([working]).then(() => false)]);
+    // A request to resume must not overtake the request to pause.
+    const resumed = await Promise.allSettled(
+      containerIds.map((id, at) => Promise.allSettled([pausing[at]]).then(() => this.#resume(id))),
+    );
+    const pausedMs = world.clock.monotonicMs() - startedMs;
+    held.dispose();
+    const left = containerIds.filter((_, at) => resumed[at]?.status === 'rejected');
+    await watchdog.order({ kind: 'resume', containerIds: left, afterMs: 0 }).catch(() => undefined);
+    await working;
+    const wasHeld = resumed.every((each) => each.status === 'fulfilled' && each.value);
+    return { pausedMs, outcome: hasExpired ? 'expired' : wasHeld ? 'held' : 'interrupted' };
+  }
+
+  /** Resolves with whether the container was still paused. */
+  async #resume(containerId: string): Promise<boolean> {
+    const wasPaused = await this.#options.engine.setPaused(containerId, 'running');
+    await rm(join(this.#options.pausedDirectory, containerId), { force: true });
+    return wasPaused;
+  }
+
+  #retry(uid: string): Promise<unknown> {
+    return this.#mutex.run(uid, () => this.#release(uid));
+  }
+
+  /** Undoes what is recorded for the pod, and drops the records of stopped containers. Resolves with what has failed. */
+  async #release(uid: string): Promise<string | undefined> {
+    const { engine, ownerOf } = this.#options;
+    const failures: string[] = [];
+    const note = (prefix: string) => (error: unknown) => void failures.push(prefix + messageOf(error));
+    try {
+      for (const id of await this.#pausedIds())
+        if ((ownerOf(id) ?? uid) === uid) await this.#resume(id).catch(note('a paused container cannot be resumed: '));
+      for (const call of (await this.#records.list()).toSorted((a, b) => (a.place < b.place ? 1 : -1))) {
+        const owner = ownerOf(call.containerId);
+        if (owner === undefined) await this.#records.remove(call);
+        else if (owner === uid) await this.#records.complete(engine, call).catch(note(''));
+      }
+    } catch (error) {
+      note('')(error);
+    }
+    this.#setFailure(uid, failures.length === 0 ? undefined : failures.join('; '));
+    return this.failureOf(uid);
+  }
+
+  #setFailure(uid: string, failure: string | undefined): void {
+    const { log, onChange, world } = this.#options;
+    const hasChanged = failure !== this.#failures.get(uid);
+    this.#retries.get(uid)?.[Symbol.dispose]();
+    this.#retries.delete(uid);
+    if (failure === undefined) this.#failures.delete(uid);
+    else this.#failures.set(uid, failure);
+    if (this.#isClosed) return;
+    if (hasChanged) onChange(uid);
+    if (failure === undefined) return;
+    if (hasChanged) log.warn({ uid, error: failure }, 'a pod may still be suspended; retrying');
+    const timer = world.timers.after(retryMs, () => void this.#retry(uid));
+    this.#retries.set(uid, timer);
+  }
+
+  async #pausedIds(): Promise<readonly string[]> {
+    return (await readdir(this.#options.pausedDirectory).catch(undefinedIfMissing)) ?? [];
+  }
+
+  #containerIds(uids: readonly string[]): readonly string[] {
+    return uids.flatMap((uid) => [...this.#options.containersOf(uid).values()]);
+  }
+
+  #byName(uids: readonly string[]): readonly string[] {
+    const nameOf = (uid: string): string => this.#options.podOf(uid)?.metadata.name ?? '';
+    return uids.toSorted((a, b) => nameOf(a).localeCompare(nameOf(b)));
+  }
+
+  #hooksOf(uids: readonly string[]): readonly Hook[] {
+    return this.#byName(uids).flatMap((uid) => {
+      const [pod, containers] = [this.#options.podOf(uid), this.#options.containersOf(uid)];
+      if (pod === undefined || containers.size === 0) return [];
+      return backupHooksOf(pod).map(({ container, ...hook }) => {
+        const place = `pod ${pod.metadata.name}, container ${container}`;
+        const containerId = containers.get(container);
+        if (containerId === undefined)
+          throw new Error(`the backup hook of ${place} cannot run: no such container is running`);
+        return { ...hook, place, containerId };
+      });
+    });
+  }
+}

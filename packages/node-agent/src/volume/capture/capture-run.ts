@@ -1,0 +1,192 @@
+import { messageOf, type World } from '@berth/world';
+import type { PodSuspension, Suspension } from '../../suspension/pod-suspension.ts';
+import { timestampMarginMs } from './capture-scripts.ts';
+import type { LocalCopy, Scan, Step } from './local-copy.ts';
+
+export interface CaptureRequest {
+  /** The names of the volumes' directories. */
+  readonly directories: readonly string[];
+  /** The longest pause. With 0, the capture is consistent only if no file changes. */
+  readonly pauseSeconds: number;
+  /** Whether to run the pods' backup hooks. */
+  readonly hooks?: boolean;
+  readonly signal: AbortSignal;
+  readonly progress?: (text: string) => void;
+}
+
+export interface CaptureResult {
+  /** With `Live` there is no copy, and the paths are the volumes themselves. */
+  readonly method: 'Reflink' | 'Staging' | 'Live';
+  readonly takenAtMs: number;
+  readonly pausedMs: number;
+  readonly consistency: { readonly isConsistent: true } | { readonly isConsistent: false; readonly reason: string };
+}
+
+/** The pods that mount some volumes. */
+export interface VolumeUsers {
+  readonly uids: readonly string[];
+  /** Changes when one of their containers starts or stops. Undefined while one is starting. */
+  readonly fingerprint: string | undefined;
+}
+
+export interface CaptureRunOptions {
+  readonly request: CaptureRequest;
+  readonly copy: LocalCopy;
+  readonly suspension: Pick<PodSuspension, 'during' | 'hasHooks'>;
+  users(): Promise<VolumeUsers>;
+  /** Reserves disk space during a pass, or rejects. */
+  reserve(bytes: number): Promise<Disposable>;
+  readonly world: Pick<World, 'clock' | 'timers'>;
+}
+
+/** With at most this much left to copy, or after this many passes, the pause begins. */
+const smallRestBytes = 32 * 2 ** 20;
+const passesMax = 4;
+const containersChanged = 'a container started, stopped or was resumed during the pause';
+
+/** The passes of one capture. It is consistent if the last pass was inside a pause, or if no file changed during it. */
+export class CaptureRun {
+  readonly #options: CaptureRunOptions;
+  #scan: Scan = { totalBytes: 0, staleBytes: 0, state: 'changed' };
+  #stagedBytes = 0;
+  #takenAtMs = 0;
+  #pausedMs = 0;
+  #inconsistency: string | undefined = 'files changed during the copy, and the containers were not paused';
+  /** Why there is no usable copy. */
+  #failure: string | undefined;
+
+  constructor(options: CaptureRunOptions) {
+    this.#options = options;
+  }
+
+  async run(): Promise<CaptureResult> {
+    const { request, suspension, users } = this.#options;
+    const { pauseSeconds, progress = () => undefined, signal } = request;
+    const background: Step = { mode: 'background', signal };
+    const hasHooks = ({ uids }: VolumeUsers): boolean => request.hooks === true && suspension.hasHooks(uids);
+    const first = await users();
+    progress('copying the files on the node');
+    const mayBeSuspended = first.uids.length > 0 && (pauseSeconds > 0 || hasHooks(first));
+    await this.#attempt(signal, () => (mayBeSuspended ? this.#prepare(background) : this.#copyUnpaused(background)));
+    const current = await users();
+    const hooks = hasHooks(current);
+    const needsLastPass = this.#failure === undefined && this.#inconsistency !== undefined;
+    // Hooks also run without a copy, because they may write a dump into the volume.
+    if (hooks || (needsLastPass && pauseSeconds > 0 && current.uids.length > 0))
+      await suspension.during({ uids: current.uids, hooks, signal, progress }, (held) => {
+        progress('copying the last changes on the node');
+        return this.#attempt(held.signal, () =>
+          hooks ? this.#copyBetweenHooks(held, current) : this.#copyPaused(held, current),
+        );
+      });
+    // A clone of many files can outlast the pause although nothing writes to them.
+    const mayBeIdle = current.uids.length === 0 || pauseSeconds === 0 || this.#options.copy.method === 'Reflink';
+    if (!hooks && mayBeSuspended && mayBeIdle && this.#inconsistency !== undefined)
+      await this.#attempt(signal, () => this.#copyUnpaused(background));
+    return this.#result();
+  }
+
+  #result(): CaptureResult {
+    const { copy, world } = this.#options;
+    const failure = this.#failure ?? copy.failure;
+    if (failure !== undefined) return { ...liveResult(failure, world), pausedMs: this.#pausedMs };
+    const reason = this.#inconsistency;
+    const consistency = reason === undefined ? ({ isConsistent: true } as const) : { isConsistent: false, reason };
+    return { method: copy.method, takenAtMs: this.#takenAtMs, pausedMs: this.#pausedMs, consistency };
+  }
+
+  async #attempt(signal: AbortSignal, work: () => Promise<void>): Promise<void> {
+    if (this.#failure !== undefined) return;
+    await work().catch((error: unknown) => {
+      signal.throwIfAborted();
+      this.#failure = messageOf(error);
+    });
+  }
+
+  /** Leaves as little as possible for the pause. */
+  async #prepare(step: Step): Promise<void> {
+    const { copy } = this.#options;
+    if (copy.method === 'Reflink') return await copy.sync(step);
+    this.#scan = await copy.scan(step);
+    for (let passes = 0; passes < passesMax; passes += 1) {
+      const before = this.#scan.staleBytes;
+      await this.#checkedPass(step);
+      const { staleBytes, state } = this.#scan;
+      if (staleBytes <= smallRestBytes || (state === 'changed' && staleBytes > before * 0.75)) return;
+    }
+  }
+
+  async #copyUnpaused(step: Step): Promise<void> {
+    const { copy, users, world } = this.#options;
+    const wasUnused = (await users()).uids.length === 0;
+    this.#scan = await copy.scan(step);
+    await this.#checkedPass(step);
+    // Without a pod, no write can have shared a timestamp with an earlier one.
+    if (wasUnused && this.#scan.state === 'recent' && (await users()).uids.length === 0)
+      this.#inconsistency = undefined;
+    if (this.#inconsistency === undefined) return;
+    await world.timers.sleep(timestampMarginMs, step.signal);
+    this.#scan = await copy.scan(step);
+    await this.#checkedPass(step);
+  }
+
+  async #copyBetweenHooks(held: Suspension, locked: VolumeUsers): Promise<void> {
+    const { copy, request } = this.#options;
+    const step: Step = { mode: 'urgent', signal: held.signal };
+    if (request.pauseSeconds > 0) {
+      // A dump that a hook has written is flushed or copied before the pause.
+      const expectedBytes = this.#scan.staleBytes + smallRestBytes;
+      if (copy.method === 'Reflink') await copy.sync(step);
+      else this.#scan = await copy.scan(step);
+      if (this.#scan.staleBytes > expectedBytes) {
+        await this.#options.world.timers.sleep(timestampMarginMs, step.signal);
+        await this.#prepare(step);
+      }
+      await this.#copyPaused(held, locked);
+      if (this.#inconsistency === undefined) return;
+    }
+    // The hooks themselves may have stopped all writes.
+    await this.#copyUnpaused(step);
+  }
+
+  async #copyPaused({ pause, signal }: Suspension, locked: VolumeUsers): Promise<void> {
+    const { request, users } = this.#options;
+    const before = await users();
+    const { outcome, pausedMs } = await pause(request.pauseSeconds * 1_000, () =>
+      this.#pass({ mode: 'paused', signal }),
+    );
+    const after = await users();
+    const hadSameWriters =
+      [...before.uids, ...after.uids].every((uid) => locked.uids.includes(uid)) &&
+      before.fingerprint !== undefined &&
+      before.fingerprint === after.fingerprint;
+    this.#pausedMs = pausedMs;
+    this.#inconsistency = {
+      held: hadSameWriters ? undefined : containersChanged,
+      interrupted: containersChanged,
+      expired: `the last changes could not be copied within the pause of ${request.pauseSeconds} s: allow a longer pause`,
+    }[outcome];
+  }
+
+  /** All volumes are scanned before any is copied, and again afterwards, so an unchanged copy is from one instant. */
+  async #checkedPass(step: Step): Promise<void> {
+    await this.#pass(step);
+    this.#scan = await this.#options.copy.scan(step);
+    if (this.#scan.state === 'unchanged') this.#inconsistency = undefined;
+    else this.#inconsistency ??= 'files changed during the copy';
+  }
+
+  async #pass(step: Step): Promise<void> {
+    const { copy, reserve, world } = this.#options;
+    const growthBytes = this.#scan.totalBytes - this.#stagedBytes;
+    using _space = copy.method === 'Staging' && growthBytes > 0 ? await reserve(growthBytes) : undefined;
+    this.#takenAtMs = world.clock.wallMs();
+    await copy.pass(step);
+    this.#stagedBytes = this.#scan.totalBytes;
+  }
+}
+
+function liveResult(failure: string, { clock }: Pick<World, 'clock'>): Omit<CaptureResult, 'pausedMs'> {
+  const reason = `the node could not make a local copy, so the files were read while they could change: ${failure}`;
+  return { method: 'Live', takenAtMs: clock.wallMs(), consistency: { isConsistent: false, reason } };
+}

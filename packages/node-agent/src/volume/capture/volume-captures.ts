@@ -1,0 +1,139 @@
+import { join } from 'node:path';
+import { byteSize } from '@berth/restic';
+import { messageOf } from '@berth/world';
+import type { HostCommands } from '../../host/host-commands.ts';
+import type { Log } from '../../logging/log.ts';
+import { diskSpace } from '../../node/host-facts.ts';
+import { checkedPath } from '../copy/copy-records.ts';
+import { listNames } from '../files/agent-files.ts';
+import type { PodDirectories } from '../pod-directories.ts';
+import {
+  type CaptureRequest,
+  type CaptureResult,
+  CaptureRun,
+  type CaptureRunOptions,
+  type VolumeUsers,
+} from './capture-run.ts';
+import { type CopyPlace, LocalCopy } from './local-copy.ts';
+
+/** The files of several volumes. Disposing of it removes the copy, and never rejects. */
+export interface Capture extends CaptureResult, AsyncDisposable {
+  /** A path on the host whose last element is `directory`. */
+  pathOf(directory: string): string;
+}
+
+export interface VolumeCapturesOptions extends Pick<CaptureRunOptions, 'suspension' | 'world'> {
+  readonly commands: Pick<HostCommands, 'startOnHost'>;
+  readonly directories: PodDirectories;
+  usersOf(directories: readonly string[]): Promise<VolumeUsers>;
+  /** Removes a directory with files from pods, given as a path of the agent. */
+  removeTree(path: string): Promise<unknown>;
+  readonly log: Pick<Log, 'warn'>;
+}
+
+/** A staging copy is not made if it would leave less of the disk free for the pods. */
+const spareShare = 0.05;
+/** No volume has a name that begins with a dot. */
+const capturesName = '.captures';
+
+/** Takes local copies of volumes, which backups and standby copies then read while the pods run. */
+export class VolumeCaptures implements AsyncDisposable {
+  readonly #options: VolumeCapturesOptions;
+  readonly #root: string;
+  readonly #cleaned: Promise<void>;
+  readonly #closing = new AbortController();
+  readonly #running = new Set<Promise<unknown>>();
+  readonly #workDirectories = new Set<string>();
+  #reservedBytes = 0;
+
+  /** Removes the captures of an earlier agent. */
+  constructor(options: VolumeCapturesOptions) {
+    this.#options = options;
+    this.#root = join(options.directories.persistent, capturesName);
+    this.#cleaned = this.#remove(this.#root).catch((error: unknown) => this.#warn(error));
+  }
+
+  /** Aborts the captures that are being taken, and waits until their pods have resumed. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#closing.abort(new Error('the agent is stopping'));
+    await Promise.allSettled(this.#running);
+  }
+
+  /** Rejects if a directory is missing or a hook fails. A lack of space or time gives an inconsistent capture. */
+  take(request: CaptureRequest): Promise<Capture> {
+    const taking = this.#take({ ...request, signal: AbortSignal.any([request.signal, this.#closing.signal]) });
+    this.#running.add(taking);
+    return taking.finally(() => this.#running.delete(taking));
+  }
+
+  async #take(request: CaptureRequest): Promise<Capture> {
+    const { commands, directories, usersOf } = this.#options;
+    await this.#cleaned;
+    await using stack = new AsyncDisposableStack();
+    const present = await listNames(directories.own(directories.persistent));
+    const places: CopyPlace[] = [];
+    for (const name of new Set(request.directories)) {
+      const source = checkedPath(directories, name);
+      if (!present.includes(name)) throw new Error(`the directory ${source} is missing`);
+      const workDirectory = this.#allocate(request.hooks === true ? 'backup' : 'copy', name, stack);
+      await this.#remove(workDirectory);
+      places.push({ name, source, workDirectory });
+    }
+    const result = await new CaptureRun({
+      ...this.#options,
+      request,
+      copy: await LocalCopy.open(commands, places, request.signal),
+      users: () => usersOf(request.directories),
+      reserve: (bytes) => this.#reserve(bytes),
+    }).run();
+    const kept = result.method === 'Live' ? undefined : stack.move();
+    return {
+      ...result,
+      pathOf(directory) {
+        const place = places.find(({ name }) => name === directory);
+        if (place === undefined) throw new Error(`the capture does not contain the directory ${directory}`);
+        return kept === undefined ? place.source : join(place.workDirectory, directory);
+      },
+      [Symbol.asyncDispose]: async () => await kept?.disposeAsync(),
+    };
+  }
+
+  /** Successive backups get the same path, by which restic finds the previous snapshot. */
+  #allocate(purpose: string, name: string, stack: AsyncDisposableStack): string {
+    for (let number = 0; ; number += 1) {
+      const path = join(this.#root, `${purpose}-${number}`, name);
+      if (this.#workDirectories.has(path)) continue;
+      this.#workDirectories.add(path);
+      stack.defer(async () => {
+        await this.#remove(path).catch((error: unknown) => this.#warn(error));
+        this.#workDirectories.delete(path);
+      });
+      return path;
+    }
+  }
+
+  async #reserve(bytes: number): Promise<Disposable> {
+    const { directories } = this.#options;
+    const { freeBytes, totalBytes } = await diskSpace(directories.own(directories.persistent));
+    const usableBytes = Math.max(0, freeBytes - totalBytes * spareShare - this.#reservedBytes);
+    if (bytes > usableBytes)
+      throw new Error(
+        `it needs ${byteSize(bytes)}, but only ${byteSize(Math.floor(usableBytes))} can be used in ${directories.persistent}: free some space, or use XFS for that directory`,
+      );
+    this.#reservedBytes += bytes;
+    return {
+      [Symbol.dispose]: () => {
+        this.#reservedBytes -= bytes;
+      },
+    };
+  }
+
+  async #remove(path: string): Promise<void> {
+    const own = this.#options.directories.own(path);
+    if ((await listNames(own)).length > 0) await this.#options.removeTree(own);
+  }
+
+  #warn(error: unknown): void {
+    this.#options.log.warn({ error: messageOf(error) }, 'cannot remove a capture of a volume');
+  }
+}
