@@ -3,20 +3,28 @@ import { createHash } from 'node:crypto';
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { localVolumeLocation, type PersistentVolume, type PersistentVolumeClaim, patchForRestore } from '@berth/api';
+import {
+  localVolumeLocation,
+  type PersistentVolume,
+  type PersistentVolumeClaim,
+  patchForRestore,
+  podClaims,
+} from '@berth/api';
 import type { ServerEnvironment } from '@berth/control-plane';
 import { eventually } from '@berth/testing';
 import { realWorld } from '@berth/world';
-import type { RunningPod } from '../../node-agent/src/backup/backup-hooks.ts';
 import { VolumeTasks } from '../../node-agent/src/backup/volume-tasks.ts';
 import { PodDirectories } from '../../node-agent/src/volume/pod-directories.ts';
+import { type TestPod, testCaptures } from '../../node-agent/test/capture-fixture.ts';
 import type { ApiClient } from '../src/client/api-client.ts';
 
 export const run: typeof execFile.__promisify__ = promisify(execFile);
 
 /** Nodes without an engine: the agent's backup code works on directories, and hooks run as local processes. */
 export class BackupNodes {
-  readonly running: RunningPod[] = [];
+  readonly running: TestPod[] = [];
+  /** `NAMESPACE/CLAIM` by directory. */
+  readonly #claims = new Map<string, string>();
   readonly #directory: string;
   readonly #tasks = new Map<string, VolumeTasks>();
 
@@ -44,7 +52,9 @@ export class BackupNodes {
     await client.json({ method: 'DELETE', path: `${root}/pods/first`, query: { gracePeriodSeconds: 0 } });
     const bound = await client.json<PersistentVolumeClaim>({ path: `${root}/persistentvolumeclaims/${claim}` });
     const volume = await client.json<PersistentVolume>({ path: `/api/v1/persistentvolumes/${bound.spec?.volumeName}` });
-    return join(this.#directory, node, 'volumes', localVolumeLocation(volume)?.directory ?? '');
+    const directory = localVolumeLocation(volume)?.directory ?? '';
+    this.#claims.set(directory, `${namespace}/${claim}`);
+    return join(this.#directory, node, 'volumes', directory);
   }
 
   /** A new claim whose volume has one file, `rows`. Returns the volume's directory. */
@@ -69,28 +79,26 @@ export class BackupNodes {
     return directory;
   }
 
+  #mounts({ pod }: TestPod, directory: string): boolean {
+    return podClaims(pod).some(({ name }) => this.#claims.get(directory) === `${pod.metadata.namespace}/${name}`);
+  }
+
   #tasksOf(node: string): VolumeTasks {
     const dataDir = join(this.#directory, node);
     const done = async (): Promise<void> => undefined;
     const tasks =
       this.#tasks.get(node) ??
       new VolumeTasks({
-        dataDir,
+        captures: testCaptures(dataDir, (names) =>
+          this.running.filter((each) => names?.some((name) => this.#mounts(each, name)) ?? true),
+        ),
         directories: new PodDirectories({ root: '', dataDir, runtimeDir: dataDir }),
         disk: { mark: done, require: done },
         restic: { world: realWorld, temporaryDirectory: join(dataDir, 'temporary') },
-        engine: {
-          exec: (_id, { command: [program = '', ...args] }) =>
-            run(program, args).then(
-              ({ stdout }) => ({ kind: 'exited', exitCode: 0, output: stdout }) as const,
-              ({ code, stderr }) => ({ kind: 'exited', exitCode: code, output: stderr }) as const,
-            ),
-        },
         runningPods: () => this.running,
         removeTree: (path) => rm(path, { recursive: true }),
         sync: done,
         applyQuota: done,
-        log: { warn: () => undefined },
       });
     this.#tasks.set(node, tasks);
     return tasks;

@@ -1,4 +1,4 @@
-// Requires: root, restic
+// Requires: root, restic, rsync
 
 import { existsSync } from 'node:fs';
 import { chmod, mkdir, readFile, rename, stat, writeFile } from 'node:fs/promises';

@@ -34,6 +34,7 @@ export function openHostLink({
   const tunnels = new TunnelHandler({
     engine: host.engine,
     dialer,
+    untilResumed: (containerId) => work.pauses.enter(containerId),
     pages: endpoints,
     sendVolume: (client, request) => sender.serve(client, request),
     identity,

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { messageOf, type World } from '@berth/world';
 import type { AgentOptions } from './agent-options.ts';
-import type { RunningPod } from './backup/backup-hooks.ts';
+import type { RunningPod } from './backup/volume-tasks.ts';
 import { VolumeTasks } from './backup/volume-tasks.ts';
 import type { Log } from './logging/log.ts';
 import type { NodeWork } from './node-work.ts';
@@ -10,7 +10,7 @@ import { DirectoryQuota } from './volume/directory-quota.ts';
 
 /** Backs up and restores the volumes of this node. */
 export function openVolumeTasks(options: AgentOptions, work: NodeWork, world: World, log: Log): VolumeTasks {
-  const { commands, directories, engine } = work.host;
+  const { commands, directories } = work.host;
   const { dataDir, machinePid, runtimeDir } = options;
   const quota = new DirectoryQuota(commands);
   const enter = {
@@ -18,10 +18,8 @@ export function openVolumeTasks(options: AgentOptions, work: NodeWork, world: Wo
     filePrefix: commands.filePrefix,
   };
   return new VolumeTasks({
-    engine,
+    captures: work.captures,
     directories,
-    dataDir,
-    log,
     disk: work.storage.disk,
     runningPods: () => runningPods(work),
     removeTree: (path) => work.storage.access.run('remove', path),
@@ -47,8 +45,6 @@ function runningPods({ containers, podManager }: NodeWork): readonly RunningPod[
       .ofPod(pod.metadata.uid ?? '')
       .filter(isMember)
       .filter(isRunningMember);
-    return running.length === 0
-      ? []
-      : [{ pod, containers: new Map(running.map(({ id, identity }) => [identity.container, id])) }];
+    return running.length === 0 ? [] : [{ pod }];
   });
 }

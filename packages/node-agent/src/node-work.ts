@@ -28,6 +28,7 @@ import { specifiedContainers } from './pod-model/pod-situation.ts';
 import { openPodRuntime } from './pod-runtime.ts';
 import { ConfigStore } from './pod-spec/config-store.ts';
 import { HostHealthChecker } from './probe/health-check.ts';
+import { pauseAwareChecker } from './probe/pause-aware-checker.ts';
 import { EndpointDrain } from './session/endpoint-drain.ts';
 import { EventReports } from './session/event-reports.ts';
 import { NodeSections } from './session/node-sections.ts';
@@ -144,12 +145,15 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
     podOf: (uid): Pod | undefined => podManager.find(uid)?.pod,
     onChange: (uid): void => podManager.containersChanged(uid),
   });
-  const checker = new HostHealthChecker(host.engine, world);
+  const checker = pauseAwareChecker(new HostHealthChecker(host.engine, world), suspension.gate);
   const components = { containers, config, network, files, storage, images, holdLog, checker, served: drain };
   const runtime = openPodRuntime({
     ...context,
     checker,
-    podPorts: (own) => hostPodPorts(context, { ...components, ...own }),
+    podPorts: (own) => ({
+      ...hostPodPorts(context, { ...components, ...own }),
+      resumeFailureOf: (uid) => suspension.failureOf(uid),
+    }),
   });
   const { podManager, prober } = runtime;
   const watch = openNodeWatch(context, storage, (health) =>

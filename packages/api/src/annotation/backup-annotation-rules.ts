@@ -1,6 +1,8 @@
 import {
   backupExcludeAnnotation,
   backupHookError,
+  backupPauseAnnotation,
+  backupPauseSecondsMax,
   hookTimeoutAnnotation,
   hookTimeoutSecondsMax,
   lastBackupAnnotation,
@@ -36,12 +38,20 @@ export const backupRules: readonly AnnotationRule[] = [
     preBackupPrefix,
     'Runs in the container [before a backup](backup-restore.md#consistent-databases) copies the volumes of the pod.',
   ),
-  hook(postBackupPrefix, 'Runs in the container after the copy, also if the backup fails or is interrupted.'),
+  hook(postBackupPrefix, 'Runs in the container after the local copy, also if the backup fails or is interrupted.'),
   {
     key: hookTimeoutAnnotation,
     kinds: ['Pod'],
     schema: integer(1, hookTimeoutSecondsMax),
     effect: 'Limits the duration of each backup hook. The default is 300.',
+    ...byWriter,
+  },
+  {
+    key: backupPauseAnnotation,
+    kinds: ['Pod'],
+    schema: integer(0, backupPauseSecondsMax),
+    effect:
+      'Limits how long a backup [pauses the containers](volume-captures.md). The default is 5, and 0 never pauses.',
     ...byWriter,
   },
   {

@@ -1,20 +1,25 @@
 import { existsSync } from 'node:fs';
 import { mkdir, rename, statfs, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { checkDnsSubdomain, unreachable } from '@berth/api';
+import { backupPauseSecondsOf, checkDnsSubdomain, type Pod, podClaims, unreachable } from '@berth/api';
 import { byteSize, type CopiedVolume, Repository, type ResticHost, type VolumeTask } from '@berth/restic';
 import { KeyedMutex } from '../concurrency/keyed-mutex.ts';
 import { undefinedIfMissing } from '../host/atomic-file.ts';
+import type { VolumeCaptures } from '../volume/capture/volume-captures.ts';
 import type { PodDirectories } from '../volume/pod-directories.ts';
 import type { VolumeDisk } from '../volume/volume-disk.ts';
-import { BackupHooks, type BackupHooksOptions, usesClaim } from './backup-hooks.ts';
 
-export interface VolumeTasksOptions extends Omit<BackupHooksOptions, 'directory'> {
+/** A pod of this node with running containers. */
+export interface RunningPod {
+  readonly pod: Pod;
+}
+
+export interface VolumeTasksOptions {
+  readonly captures: Pick<VolumeCaptures, 'take'>;
+  readonly runningPods: () => readonly RunningPod[];
   readonly directories: PodDirectories;
   readonly disk: Pick<VolumeDisk, 'mark' | 'require'>;
   readonly restic: ResticHost;
-  /** For the agent's own records. */
-  readonly dataDir: string;
   /** Removes a directory that pods have written to, if it exists. */
   readonly removeTree: (path: string) => Promise<unknown>;
   /** Writes the file system of a path to disk. */
@@ -38,18 +43,13 @@ const spareBytes = 64 * 2 ** 20;
 /** Copies the local volumes of this node to and from restic repositories. */
 export class VolumeTasks {
   readonly #options: VolumeTasksOptions;
-  readonly #hooks: BackupHooks;
-  /** A new attempt waits for the interrupted one, so that the hooks of a pod never overlap. */
+  /** A new attempt waits for the interrupted one. */
   readonly #mutex = new KeyedMutex();
   readonly #recovered: Promise<unknown>;
 
   constructor(options: VolumeTasksOptions) {
     this.#options = options;
-    this.#hooks = new BackupHooks({ ...options, directory: join(options.dataDir, 'backup-hooks') });
-    this.#recovered = this.#hooks
-      .recover()
-      .then(() => this.#remove(options.directories.persistentVolume(verificationName)))
-      .catch(() => undefined);
+    this.#recovered = this.#remove(options.directories.persistentVolume(verificationName)).catch(() => undefined);
   }
 
   async run(task: VolumeTask, context: TaskContext): Promise<unknown> {
@@ -73,28 +73,29 @@ export class VolumeTasks {
   }
 
   async #backup(task: Task<'backup'>, context: TaskContext): Promise<readonly CopiedVolume[]> {
-    const { directories } = this.#options;
+    const { captures, runningPods } = this.#options;
     const repository = this.#repository(task, context);
-    const pathOf = (directory: string): string => directories.persistentVolume(checked(directory));
-    const absent = task.volumes.find(({ directory }) => !existsSync(directories.own(pathOf(directory))));
-    if (absent !== undefined) throw new Error(`the directory ${pathOf(absent.directory)} is missing`);
-    context.progress('running the pre-backup hooks');
     const claims = task.volumes.map(({ claim }) => claim);
-    return await this.#hooks.around(task.namespace, claims, context.signal, async () => {
-      const copied: CopiedVolume[] = [];
-      for (const { claim, directory } of task.volumes) {
-        context.progress('copying');
-        const tags = [...task.tags, `claim=${claim}`];
-        const copy = await repository.backup(pathOf(directory), {
-          tags,
-          isUntrusted: true,
-          onProgress: context.progress,
-        });
-        copied.push({ ...copy, claim, directory });
-      }
-      context.progress('running the post-backup hooks');
-      return copied;
+    const users = runningPods().filter((running) => usesClaim(running, task.namespace, claims));
+    await using capture = await captures.take({
+      ...context,
+      directories: task.volumes.map(({ directory }) => directory),
+      pauseSeconds: backupPauseSecondsOf(users.map(({ pod }) => pod)),
+      hooks: true,
     });
+    const { consistency } = capture;
+    const verdict = consistency.isConsistent ? consistency : { isConsistent: false, inconsistency: consistency.reason };
+    const copied: CopiedVolume[] = [];
+    for (const { claim, directory } of task.volumes) {
+      context.progress('copying');
+      const copy = await repository.backup(capture.pathOf(directory), {
+        tags: [...task.tags, `claim=${claim}`],
+        isUntrusted: true,
+        onProgress: context.progress,
+      });
+      copied.push({ ...copy, ...verdict, claim, directory });
+    }
+    return copied;
   }
 
   async #verify(task: Task<'verify'>, context: TaskContext): Promise<void> {
@@ -167,6 +168,10 @@ export class VolumeTasks {
     const own = this.#options.directories.own(path);
     if (existsSync(own)) await this.#options.removeTree(own);
   }
+}
+
+function usesClaim({ pod }: RunningPod, namespace: string, claims: readonly string[]): boolean {
+  return pod.metadata.namespace === namespace && podClaims(pod).some(({ name }) => claims.includes(name));
 }
 
 function checked(name: string): string {

@@ -27,6 +27,8 @@ export interface PodPorts {
   readonly hooks: HookRunner;
   readonly composer: ContainerComposer;
   readonly events: EventSink;
+  /** Why a pod may still be suspended. Absent where nothing suspends pods. */
+  readonly resumeFailureOf?: (uid: string) => string | undefined;
   /** Resolves when the container can be removed without a loss to its log file. Absent without log files. */
   readonly holdLog?: ((containerId: string) => Promise<void>) | undefined;
   /** Counts a container restart. */

@@ -20,6 +20,8 @@ export interface PodWorkerStateView {
   readonly lastServedMs: number | undefined;
   /** The pod-level limits that were applied to the cgroup of this sandbox. */
   readonly podCgroupLimits: { readonly sandboxId: string; readonly limits: ContainerLimits } | undefined;
+  /** Why the pod may still be suspended after a capture of its volumes. */
+  readonly resumeFailure?: string | undefined;
   /** Why the last in-place resize failed. */
   readonly resizeFailure: Failure | undefined;
   /** Why the requested resize was not admitted. */

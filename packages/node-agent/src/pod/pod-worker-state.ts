@@ -19,6 +19,7 @@ export class PodWorkerState implements PodWorkerStateView {
   deletionSeenMs: number | undefined;
   lastServedMs: number | undefined;
   podCgroupLimits: PodWorkerStateView['podCgroupLimits'];
+  resumeFailure: string | undefined;
   resizeFailure: Failure | undefined;
   resizeRejection: PodWorkerStateView['resizeRejection'];
   readonly attachedSandboxes: Set<string> = new Set();

@@ -226,6 +226,7 @@ export class PodWorker implements Disposable {
     if (goal.kind !== 'assigned') return;
     this.#reportBackoffs(situation, goal.pod);
     if (unreadTerminationMessages(situation).length > 0) return;
+    this.#workerState.resumeFailure = this.#options.ports.resumeFailureOf?.(this.#options.uid);
     const keepsPhase = this.#shutdown !== undefined && (this.isRunning || !failsOnShutdown(goal.pod));
     const status = keepsPhase
       ? stoppingStatus(this.#status, situation.wallMs)

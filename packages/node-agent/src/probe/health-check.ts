@@ -17,7 +17,7 @@ export type HealthResult =
       readonly message: string;
       /** The request itself succeeded, but the response indicates failure. */
       readonly responded?: true;
-      /** The engine did not respond, so the result says nothing about the container. */
+      /** The engine did not respond or the container was suspended, so the result says nothing about the container. */
       readonly isInconclusive?: true;
     };
 

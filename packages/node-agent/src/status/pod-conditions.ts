@@ -4,6 +4,7 @@ import {
   isFinalPhase,
   type Pod,
   type PodCondition,
+  resumeFailedCondition,
   volumesUnmountedCondition,
 } from '@berth/api';
 import type { PodWorkerStateView } from '../pod-model/pod-worker-state-view.ts';
@@ -29,7 +30,7 @@ export interface ConditionFacts {
   readonly wallMs: number;
   /** Whether the pod and its containers have their allocated resources. */
   readonly isSized: boolean;
-  readonly workerState: Pick<PodWorkerStateView, 'files' | 'resizeFailure' | 'resizeRejection'>;
+  readonly workerState: Pick<PodWorkerStateView, 'files' | 'resizeFailure' | 'resizeRejection' | 'resumeFailure'>;
 }
 
 /**
@@ -46,6 +47,7 @@ export function podConditions(facts: ConditionFacts): readonly PodCondition[] {
     ...resizeVerdicts(facts),
     ...evictionVerdicts(facts),
     ...unmountVerdicts(facts),
+    ...resumeVerdicts(facts),
   ];
   const { generation } = facts.pod.metadata;
   const observed = generation === undefined ? {} : { observedGeneration: generation };
@@ -81,6 +83,13 @@ function unmountVerdicts({ workerState, previous }: ConditionFacts): readonly Ve
   const type = volumesUnmountedCondition;
   const isUnmounted = workerState.files.kind === 'unmounted' || previous.some((known) => known.type === type);
   return isUnmounted ? [{ type, status: 'True' }] : [];
+}
+
+/** Turns false instead of disappearing, because a server of an earlier release keeps conditions that it does not know. */
+function resumeVerdicts({ workerState: { resumeFailure }, previous }: ConditionFacts): readonly Verdict[] {
+  const type = resumeFailedCondition;
+  if (resumeFailure !== undefined) return [{ type, status: 'True', reason: 'Retrying', message: resumeFailure }];
+  return previous.some((known) => known.type === type) ? [{ type, status: 'False' }] : [];
 }
 
 function initializedVerdict({ progress, initStatuses, phase }: ConditionFacts): Verdict {

@@ -1,8 +1,8 @@
 import { mkdir, readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { messageOf } from '@berth/world';
+import { messageOf, writeFileAtomically } from '@berth/world';
 import type { Engine } from '../engine/engine.ts';
-import { undefinedIfMissing, writeFileAtomically } from '../host/atomic-file.ts';
+import { undefinedIfMissing } from '../host/atomic-file.ts';
 
 export interface HookCall {
   /** `pod NAME, container NAME`. */

@@ -257,7 +257,11 @@ export class PodSuspension implements Disposable {
   #hooksOf(uids: readonly string[]): readonly Hook[] {
     return this.#byName(uids).flatMap((uid) => {
       const [pod, containers] = [this.#options.podOf(uid), this.#options.containersOf(uid)];
-      if (pod === undefined || containers.size === 0) return [];
+      if (containers.size === 0) return [];
+      if (pod === undefined)
+        throw new Error(
+          `the agent does not know the backup hooks of the pod with the UID ${uid} yet: repeat the backup`,
+        );
       return backupHooksOf(pod).map(({ container, ...hook }) => {
         const place = `pod ${pod.metadata.name}, container ${container}`;
         const containerId = containers.get(container);

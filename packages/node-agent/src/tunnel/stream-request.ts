@@ -25,6 +25,8 @@ export interface StreamRequestOptions extends LogTunnelOptions {
   readonly servers: Pick<ServerStreams, 'open'>;
   readonly dialer: Pick<NetworkDialer, 'dial'>;
   readonly pages: Server;
+  /** Resolves when the container is not paused. */
+  readonly untilResumed?: (containerId: string) => Promise<void>;
   readonly sendVolume?: (client: ChannelSocket, request: agentV1.VolumeRequest) => Promise<void>;
   readonly identity: () => NodeIdentity;
   readonly world: World;
@@ -66,8 +68,10 @@ async function dispatch(options: StreamRequestOptions, client: ChannelSocket, re
   const { dialer, engine } = options;
   switch (request.$case) {
     case 'exec':
+      await options.untilResumed?.(runningId(options, request.value));
       return serveProcess(client, engine.openExec(runningId(options, request.value), request.value));
     case 'attach':
+      await options.untilResumed?.(runningId(options, request.value));
       return serveProcess(client, engine.attach(runningId(options, request.value), request.value));
     case 'connect': {
       const { podUid, port } = request.value;

@@ -6,6 +6,9 @@ import { volumePlacementAnnotation, volumePlacementOf } from './volume-placement
 export const preBackupPrefix = 'pre-backup.berth.dev/';
 export const postBackupPrefix = 'post-backup.berth.dev/';
 export const hookTimeoutAnnotation = 'berth.dev/backup-hook-timeout-seconds';
+export const backupPauseAnnotation = 'berth.dev/backup-pause-seconds';
+/** True while a post hook or the end of a pause keeps failing. */
+export const resumeFailedCondition = 'berth.dev/ResumeFailed';
 /** On a claim. */
 export const backupExcludeAnnotation = 'berth.dev/exclude-from-backup';
 export const lastBackupAnnotation = 'berth.dev/last-backup';
@@ -22,6 +25,8 @@ export const restoredAnnotation = 'berth.dev/restored';
 
 export const hookTimeoutSecondsMax = 3_600;
 const hookTimeoutSecondsDefault = 300;
+export const backupPauseSecondsMax = 60;
+const backupPauseSecondsDefault = 5;
 
 interface Annotated {
   readonly metadata: ObjectMeta;
@@ -54,6 +59,15 @@ export function backupHooksOf({ metadata: { annotations = {} } }: Annotated): re
     post: jsonAnnotation(annotations[postBackupPrefix + container], isCommand),
     timeoutMs,
   }));
+}
+
+/** How long a backup may pause pods that share volumes: the shortest time that any of them allows. */
+export function backupPauseSecondsOf(pods: readonly Annotated[]): number {
+  const allowed = pods.map(({ metadata }) => {
+    const seconds = Number.parseInt(metadata.annotations?.[backupPauseAnnotation] ?? '', 10);
+    return seconds >= 0 ? seconds : backupPauseSecondsDefault;
+  });
+  return pods.length === 0 ? backupPauseSecondsDefault : Math.min(backupPauseSecondsMax, ...allowed);
 }
 
 export function backupHookError(text: string): string | undefined {

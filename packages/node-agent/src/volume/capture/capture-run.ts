@@ -161,10 +161,11 @@ export class CaptureRun {
       before.fingerprint !== undefined &&
       before.fingerprint === after.fingerprint;
     this.#pausedMs = pausedMs;
+    const annotation = request.hooks === true ? 'berth.dev/backup-pause-seconds on the pod' : 'berth.dev/standby-pause';
     this.#inconsistency = {
       held: hadSameWriters ? undefined : containersChanged,
       interrupted: containersChanged,
-      expired: `the last changes could not be copied within the pause of ${request.pauseSeconds} s: allow a longer pause`,
+      expired: `the last changes could not be copied within the pause of ${request.pauseSeconds} s: raise ${annotation}`,
     }[outcome];
   }
 

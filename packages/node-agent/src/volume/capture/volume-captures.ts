@@ -33,6 +33,8 @@ export interface VolumeCapturesOptions extends Pick<CaptureRunOptions, 'suspensi
 
 /** A staging copy is not made if it would leave less of the disk free for the pods. */
 const spareShare = 0.05;
+/** A stopping agent waits this long for hooks, and then leaves them to the watchdog. */
+const closingMs = 5_000;
 /** No volume has a name that begins with a dot. */
 const capturesName = '.captures';
 
@@ -56,7 +58,9 @@ export class VolumeCaptures implements AsyncDisposable {
   /** Aborts the captures that are being taken, and waits until their pods have resumed. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#closing.abort(new Error('the agent is stopping'));
-    await Promise.allSettled(this.#running);
+    const limit = Promise.withResolvers<void>();
+    using _timer = this.#options.world.timers.after(closingMs, limit.resolve);
+    await Promise.race([Promise.allSettled(this.#running), limit.promise]);
   }
 
   /** Rejects if a directory is missing or a hook fails. A lack of space or time gives an inconsistent capture. */
