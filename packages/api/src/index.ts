@@ -168,6 +168,7 @@ export {
   awaitsRestore,
   backupExcludeAnnotation,
   backupHooksOf,
+  backupPauseSecondsOf,
   lastBackupAnnotation,
   lastBackupBytesAnnotation,
   lastBackupErrorAnnotation,
@@ -180,6 +181,7 @@ export {
   restoreProgressAnnotation,
   restoreSourceOf,
   restoringAnnotation,
+  resumeFailedCondition,
   withoutVolumeState,
 } from './core/v1/backup-annotations.ts';
 export type { Binding } from './core/v1/binding.ts';

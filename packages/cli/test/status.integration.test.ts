@@ -271,6 +271,17 @@ const provocations = {
       fixture.machine.aheadMs = 30_000;
     },
   ],
+  PodResumeFailed: [
+    /^! Critical pod default\/web: pod web may still be suspended: the hook failed/,
+    (fixture) =>
+      podWith(fixture, {
+        phase: 'Running',
+        conditions: [
+          { type: 'Ready', status: 'True' },
+          { type: 'berth.dev/ResumeFailed', status: 'True', message: 'the hook failed' },
+        ],
+      }),
+  ],
   PodFailed: [
     /^! Warning pod default\/web: pod web failed: Evicted/,
     (fixture) => podWith(fixture, { phase: 'Failed', reason: 'Evicted' }),

@@ -63,6 +63,7 @@ export type ProblemCode =
   | 'PodUnschedulable'
   | 'ContainerFailing'
   | 'PodNotReady'
+  | 'PodResumeFailed'
   | 'PodFailed'
   | 'PodNodeLost'
   | 'PodStuckTerminating'
@@ -176,6 +177,10 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
   PodNotReady: warning(
     'A pod has not been ready for 2 minutes, or for 20 seconds if it has a warning event and has not started.',
     'Run "berth describe pod NAME" and read its events.',
+  ),
+  PodResumeFailed: critical(
+    'A post-backup hook, or the end of a pause, keeps failing. The agent retries every 10 seconds.',
+    'Remove the cause in the message, or replace the pod with "berth delete pod NAME".',
   ),
   PodFailed: warning('A pod without a controller failed.', 'Read its logs. Delete the pod to clear this problem.'),
   PodNodeLost: warning(

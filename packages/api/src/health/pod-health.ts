@@ -1,3 +1,4 @@
+import { resumeFailedCondition } from '../core/v1/backup-annotations.ts';
 import type { ContainerStatus } from '../core/v1/container-status.ts';
 import type { Event } from '../core/v1/event.ts';
 import type { Pod } from '../core/v1/pod.ts';
@@ -19,6 +20,21 @@ const startingReasons: ReadonlySet<string> = new Set(['ContainerCreating', 'PodI
 
 export function isPodReady({ status }: Pod): boolean {
   return status?.conditions?.some((condition) => condition.type === 'Ready' && condition.status === 'True') === true;
+}
+
+/** A pod that may still be suspended does not count, even if it has no probe that would notice. */
+export function isPodHealthy(pod: Pod): boolean {
+  return isPodReady(pod) && resumeIssue(pod) === undefined;
+}
+
+function resumeIssue({ status }: Pod): PodIssue | undefined {
+  const failed = status?.conditions?.find(({ type }) => type === resumeFailedCondition);
+  if (failed?.status !== 'True') return undefined;
+  return {
+    code: 'PodResumeFailed',
+    message: `may still be suspended: ${failed.message}`,
+    since: failed.lastTransitionTime,
+  };
 }
 
 /** The problems of the pods of one owner. Pods with the same problem are reported once. */
@@ -78,6 +94,8 @@ function podIssue(pod: Pod, lastWarning: Event | undefined, nowMs: number): PodI
   if (status?.phase === 'Failed') return failedPodIssue(pod, since);
   if (status?.reason === 'NodeLost')
     return { code: 'PodNodeLost', message: `is on node ${spec.nodeName}, which is not reachable`, since };
+  const suspended = resumeIssue(pod);
+  if (suspended !== undefined) return suspended;
   if (isPodReady(pod)) return undefined;
   const scheduled = condition('PodScheduled');
   if (scheduled?.reason === 'SchedulingGated') return undefined;

@@ -11,7 +11,7 @@ import {
   type ProblemCode,
   type ProblemSubject,
 } from './health-problem.ts';
-import { isPodReady, lastPodWarnings, siblingProblems } from './pod-health.ts';
+import { isPodHealthy, lastPodWarnings, siblingProblems } from './pod-health.ts';
 
 export interface WorkloadReplicas extends ProblemSubject {
   readonly ready: number;
@@ -41,7 +41,7 @@ export function inspectWorkloads(list: ListObjects, nowMs: number): WorkloadFind
     if (workload.metadata.deletionTimestamp !== undefined) continue;
     const subject = subjectOf(kind, workload);
     const pods = podsByOwner.get(keyOf(subject)) ?? [];
-    const ready = pods.filter((pod) => pod.metadata.deletionTimestamp === undefined && isPodReady(pod)).length;
+    const ready = pods.filter((pod) => pod.metadata.deletionTimestamp === undefined && isPodHealthy(pod)).length;
     const desired = desiredReplicas(kind, workload);
     const rollout = conditionOf(workload, 'Waiting', 'True')?.message;
     workloads.push({ ...subject, ready, desired, ...(rollout === undefined ? {} : { rollout }) });

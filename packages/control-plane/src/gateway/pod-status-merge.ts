@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { isFinalPhase, type Pod, type PodCondition, type PodStatus } from '@berth/api';
+import { isFinalPhase, type Pod, type PodCondition, type PodStatus, resumeFailedCondition } from '@berth/api';
 
 /** The conditions that the agent owns. All others belong to servers or controllers and are kept. */
 const agentConditions: ReadonlySet<string> = new Set([
@@ -9,6 +9,7 @@ const agentConditions: ReadonlySet<string> = new Set([
   'PodReadyToStartContainers',
   'PodResizePending',
   'PodResizeInProgress',
+  resumeFailedCondition,
 ]);
 
 /** `status.reason` of a pod whose node is lost, as the node lifecycle controller writes it. */
