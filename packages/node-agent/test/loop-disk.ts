@@ -6,5 +6,5 @@ export async function mountLoopDisk(path: string, type: 'ext4' | 'xfs', sizeMiB:
   await mkdir(path, { recursive: true });
   const script = `truncate -s ${sizeMiB}M "$0.img" && mkfs.${type} -q "$0.img" && mount -o loop "$0.img" "$0" && rm "$0.img"`;
   execFileSync('sh', ['-c', script, path]);
-  return { [Symbol.dispose]: () => void execFileSync('umount', ['--lazy', path]) };
+  return { [Symbol.dispose]: () => void execFileSync('sh', ['-c', 'umount --lazy "$0"', path]) };
 }
