@@ -119,6 +119,16 @@ export class CopyingCluster extends FakeCluster {
     this.editStatus('nodes', name, { conditions: [{ type: 'Ready', status: isReachable ? 'True' : 'Unknown' }] });
   }
 
+  switchOff(name: string): void {
+    this.setReachable(name, false);
+    this.#node(name).writers.clear();
+  }
+
+  /** One plan of the standby controller, which is interrupted after `writesMax` writes. */
+  reconcileStandby(writesMax?: number): void {
+    this.apply({ writes: standbyController.reconcile(this, 'default/data', this.now).writes.slice(0, writesMax) });
+  }
+
   #node(name: string): SimulatedNode {
     return this.nodes.get(name) as SimulatedNode;
   }
