@@ -192,6 +192,7 @@ export {
   movingCondition,
   type StandbyRequest,
   standbyCondition,
+  standbyGroupCondition,
   standbyRequestOf,
   standbyTimeMs,
 } from './core/v1/claim-requests.ts';
@@ -322,13 +323,16 @@ export {
   type CopyAttempt,
   copyLocations,
   hasSucceeded,
+  refreshTarget,
   standbyLocations,
+  type VolumeCheck,
   type VolumeCopies,
   type VolumeMove,
   type VolumeStandby,
   volumeCopiesAnnotation,
   volumeCopiesOf,
   volumeLock,
+  withRefreshAttempt,
   withVolumeCopies,
 } from './core/v1/volume-copies.ts';
 export type { EmptyDirVolumeSource, HostPathVolumeSource } from './core/v1/volume-local.ts';
@@ -753,8 +757,10 @@ export type * from './storage/v1/volume-attachment.ts';
 export type * from './storage/v1/volume-attributes-class.ts';
 export { attachmentName, volumeReferences } from './storage/v1/volume-references.ts';
 export {
+  type CheckTask,
   type CopyTask,
   type FenceTask,
+  type ReleaseTask,
   type RemovalTask,
   type VolumeDirectory,
   type VolumeTask,

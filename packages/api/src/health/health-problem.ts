@@ -71,6 +71,8 @@ export type ProblemCode =
   | 'BackupFailed'
   | 'BackupOverdue'
   | 'StandbyStale'
+  | 'StandbyInconsistent'
+  | 'StandbyIncomplete'
   | 'Reported'
   | 'ReportExpired';
 
@@ -205,6 +207,14 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
   StandbyStale: warning(
     "A claim's standby copy is older than twice its interval, or no node can take it.",
     'Repair the cause in the message. If a refresh takes too long, raise berth.dev/standby-interval.',
+  ),
+  StandbyInconsistent: warning(
+    'A claim allows a pause, but its standby copy is not consistent.',
+    'Repair the cause in the message. If the pause is too short, raise berth.dev/standby-pause.',
+  ),
+  StandbyIncomplete: warning(
+    'A claim cannot fail over as requested, because another claim of its pods cannot.',
+    'Give all claims of a pod the same standby annotations, and wait for their copies.',
   ),
   Reported: warning(
     'A HealthReport states a problem. The report chooses the severity.',

@@ -37,6 +37,14 @@ export interface VolumeStream {
   readonly directory: string;
   readonly isFinal: boolean;
   readonly pauseSeconds: number;
+  readonly capture:
+    | {
+        readonly refreshId: string;
+        readonly directories: string[];
+        readonly pauseSeconds: number;
+        readonly isLast: boolean;
+      }
+    | undefined;
 }
 
 export type StreamRequest = ExecStream | AttachStream | ConnectStream | LogsTunnel | VolumeStream;

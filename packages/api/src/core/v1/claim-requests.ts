@@ -18,6 +18,8 @@ const failoverAfterAnnotation = 'berth.dev/failover-after';
 export const movingCondition = 'berth.dev/Moving';
 /** True if a complete standby copy exists. Its `lastProbeTime` is the time of the copy's data. */
 export const standbyCondition = 'berth.dev/Standby';
+/** Present if the claim can fail over only together with others. False while one of them prevents that. */
+export const standbyGroupCondition = 'berth.dev/StandbyGroup';
 
 const day = 86_400;
 /** The least and the greatest value of each duration, in seconds. */

@@ -1,11 +1,15 @@
 import type { TaskReport } from '../../berth/v1/task-report.ts';
-import { isFields } from '../../core/v1/json-annotation.ts';
+import { isFields, isText } from '../../core/v1/json-annotation.ts';
 import type { PersistentVolume } from '../../core/v1/persistent-volume.ts';
 import {
   type CopyAttempt,
   type CopyLocation,
+  type GroupRefresh,
   type ObsoleteCopy,
+  refreshTarget,
+  type VolumeCheck,
   volumeCopiesOf,
+  withRefreshAttempt,
   withVolumeCopies,
 } from '../../core/v1/volume-copies.ts';
 import { resourceAmount } from '../../quantity/resource-amount.ts';
@@ -24,12 +28,14 @@ export interface CopyTask {
   /**
    * - `first`: one pass while pods run.
    * - `final`: no pod runs, and all checksums are compared.
-   * - `standby`: passes are repeated a few times until no file changes.
+   * - `standby`: reads a capture if a pause is allowed. Otherwise passes are repeated a few times until no file changes.
    */
   readonly mode: 'first' | 'final' | 'standby';
   readonly sizeBytes: number;
-  /** For `standby`: the containers may be paused this long for a last pass. */
+  /** For `standby`: the containers may be paused this long for the capture. */
   readonly pauseSeconds?: number;
+  /** For `standby`: the volumes that the capture includes. */
+  readonly refresh?: GroupRefresh;
 }
 
 export interface RemovalTask {
@@ -47,7 +53,21 @@ export interface FenceTask {
   readonly seconds: number;
 }
 
-export type VolumeTask = CopyTask | RemovalTask | FenceTask;
+/** Its result has the field `fault` if pods cannot use the volume on this node. */
+export interface CheckTask {
+  readonly kind: 'check';
+  readonly directory: string;
+}
+
+/** Stops the claim's pods, also without the container engine. It is done when none of their processes is left. */
+export interface ReleaseTask {
+  readonly kind: 'release';
+  readonly directory: string;
+  /** `namespace/name`. */
+  readonly claim: string;
+}
+
+export type VolumeTask = CopyTask | RemovalTask | FenceTask | CheckTask | ReleaseTask;
 
 export interface AssignedVolumeTask {
   readonly id: string;
@@ -72,18 +92,24 @@ export function volumeTasks(volume: PersistentVolume): readonly AssignedVolumeTa
       directory: to.directory,
       sizeBytes,
       ...how,
+      ...(attempt.refresh && { refresh: attempt.refresh }),
     } as const;
     tasks.push({ id: attempt.id, nodeName: to.nodeName, task });
   };
   if (move !== undefined) copy(move.attempt, move.target, { mode: move.phase === 'Verifying' ? 'final' : 'first' });
   if (standby === undefined) return tasks;
-  const { attempt, fence, nodeName, pauseSeconds, spare } = standby;
-  copy(attempt, { nodeName, directory: spare }, { mode: 'standby', ...(pauseSeconds && { pauseSeconds }) });
+  const { check, fence, pauseSeconds, release } = standby;
+  const target = refreshTarget(standby);
+  copy(target.attempt, target, { mode: 'standby', ...(pauseSeconds && { pauseSeconds }) });
   const valid = localVolumeLocation(volume);
-  if (fence === undefined || valid === undefined) return tasks;
+  if (valid === undefined) return tasks;
+  const { directory, nodeName } = valid;
   const claim = `${volume.spec?.claimRef?.namespace}/${volume.spec?.claimRef?.name}`;
-  const task = { kind: 'fence', directory: valid.directory, claim, seconds: fence.seconds } as const;
-  return [...tasks, { id: fence.id, nodeName: valid.nodeName, task }];
+  if (fence) tasks.push({ id: fence.id, nodeName, task: { kind: 'fence', directory, claim, seconds: fence.seconds } });
+  if (check && check.endedMs === undefined) tasks.push({ id: check.id, nodeName, task: { kind: 'check', directory } });
+  if (standby.isFailingOver === true && release?.isConfirmed === false)
+    tasks.push({ id: release.id, nodeName, task: { kind: 'release', directory, claim } });
+  return tasks;
 }
 
 /** Records a node's reports. Undefined if nothing changes, as for tasks that were withdrawn or are another node's. */
@@ -99,10 +125,15 @@ export function withTaskReports<T extends PersistentVolume>(
   const before = volumeCopiesOf(volume);
   let { move, standby } = before;
   if (move !== undefined) move = { ...move, attempt: withReport(move.attempt, reportOf(move.attempt.id), nowMs) };
-  const refresh = reportOf(standby?.attempt?.id);
+  const attempt = standby && refreshTarget(standby).attempt;
+  const refresh = reportOf(attempt?.id);
   // Nobody waits for a refresh, so its progress is not worth a write.
-  if (standby?.attempt !== undefined && refresh?.state !== 'running')
-    standby = { ...standby, attempt: withReport(standby.attempt, refresh, nowMs) };
+  if (standby && attempt && refresh && refresh.state !== 'running')
+    standby = withRefreshAttempt(standby, withReport(attempt, refresh, nowMs));
+  if (standby?.check !== undefined)
+    standby = { ...standby, check: withCheckReport(standby.check, reportOf(standby.check.id), nowMs) };
+  if (standby?.release !== undefined && reportOf(standby.release.id)?.state === 'done')
+    standby = { ...standby, release: { ...standby.release, isConfirmed: true } };
   if (standby?.fence !== undefined && reportOf(standby.fence.id)?.state === 'done')
     standby = { ...standby, fence: { ...standby.fence, isConfirmed: true } };
   const obsolete = before.obsolete?.filter((copy) => reportOf(removalId(copy))?.state !== 'done');
@@ -114,11 +145,24 @@ function withReport(attempt: CopyAttempt, report: TaskReport | undefined, nowMs:
   if (report === undefined) return attempt;
   if (report.state === 'running') return { ...attempt, ...report.progress };
   if (report.state === 'failed') return { ...attempt, endedMs: nowMs, error: report.error };
+  const { captureId, inconsistency, isConsistent } = isFields(report.result) ? report.result : {};
   return {
     ...attempt,
     endedMs: nowMs,
-    isConsistent: isFields(report.result) && report.result['isConsistent'] === true,
+    isConsistent: isConsistent === true,
+    ...(isText(captureId) && { captureId: captureId.slice(0, textLengthMax) }),
+    ...(isText(inconsistency) && { inconsistency: inconsistency.slice(0, textLengthMax) }),
   };
+}
+
+/** Longer texts in a node's result are cut off, because they are stored in an annotation. */
+const textLengthMax = 1_000;
+
+function withCheckReport(check: VolumeCheck, report: TaskReport | undefined, nowMs: number): VolumeCheck {
+  if (report === undefined || report.state === 'running') return check;
+  if (report.state === 'failed') return { ...check, endedMs: nowMs, error: report.error };
+  const { fault } = isFields(report.result) ? report.result : {};
+  return { ...check, endedMs: nowMs, ...(isText(fault) && { fault: fault.slice(0, textLengthMax) }) };
 }
 
 function removalId({ directory }: ObsoleteCopy): string {
