@@ -37,6 +37,8 @@ interface SimulatedNode {
   /** The directories that the running pod has mounted, by its UID. */
   readonly writers: Map<string, readonly string[]>;
   lostSinceMs: number | undefined;
+  /** While it is set, deleted pods keep writing. */
+  fault?: string | undefined;
 }
 
 export const nodeNames = ['a1', 'a2', 'b1', 'c1'] as const;
@@ -53,6 +55,12 @@ export class CopyingCluster extends FakeCluster {
   readonly claims: readonly string[];
   /** Copies in this mode fail. */
   failing: CopyTask['mode'] | undefined;
+  /** Overrides fields in the result of a copy. */
+  resultOf: (task: CopyTask) => object = () => ({});
+  /** Replaces the reports of agents, by the kind of the task. */
+  readonly forcedReports: Map<VolumeTask['kind'], TaskReport> = new Map();
+  /** The writes that each directory had when it was captured, by refresh. */
+  readonly #captures = new Map<string, SimulatedNode['disk']>();
   /** The number of writes that the valid copies must have. A failover lowers it. */
   readonly written: Map<string, number> = new Map();
 
@@ -119,6 +127,23 @@ export class CopyingCluster extends FakeCluster {
     this.editStatus('nodes', name, { conditions: [{ type: 'Ready', status: isReachable ? 'True' : 'Unknown' }] });
   }
 
+  /** The disk or the engine fails or recovers, while the agent stays connected. */
+  setFault(name: string, fault: 'disk' | 'engine' | undefined): void {
+    this.#node(name).fault = fault;
+    const conditions = [
+      { type: 'Ready', status: fault === 'engine' ? 'False' : 'True' },
+      { type: 'VolumesUnavailable', status: fault === 'disk' ? 'True' : 'False' },
+    ];
+    this.editStatus('nodes', name, { conditions });
+  }
+
+  /** The number of writes in the valid copy of each claim. */
+  contents(): readonly unknown[] {
+    return this.claims.map((name) =>
+      this.#node(this.nodeOf(name)).disk.get(localVolumeLocation(this.volume(name))?.directory ?? ''),
+    );
+  }
+
   switchOff(name: string): void {
     this.setReachable(name, false);
     this.#node(name).writers.clear();
@@ -143,7 +168,7 @@ export class CopyingCluster extends FakeCluster {
         const isFenced =
           seconds !== undefined &&
           this.now.monotonicMs - (node.lostSinceMs ?? Number.POSITIVE_INFINITY) >= seconds * 1_000;
-        if (isFenced || (isStopped && node.lostSinceMs === undefined)) node.writers.delete(uid);
+        if (isFenced || (isStopped && (node.lostSinceMs ?? node.fault) === undefined)) node.writers.delete(uid);
       }
     const pod = this.of(resources.pods).get('default/db');
     const volumes = this.claims.map((name) => this.volume(name));
@@ -195,9 +220,17 @@ export class CopyingCluster extends FakeCluster {
       const running = node.tasks.get(id) ?? { task, report: { state: 'running' } };
       node.tasks.set(id, running);
       if (running.report.state !== 'running') continue;
-      if (task.kind === 'remove') node.disk.delete(task.directory);
-      running.report = task.kind === 'copy' ? this.#copy(node, running, task) : { state: 'done' };
+      running.report = this.forcedReports.get(task.kind) ?? this.#advance(node, running);
     }
+  }
+
+  #advance(node: SimulatedNode, running: RunningTask): TaskReport {
+    const { task } = running;
+    if (task.kind === 'copy') return this.#copy(node, running, task);
+    if (task.kind === 'check') return { state: 'done', result: { fault: node.fault } };
+    if (task.kind === 'remove') node.disk.delete(task.directory);
+    if (task.kind === 'release') node.writers.clear();
+    return { state: 'done' };
   }
 
   #copy({ disk }: SimulatedNode, running: RunningTask, task: CopyTask): TaskReport {
@@ -205,14 +238,17 @@ export class CopyingCluster extends FakeCluster {
       localVolumeLocation(this.at('persistentvolumes', task.volume) as Volume) ?? {};
     const source = this.#node(nodeName);
     if (source.lostSinceMs !== undefined) return { state: 'failed', error: 'the source is unreachable' };
+    const captureId = task.pauseSeconds === undefined ? undefined : task.refresh?.id;
     if (running.read === undefined) {
-      running.read = Number(source.disk.get(directory));
+      if (captureId !== undefined && !this.#captures.has(captureId))
+        this.#captures.set(captureId, new Map(source.disk));
+      running.read = Number((this.#captures.get(captureId ?? '') ?? source.disk).get(directory));
       disk.set(task.directory, 'partial');
       return { state: 'running', progress: { bytes: 2 ** 20, percent: 50 } };
     }
     if (this.failing === task.mode) return { state: 'failed', error: 'no space left on device' };
     disk.set(task.directory, running.read);
-    return { state: 'done', result: { isConsistent: true } };
+    return { state: 'done', result: { isConsistent: true, captureId, ...this.resultOf(task) } };
   }
 
   /** A restarted agent repeats its unfinished tasks. */

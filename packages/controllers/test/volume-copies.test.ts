@@ -207,11 +207,17 @@ describe('under random interruptions', () => {
     ['one volume', ['data'], {}],
     ['two volumes of one pod', ['data', 'logs'], {}],
     ['a volume with automatic failover', ['data'], { 'standby-interval': '10s', 'failover-after': '30s' }],
+    [
+      'two volumes with automatic failover',
+      ['data', 'logs'],
+      { 'standby-interval': '10s', 'standby-pause': '5s', 'failover-after': '30s' },
+    ],
   ])('%s: one complete copy is valid, there is one writer, and a later move succeeds', (_title, claims, standby) => {
     const choices = fc.array(fc.noBias(fc.nat(99_999)), { minLength: 400, maxLength: 400 });
     fc.assert(
       fc.property(fc.noShrink(choices), (events) => {
         const cluster = started({ ...standby, 'move-to': 'b1' }, claims);
+        for (const name of claims) cluster.annotate(standby, name);
         for (const choice of events) {
           interrupt(cluster, choice);
           cluster.check();
@@ -221,6 +227,7 @@ describe('under random interruptions', () => {
         for (const name of claims) cluster.annotate({ 'move-to': undefined }, name);
         cluster.run(8);
         expect(claims.map((name) => cluster.nodeOf(name))).toEqual(claims.map(() => podNode(cluster)));
+        expect(new Set(cluster.contents()).size).toBe(1);
         cluster.annotate({ 'move-to': 'c1' });
         cluster.run(14);
         expect(podNode(cluster)).toBe('c1');

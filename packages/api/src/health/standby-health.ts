@@ -1,4 +1,4 @@
-import { standbyCondition, standbyRequestOf, standbyTimeMs } from '../core/v1/claim-requests.ts';
+import { standbyCondition, standbyGroupCondition, standbyRequestOf, standbyTimeMs } from '../core/v1/claim-requests.ts';
 import * as resources from '../resources.ts';
 import { formatDuration } from '../text/age.ts';
 import { formatTime, parseTime } from '../text/time.ts';
@@ -20,22 +20,28 @@ export function inspectStandbys(
   const standbys: StandbyHealth[] = [];
   const problems: HealthProblem[] = [];
   for (const claim of list(resources.persistentVolumeClaims)) {
-    const { intervalSeconds } = standbyRequestOf(claim) ?? {};
+    const { intervalSeconds, pauseSeconds } = standbyRequestOf(claim) ?? {};
     if (intervalSeconds === undefined || claim.status?.phase !== 'Bound') continue;
     const { name, namespace = '' } = claim.metadata;
     const copyMs = standbyTimeMs(claim);
     const age = copyMs === undefined ? {} : { ageSeconds: Math.max(0, Math.floor((nowMs - copyMs) / 1_000)) };
     standbys.push({ namespace, name, intervalSeconds, ...age });
     const condition = claim.status.conditions?.find(({ type }) => type === standbyCondition);
+    const subject = { kind: 'PersistentVolumeClaim', namespace, name } as const;
+    const group = claim.status.conditions?.find(({ type }) => type === standbyGroupCondition);
+    if (group?.reason === 'Incomplete')
+      problems.push(healthProblem('StandbyIncomplete', subject, group.message ?? '', group.lastTransitionTime));
+    if (pauseSeconds !== undefined && condition?.reason === 'FilesChanged') {
+      const message = `the claim has no consistent standby copy: ${condition.message}`;
+      problems.push(healthProblem('StandbyInconsistent', subject, message, condition.lastTransitionTime));
+    }
     const sinceMs = copyMs ?? parseTime(condition?.lastTransitionTime ?? '') ?? nowMs;
     const dueMs = sinceMs + (condition?.reason === 'Unavailable' ? 0 : 2_000 * intervalSeconds);
     if (nowMs <= dueMs) continue;
     const state =
       copyMs === undefined ? 'has no standby copy' : `has a standby copy that is ${formatDuration(nowMs - copyMs)} old`;
     const message = `the claim ${state}, and its interval is ${formatDuration(intervalSeconds * 1_000)}: ${condition?.message}`;
-    problems.push(
-      healthProblem('StandbyStale', { kind: 'PersistentVolumeClaim', namespace, name }, message, formatTime(dueMs)),
-    );
+    problems.push(healthProblem('StandbyStale', subject, message, formatTime(dueMs)));
   }
   return { standbys, problems };
 }

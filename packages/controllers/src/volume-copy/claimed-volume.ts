@@ -15,6 +15,7 @@ import {
   resources,
   restoringAnnotation,
   type Stored,
+  standbyRequestOf,
   type VolumeCopies,
   volumeCopiesOf,
   volumePlacementOf,
@@ -75,13 +76,42 @@ export function companionsOf(start: ClaimedVolume, view: View): readonly Claimed
     const mounted = usersOf([member], view)
       .flatMap(podClaims)
       .flatMap(({ isEphemeral, name }) => (isEphemeral ? [] : [claims.get(keyOf(namespace, name))]));
-    for (const claim of [...grouped, ...mounted]) {
+    for (const claim of [...grouped, ...mounted, ...rememberedClaims(member, view)]) {
       const other = found.has(claim?.metadata.name ?? '') ? undefined : claimedVolume(claim, view);
       if (other?.location.nodeName === start.location.nodeName && !isDeleting(other.claim))
         found.set(other.claim.metadata.name, other);
     }
   }
   return [...found.values()].sort((a, b) => compareText(a.claim.metadata.name, b.claim.metadata.name));
+}
+
+/**
+ * The claims of the last standby group whose pods are absent. A claim without a standby copy is forgotten as soon as a
+ * pod uses only one of the two, so that a claim that was removed from a pod does not prevent its failover.
+ */
+function rememberedClaims(member: ClaimedVolume, view: View): readonly Claim[] {
+  return (member.copies.standby?.group ?? []).flatMap((name) => {
+    const claim = view.of(persistentVolumeClaims).get(keyOf(member.claim.metadata.namespace, name));
+    const other = claimedVolume(claim, view);
+    if (other === undefined) return [];
+    const pair = [member, other];
+    const unused = pair.filter((each) => usersOf([each], view).length === 0).length;
+    const haveCopies = pair.every((each) => standbyRequestOf(each.claim) !== undefined);
+    return unused >= (haveCopies ? 1 : 2) ? [other.claim] : [];
+  });
+}
+
+/** False if the node is not ready, or reports that its disk or the directory of some volume is missing. */
+export function servesVolumes(nodeName: string, view: View): boolean {
+  const { conditions = [] } = view.of(nodes).get(nodeName)?.status ?? {};
+  return (
+    isReady(nodeName, view) &&
+    !conditions.some(({ status, type }) => type === 'VolumesUnavailable' && status === 'True')
+  );
+}
+
+export function isConnected(nodeName: string, view: View): boolean {
+  return view.nodeSession(nodeName)?.connected === true;
 }
 
 export function isReady(nodeName: string, view: View): boolean {

@@ -1,6 +1,6 @@
 import { copyLocations, resources, volumeCopiesAnnotation, volumeCopiesOf } from '@berth/api';
 import type { Controller, Plan } from '../controller.ts';
-import { claimedVolume, claimKeyOf, copiesWrite, isReady, type Volume } from './claimed-volume.ts';
+import { claimedVolume, claimKeyOf, copiesWrite, servesVolumes, type Volume } from './claimed-volume.ts';
 
 const { nodes, persistentVolumeClaims, persistentVolumes } = resources;
 
@@ -35,7 +35,7 @@ export const copyCleanupController: Controller = {
       // Data that is retained may exist only in the standby copy now. It stays as an orphaned directory.
       const isLastCopy =
         volume.spec?.persistentVolumeReclaimPolicy !== 'Delete' &&
-        !isReady(volume.spec?.csi?.volumeAttributes?.['node'] ?? '', view);
+        !servesVolumes(volume.spec?.csi?.volumeAttributes?.['node'] ?? '', view);
       const discarded = copyLocations(copies).filter(
         ({ directory }) => !isLastCopy || directory !== standby?.complete?.directory,
       );

@@ -1,13 +1,32 @@
-import { failoverFromAnnotation, formatTime, resources, type VolumeStandby } from '@berth/api';
+import { formatTime, resources, restoringAnnotation, standbyLocations, withRefreshAttempt } from '@berth/api';
 import type { Now, View, Write } from '../controller.ts';
 import { isDeleting } from '../ownership.ts';
-import { type ClaimedVolume, copiesWrite, isReady, relocated, usersOf } from './claimed-volume.ts';
+import {
+  type ClaimedVolume,
+  copiesWrite,
+  isConnected,
+  isReady,
+  relocated,
+  uniqueSuffix,
+  usersOf,
+} from './claimed-volume.ts';
 import { podDeletion } from './pod-stopping.ts';
+import { automaticSeconds, claimNameOf, fencedAfterSeconds, missingCopy, type StandbyGroup } from './standby-group.ts';
+import { isFailoverRequested, recentChecks } from './volume-checks.ts';
 
 const { nodes } = resources;
 
 /** The agent of a Node that was deleted by mistake registers again within this time. */
 const nodeReturnMs = 10_000;
+
+/** The messages are for a user who has asked for the failover. */
+export type FailoverDecision =
+  | { readonly kind: 'start' }
+  | { readonly kind: 'wait' | 'reject'; readonly message: string };
+
+const start: FailoverDecision = { kind: 'start' };
+const wait = (message: string): FailoverDecision => ({ kind: 'wait', message });
+const reject = (message: string): FailoverDecision => ({ kind: 'reject', message });
 
 /** For how long this leader has seen no session of the node. */
 function silenceMs(nodeName: string, view: View, now: Now): number {
@@ -18,45 +37,123 @@ function silenceMs(nodeName: string, view: View, now: Now): number {
   );
 }
 
-/**
- * Whether the volume's node is given up. A node with a confirmed fence has stopped its pods after `fence.seconds`
- * without a session. Even a command waits for twice that time, which leaves room for delays on both sides.
- */
-export function isGivenUp(
-  { claim, location: { nodeName } }: ClaimedVolume,
-  { fence }: VolumeStandby,
-  view: View,
-  now: Now,
-): boolean {
-  const silentMs = silenceMs(nodeName, view, now);
-  if (silentMs === 0 || isReady(nodeName, view)) return false;
-  if (fence?.isConfirmed === true) return silentMs >= 2_000 * fence.seconds;
-  if (view.of(nodes).get(nodeName) === undefined) return silentMs >= nodeReturnMs;
-  return claim.metadata.annotations?.[failoverFromAnnotation] === nodeName;
+/** Whether the node is silent for long enough that its confirmed fences have stopped their pods. */
+function isSilent({ nodeName, volumes }: StandbyGroup, view: View, now: Now): boolean {
+  const leastMs = view.of(nodes).get(nodeName) === undefined ? nodeReturnMs : 1;
+  return (
+    !isReady(nodeName, view) && silenceMs(nodeName, view, now) >= Math.max(leastMs, 1_000 * fencedAfterSeconds(volumes))
+  );
 }
 
-/** Locks the volume, and withdraws every task that would read its source directory. */
-export function failoverStart({ copies, volume }: ClaimedVolume, { attempt: _, ...standby }: VolumeStandby): Write {
-  const obsolete = [...(copies.obsolete ?? []), ...(copies.move === undefined ? [] : [copies.move.target])];
-  return copiesWrite(volume, { move: undefined, standby: { ...standby, isFailingOver: true }, obsolete });
+/** Whether a silent node is given up without a request. */
+function isGivenUp(group: StandbyGroup, view: View, now: Now): boolean {
+  return (
+    isSilent(group, view, now) &&
+    (automaticSeconds(group) !== undefined || view.of(nodes).get(group.nodeName) === undefined)
+  );
 }
 
-/** Removes the pods of the old node, then switches to the standby copy. The old directory is kept: it has newer data. */
-export function failoverWrites(own: ClaimedVolume, standby: VolumeStandby, view: View): readonly Write[] {
-  const { claim, copies, location, volume } = own;
-  const { complete, isFailingOver: _, ...unlocked } = standby;
-  const node = view.of(nodes).get(standby.nodeName);
-  if (node === undefined || complete === undefined)
-    return [copiesWrite(volume, { standby: { ...unlocked, ...(complete && { complete }) } })];
-  const users = usersOf([own], view).filter(({ spec }) => spec.nodeName === location.nodeName);
+export function isFailingOver({ copies }: ClaimedVolume): boolean {
+  return copies.standby?.isFailingOver === true;
+}
+
+export function failoverDecision(group: StandbyGroup, view: View, now: Now): FailoverDecision {
+  const { members, nodeName, volumes } = group;
+  const missing = missingCopy(group);
+  if (missing !== undefined) {
+    const together = `, and the claims ${volumes.map(claimNameOf).join(', ')} can only fail over together. To continue without a claim, delete it, which gives up its data`;
+    return reject(volumes.length > 1 ? missing + together : missing);
+  }
+  const target = members[0]?.standby.nodeName ?? '';
+  if (!isReady(target, view)) return reject(`node ${target}, which has the standby copy, is not ready`);
+  if (volumes.some(({ copies }) => copies.move?.phase === 'Committing')) return wait('waiting for a move to finish');
+  if (isConnected(nodeName, view)) return connectedDecision(group, view, now);
+  if (isReady(nodeName, view)) return reject(movable(nodeName));
+  if (isGivenUp(group, view, now) || (isFailoverRequested(group) && isSilent(group, view, now))) return start;
+  const seconds = fencedAfterSeconds(volumes) || nodeReturnMs / 1_000;
+  return wait(`waiting until node ${nodeName} has had no contact to the leader for ${seconds}s`);
+}
+
+function movable(nodeName: string): string {
+  return `node ${nodeName} is ready: move the volume instead, which loses no data`;
+}
+
+/** A connected node is given up only if its agent has just found that a volume cannot be used. */
+function connectedDecision(group: StandbyGroup, view: View, now: Now): FailoverDecision {
+  const { nodeName, volumes } = group;
+  const restoring = volumes.find(({ volume }) => volume.metadata.annotations?.[restoringAnnotation] !== undefined);
+  if (restoring !== undefined)
+    return reject(`claim ${claimNameOf(restoring)} is being restored from a backup: try again when that has ended`);
+  const checks = recentChecks(group, now);
+  const afterSeconds = isFailoverRequested(group) ? 0 : (automaticSeconds(group) ?? Number.POSITIVE_INFINITY);
+  const isLost = checks.some(
+    ({ fault, startedMs, faultSinceMs = startedMs }) =>
+      fault !== undefined && startedMs - faultSinceMs >= 1_000 * afterSeconds,
+  );
+  if (isLost) return start;
+  if (checks.length < volumes.length) return wait(`waiting for node ${nodeName} to check the volume`);
+  if (checks.some(({ error }) => error !== undefined))
+    return reject(
+      `the agent of node ${nodeName} is connected, but did not check the volume, and may be of an earlier release. If the volume is intact, move it. Otherwise upgrade the agent or switch the node off, and try again`,
+    );
+  if (isReady(nodeName, view)) return reject(movable(nodeName));
+  return wait(
+    `node ${nodeName} is not ready, but connected, and the volume is intact: waiting until it is switched off`,
+  );
+}
+
+/** Locks the volumes, and withdraws every task that would read them. The first write decides for the whole group. */
+export function failoverStart({ nodeName, volumes }: StandbyGroup, view: View, now: Now): readonly Write[] {
+  const first = volumes.find(isFailingOver)?.copies.standby;
+  const needsRelease = first === undefined ? isConnected(nodeName, view) : first.release !== undefined;
+  return volumes.flatMap(({ copies: { move, obsolete = [], standby }, volume }) => {
+    if (
+      standby?.complete === undefined ||
+      standby.isFailingOver === true ||
+      standby.nodeName !== (first ?? standby).nodeName
+    )
+      return [];
+    const { check: _check, release: _release, ...idle } = withRefreshAttempt(standby, undefined);
+    const release = { id: `release-${uniqueSuffix(volume, now)}`, isConfirmed: false };
+    return copiesWrite(volume, {
+      move: undefined,
+      standby: { ...idle, isFailingOver: true, ...(needsRelease && { release }) },
+      obsolete: [...obsolete, ...(move === undefined ? [] : [move.target])],
+    });
+  });
+}
+
+/** Continues a failover: locks all volumes, removes the pods of the old node, and then switches the volumes. */
+export function failoverWrites(group: StandbyGroup, view: View, now: Now): readonly Write[] {
+  const locked = group.volumes.filter(isFailingOver);
+  const target = locked[0]?.copies.standby?.nodeName ?? '';
+  if (view.of(nodes).get(target) === undefined) return locked.flatMap((each) => endWrites(each, view));
+  const locks = failoverStart(group, view, now);
+  if (locks.length > 0) return locks;
+  const users = usersOf(locked, view).filter(({ spec }) => spec.nodeName === group.nodeName);
   const stop = (pod: (typeof users)[number]) =>
-    podDeletion(pod, 'VolumeFailover', `The pod's volume fails over to node ${standby.nodeName}`);
-  // A node that has just returned can confirm that its pods have stopped.
-  if (users.length > 0 && view.nodeSession(location.nodeName)?.connected === true)
-    return users.filter((pod) => !isDeleting(pod)).map(stop);
+    podDeletion(pod, 'VolumeFailover', `The pod's volume fails over to node ${target}`);
+  const releases = locked.flatMap(({ copies }) => copies.standby?.release ?? []);
+  // Without a release, a node that has just returned confirms that its pods have stopped by removing them.
+  const mayWrite =
+    releases.length === 0
+      ? users.length > 0 && isConnected(group.nodeName, view)
+      : releases.some(({ isConfirmed }) => !isConfirmed) && !isGivenUp(group, view, now);
+  if (mayWrite) return users.filter((pod) => !isDeleting(pod)).map(stop);
   if (users.length > 0) return users.map((pod) => ({ ...stop(pod), gracePeriodSeconds: 0 }));
-  const message = `failed over from node ${location.nodeName} to the standby copy on node ${standby.nodeName}; changes after ${formatTime(complete.asOfMs)} may be lost, and remain in the directory ${location.directory} of the old node`;
-  const obsolete = [...(copies.obsolete ?? []), { nodeName: standby.nodeName, directory: standby.spare }];
+  return locked.flatMap((each) => endWrites(each, view));
+}
+
+/** Switches to the standby copy, or unlocks the volume if that is gone. The old directory is kept: it has newer data. */
+function endWrites({ claim, copies, location, volume }: ClaimedVolume, view: View): readonly Write[] {
+  if (copies.standby === undefined) return [];
+  const { isFailingOver: _lock, release: _release, ...standby } = copies.standby;
+  const { complete, nodeName } = standby;
+  const node = view.of(nodes).get(nodeName);
+  if (node === undefined || complete === undefined) return [copiesWrite(volume, { standby })];
+  const message = `failed over from node ${location.nodeName} to the standby copy on node ${nodeName}; changes after ${formatTime(complete.asOfMs)} may be lost, and remain in the directory ${location.directory} of the old node`;
+  const unused = standbyLocations(standby).filter(({ directory }) => directory !== complete.directory);
+  const obsolete = [...(copies.obsolete ?? []), ...unused];
   const event = { about: claim, type: 'Warning', reason: 'VolumeFailedOver', message } as const;
   return [copiesWrite(relocated(volume, node, complete.directory), { standby: undefined, obsolete }, event)];
 }

@@ -1,4 +1,5 @@
 import {
+  failoverFromAnnotation,
   moveFromAnnotation,
   moveToAnnotation,
   movingCondition,
@@ -62,7 +63,11 @@ export const volumeMoveController: Controller = {
       .filter(({ volume }) => requesterOf(volume)[0] === key);
     if (moving.some(({ move }) => move.phase === 'Committing')) return { writes: finishCommit(moving, view) };
     if (claim !== undefined && hasRequest(claim) && !isDeleting(claim)) return requestedPlan(claim, moving, view, now);
-    if (claim === undefined || findCondition(claim.status?.conditions, movingCondition)?.status !== 'True')
+    if (
+      claim === undefined ||
+      awaitsFailover(claim) ||
+      findCondition(claim.status?.conditions, movingCondition)?.status !== 'True'
+    )
       return { writes: moving.map(cancellation) };
     const state = { status: 'False', reason: 'Cancelled', message: 'the move was cancelled' };
     return { writes: [...moving.map(cancellation), ...conditionWrites(claim, movingCondition, state, now)] };
@@ -71,6 +76,11 @@ export const volumeMoveController: Controller = {
 
 function hasRequest({ metadata: { annotations } }: Claim): boolean {
   return (annotations?.[moveToAnnotation] ?? annotations?.[moveFromAnnotation]) !== undefined;
+}
+
+/** The standby controller then writes the condition. */
+function awaitsFailover({ metadata }: Claim): boolean {
+  return metadata.annotations?.[failoverFromAnnotation] !== undefined;
 }
 
 function isConcerned(claim: Claim): boolean {
@@ -128,7 +138,9 @@ function requestedPlan(claim: Claim, moving: readonly MovingVolume[], view: View
   if (step.kind === 'fail') return end('Failed', step.message);
   if (step.kind === 'write') return { writes: step.writes };
   const { forMs = recheckMs, message, reason } = step;
-  const writes = conditionWrites(claim, movingCondition, { status: 'True', reason, message }, now);
+  const writes = awaitsFailover(claim)
+    ? []
+    : conditionWrites(claim, movingCondition, { status: 'True', reason, message }, now);
   return { writes, requeueAfterMs: Math.min(forMs, recheckMs) };
 }
 

@@ -1,4 +1,12 @@
-import { formatBytes, hasSucceeded, resources, type VolumeMove } from '@berth/api';
+import {
+  formatBytes,
+  hasSucceeded,
+  refreshTarget,
+  resources,
+  type VolumeMove,
+  type VolumeStandby,
+  withRefreshAttempt,
+} from '@berth/api';
 import type { Now, View, Write } from '../controller.ts';
 import { isDeleting } from '../ownership.ts';
 import { remainingDelayMs } from '../stored-time.ts';
@@ -111,18 +119,23 @@ export function commitWrites(members: readonly MovingVolume[], view: View): read
   return members.flatMap(({ claim, copies, location, move, volume }) => {
     const node = view.of(resources.nodes).get(move.target.nodeName);
     if (node === undefined) return [];
-    const { attempt: _attempt, fence: _fence, ...standby } = copies.standby ?? { nodeName: '', spare: '' };
     const message = `moved from node ${location.nodeName} to node ${move.target.nodeName}`;
     return copiesWrite(
       relocated(volume, node, move.target.directory),
       {
         move: undefined,
-        standby: copies.standby && standby,
+        standby: copies.standby && afterMove(copies.standby),
         obsolete: [...(copies.obsolete ?? []), { ...location, wasValid: true }],
       },
       { about: claim, type: 'Normal', reason: 'VolumeMoved', message },
     );
   });
+}
+
+/** Drops what concerns the old node. A finished refresh stays, because other volumes may already use its generation. */
+function afterMove({ check: _check, fence: _fence, ...standby }: VolumeStandby): VolumeStandby {
+  const { attempt } = refreshTarget(standby);
+  return attempt !== undefined && hasSucceeded(attempt) ? standby : withRefreshAttempt(standby, undefined);
 }
 
 function runningUsers(members: readonly MovingVolume[], view: View): ReturnType<typeof usersOf> {

@@ -1,23 +1,17 @@
 import {
   failoverFromAnnotation,
-  formatTime,
-  hasSucceeded,
   movingCondition,
-  type PersistentVolumeClaimCondition,
   resources,
-  type StandbyRequest,
   standbyCondition,
-  standbyLocations,
+  standbyGroupCondition,
   standbyRequestOf,
   type VolumeStandby,
-  zoneOfNode,
+  volumeCopiesOf,
 } from '@berth/api';
 import { findCondition } from '../conditions.ts';
 import type { Controller, Now, Plan, View, Write } from '../controller.ts';
-import { objectKey } from '../object-key.ts';
+import { keyOf, objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
-import { sameValue } from '../semantic-equality.ts';
-import { remainingDelayMs } from '../stored-time.ts';
 import {
   type Claim,
   type ClaimedVolume,
@@ -25,242 +19,187 @@ import {
   claimKeyOf,
   companionsOf,
   conditionWrites,
-  copiesWrite,
   isReady,
-  newAttempt,
-  newDirectory,
   requestRemoval,
-  sourceObstacle,
+  servesVolumes,
   uniqueSuffix,
   type Volume,
 } from './claimed-volume.ts';
-import { chooseNode, type NodeChoice } from './copy-placement.ts';
-import { failoverStart, failoverWrites, isGivenUp } from './failover.ts';
+import { failoverDecision, failoverStart, failoverWrites, isFailingOver } from './failover.ts';
+import { type ConditionState, groupState, standbyState, unavailable } from './standby-conditions.ts';
+import {
+  claimNameOf,
+  missingCopy,
+  type StandbyGroup,
+  type StandbyMember,
+  standbyGroupOf,
+  standbyWrites,
+} from './standby-group.ts';
+import { discarding, placementWrites } from './standby-placement.ts';
+import { pauseSecondsOf, refreshInMs, refreshWrites, resultWrites } from './standby-refresh.ts';
+import { checkWrites } from './volume-checks.ts';
 
-const { nodes, persistentVolumeClaims, persistentVolumes } = resources;
+const { persistentVolumeClaims, persistentVolumes } = resources;
 
 /** Nodes and their sessions are polled, because they change far more often than a standby depends on them. */
 const recheckMs = 2_000;
-/** The least pause between two refreshes, and the pause after a failed one. */
-const restMs = 1_000;
-const retryMs = 5_000;
+const failoverRecheckMs = 1_000;
 
-type StandbyState = Omit<PersistentVolumeClaimCondition, 'type'>;
-
-/** Keeps the standby copies that claims ask for, and fails over to them. The key is the claim. */
+/**
+ * Keeps the standby copies that claims ask for, and fails over to them. The key is the claim. Each claim writes its own
+ * conditions, and the first claim of a group writes the volumes of all.
+ */
 export const standbyController: Controller = {
   name: 'volume-standby',
   watches: [
-    { resource: persistentVolumeClaims.resource, keys: (claim) => [objectKey(claim)] },
-    { resource: persistentVolumes.resource, keys: (volume) => [claimKeyOf(volume as Volume)] },
+    {
+      resource: persistentVolumeClaims.resource,
+      keys: (claim, view) => [
+        objectKey(claim),
+        ...groupKeys(view.of(persistentVolumes).get((claim as Claim).spec?.volumeName ?? '')),
+      ],
+    },
+    {
+      resource: persistentVolumes.resource,
+      keys: (volume) => [claimKeyOf(volume as Volume), ...groupKeys(volume as Volume)],
+    },
   ],
   reconcile(view, key, now): Plan {
     const claim = view.of(persistentVolumeClaims).get(key);
     if (claim === undefined) return { writes: [] };
     const own = claimedVolume(claim, view);
-    const request = standbyRequestOf(claim);
-    const standby = own?.copies.standby;
-    if (own !== undefined && standby?.isFailingOver === true)
-      return { writes: failoverWrites(own, standby, view), requeueAfterMs: restMs };
-    const outcome = failoverOutcome(claim, own, view, now);
-    if (outcome.length > 0) return { writes: outcome };
-    if (own === undefined || request === undefined || isDeleting(claim)) return withoutStandby(claim, own, view, now);
-    const { state, ...plan } = standbyPlan(own, request, view, now);
-    return {
-      requeueAfterMs: recheckMs,
-      ...plan,
-      writes: [...plan.writes, ...(state ? conditionWrites(claim, standbyCondition, state, now) : [])],
-    };
+    const isWanted = standbyRequestOf(claim) !== undefined && !isDeleting(claim);
+    if (own === undefined || (!isWanted && own.copies.standby === undefined))
+      return {
+        writes: firstOf(
+          () => requestWrites(claim, own, view, now),
+          () => withoutStandby(claim, own, now),
+        ),
+      };
+    const group = standbyGroupOf(own, view);
+    const answer = () => requestWrites(claim, own, view, now);
+    if (group.volumes.some(isFailingOver))
+      return { writes: firstOf(() => failoverWrites(group, view, now), answer), requeueAfterMs: failoverRecheckMs };
+    if (!isWanted) return { writes: firstOf(answer, () => removalWrites(own, view)), requeueAfterMs: recheckMs };
+    const isPlanner = plansFor(own, group, view);
+    const changes = groupWrites(group, view, now);
+    // Conditions wait for these writes, so that they never describe a group of which only a part is updated.
+    if (changes.length > 0) return { writes: isPlanner ? changes : [], requeueAfterMs: recheckMs };
+    const writes = firstOf(
+      answer,
+      () => stateWrites(claim, standbyState(own, group, view), groupState(group), now),
+      () => (isPlanner ? refreshWrites(group, view, now) : []),
+    );
+    return { writes, requeueAfterMs: Math.min(refreshInMs(group, view, now) || recheckMs, recheckMs) };
   },
 };
 
-/** Ends a request for a failover that is done or impossible. If it stayed, it would take effect at some later outage. */
-function failoverOutcome(claim: Claim, own: ClaimedVolume | undefined, view: View, now: Now): readonly Write[] {
+function groupKeys(volume: Volume | undefined): readonly string[] {
+  const names = (volume && volumeCopiesOf(volume).standby?.group) ?? [];
+  return names.map((name) => keyOf(volume?.spec?.claimRef?.namespace, name));
+}
+
+/** The writes of the first step that has any. */
+function firstOf(...steps: readonly (() => readonly Write[])[]): readonly Write[] {
+  return (
+    steps
+      .values()
+      .map((step) => step())
+      .find(({ length }) => length > 0) ?? []
+  );
+}
+
+/** While its pods are absent, the first claim may not have the record of the group yet. */
+function plansFor(
+  own: ClaimedVolume,
+  { requesters: [first = own] }: { readonly requesters: readonly ClaimedVolume[] },
+  view: View,
+): boolean {
+  return first.claim === own.claim || !companionsOf(first, view).some(({ claim }) => claim === own.claim);
+}
+
+function groupWrites(group: StandbyGroup, view: View, now: Now): readonly Write[] {
+  return firstOf(
+    () => resultWrites(group, now),
+    () => placementWrites(group, view, now),
+    () => standbyWrites(group.members, (member) => withSettings(member, group, view, now)),
+    () => (failoverDecision(group, view, now).kind === 'start' ? failoverStart(group, view, now) : []),
+    () => checkWrites(group, view, now),
+  );
+}
+
+/** Says why a request for a failover waits, or ends it. If it stayed, it would take effect at some later outage. */
+function requestWrites(claim: Claim, own: ClaimedVolume | undefined, view: View, now: Now): readonly Write[] {
   const from = claim.metadata.annotations?.[failoverFromAnnotation];
   if (from === undefined) return [];
   const end = (reason: string, message: string): readonly Write[] => [
     ...conditionWrites(claim, movingCondition, { status: 'False', reason, message }, now),
     requestRemoval(claim, [failoverFromAnnotation]),
   ];
+  const show = (reason: string, message: string) =>
+    conditionWrites(claim, movingCondition, { status: 'True', reason, message }, now);
   if (own !== undefined && own.location.nodeName !== from)
     return end('Moved', `the volume is on node ${own.location.nodeName}`);
-  const { complete, nodeName = '' } = own?.copies.standby ?? {};
-  if (complete === undefined) return end('Rejected', 'the claim has no complete standby copy');
-  if (!isReady(nodeName, view)) return end('Rejected', `node ${nodeName}, which has the standby copy, is not ready`);
-  return isReady(from, view)
-    ? end('Rejected', `node ${from} is ready: move the volume instead, which loses no data`)
-    : [];
+  if (own?.copies.standby?.complete === undefined) return end('Rejected', 'the claim has no complete standby copy');
+  if (isFailingOver(own))
+    return show(
+      'Stopping',
+      `waiting for node ${from} to confirm that the pods have stopped; if it cannot, switch it off and run "berth node remove ${from}"`,
+    );
+  const decision = failoverDecision(standbyGroupOf(own, view), view, now);
+  if (decision.kind === 'start') return [];
+  return decision.kind === 'reject' ? end('Rejected', decision.message) : show('Waiting', decision.message);
 }
 
-function withoutStandby(claim: Claim, own: ClaimedVolume | undefined, view: View, now: Now): Plan {
-  const standby = own?.copies.standby;
-  if (own !== undefined && standby !== undefined) {
-    // While the volume's node is away, the standby may be the only copy that is left.
-    if (!isReady(own.location.nodeName, view)) return { writes: [], requeueAfterMs: recheckMs };
-    return { writes: [discarding(own, standby)] };
-  }
-  if (own === undefined && standbyRequestOf(claim) !== undefined && claim.status?.phase === 'Bound')
-    return {
-      writes: conditionWrites(claim, standbyCondition, unavailable('only local volumes can have a standby copy'), now),
-    };
-  const isShown = findCondition(claim.status?.conditions, standbyCondition) !== undefined;
-  return { writes: isShown ? conditionWrites(claim, standbyCondition, undefined, now) : [] };
+/** While the volume's node or disk is away, the standby may be the only copy that is left. */
+function removalWrites(own: ClaimedVolume, view: View): readonly Write[] {
+  const { standby } = own.copies;
+  return standby !== undefined && servesVolumes(own.location.nodeName, view) ? [discarding(own, standby)] : [];
 }
 
-function discarding({ copies, volume }: ClaimedVolume, standby: VolumeStandby): Write {
-  return copiesWrite(volume, {
-    standby: undefined,
-    obsolete: [...(copies.obsolete ?? []), ...standbyLocations(standby)],
-  });
+function withoutStandby(claim: Claim, own: ClaimedVolume | undefined, now: Now): readonly Write[] {
+  const isForeign = own === undefined && standbyRequestOf(claim) !== undefined && claim.status?.phase === 'Bound';
+  return stateWrites(
+    claim,
+    isForeign ? unavailable('only local volumes can have a standby copy') : undefined,
+    undefined,
+    now,
+  );
 }
 
-function standbyPlan(
-  own: ClaimedVolume,
-  request: StandbyRequest,
-  view: View,
+function stateWrites(
+  claim: Claim,
+  standby: ConditionState | undefined,
+  group: ConditionState | undefined,
   now: Now,
-): Plan & { readonly state?: StandbyState } {
-  const { copies, location, volume } = own;
-  const { standby } = copies;
-  if (standby === undefined) {
-    const choice = standbyNode(own, request, view);
-    if ('obstacle' in choice) return { writes: [], state: unavailable(choice.obstacle) };
-    return { writes: [copiesWrite(volume, { standby: { ...choice, spare: newDirectory(volume, 'standby', now) } })] };
-  }
-  if (view.of(nodes).get(standby.nodeName) === undefined && view.nodeSession(standby.nodeName)?.connected !== true)
-    return { writes: [discarding(own, standby)] };
-  const isInWrongPlace = isReady(location.nodeName, view) && isMisplaced(own, standby, request, view);
-  if (isInWrongPlace) {
-    const choice = standbyNode(own, request, view);
-    if ('nodeName' in choice && choice.nodeName !== standby.nodeName) return { writes: [discarding(own, standby)] };
-  }
-  const next = withSettings(withResult(standby, volume, now), own, request, view, now);
-  if (!sameValue(next, standby)) return { writes: [copiesWrite(volume, { standby: next })] };
-  const isStandbyReady = isReady(standby.nodeName, view);
-  if (
-    standby.complete !== undefined &&
-    isStandbyReady &&
-    copies.move?.phase !== 'Committing' &&
-    isGivenUp(own, standby, view, now)
-  )
-    return { writes: [failoverStart(own, standby)] };
-  const obstacle = sourceObstacle(own, view) ?? (isStandbyReady ? undefined : `node ${standby.nodeName} is not ready`);
-  const shown = stateOf(standby, obstacle ?? standby.lastError);
-  const misplaced = {
-    ...shown,
-    reason: 'Unavailable',
-    message: `${shown.message}; no node in the right zone can take it`,
-  };
-  const state = isInWrongPlace ? misplaced : shown;
-  const dueInMs = obstacle === undefined ? refreshInMs(standby, request, now) : recheckMs;
-  if (dueInMs > 0) return { writes: [], state, requeueAfterMs: Math.min(dueInMs, recheckMs) };
-  return {
-    writes: [copiesWrite(volume, { standby: { ...standby, attempt: newAttempt(volume, 'standby', now) } })],
-    state,
-  };
-}
-
-/** After a successful refresh, the two directories change roles. */
-function withResult(standby: VolumeStandby, volume: Volume, now: Now): VolumeStandby {
-  const { attempt, lastError: _, ...rest } = standby;
-  if (attempt?.error !== undefined) return { ...standby, lastError: attempt.error };
-  if (attempt === undefined || !hasSucceeded(attempt)) return standby;
-  const { endedMs = 0, isConsistent = false, startedMs } = attempt;
-  const complete = {
-    directory: standby.spare,
-    asOfMs: startedMs,
-    durationMs: Math.max(0, endedMs - startedMs),
-    isConsistent,
-  };
-  return { ...rest, complete, spare: standby.complete?.directory ?? newDirectory(volume, 'standby', now) };
+): readonly Write[] {
+  const set = (type: string, state: ConditionState | undefined) => () =>
+    (state ?? findCondition(claim.status?.conditions, type)) === undefined
+      ? []
+      : conditionWrites(claim, type, state, now);
+  return firstOf(set(standbyGroupCondition, group), set(standbyCondition, standby));
 }
 
 function withSettings(
-  standby: VolumeStandby,
-  own: ClaimedVolume,
-  request: StandbyRequest,
+  { request, standby, volume }: StandbyMember,
+  group: StandbyGroup,
   view: View,
   now: Now,
 ): VolumeStandby {
-  const { fence, pauseSeconds: _, ...rest } = standby;
-  const settled = { ...rest, ...(request.pauseSeconds !== undefined && { pauseSeconds: request.pauseSeconds }) };
-  // Without a copy to fail over to, stopping the pods would gain nothing.
-  if (request.failoverSeconds === undefined || standby.complete === undefined) return settled;
-  const seconds = request.failoverSeconds / 2;
+  const { fence, group: _group, pauseSeconds: _pause, ...rest } = standby;
+  const pauseSeconds = pauseSecondsOf(group);
+  const settled = {
+    ...rest,
+    ...(pauseSeconds !== undefined && { pauseSeconds }),
+    ...(group.volumes.length > 1 && { group: group.volumes.map(claimNameOf) }),
+  };
+  if (request.failoverSeconds === undefined) return settled;
   // A node that is away cannot learn another time, so the one that it has confirmed applies.
-  if (fence !== undefined && (fence.seconds === seconds || !isReady(own.location.nodeName, view)))
-    return { ...settled, fence };
-  return { ...settled, fence: { id: `fence-${uniqueSuffix(own.volume, now)}`, seconds, isConfirmed: false } };
-}
-
-/** A refresh starts early enough to be complete before the previous copy is older than the interval. */
-function refreshInMs({ attempt, complete }: VolumeStandby, { intervalSeconds }: StandbyRequest, now: Now): number {
-  if (attempt !== undefined)
-    return attempt.endedMs === undefined ? recheckMs : remainingDelayMs(attempt.endedMs, retryMs, now);
-  if (complete === undefined) return 0;
-  const { asOfMs, durationMs } = complete;
-  const leadMs = Math.max(2 * durationMs, intervalSeconds * 250);
-  return remainingDelayMs(asOfMs, Math.max(intervalSeconds * 1_000 - leadMs, durationMs + restMs), now);
-}
-
-/** Volumes of one pod need their standby copies on one node, which the first of their claims decides. */
-function leadingCompanion(own: ClaimedVolume, view: View): ClaimedVolume | undefined {
-  const first = companionsOf(own, view).find(({ claim }) => standbyRequestOf(claim) !== undefined);
-  return first?.claim === own.claim ? undefined : first;
-}
-
-function isMisplaced(own: ClaimedVolume, { nodeName }: VolumeStandby, request: StandbyRequest, view: View): boolean {
-  const leader = leadingCompanion(own, view);
-  if (leader !== undefined) return leader.copies.standby?.nodeName !== nodeName;
-  return !isAllowedZone(zoneOf(nodeName, view), zoneOf(own.location.nodeName, view), request);
-}
-
-function standbyNode(own: ClaimedVolume, request: StandbyRequest, view: View): NodeChoice {
-  const leader = leadingCompanion(own, view);
-  if (leader !== undefined) {
-    const { nodeName } = leader.copies.standby ?? {};
-    return nodeName === undefined
-      ? { obstacle: `claim ${leader.claim.metadata.name} of the same pod has no standby node` }
-      : { nodeName };
-  }
-  const ownZone = zoneOf(own.location.nodeName, view);
-  const candidates = view
-    .of(nodes)
-    .list()
-    .filter((node) => isAllowedZone(zoneOfNode(node), ownZone, request));
-  if (candidates.length > 0) return chooseNode(candidates, companionsOf(own, view), view);
-  const wanted =
-    request.zone === undefined || request.zone === ownZone
-      ? `another zone than node ${own.location.nodeName}`
-      : `the zone ${request.zone}`;
-  return { obstacle: `no node is in ${wanted}` };
-}
-
-/** After a failover into the requested zone, any other zone is allowed. */
-function isAllowedZone(zone: string, ownZone: string, request: StandbyRequest): boolean {
-  return zone !== ownZone && [undefined, zone, ownZone].includes(request.zone);
-}
-
-function zoneOf(nodeName: string, view: View): string {
-  const node = view.of(nodes).get(nodeName);
-  return node === undefined ? '' : zoneOfNode(node);
-}
-
-function unavailable(message: string): StandbyState {
-  return { status: 'False', reason: 'Unavailable', message };
-}
-
-function stateOf({ complete, fence, nodeName }: VolumeStandby, problem: string | undefined): StandbyState {
-  const failure = problem === undefined ? '' : `; it cannot be refreshed: ${problem}`;
-  if (complete === undefined)
-    return {
-      status: 'False',
-      reason: 'Copying',
-      message: `the first copy on node ${nodeName} is not complete${failure}`,
-    };
-  const lastProbeTime = formatTime(complete.asOfMs);
-  const consistency = complete.isConsistent ? '' : ', and files changed while it was made';
-  const automatic = fence?.isConfirmed === true ? `; failover is automatic after ${2 * fence.seconds}s` : '';
-  const message = `the copy on node ${nodeName} is from ${lastProbeTime}${consistency}${automatic}${failure}`;
-  return { status: 'True', reason: complete.isConsistent ? 'Consistent' : 'FilesChanged', message, lastProbeTime };
+  if (fence !== undefined && !isReady(group.nodeName, view)) return { ...settled, fence };
+  const times = group.requesters.flatMap((each) => each.request.failoverSeconds ?? []);
+  // Unless the whole group can fail over, stopping the pods would gain nothing.
+  if (times.length < group.volumes.length || missingCopy(group) !== undefined) return settled;
+  const seconds = Math.max(...times) / 2;
+  if (fence?.seconds === seconds) return { ...settled, fence };
+  return { ...settled, fence: { id: `fence-${uniqueSuffix(volume, now)}`, seconds, isConfirmed: false } };
 }

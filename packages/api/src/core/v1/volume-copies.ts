@@ -26,6 +26,19 @@ export interface CopyAttempt {
   readonly error?: string;
   /** No file changed during the last pass, so the copy shows the volume at one instant. */
   readonly isConsistent?: boolean;
+  /** Why the copy is not consistent, if the node has said so. */
+  readonly inconsistency?: string;
+  /** Attempts with the same value have read the same capture. Absent if the volume itself was read. */
+  readonly captureId?: string;
+  /** Only for a standby. Earlier releases do not set it. */
+  readonly refresh?: GroupRefresh;
+}
+
+/** One refresh of the standby copies of volumes that pods use together. */
+export interface GroupRefresh {
+  readonly id: string;
+  /** The valid copies of all these volumes. */
+  readonly directories: readonly string[];
 }
 
 /**
@@ -57,6 +70,22 @@ export interface StandbyCopy {
   readonly asOfMs: number;
   readonly durationMs: number;
   readonly isConsistent: boolean;
+  /** The ID of the refresh. Copies of several volumes show one instant only if it is the same. */
+  readonly generation?: string;
+  readonly inconsistency?: string;
+}
+
+/** A question to the volume's agent: can pods use the volume on its node? */
+export interface VolumeCheck {
+  readonly id: string;
+  readonly startedMs: number;
+  readonly endedMs?: number;
+  /** Why pods cannot use the volume. */
+  readonly fault?: string;
+  /** Why the agent could not check it. */
+  readonly error?: string;
+  /** The start of the first of the checks that have found a fault directly before this one. */
+  readonly faultSinceMs?: number;
 }
 
 /** A standby has two directories, and a refresh writes only into the one that is not the complete copy. */
@@ -66,8 +95,15 @@ export interface VolumeStandby {
   readonly complete?: StandbyCopy;
   /** A refresh of `spare`. */
   readonly attempt?: CopyAttempt;
+  /** While the standby changes its node, refreshes go here instead of `spare`, and `complete` stays usable. */
+  readonly replacement?: CopyLocation & { readonly attempt?: CopyAttempt };
+  /** The names of the claims that were last used together, if there are several. */
+  readonly group?: readonly string[];
+  readonly check?: VolumeCheck;
+  /** In a failover from a connected node: its agent has to confirm that the volume's containers have ended. */
+  readonly release?: { readonly id: string; readonly isConfirmed: boolean };
   readonly lastError?: string;
-  /** The longest time for which containers are paused for the last pass of a refresh. */
+  /** The longest time for which containers are paused for a refresh. */
   readonly pauseSeconds?: number;
   /** The volume's node stops its pods after this time without contact to the servers. */
   readonly fence?: { readonly id: string; readonly seconds: number; readonly isConfirmed: boolean };
@@ -133,8 +169,25 @@ export function hasSucceeded({ endedMs, error }: CopyAttempt): boolean {
   return endedMs !== undefined && error === undefined;
 }
 
-export function standbyLocations({ complete, nodeName, spare }: VolumeStandby): readonly CopyLocation[] {
-  return [spare, ...(complete === undefined ? [] : [complete.directory])].map((directory) => ({ nodeName, directory }));
+export function standbyLocations({ complete, nodeName, replacement, spare }: VolumeStandby): readonly CopyLocation[] {
+  return [
+    { nodeName, directory: spare },
+    ...(complete ? [{ nodeName, directory: complete.directory }] : []),
+    ...(replacement ? [{ nodeName: replacement.nodeName, directory: replacement.directory }] : []),
+  ];
+}
+
+/** The directory that refreshes write into, with the current attempt. */
+export function refreshTarget(standby: VolumeStandby): NonNullable<VolumeStandby['replacement']> {
+  const { attempt, nodeName, replacement, spare } = standby;
+  return replacement ?? { nodeName, directory: spare, ...(attempt && { attempt }) };
+}
+
+export function withRefreshAttempt(standby: VolumeStandby, attempt: CopyAttempt | undefined): VolumeStandby {
+  const { attempt: _, replacement, ...rest } = standby;
+  const current = attempt && { attempt };
+  if (replacement === undefined) return { ...rest, ...current };
+  return { ...rest, replacement: { nodeName: replacement.nodeName, directory: replacement.directory, ...current } };
 }
 
 /** Every directory in the record. */
@@ -148,9 +201,17 @@ function isCopies(value: unknown): value is VolumeCopies {
   const { move, obsolete = [], standby } = value;
   return (
     (move === undefined || (isFields(move) && isLocation(move['target']) && isFields(move['attempt']))) &&
-    (standby === undefined || (isFields(standby) && isText(standby['nodeName']) && isText(standby['spare']))) &&
+    (standby === undefined || isStandby(standby)) &&
     Array.isArray(obsolete) &&
     obsolete.every(isLocation)
+  );
+}
+
+function isStandby(value: unknown): boolean {
+  if (!isFields(value)) return false;
+  const { group = [], nodeName, replacement, spare } = value;
+  return (
+    isText(nodeName) && isText(spare) && Array.isArray(group) && (replacement === undefined || isLocation(replacement))
   );
 }
 

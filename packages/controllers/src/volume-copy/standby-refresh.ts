@@ -1,0 +1,162 @@
+import {
+  type CopyAttempt,
+  directoryCreatedAnnotation,
+  hasSucceeded,
+  refreshTarget,
+  standbyLocations,
+  withRefreshAttempt,
+} from '@berth/api';
+import type { Now, View, Write } from '../controller.ts';
+import { sameValue } from '../semantic-equality.ts';
+import { remainingDelayMs } from '../stored-time.ts';
+import { copiesWrite, isReady, newAttempt, newDirectory, sourceObstacle, uniqueSuffix } from './claimed-volume.ts';
+import {
+  type StandbyGroup,
+  type StandbyMember,
+  separateCopies,
+  shareGeneration,
+  standbyWrites,
+} from './standby-group.ts';
+
+/** The least time between two refreshes, and the time after a failed one. */
+const restMs = 1_000;
+const retryMs = 5_000;
+/** A refresh that pauses containers is retried after this time, or after half its interval if that is shorter. */
+const pausingRetryMs = 60_000;
+
+type Consistency = Pick<CopyAttempt, 'inconsistency'> & { readonly isConsistent: boolean };
+
+/** A volume that no pod has mounted yet has no directory, and does not delay the others. */
+export function refreshedMembers({ members }: StandbyGroup): readonly StandbyMember[] {
+  return members.filter(({ volume }) => volume.metadata.annotations?.[directoryCreatedAnnotation] !== undefined);
+}
+
+/** The shortest pause that a claim of the group allows. */
+export function pauseSecondsOf({ requesters }: StandbyGroup): number | undefined {
+  const all = requesters.flatMap(({ request }) => request.pauseSeconds ?? []);
+  return all.length === 0 ? undefined : Math.min(...all);
+}
+
+/** Empty unless all members take part in one refresh, which includes exactly their volumes. */
+function attemptsOf(members: readonly StandbyMember[]): readonly CopyAttempt[] {
+  const attempts = members.flatMap(({ standby }) => refreshTarget(standby).attempt ?? []);
+  const expected = { id: attempts[0]?.refresh?.id, directories: members.map(({ location }) => location.directory) };
+  return attempts.length === members.length && attempts.every(({ refresh }) => sameValue(refresh, expected))
+    ? attempts
+    : [];
+}
+
+/**
+ * Makes the results of a refresh the complete copies. The first write decides for the whole group: if the plan is
+ * interrupted, the next one finishes it. Nothing else may be planned for the group before that.
+ */
+export function resultWrites(group: StandbyGroup, now: Now): readonly Write[] {
+  const members = refreshedMembers(group);
+  const remaining = members.flatMap((member) => {
+    const id = refreshTarget(member.standby).attempt?.refresh?.id;
+    const decided = members.find(({ standby }) => standby.complete?.generation === id)?.standby.complete;
+    return id === undefined || decided === undefined ? [] : promotion(member, decided, now);
+  });
+  if (remaining.length > 0) return remaining;
+  const attempts = attemptsOf(members);
+  const fail = (lastError: string) => standbyWrites(members, ({ standby }) => ({ ...standby, lastError }));
+  const error = attempts.find((attempt) => attempt.error !== undefined)?.error;
+  if (error !== undefined) return fail(error);
+  if (attempts.length === 0 || !attempts.every(hasSucceeded)) return [];
+  const result = consistencyOf(attempts, group);
+  if (!result.isConsistent && pauseSecondsOf(group) !== undefined && hasGoodCopy(members))
+    return fail(`a newer copy was not consistent: ${result.inconsistency ?? 'files changed while it was made'}`);
+  return members.flatMap((member) => promotion(member, result, now));
+}
+
+/** An earlier release called each of several copies consistent, although they are not consistent together. */
+function hasGoodCopy(members: readonly StandbyMember[]): boolean {
+  return members.some(
+    ({ standby: { complete } }) =>
+      complete?.isConsistent === true && (members.length === 1 || complete.generation !== undefined),
+  );
+}
+
+function consistencyOf(attempts: readonly CopyAttempt[], group: StandbyGroup): Consistency {
+  const changed = attempts.find(({ isConsistent }) => isConsistent !== true);
+  if (changed !== undefined)
+    return { isConsistent: false, ...(changed.inconsistency && { inconsistency: changed.inconsistency }) };
+  const captures = new Set(attempts.map(({ captureId }) => captureId));
+  if (attempts.length === 1 || (captures.size === 1 && !captures.has(undefined))) return { isConsistent: true };
+  const need =
+    pauseSecondsOf(group) === undefined
+      ? 'berth.dev/standby-pause'
+      : 'the current release on the servers and both nodes';
+  const cause = captures.has(undefined) ? `which needs ${need}` : `because node ${group.nodeName} lost their capture`;
+  return { isConsistent: false, inconsistency: `${separateCopies}, ${cause}` };
+}
+
+/** The two directories change roles. After a change of the node, those on the old node are removed. */
+function promotion(
+  { copies, standby, volume }: StandbyMember,
+  { inconsistency, isConsistent }: Consistency,
+  now: Now,
+): readonly Write[] {
+  const { attempt, directory, nodeName } = refreshTarget(standby);
+  if (attempt?.refresh === undefined || !hasSucceeded(attempt)) return [];
+  const { attempt: _attempt, lastError: _error, replacement, ...rest } = standby;
+  const complete = {
+    directory,
+    asOfMs: attempt.startedMs,
+    durationMs: Math.max(0, (attempt.endedMs ?? 0) - attempt.startedMs),
+    isConsistent,
+    generation: attempt.refresh.id,
+    ...(inconsistency && { inconsistency }),
+  };
+  const spare = (replacement ? undefined : standby.complete?.directory) ?? newDirectory(volume, 'standby', now);
+  const obsolete = [...(copies.obsolete ?? []), ...(replacement ? standbyLocations(rest) : [])];
+  return [copiesWrite(volume, { standby: { ...rest, nodeName, complete, spare }, obsolete })];
+}
+
+/** Why no refresh of these volumes can start now. */
+export function refreshObstacle(members: readonly StandbyMember[], view: View): string | undefined {
+  for (const member of members) {
+    const { nodeName } = refreshTarget(member.standby);
+    const obstacle =
+      sourceObstacle(member, view) ?? (isReady(nodeName, view) ? undefined : `node ${nodeName} is not ready`);
+    if (obstacle !== undefined) return obstacle;
+  }
+  return undefined;
+}
+
+/** A refresh starts early enough to be complete before the previous copy is older than the shortest interval. */
+export function refreshInMs(group: StandbyGroup, view: View, now: Now): number {
+  const members = refreshedMembers(group);
+  const attempts = attemptsOf(members);
+  const isRunning = attempts.some(({ endedMs }) => endedMs === undefined);
+  if (members.length === 0 || isRunning || refreshObstacle(members, view) !== undefined)
+    return Number.POSITIVE_INFINITY;
+  const intervalMs = 1_000 * Math.min(...members.map(({ request }) => request.intervalSeconds));
+  if (attempts.length > 0) {
+    const afterErrorMs = pauseSecondsOf(group) === undefined ? retryMs : Math.min(pausingRetryMs, intervalMs / 2);
+    // A pause that was too short would probably be too short again.
+    const delayMs = attempts.every(hasSucceeded) ? intervalMs / 2 : afterErrorMs;
+    return remainingDelayMs(Math.max(...attempts.map(({ endedMs = 0 }) => endedMs)), delayMs, now);
+  }
+  if (!shareGeneration(members) || members.some(({ standby }) => standby.replacement ?? standby.attempt)) return 0;
+  const durationMs = Math.max(...members.map(({ standby }) => standby.complete?.durationMs ?? 0));
+  const leadMs = Math.max(2 * durationMs, intervalMs / 4);
+  return remainingDelayMs(
+    members[0]?.standby.complete?.asOfMs ?? 0,
+    Math.max(intervalMs - leadMs, durationMs + restMs),
+    now,
+  );
+}
+
+/** Starts a refresh if one is due. If the plan is interrupted, the next one starts another refresh. */
+export function refreshWrites(group: StandbyGroup, view: View, now: Now): readonly Write[] {
+  const members = refreshedMembers(group);
+  if (members[0] === undefined || refreshInMs(group, view, now) > 0) return [];
+  const refresh = {
+    id: uniqueSuffix(members[0].volume, now),
+    directories: members.map(({ location }) => location.directory),
+  };
+  return standbyWrites(members, ({ standby, volume }) =>
+    withRefreshAttempt(standby, { ...newAttempt(volume, 'standby', now), refresh }),
+  );
+}

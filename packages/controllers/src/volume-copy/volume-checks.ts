@@ -1,0 +1,43 @@
+import { failoverFromAnnotation, type VolumeCheck } from '@berth/api';
+import type { Now, View, Write } from '../controller.ts';
+import { remainingDelayMs } from '../stored-time.ts';
+import { isConnected, newAttempt, servesVolumes } from './claimed-volume.ts';
+import { type StandbyGroup, standbyWrites } from './standby-group.ts';
+
+/** No decision is based on a result that is older than this. */
+const validMs = 10_000;
+/** The interval for an intact volume on a node that has some other problem. */
+const intactIntervalMs = 30_000;
+/** A check without a result fails after this time. An agent waits 30 s for a file system. */
+const timeoutMs = 75_000;
+
+export function isFailoverRequested({ nodeName, volumes }: StandbyGroup): boolean {
+  return volumes.some(({ claim }) => claim.metadata.annotations?.[failoverFromAnnotation] === nodeName);
+}
+
+/** The checks that have a recent result. */
+export function recentChecks({ members }: StandbyGroup, now: Now): readonly VolumeCheck[] {
+  return members.flatMap(({ standby: { check } }) =>
+    check?.endedMs !== undefined && remainingDelayMs(check.endedMs, validMs, now) > 0 ? [check] : [],
+  );
+}
+
+/** Has a connected agent check the volumes for as long as its node reports a problem or a user asks for a failover. */
+export function checkWrites(group: StandbyGroup, view: View, now: Now): readonly Write[] {
+  const isRequested = isFailoverRequested(group);
+  const isNeeded = isConnected(group.nodeName, view) && (isRequested || !servesVolumes(group.nodeName, view));
+  return standbyWrites(group.members, ({ standby, volume }) => {
+    const { check, ...rest } = standby;
+    if (!isNeeded || standby.complete === undefined) return rest;
+    const next = newAttempt(volume, 'check', now);
+    if (check === undefined) return { ...rest, check: next };
+    const { endedMs, fault, startedMs, faultSinceMs = startedMs } = check;
+    if (endedMs === undefined) {
+      const expired = { ...check, endedMs: next.startedMs, error: 'it did not respond' };
+      return remainingDelayMs(startedMs, timeoutMs, now) > 0 ? standby : { ...rest, check: expired };
+    }
+    if (remainingDelayMs(endedMs, isRequested || fault !== undefined ? validMs : intactIntervalMs, now) > 0)
+      return standby;
+    return { ...rest, check: { ...next, ...(fault !== undefined && { faultSinceMs }) } };
+  });
+}
