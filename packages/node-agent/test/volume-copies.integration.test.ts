@@ -1,7 +1,7 @@
 // Requires: root, rsync
 
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { duplexPair } from 'node:stream';
 import type { CopyTask } from '@berth/api';
@@ -20,6 +20,7 @@ import { removeTree } from '../src/volume/files/remove-tree.ts';
 import type { VolumeAccess } from '../src/volume/files/volume-operations.ts';
 import { PodDirectories } from '../src/volume/pod-directories.ts';
 import { VolumeDisk } from '../src/volume/volume-disk.ts';
+import { localEngine, testCaptures } from './capture-fixture.ts';
 
 const { timers } = realWorld;
 const log = { debug() {}, info() {}, warn() {}, error() {} } as unknown as Log;
@@ -52,7 +53,14 @@ class TwoNodes {
   readonly copy = this.target.directories.persistentVolume('copy');
   readonly commands = new HostCommands(undefined);
   readonly pauses: string[] = [];
-  mountTable = '';
+  readonly captures = testCaptures(
+    join(this.root, 'source'),
+    () => [{ pod: { metadata: { name: 'db' }, spec: { containers: [] } }, containers: new Map([['db', 'db']]) }],
+    { engine: { ...localEngine, setPaused: async (id, state) => this.pauses.push(`${id} ${state}`) > 0 } },
+  );
+  sender = this.newSender();
+  /** A server of an earlier release forwards no request for a capture. */
+  isOldServer = false;
   /** Called before each pass. */
   onConnect: (request: SourceRequest, peer: ChannelEnd) => void = () => undefined;
   #tasks = 0;
@@ -67,27 +75,24 @@ class TwoNodes {
     return { directories, disk: new VolumeDisk(directories, timers), timers, log };
   }
 
+  newSender(): CopySender {
+    const { captures, commands } = this;
+    return new CopySender({ ...this.source, captures, commands, signal: new AbortController().signal });
+  }
+
   receiver(task?: Partial<CopyTask>): CopyReceiver {
-    const commands = {
-      startOnHost: this.commands.startOnHost.bind(this.commands),
-      readMountTable: async () => this.mountTable,
-    };
-    const sender = new CopySender({
-      ...this.source,
-      commands,
-      engine: { setPaused: async (id, state) => void this.pauses.push(`${id} ${state}`) },
-      containersOf: (uid) => [`container-of-${uid}`],
-      pausedDirectory: join(this.root, 'paused'),
-      signal: new AbortController().signal,
-    });
+    const { commands, sender } = this;
     const connect = async (request: SourceRequest): Promise<ChannelEnd> => {
       const [near, far] = duplexPair();
       near.once('close', () => far.destroy());
       const [receiving, sending] = [new ChannelSocket(near), new ChannelSocket(far)];
       const pauseSeconds = request.isPaused ? (task?.pauseSeconds ?? 0) : 0;
+      const { directories = [], id: refreshId = '' } = task?.refresh ?? {};
+      const wanted = { refreshId, directories: [...directories], pauseSeconds: 60, isLast: request.capture === 'last' };
+      const capture = request.capture === undefined || this.isOldServer ? undefined : wanted;
       this.onConnect(request, sending);
       sender
-        .serve(sending, { directory: 'data', isFinal: task?.mode === 'final', pauseSeconds })
+        .serve(sending, { capture, directory: request.volume, isFinal: task?.mode === 'final', pauseSeconds })
         .catch((error: unknown) => {
           void sending.send(channel.status, statusBytes(error));
         });
@@ -109,7 +114,7 @@ class TwoNodes {
   ) {
     const whole = {
       kind: 'copy',
-      volume: 'pv',
+      volume: 'data',
       directory: 'copy',
       sizeBytes: 2 ** 30,
       mode: 'first',
@@ -117,6 +122,10 @@ class TwoNodes {
     } as const;
     return this.receiver(task).copy(whole, { id, signal, progress });
   }
+}
+
+function refreshOf(...directories: readonly string[]): Partial<CopyTask> {
+  return { mode: 'standby', pauseSeconds: 60, refresh: { id: 'refresh', directories } };
 }
 
 // Mounts and owners need root.
@@ -203,13 +212,88 @@ describe('copying a volume with rsync', () => {
 
   test('a standby of files that keep changing is consistent only if the containers may be paused', async () => {
     const nodes = new TwoNodes();
-    nodes.mountTable = '1 1 8:1 /volumes/data /run/test/pods/uid-1/volumes/v rw - ext4 /dev/sda rw\n';
+    nodes.isOldServer = true;
     let writes = 0;
     nodes.onConnect = () => writeFileSync(join(nodes.data, `file-${++writes}`), '');
     expect(await nodes.run({ mode: 'standby' })).toEqual({ isConsistent: false });
     expect(nodes.pauses).toEqual([]);
-    expect(await nodes.run({ mode: 'standby', pauseSeconds: 60 })).toEqual({ isConsistent: true });
-    await expect.poll(() => nodes.pauses).toEqual(['container-of-uid-1 paused', 'container-of-uid-1 running']);
+    expect(await nodes.run(refreshOf('data'))).toEqual({ isConsistent: true });
+    await expect.poll(() => nodes.pauses).toEqual(['db paused', 'db running']);
+  });
+
+  test('the volumes of a refresh come from one pause, and their capture is removed afterwards', async () => {
+    const nodes = new TwoNodes();
+    const { persistent } = nodes.source.directories;
+    let writes = 0;
+    nodes.onConnect = () => shell(persistent, `mkdir -p wal; echo ${++writes} | tee data/n >wal/n`);
+    const data = await nodes.run(refreshOf('data', 'wal'), { id: 'same' });
+    const wal = await nodes.run({ ...refreshOf('data', 'wal'), volume: 'wal', directory: 'wal-copy' });
+    expect(data).toEqual({ isConsistent: true, captureId: expect.any(String) });
+    expect([wal, await nodes.run(refreshOf('data', 'wal'), { id: 'same' })]).toEqual([data, data]);
+    expect(shell(nodes.target.directories.persistent, 'cat copy/n wal-copy/n')).toBe('1\n1\n');
+    expect(nodes.pauses).toEqual(['db paused', 'db running']);
+    await expect.poll(() => readdirSync(join(persistent, '.captures', 'copy-0'))).toEqual([]);
+  });
+
+  test('a capture that a restarted sender takes again has another ID', async () => {
+    const nodes = new TwoNodes();
+    const first = await nodes.run(refreshOf('data'));
+    nodes.sender = nodes.newSender();
+    expect((await nodes.run(refreshOf('data'))).captureId).not.toBe(first.captureId);
+    await expect.poll(() => shell(nodes.source.directories.persistent, 'find .captures -name data')).toBe('');
+  });
+
+  test('an inconsistent capture is reported with its reason, also through an old server', async () => {
+    const nodes = new TwoNodes();
+    const consistency = { isConsistent: false, reason: 'the pause was too short' } as const;
+    const result = { method: 'Staging', takenAtMs: 0, pausedMs: 0, consistency } as const;
+    nodes.captures.take = async () => ({ ...result, pathOf: () => nodes.data, async [Symbol.asyncDispose]() {} });
+    expect(await nodes.run(refreshOf('data'))).toMatchObject({
+      isConsistent: false,
+      inconsistency: consistency.reason,
+    });
+    nodes.isOldServer = true;
+    nodes.onConnect = () => shell(nodes.data, 'echo >>file');
+    expect(await nodes.run(refreshOf('data'))).toEqual({ isConsistent: false });
+  });
+
+  test('rsync before 3.3 writes holes only into new files, because it would keep the old end of a file', async () => {
+    const nodes = new TwoNodes();
+    nodes.commands.runOnHost = async () => 'rsync  version 3.2.7  protocol version 32';
+    const start = nodes.commands.startOnHost.bind(nodes.commands);
+    nodes.commands.startOnHost = (program, args) => {
+      expect(args.includes('--sparse')).toBe(args.includes('--ignore-existing'));
+      return start(program, args);
+    };
+    shell(nodes.data, 'head -c 16384 /dev/urandom >table; truncate -s 16M sparse; ln sparse link');
+    await nodes.run({ mode: 'standby' });
+    shell(nodes.data, 'truncate -s 8192 table; truncate -s 16384 table');
+    await nodes.run({ mode: 'standby' });
+    expect(fingerprint(nodes.copy)).toBe(fingerprint(nodes.data));
+    expect(statSync(join(nodes.copy, 'sparse')).blocks).toBeLessThan(1024);
+  });
+
+  test('a copy of an earlier release is compared by checksum once', async () => {
+    const nodes = new TwoNodes();
+    const refreshDamaged = async () => {
+      shell(nodes.copy, `echo wrong >file; touch -r ${nodes.data}/file file`);
+      await nodes.run({ mode: 'standby' });
+      return shell(nodes.copy, 'cat file');
+    };
+    shell(nodes.data, `echo right >file; mkdir ${nodes.copy}`);
+    shell(nodes.target.directories.persistent, 'mkdir .copies; printf "complete old true" >.copies/copy');
+    expect([await refreshDamaged(), await refreshDamaged()]).toEqual(['right\n', 'wrong\n']);
+  });
+
+  test('rsync runs at low priority, and is the first choice of the OOM killer', async () => {
+    const nodes = new TwoNodes();
+    const start = nodes.commands.startOnHost.bind(nodes.commands);
+    mkdirSync(join(nodes.root, 'bin'));
+    const script = '#!/bin/sh\necho "nice $(nice), score $(cat /proc/self/oom_score_adj)" >&2; exit 1';
+    writeFileSync(join(nodes.root, 'bin', 'chroot'), script, { mode: 0o755 });
+    nodes.commands.startOnHost = (program, args) =>
+      start('sh', ['-c', `PATH=${nodes.root}/bin:$PATH exec "$0" "$@"`, program, ...args]);
+    await expect(nodes.run({ mode: 'first' })).rejects.toThrow('nice 10, score 1000');
   });
 
   test('a directory that pods have used is neither overwritten nor removed as a copy', async () => {

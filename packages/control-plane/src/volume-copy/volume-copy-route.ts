@@ -2,6 +2,7 @@ import type { TLSSocket } from 'node:tls';
 import {
   ApiError,
   badRequest,
+  type CopyTask,
   localVolumeLocation,
   type PersistentVolume,
   resources,
@@ -13,7 +14,7 @@ import type { Store } from '@berth/store';
 import { type ChannelEnd, ChannelSocket } from '@berth/wire';
 import type { FastifyInstance } from 'fastify';
 import type { Authenticate } from '../authz/access.ts';
-import type { OpenStream } from '../http/stream-port.ts';
+import type { OpenStream, VolumeStream } from '../http/stream-port.ts';
 import { switchProtocols, upgradeOf } from '../http/upgrade.ts';
 import { identityOf } from '../pki/identity.ts';
 
@@ -25,7 +26,7 @@ export interface VolumeCopyRouteOptions {
 
 interface Route {
   Params: { readonly volume: string; readonly task: string };
-  Querystring: { readonly pause?: string };
+  Querystring: { readonly pause?: string; readonly capture?: string };
 }
 
 /**
@@ -62,6 +63,7 @@ export function volumeCopyRoute(
       directory: source.directory,
       isFinal: task.mode === 'final',
       pauseSeconds,
+      capture: captureOf(task, request.query.capture),
     } as const;
     const sender = await openStream(source.nodeName, wanted, left.signal);
     socket.setNoDelay(true);
@@ -71,6 +73,12 @@ export function volumeCopyRoute(
     void relay(receiver, sender).then(() => socket.destroy());
     return reply;
   });
+}
+
+/** `use` is `last`, or `more` if the receiver will read the capture again. Older receivers ask for no capture. */
+function captureOf({ pauseSeconds, refresh }: CopyTask, use: string | undefined): VolumeStream['capture'] {
+  if (use === undefined || refresh === undefined || pauseSeconds === undefined) return undefined;
+  return { refreshId: refresh.id, directories: [...refresh.directories], pauseSeconds, isLast: use === 'last' };
 }
 
 async function relay(from: ChannelEnd, to: ChannelEnd): Promise<void> {

@@ -1,4 +1,3 @@
-import { once } from 'node:events';
 import type { CopyTask, RemovalTask } from '@berth/api';
 import type { ChannelEnd } from '@berth/wire';
 import { messageOf, type Timers } from '@berth/world';
@@ -16,12 +15,13 @@ import {
   checkedPath,
   copyRecordsPath,
   copyStateOf,
-  finishedResult,
+  finishedCopy,
   podsMounting,
   recordCopyState,
   recordFinished,
 } from './copy-records.ts';
-import { type PassOptions, type PassResult, receiveVolume } from './rsync.ts';
+import type { CaptureDescription } from './refresh-captures.ts';
+import { flush, type PassOptions, type PassResult, receiveVolume, updatesSparseFiles } from './rsync.ts';
 
 /** A comparison that still finds differences after this many passes fails. */
 const verificationsMax = 3;
@@ -32,12 +32,17 @@ const removalRetryMs = 2_000;
 export interface SourceRequest {
   readonly volume: string;
   readonly taskId: string;
-  /** Pause the volume's containers during the transfer. */
-  readonly isPaused: boolean;
+  /** Asks for this volume alone at one instant. Only for servers and agents that ignore `capture`. */
+  readonly isPaused?: boolean;
+  /** Reads the capture of the task's refresh, and says whether another pass will read it too. */
+  readonly capture?: 'more' | 'last';
 }
 
+type PassSource = Pick<SourceRequest, 'capture' | 'isPaused'>;
+type Pass = (kind: PassOptions['kind'], source?: PassSource) => Promise<PassResult>;
+
 export interface CopyReceiverOptions {
-  readonly commands: Pick<HostCommands, 'readMountTable' | 'startOnHost'>;
+  readonly commands: Pick<HostCommands, 'readMountTable' | 'runOnHost' | 'startOnHost'>;
   readonly directories: PodDirectories;
   readonly disk: Pick<VolumeDisk, 'forgetClaim' | 'mark' | 'require'>;
   readonly access: VolumeAccess;
@@ -61,60 +66,81 @@ export class CopyReceiver {
     const { commands, directories } = this.#options;
     const path = checkedPath(directories, task.directory);
     // An earlier process has reported this result, so a server may already count on the copy.
-    const finished = await finishedResult(directories, task.directory, context.id);
-    if (finished !== undefined) return finished;
-    const isConsistent = await this.#passes(task, context);
-    const flush = commands.startOnHost('sync', ['-f', path]);
-    const [code] = (await once(flush, 'exit')) as [number | null];
-    if (code !== 0) throw new Error(`${path} could not be written to disk: sync ended with the exit code ${code}`);
-    await recordFinished(directories, task.directory, context.id, { isConsistent });
-    return { isConsistent };
+    const previous = await finishedCopy(directories, task.directory);
+    if (previous?.taskId === context.id) return previous.result;
+    // A file that changed while it was read can have the right size and time, and the wrong content.
+    const isReliable =
+      previous?.isTrusted === true && (previous.result.isConsistent || task.pauseSeconds === undefined);
+    const isNew = (await listNames(directories.own(path))).length === 0;
+    const result = await this.#passes(
+      task,
+      context,
+      task.mode !== 'standby' || isReliable || isNew ? 'update' : 'verify',
+    );
+    await flush(commands, path, context.signal);
+    await recordFinished(directories, task.directory, context.id, result);
+    return result;
   }
 
-  async #passes(task: CopyTask, context: TaskContext): Promise<boolean> {
-    const pass = (kind: PassOptions['kind'], isPaused = false) => this.#pass(task, context, { kind, isPaused });
-    let last = await pass('update');
+  async #passes(task: CopyTask, context: TaskContext, comparison: 'update' | 'verify'): Promise<CopyResult> {
+    const isSparse = await updatesSparseFiles(this.#options.commands);
+    let started = 0;
+    const pass: Pass = (kind, source = {}) =>
+      this.#pass(task, context, source, { kind, isFirst: started++ === 0, isSparse: isSparse || kind === 'create' });
+    const isCaptured = task.pauseSeconds !== undefined && task.refresh !== undefined;
+    // With an old rsync, at least new files keep their holes.
+    if (!isSparse) await pass('create', isCaptured ? { capture: 'more' } : {});
+    let last = await pass(comparison, isCaptured ? { capture: 'last' } : {});
     // Files that change meanwhile can fail to be read. The final copy gets them.
-    if (task.mode === 'first') return false;
-    if (task.mode === 'final') {
-      for (let passes = 0; passes < verificationsMax; passes += 1) {
-        last = await pass('verify');
-        if (last.changes === 0) return true;
-      }
-      throw new Error(last.failure ?? `${last.changes} files still differ after ${verificationsMax} comparisons`);
+    if (task.mode === 'first') return { isConsistent: false };
+    if (task.mode === 'standby') return await this.#standbyResult(task, last, pass);
+    for (let passes = 0; passes < verificationsMax; passes += 1) {
+      last = await pass('verify');
+      if (last.changes === 0) return { isConsistent: true };
     }
-    for (let passes = 1; passes < standbyPassesMax && last.changes > 0; passes += 1) last = await pass('repeat');
-    if (last.changes === 0) return true;
-    if (task.pauseSeconds !== undefined) {
-      const paused = await pass('repeat', true).catch((error: unknown) => {
+    throw new Error(last.failure ?? `${last.changes} files still differ after ${verificationsMax} comparisons`);
+  }
+
+  async #standbyResult(task: CopyTask, first: PassResult, pass: Pass): Promise<CopyResult> {
+    const { isLive, ...captured } = JSON.parse(first.description ?? '{}') as Partial<CaptureDescription>;
+    let last = first;
+    if (isLive !== false) {
+      for (let passes = 1; passes < standbyPassesMax && last.changes > 0; passes += 1) last = await pass('update');
+      // If several volumes could not be captured, the reason for that is the result.
+      if (last.changes === 0 && (isLive === undefined || task.refresh?.directories.length === 1))
+        return { isConsistent: true };
+    }
+    if (first.description === undefined && task.pauseSeconds !== undefined) {
+      const paused = await pass('update', { isPaused: true }).catch((error: unknown) => {
         this.#options.log.warn(
           { volume: task.volume, error: messageOf(error) },
           'cannot copy a volume with its containers paused',
         );
       });
-      if (paused !== undefined && paused.failure === undefined) return true;
-      last = await pass('repeat');
+      if (paused !== undefined && paused.failure === undefined) return { isConsistent: true };
+      last = await pass('update');
     }
     if (last.failure !== undefined) throw new Error(last.failure);
-    return false;
+    return { isConsistent: false, ...captured };
   }
 
   async #pass(
     task: CopyTask,
     { id, progress, signal }: TaskContext,
-    { isPaused, kind }: { readonly kind: PassOptions['kind']; readonly isPaused: boolean },
+    source: PassSource,
+    how: Pick<PassOptions, 'isFirst' | 'isSparse' | 'kind'>,
   ): Promise<PassResult> {
     const { commands, connect, directories } = this.#options;
     // Connects before it changes anything: the server rejects a task that is outdated.
-    const peer = await connect({ volume: task.volume, taskId: id, isPaused }, signal);
+    const peer = await connect({ volume: task.volume, taskId: id, ...source }, signal);
     try {
-      if (kind === 'update') await this.#prepare(task);
+      if (how.isFirst) await this.#prepare(task);
       const place = {
         commands,
         path: directories.persistentVolume(task.directory),
         mountPoint: copyRecordsPath(directories),
       };
-      return await receiveVolume(place, peer, { kind, progress, signal });
+      return await receiveVolume(place, peer, { ...how, progress, signal });
     } finally {
       peer.destroy();
     }

@@ -35,6 +35,9 @@ export function recordCopyState(
 
 export interface CopyResult {
   readonly isConsistent: boolean;
+  readonly inconsistency?: string;
+  /** Absent if the volume itself was read. */
+  readonly captureId?: string;
 }
 
 export function recordFinished(
@@ -45,19 +48,27 @@ export function recordFinished(
 ): Promise<void> {
   return writeInPlace(
     recordPath(directories, directory),
-    Buffer.from(`complete ${taskId} ${result.isConsistent}`),
+    Buffer.from(`complete ${taskId} ${result.isConsistent} ${JSON.stringify(result)}`),
     0o600,
   );
 }
 
-/** The result of the task, if it was the last to write the directory and has finished. */
-export async function finishedResult(
-  directories: PodDirectories,
-  directory: string,
-  taskId: string,
-): Promise<CopyResult | undefined> {
-  const [, id, isConsistent] = (await readText(recordPath(directories, directory)))?.split(' ') ?? [];
-  return id === taskId ? { isConsistent: isConsistent === 'true' } : undefined;
+export interface FinishedCopy {
+  readonly taskId: string;
+  readonly result: CopyResult;
+  /** False if an earlier release wrote the copy, whose rsync options could damage it. */
+  readonly isTrusted: boolean;
+}
+
+/** The task that was the last to write the directory, if it has finished. */
+export async function finishedCopy(directories: PodDirectories, directory: string): Promise<FinishedCopy | undefined> {
+  const [, taskId, isConsistent, ...json] = (await readText(recordPath(directories, directory)))?.split(' ') ?? [];
+  if (taskId === undefined) return undefined;
+  try {
+    return { taskId, result: JSON.parse(json.join(' ')) as CopyResult, isTrusted: true };
+  } catch {
+    return { taskId, result: { isConsistent: isConsistent === 'true' }, isTrusted: false };
+  }
 }
 
 function recordPath(directories: PodDirectories, directory: string): string {
@@ -74,7 +85,7 @@ export async function podsMounting(
     const [, , , root = '', point = ''] = line.split(' ');
     const [, uid] = /\/pods\/([^/]+)\/volumes\/[^/]+$/.exec(point) ?? [];
     const isOwn = point.replaceAll('\\040', ' ').startsWith(`${directories.inMemory}/`);
-    return uid !== undefined && isOwn && root.endsWith(`/${directory}`) ? [uid] : [];
+    return uid !== undefined && isOwn && root.replace(/\/\/deleted$/, '').endsWith(`/${directory}`) ? [uid] : [];
   });
   return [...new Set(uids)];
 }

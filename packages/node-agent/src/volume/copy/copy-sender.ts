@@ -1,13 +1,13 @@
-import { join } from 'node:path';
 import { type agentV1, type ChannelEnd, channel } from '@berth/wire';
 import type { Timers } from '@berth/world';
-import type { Engine } from '../../engine/engine.ts';
 import type { HostCommands } from '../../host/host-commands.ts';
-import { ensureFile, listNames, makeDirectory, removeFile } from '../files/agent-files.ts';
+import type { VolumeCaptures } from '../capture/volume-captures.ts';
+import { listNames, makeDirectory } from '../files/agent-files.ts';
 import type { PodDirectories } from '../pod-directories.ts';
 import type { VolumeDisk } from '../volume-disk.ts';
 import { checkedPath, copyRecordsPath, podsMounting } from './copy-records.ts';
-import { sendVolume } from './rsync.ts';
+import { describeCapture, RefreshCaptures } from './refresh-captures.ts';
+import { flush, sendVolume } from './rsync.ts';
 
 /** A pod that was deleted by force can still be stopping. The final copy fails if that takes longer. */
 const unmountTimeoutMs = 120_000;
@@ -18,11 +18,7 @@ export interface CopySenderOptions {
   readonly commands: Pick<HostCommands, 'readMountTable' | 'startOnHost'>;
   readonly directories: PodDirectories;
   readonly disk: Pick<VolumeDisk, 'require'>;
-  readonly engine: Pick<Engine, 'setPaused'>;
-  /** The IDs of a pod's running containers. */
-  containersOf(uid: string): readonly string[];
-  /** Has a file for each container that is paused, so that the next agent can resume it. */
-  readonly pausedDirectory: string;
+  readonly captures: Pick<VolumeCaptures, 'take'>;
   readonly timers: Timers;
   /** Aborted when the agent stops. */
   readonly signal: AbortSignal;
@@ -31,43 +27,59 @@ export interface CopySenderOptions {
 /** Sends this node's volumes to the nodes that a server has connected to it. */
 export class CopySender {
   readonly #options: CopySenderOptions;
+  readonly #refreshes: RefreshCaptures;
 
   constructor(options: CopySenderOptions) {
     this.#options = options;
-  }
-
-  /** Resumes the containers that an earlier agent has left paused. */
-  async resumeAll(): Promise<void> {
-    await this.#resume(await listNames(this.#options.pausedDirectory));
+    this.#refreshes = new RefreshCaptures(options);
   }
 
   /** Follows the protocol of `OpenTunnel`. If it rejects, the caller sends the error as the status. */
-  async serve(peer: ChannelEnd, { directory, isFinal, pauseSeconds }: agentV1.VolumeRequest): Promise<void> {
-    const { commands, directories, disk, signal, timers } = this.#options;
-    const path = checkedPath(directories, directory);
+  async serve(peer: ChannelEnd, request: agentV1.VolumeRequest): Promise<void> {
+    const { commands, directories, disk, signal } = this.#options;
+    const path = checkedPath(directories, request.directory);
     await disk.require();
-    if (!(await listNames(directories.own(directories.persistent))).includes(directory))
-      throw new Error(`the directory ${path} is missing`);
+    if (!(await listNames(directories.own(directories.persistent))).includes(request.directory))
+      throw new Error(
+        `the directory ${path} is missing: use "berth volume failover" if the claim has a standby copy, or restore a backup`,
+      );
     await makeDirectory(directories.own(copyRecordsPath(directories)));
     void peer.send(channel.status, success);
-    if (isFinal) await this.#untilUnmounted(directory);
-    const pods = pauseSeconds > 0 ? await podsMounting(commands, directories, directory) : [];
-    const containers = pods.flatMap((uid) => this.#options.containersOf(uid));
-    const limit = new AbortController();
-    const expire = (): void => limit.abort(new Error(`the last changes could not be copied within ${pauseSeconds} s`));
-    try {
-      using _timer = pauseSeconds > 0 ? timers.after(pauseSeconds * 1_000, expire) : undefined;
-      await this.#pause(containers);
-      await sendVolume(
-        { commands, path, mountPoint: copyRecordsPath(directories) },
-        peer,
-        AbortSignal.any([signal, limit.signal]),
-      );
-    } finally {
-      await this.#resume(containers);
-    }
+    await using stack = new AsyncDisposableStack();
+    const source = await this.#open(peer, request, stack);
+    await sendVolume({ commands, path: source, mountPoint: copyRecordsPath(directories) }, peer, signal);
     void peer.send(channel.status, success);
     peer.end();
+  }
+
+  /** The path to send. It is valid until `stack` is disposed of. */
+  async #open(
+    peer: ChannelEnd,
+    { capture, directory, isFinal, pauseSeconds }: agentV1.VolumeRequest,
+    stack: AsyncDisposableStack,
+  ): Promise<string> {
+    const { captures, commands, directories, signal } = this.#options;
+    if (capture !== undefined) {
+      const reader = stack.use(this.#refreshes.read(capture, directory));
+      const shared = await reader.capture;
+      await peer.send(
+        channel.errorOutput,
+        Buffer.from(JSON.stringify({ ...describeCapture(shared), captureId: reader.captureId })),
+      );
+      return shared.pathOf(directory);
+    }
+    if (pauseSeconds > 0) {
+      const single = stack.use(await captures.take({ directories: [directory], pauseSeconds, signal, progress() {} }));
+      const { inconsistency, isConsistent } = describeCapture(single);
+      if (!isConsistent) throw new Error(inconsistency);
+      return single.pathOf(directory);
+    }
+    const path = directories.persistentVolume(directory);
+    if (isFinal) await this.#untilUnmounted(directory);
+    // A write through a memory mapping changes the file's time only if its page is clean. A disk that can no longer be
+    // written must still be readable for a move.
+    else await flush(commands, path, signal).catch(() => undefined);
+    return path;
   }
 
   /** No new mount can follow: a server sends the locked volume before any later pod. */
@@ -79,21 +91,5 @@ export class CopySender {
       if (waitedMs >= unmountTimeoutMs) throw new Error(`the volume is still mounted for the pod with the UID ${uid}`);
       await timers.sleep(unmountPollMs, signal);
     }
-  }
-
-  async #pause(containerIds: readonly string[]): Promise<void> {
-    const { engine, pausedDirectory } = this.#options;
-    for (const id of containerIds) {
-      await ensureFile(join(pausedDirectory, id), 0o600);
-      await engine.setPaused(id, 'paused');
-    }
-  }
-
-  async #resume(containerIds: readonly string[]): Promise<void> {
-    const { engine, pausedDirectory } = this.#options;
-    // If the engine does not respond, the file stays for the next attempt.
-    await Promise.allSettled(
-      containerIds.map((id) => engine.setPaused(id, 'running').then(() => removeFile(join(pausedDirectory, id)))),
-    );
   }
 }

@@ -11,19 +11,22 @@ import type { HostCommands } from '../../host/host-commands.ts';
  *
  * The sender is a read-only rsync daemon on standard input and output. The receiver reaches it through descriptor 3.
  * The receiver updates files in place, which is wrong for files that are no longer hard links of each other. So the
- * role `update` first removes the additional names, and rsync creates those again that the source still has.
+ * role `first` removes the additional names, and rsync creates those again that the source still has.
  */
 const confinement = `
 set -eu
 role=$1 data=$2 root=$3
 shift 3
 command -v rsync >/dev/null || { echo 'rsync is not installed: install the package rsync on this node' >&2; exit 127; }
+# The agent's priority and its protection from the OOM killer are not meant for rsync.
+{ echo 1000 >/proc/self/oom_score_adj; } 2>/dev/null || true
+ionice -c 2 -n 7 -p $$ 2>/dev/null || true
 options=ro
 if [ "$role" != send ]; then
   options=rw
   exec 9<"$data"
   flock -w 60 9 || { echo "an earlier rsync still writes to $data" >&2; exit 1; }
-  [ "$role" != update ] || find "$data" -xdev ! -type d -links +1 -delete
+  [ "$role" != first ] || find "$data" -xdev ! -type d -links +1 -delete
 fi
 mount -n -t tmpfs -o size=64m,mode=700 tmpfs "$root"
 cd "$root"
@@ -37,17 +40,24 @@ mount -n -o "remount,bind,nodev,nosuid,noexec,$options" data
 echo 'exec 4<&0; /tools/cat <&4 >&3 & exec /tools/cat <&3' >connect
 printf '%s\\n' 'log file = /dev/null' 'reverse lookup = no' '[volume]' 'path = /data' 'read only = yes' 'use chroot = yes' \\
   'munge symlinks = no' 'numeric ids = yes' 'uid = 0' 'gid = 0' >daemon.conf
-chroot . /tools/rsync "$@"
+nice -n $((10 - $(nice))) chroot . /tools/rsync "$@"
 `;
 
 const receiverArguments = [
-  ...['--archive', '--hard-links', '--acls', '--xattrs', '--sparse', '--numeric-ids', '--delete', '--inplace'],
+  ...['--archive', '--hard-links', '--acls', '--xattrs', '--numeric-ids', '--delete', '--inplace'],
   // Compares nanoseconds. Otherwise a second change within the same second would be missed.
   '--modify-window=-1',
   // ACLs are copied as such, and SELinux labels belong to the node.
   ...['--filter=-x system.*', '--filter=-x security.selinux'],
   ...['--info=progress2', '--no-human-readable', '--out-format=change %i', '--blocking-io', '--rsh=/tools/sh /connect'],
 ];
+
+/** With the whole file list first, the percentage is right. Without it, both nodes compute checksums at once. */
+const passArguments: Readonly<Record<PassOptions['kind'], readonly string[]>> = {
+  create: ['--no-inc-recursive', '--ignore-existing', '--whole-file'],
+  update: ['--no-inc-recursive'],
+  verify: ['--checksum'],
+};
 
 /** The exit codes for files that could not be read, and that disappeared, during the transfer. */
 const partialTransfer = 23;
@@ -63,8 +73,12 @@ export interface RsyncPlace {
 }
 
 export interface PassOptions {
-  /** `update` compares sizes and times, `repeat` too but follows an `update`, and `verify` compares checksums. */
-  readonly kind: 'update' | 'repeat' | 'verify';
+  /** `create` leaves existing files as they are, `update` compares sizes and times, and `verify` compares checksums. */
+  readonly kind: 'create' | 'update' | 'verify';
+  /** The first pass of a task. */
+  readonly isFirst: boolean;
+  /** Writes zeros as holes. See `updatesSparseFiles`. */
+  readonly isSparse: boolean;
   readonly signal: AbortSignal;
   progress(progress: TaskProgress): void;
 }
@@ -74,6 +88,24 @@ export interface PassResult {
   readonly changes: number;
   /** Why some files were not copied. */
   readonly failure: string | undefined;
+  /** What the sender said about its capture, as JSON. Undefined if it used none. */
+  readonly description: string | undefined;
+}
+
+/**
+ * Whether `--sparse` is safe for a file that exists. Before 3.3.0, rsync with `--inplace` keeps the old content where the
+ * file now ends in zeros, and reports success.
+ */
+export async function updatesSparseFiles(commands: Pick<HostCommands, 'runOnHost'>): Promise<boolean> {
+  const output = await commands.runOnHost('rsync', ['--version']).catch(() => '');
+  const [, major = 0, minor = 0] = /version v?(\d+)\.(\d+)/.exec(output)?.map(Number) ?? [];
+  return major > 3 || (major === 3 && minor >= 3);
+}
+
+/** Writes the file system of `path` to disk. This can take longer than `runOnHost` allows. */
+export async function flush(commands: RsyncPlace['commands'], path: string, signal: AbortSignal): Promise<void> {
+  const { code } = await exitOf(commands.startOnHost('sync', ['-f', path]), signal);
+  if (code !== 0) throw new Error(`${path} could not be written to disk: sync ended with the exit code ${code}`);
 }
 
 /** Serves the volume to the receiver at the other end of `peer`. Resolves when the receiver has finished. */
@@ -90,21 +122,28 @@ export async function sendVolume(place: RsyncPlace, peer: ChannelEnd, signal: Ab
 
 /** Makes the directory equal to the volume that the other end of `peer` sends. */
 export async function receiveVolume(place: RsyncPlace, peer: ChannelEnd, options: PassOptions): Promise<PassResult> {
-  // With the whole file list first, the percentage is right. Without it, both nodes compute checksums at once.
-  const comparison = options.kind === 'verify' ? '--checksum' : '--no-inc-recursive';
-  const child = start(place, options.kind, [...receiverArguments, comparison, 'source::volume/', '/data/']);
+  const args = [...receiverArguments, ...passArguments[options.kind], ...(options.isSparse ? ['--sparse'] : [])];
+  const child = start(place, options.isFirst ? 'first' : 'later', [...args, 'source::volume/', '/data/']);
   const connection = child.stdio[3] as Duplex;
   child.once('exit', () => connection.destroy());
   let peerError: unknown;
+  let description: string | undefined;
+  const describe = (text: string): void => {
+    description = text;
+  };
   void forward(connection, peer, channel.input).catch(() => undefined);
-  void deliver(peer, connection).catch((error: unknown) => {
+  void deliver(peer, connection, describe).catch((error: unknown) => {
     peerError = error;
     connection.end();
   });
   const changes = countChanges(child.stdout as Readable, options.progress);
   const { code, errors } = await exitOf(child, options.signal);
   if (code !== 0 && code !== partialTransfer && code !== vanishedFiles) throw peerError ?? new Error(errors);
-  return { changes: (await changes) + Number(code !== 0), failure: code === partialTransfer ? errors : undefined };
+  return {
+    changes: (await changes) + Number(code !== 0),
+    failure: code === partialTransfer ? errors : undefined,
+    description,
+  };
 }
 
 function start({ commands, mountPoint, path }: RsyncPlace, role: string, args: readonly string[]): ChildProcess {
@@ -147,7 +186,7 @@ async function forward(from: Readable, peer: ChannelEnd, number: number): Promis
 }
 
 /** Rejects when the peer reports an error or disconnects without a status. */
-async function deliver(peer: ChannelEnd, to: Writable): Promise<void> {
+async function deliver(peer: ChannelEnd, to: Writable, describe?: (text: string) => void): Promise<void> {
   for await (const { bytes, channel: number } of peer.messages) {
     if (number === channel.status) {
       const { message, status } = JSON.parse(bytes.toString()) as {
@@ -158,7 +197,8 @@ async function deliver(peer: ChannelEnd, to: Writable): Promise<void> {
       to.end();
       return;
     }
-    if (bytes.length > 0 && to.writable && !to.write(bytes)) await drained(to as Duplex);
+    if (number === channel.errorOutput) describe?.(bytes.toString());
+    else if (bytes.length > 0 && to.writable && !to.write(bytes)) await drained(to as Duplex);
   }
   throw new Error('the connection to the other node was interrupted');
 }

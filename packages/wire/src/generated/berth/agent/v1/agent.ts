@@ -660,8 +660,27 @@ export interface VolumeRequest {
   directory: string;
   /** The agent first waits until the volume is not mounted for any pod. */
   isFinal: boolean;
-  /** If it is not 0, the volume's containers are paused during the transfer, which fails after this time. */
+  /**
+   * If it is not 0, the transfer shows the volume at one instant, or fails. The volume's containers are paused for at
+   * most this time. It is used if the server or one of the agents does not know `capture`.
+   */
   pauseSeconds: number;
+  /**
+   * Serves the volume from a capture. Before any data, the agent describes it on channel 2, as JSON with the fields
+   * `captureId`, `isConsistent`, `inconsistency` and `isLive`. Older agents serve the volume itself, and send nothing there.
+   */
+  capture?: VolumeCapture | undefined;
+}
+
+/** The first request of a refresh takes the capture, and the others share it. */
+export interface VolumeCapture {
+  refreshId: string;
+  /** All volumes of the refresh, including the one to serve. */
+  directories: string[];
+  /** The longest pause of their containers. */
+  pauseSeconds: number;
+  /** No further request for this volume follows. The capture is removed after the last request of each volume. */
+  isLast: boolean;
 }
 
 export interface LogsRequest {
@@ -5265,7 +5284,7 @@ export const ConnectRequest: MessageFns<ConnectRequest> = {
 };
 
 function createBaseVolumeRequest(): VolumeRequest {
-  return { directory: "", isFinal: false, pauseSeconds: 0 };
+  return { directory: "", isFinal: false, pauseSeconds: 0, capture: undefined };
 }
 
 export const VolumeRequest: MessageFns<VolumeRequest> = {
@@ -5278,6 +5297,9 @@ export const VolumeRequest: MessageFns<VolumeRequest> = {
     }
     if (message.pauseSeconds !== 0) {
       writer.uint32(24).uint32(message.pauseSeconds);
+    }
+    if (message.capture !== undefined) {
+      VolumeCapture.encode(message.capture, writer.uint32(34).fork()).join();
     }
     return writer;
   },
@@ -5317,6 +5339,93 @@ export const VolumeRequest: MessageFns<VolumeRequest> = {
             }
 
             message.pauseSeconds = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.capture = VolumeCapture.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseVolumeCapture(): VolumeCapture {
+  return { refreshId: "", directories: [], pauseSeconds: 0, isLast: false };
+}
+
+export const VolumeCapture: MessageFns<VolumeCapture> = {
+  encode(message: VolumeCapture, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.refreshId !== "") {
+      writer.uint32(10).string(message.refreshId);
+    }
+    for (const v of message.directories) {
+      writer.uint32(18).string(v!);
+    }
+    if (message.pauseSeconds !== 0) {
+      writer.uint32(24).uint32(message.pauseSeconds);
+    }
+    if (message.isLast !== false) {
+      writer.uint32(32).bool(message.isLast);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): VolumeCapture {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseVolumeCapture();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.refreshId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.directories.push(reader.string());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.pauseSeconds = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.isLast = reader.bool();
             continue;
           }
         }

@@ -1,0 +1,112 @@
+import { opendir, readdir, readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { type CheckTask, type Pod, podClaims, type ReleaseTask } from '@berth/api';
+import { messageOf, type Timers } from '@berth/world';
+import type { HostCommands } from '../../host/host-commands.ts';
+import type { PodDirectories } from '../pod-directories.ts';
+import type { VolumeDisk } from '../volume-disk.ts';
+import { checkedPath, podsMounting } from './copy-records.ts';
+
+/** The time that containers get to stop by themselves. Their data is given up, so they have nothing to save. */
+const killDelayMs = 5_000;
+const pollMs = 500;
+/** Other errors, such as a lack of file descriptors, say nothing about the volume. */
+const faultCodes = ['ENOENT', 'ENOTDIR', 'EIO'];
+
+export interface FailoverSourceOptions {
+  readonly commands: Pick<HostCommands, 'readMountTable'>;
+  readonly directories: PodDirectories;
+  readonly disk: Pick<VolumeDisk, 'require'>;
+  engineResponds(): boolean;
+  pods(): readonly Pod[];
+  /** The IDs of a pod's containers, as last seen in the engine. */
+  containersOf(uid: string): readonly string[];
+  evict(uid: string, message: string): void;
+  /** Where the proc file system is mounted. */
+  readonly processDirectory: string;
+  kill(pid: number): void;
+  readonly timers: Pick<Timers, 'sleep'>;
+}
+
+/** This node's part in a failover of its volumes while its agent is connected. */
+export class FailoverSource {
+  readonly #options: FailoverSourceOptions;
+
+  constructor(options: FailoverSourceOptions) {
+    this.#options = options;
+  }
+
+  /** `fault` says why pods cannot use the volume here. */
+  async check({ directory }: CheckTask): Promise<{ readonly fault?: string }> {
+    const { directories, disk, engineResponds } = this.#options;
+    const path = checkedPath(directories, directory);
+    if (!engineResponds()) return { fault: 'the container engine is not responding' };
+    const fault = await disk.require().then(() => undefined, messageOf);
+    if (fault !== undefined) return { fault };
+    try {
+      await using entries = await opendir(directories.own(path));
+      await entries.read();
+      return {};
+    } catch (error) {
+      const { code = '' } = error as NodeJS.ErrnoException;
+      if (!faultCodes.includes(code)) throw error;
+      return { fault: `the directory ${path} cannot be read: ${code}` };
+    }
+  }
+
+  /**
+   * Resolves when no container uses the volume, and waits for that until the task is withdrawn. It asks the kernel,
+   * because containers can outlive the engine.
+   */
+  async release({ claim, directory }: ReleaseTask, signal: AbortSignal): Promise<void> {
+    const { commands, containersOf, directories, evict, kill, pods, timers } = this.#options;
+    const containerIds = new Set<string>();
+    const isReleased = async (waitedMs: number): Promise<boolean> => {
+      const assigned = pods()
+        .filter((pod) => podClaims(pod).some(({ name }) => `${pod.metadata.namespace}/${name}` === claim))
+        .map(({ metadata }) => metadata.uid ?? '');
+      for (const uid of new Set([...assigned, ...(await podsMounting(commands, directories, directory))])) {
+        evict(uid, `Claim ${claim} fails over to its standby copy.`);
+        for (const id of containersOf(uid)) containerIds.add(id);
+      }
+      const users = await this.#processesUsing(directory, containerIds);
+      if (waitedMs >= killDelayMs) for (const { isOwn, pid } of users) if (isOwn) kill(pid);
+      return users.length === 0;
+    };
+    // A failed task would not be repeated, and the volume is already locked.
+    for (let waitedMs = 0; !(await isReleased(waitedMs).catch(() => false)); waitedMs += pollMs)
+      await timers.sleep(pollMs, signal);
+  }
+
+  /** The processes of these containers, and those of unknown containers that have mounted the directory. */
+  async #processesUsing(
+    directory: string,
+    containerIds: ReadonlySet<string>,
+  ): Promise<readonly { readonly pid: number; readonly isOwn: boolean }[]> {
+    const { processDirectory } = this.#options;
+    const found = [];
+    for (const pid of (await readdir(processDirectory)).filter((name) => /^\d+$/.test(name))) {
+      const read = (name: string) => readFile(join(processDirectory, pid, name), 'utf8').catch(emptyIfEnded);
+      const ids = (await read('cgroup')).match(/[0-9a-f]{64}/g);
+      if (ids === null) continue;
+      // A zombie has no mounts.
+      const mounts = await read('mountinfo');
+      const isOwn = ids.some((id) => containerIds.has(id));
+      if (isOwn ? mounts !== '' : mountsVolume(mounts, directory)) found.push({ pid: Number(pid), isOwn });
+    }
+    return found;
+  }
+}
+
+/** A container that sees the host's files also sees the agent's mounts below `pods`, which do not count. */
+function mountsVolume(mountTable: string, directory: string): boolean {
+  return mountTable.split('\n').some((line) => {
+    const [, , , root = '', point = ''] = line.split(' ');
+    return root.split('/').includes(directory) && !point.includes('/pods/');
+  });
+}
+
+function emptyIfEnded(error: NodeJS.ErrnoException): string {
+  if (['ENOENT', 'ESRCH', 'EINVAL'].includes(error.code ?? '')) return '';
+  throw error;
+}
