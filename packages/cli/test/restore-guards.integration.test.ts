@@ -2,7 +2,17 @@ import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { type ApiObject, type Pod, patchForRestore, type RestoreSource, type Stored } from '@berth/api';
+import {
+  type ApiObject,
+  isRestoreFinished,
+  type Pod,
+  patchForRestore,
+  type Restore,
+  type RestoreSource,
+  requestRestore,
+  restoresPath,
+  type Stored,
+} from '@berth/api';
 import { OpenedTarget } from '@berth/control-plane';
 import { eventually, until } from '@berth/testing';
 import { realWorld } from '@berth/world';
@@ -127,6 +137,50 @@ describe('a claim with the annotation berth.dev/restore-from', () => {
     await writeFile(join(claim.directory, 'rows'), 'later');
     await claim.request(source);
     expect(await claim.outcome()).toEqual(['later', undefined]);
+  });
+});
+
+describe('a Restore', () => {
+  const pathOf = (restore?: Restore) => `${restoresPath(restore?.metadata.namespace ?? '')}/${restore?.metadata.name}`;
+  const read = (restore?: Restore) => admin.json<Restore>({ path: pathOf(restore) });
+  async function resultOf(restore?: Restore) {
+    await until(async () => isRestoreFinished(await read(restore)));
+    return (await read(restore)).status;
+  }
+
+  test('replaces two claims, and a repeated request joins it', async () => {
+    const claims = { data: await claimIn('pair'), log: await claimIn('pair', 'log') };
+    const staged = Promise.withResolvers<void>();
+    duringStaging.set('pair', () => staged.promise);
+    const request = () =>
+      requestRestore(
+        admin,
+        'pair',
+        Object.entries(claims).map(([name, claim]) => ({ name, source: claim.source({ snapshot: 'pair' }) })),
+      );
+    const restore = await request();
+    expect(pathOf(await request())).toBe(pathOf(restore));
+    staged.resolve();
+    expect((await resultOf(restore))?.conditions?.[0]).toMatchObject({ type: 'Complete', status: 'True' });
+    expect([await claims.data.rows(), await claims.log.rows()]).toEqual(['pair', 'pair']);
+  });
+
+  test('needs claims with sources', async () => {
+    const create = (claims: object) => post(restoresPath('default'), { metadata: { name: 'r' }, spec: { claims } });
+    await expect(create([])).rejects.toThrow('spec.claims');
+    await expect(create([{ name: 'data', source: 'nightly' }])).rejects.toThrow('spec.claims[0].source');
+  });
+
+  test('gives no node a task for the directory of another claim', async () => {
+    const [own, other] = [await claimIn('own'), await claimIn('other')];
+    const directory = basename(other.directory);
+    await stage(directory, 'other', 'saved');
+    const restore = await requestRestore(admin, 'own', [{ name: 'data', source: own.source() }]);
+    await resultOf(restore);
+    const claims = [{ name: 'data', nodeName: 'old-node', directory, step: 'Discarding', attempt: 2 }];
+    await patchForRestore(admin, `${pathOf(restore)}/status`, { status: { phase: 'Aborting', claims } });
+    await resultOf(restore);
+    expect(existsSync(stagingOf(directory))).toBe(true);
   });
 });
 

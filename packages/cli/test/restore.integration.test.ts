@@ -114,6 +114,29 @@ test('objects that no controller would recreate are restored, and the others are
   });
 });
 
+test('a restore that was interrupted sets the missing owner references when it is repeated, only on its own objects', async () => {
+  const namespace = await newNamespace('interrupted');
+  const owner = await create(`${namespace}/services`, { metadata: { name: 'db' }, spec: { ports: [{ port: 1 }] } });
+  const ownerReferences = [{ apiVersion: 'v1', kind: 'Service', name: 'db', uid: owner.metadata.uid }];
+  for (const name of ['first', 'second']) await create(`${namespace}/secrets`, { metadata: { name, ownerReferences } });
+  const options = { at: await revision(), content: true, yes: true };
+  await remove(namespace);
+  const line = (text = ''): void => {
+    if (text === 'secret/first created again') throw new Error('interrupted');
+  };
+  await expect(restore(cluster.client, { ...recordingTerminal(), line }, ['ns/interrupted'], options)).rejects.toThrow(
+    'interrupted',
+  );
+  await create(`${namespace}/secrets`, { metadata: { name: 'second' } });
+  expect(await restored(['ns/interrupted'], options)).toMatchObject({ code: 0 });
+  const { uid } = (await read<Stored<Service>>(`${namespace}/services/db`)).metadata;
+  const { items } = await read<{ readonly items: readonly Secret[] }>(`${namespace}/secrets`);
+  expect(items.map(({ metadata }) => [metadata.ownerReferences?.[0]?.uid, metadata.annotations])).toEqual([
+    [uid, undefined],
+    [undefined, undefined],
+  ]);
+});
+
 test('a Service that exists again under its name keeps its new address', async () => {
   const services = `${await newNamespace('again')}/services`;
   await create(services, { metadata: { name: 'web' }, spec: { clusterIP: '10.96.7.1', ports: [{ port: 80 }] } });

@@ -1,4 +1,11 @@
-import { isResticTask, type NodeTask, nodeTaskPath, resticSupportId, type VolumeTask } from '@berth/api';
+import {
+  isResticTask,
+  type NodeTask,
+  nodeTaskPath,
+  type ResticTask,
+  resticSupportId,
+  type VolumeTask,
+} from '@berth/api';
 import type { VolumeTask as TaskWithCredentials } from '@berth/restic';
 import { messageOf, type Timers } from '@berth/world';
 import type { VolumeTasks } from './backup/volume-tasks.ts';
@@ -28,10 +35,14 @@ export function withResticTasks(
       isResticTask(task)
         ? await options.volumeTasks.run(await fetchTask(options, context, copies.timers), context)
         : await copies.run(task, context),
-    // `VolumeTasks` orders its own tasks, including those that older servers send directly.
-    resourceOf: (task) => (isResticTask(task) ? JSON.stringify(task) : copies.resourceOf(task)),
+    resourceOf: (task) => (isResticTask(task) ? queueOf(task) : copies.resourceOf(task)),
     report: (reports) => copies.report({ ...reports, [resticSupportId]: { state: 'done' } }),
   };
+}
+
+/** The claims of a namespace are staged in turn, so that each sees the space that is left. `VolumeTasks` orders the rest. */
+function queueOf(task: ResticTask): string {
+  return task.kind === 'stage' ? `stage ${task.repository.namespace}` : JSON.stringify(task);
 }
 
 /** A server confirms that the task is still assigned, so an outdated checkpoint never changes a volume. */

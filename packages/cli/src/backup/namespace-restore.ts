@@ -9,11 +9,12 @@ import {
   jobRestoration,
   jobResultOf,
   kindOf,
-  type PersistentVolumeClaim,
   type Restoration,
+  type Restore,
+  requestRestore,
   restoreErrorAnnotation,
   restoreFromAnnotation,
-  restoreProgressAnnotation,
+  specOf,
   withoutVolumeState,
   withSpec,
 } from '@berth/api';
@@ -21,11 +22,12 @@ import { discover, type ResourceInfo, targetOf } from '@berth/client';
 import type { World } from '@berth/world';
 import type { ApiClient } from '../client/api-client.ts';
 import { contentOf, type PastObject } from '../restore/namespace-content.ts';
+import { isIncomplete, resumptionNote, writeAll } from '../restore/object-writes.ts';
 import { objectPath, type TargetRestoration, titleOf } from '../restore/restoration.ts';
-import { writeAll } from '../restore/restore.ts';
 import { confirmed } from '../terminal/confirmation.ts';
 import type { Terminal } from '../terminal/terminal.ts';
-import { pollMs, progressLines, storedPath } from './backups.ts';
+import { storedPath } from './backups.ts';
+import { awaitData, awaitRestore } from './restore-progress.ts';
 
 export interface NamespaceRestoreFlags {
   readonly namespace?: string;
@@ -70,7 +72,7 @@ export async function restoreNamespace(
   let planned = await plan(client, known, contents, into, flags);
   const withheld = claim === undefined ? contents.withheld : [];
   for (const line of [...planned.lines, ...withheld.map((reason) => `Not restored: ${reason}`)]) terminal.line(line);
-  if (planned.restorations.length === 0 && !isNew) {
+  if (planned.restorations.length + planned.replaced.size === 0 && !isNew) {
     terminal.line('Nothing was restored, because every object exists. Pass --replace to overwrite them.');
     return 0;
   }
@@ -89,18 +91,50 @@ export async function restoreNamespace(
     contents = await read();
     planned = await plan(client, known, contents, into, flags);
   }
-  const { filled, restorations, uids } = planned;
+  return (await execute(client, terminal, world, planned, { ...flags, into })) ? 0 : 1;
+}
+
+async function execute(
+  client: ApiClient,
+  terminal: Terminal,
+  world: World,
+  { filled, replaced, restorations, uids }: Plan,
+  { into, podWaitMs = podWaitMsDefault, wait }: NamespaceRestoreFlags & { readonly into: string },
+): Promise<boolean> {
+  let starting: Promise<Restore | undefined> | undefined;
+  const start = () => (starting ??= replaceData(client, terminal, into, replaced));
   // A StatefulSet would create an empty claim in place of one that could not be written.
-  const failures = await writeAll(
-    client,
-    terminal,
-    restorations,
-    uids,
-    ({ past }) => kindOf(past) === 'PersistentVolumeClaim',
-  );
+  const isRequired = ({ past }: Restoration): boolean => kindOf(past) === 'PersistentVolumeClaim';
+  const failures = await writeAll(client, terminal, restorations, uids, {
+    isRequired,
+    // Otherwise a pod could start with a new claim from the backup and another that still has its present data.
+    before: async (restoration) => filled.includes(restoration) && (await start()),
+  });
   for (const failure of failures) terminal.error(`Not restored: ${failure}`);
-  if (failures.length > 0) return 1;
-  return !flags.wait || (await awaitData(client, terminal, world, filled, flags.podWaitMs ?? podWaitMsDefault)) ? 0 : 1;
+  if (restorations.some((each) => isRequired(each) && !uids.has(each.past.metadata['uid']))) return false;
+  const restore = await start();
+  if (failures.length > 0 || !wait) return failures.length === 0;
+  if (restore !== undefined && !(await awaitRestore(client, terminal, world, restore))) return false;
+  const annotated = restore === undefined ? [...replaced.keys(), ...filled] : filled;
+  return await awaitData(client, terminal, world, annotated, podWaitMs);
+}
+
+async function replaceData(
+  client: ApiClient,
+  terminal: Terminal,
+  namespace: string,
+  replaced: Plan['replaced'],
+): Promise<Restore | undefined> {
+  if (replaced.size === 0) return undefined;
+  const claims = [...replaced].map(([{ target }, source]) => ({ name: target.name, source }));
+  const restore = await requestRestore(client, namespace, claims);
+  if (restore !== undefined)
+    terminal.line(`restore/${restore.metadata.name} replaces the data, and continues if you stop this command`);
+  else if (claims.length > 1)
+    terminal.line(
+      'The claims may be replaced separately, because the server or your role does not allow restores.berth.dev.',
+    );
+  return restore;
 }
 
 function checkData({ failed, sources }: BackupContents, { claim, skipMissing }: NamespaceRestoreFlags): void {
@@ -126,7 +160,9 @@ function renamedNamespace({ namespace }: BackupContents, name: string): object {
 
 interface Plan {
   readonly restorations: TargetRestoration[];
-  /** The claims that get data. */
+  /** The sources for the claims whose present data is replaced. One Restore lists them all. */
+  readonly replaced: Map<TargetRestoration, string>;
+  /** The claims that get data with their first volume. */
   readonly filled: TargetRestoration[];
   readonly uids: Map<unknown, unknown>;
   readonly lines: string[];
@@ -149,7 +185,8 @@ async function plan(
     const past = moved(object, into, flags.as ?? object.metadata.name);
     return { past, target: targetOf(known, past as Parameters<typeof targetOf>[1], { asked: into, usual: into }) };
   });
-  const result: Plan = { restorations: [], filled: [], uids: new Map(), lines: [] };
+  const result: Plan = { restorations: [], replaced: new Map(), filled: [], uids: new Map(), lines: [] };
+  const resumed: TargetRestoration[] = [];
   let kept = 0;
   for (const { past, target } of contentOf(objects).objects) {
     const title = titleOf(target);
@@ -163,6 +200,13 @@ async function plan(
     if (present?.metadata['deletionTimestamp'] !== undefined)
       throw new Error(`nothing was changed, because ${title} is being deleted: try again when it is gone`);
     if (present !== undefined) result.uids.set(past.metadata['uid'], present.metadata['uid']);
+    const hasFailed = Object.hasOwn(contents.failed, target.name);
+    const creation = { past, path, present: undefined, desired: forCreation(past) };
+    if (present !== undefined && isIncomplete(past, present)) {
+      resumed.push({ ...(await planned(client, creation, source, hasFailed)), target, created: present });
+      result.lines.push(`${title} ${resumptionNote}`);
+      if (!replace) continue;
+    }
     if (present !== undefined && !replace) {
       if (claim !== undefined)
         throw new Error(
@@ -172,20 +216,23 @@ async function plan(
       else result.lines.push(`${title} exists and keeps its present data`);
       continue;
     }
-    const restoration = await planned(
-      client,
-      { past, path, present, desired: present === undefined ? forCreation(past) : forUpdate(past, present) },
-      source,
-      Object.hasOwn(contents.failed, target.name),
-    );
-    result.restorations.push({ ...restoration, target });
-    if (source !== undefined) result.filled.push({ ...restoration, target });
-    result.lines.push(
-      `${title} will be ${present === undefined ? 'created' : 'overwritten'}${restoration.note === undefined ? '' : `: ${restoration.note}`}`,
-    );
+    const plain = present === undefined ? creation : { past, path, present, desired: forUpdate(past, present) };
+    add(result, { ...(await planned(client, plain, source, hasFailed)), target }, source);
   }
   if (kept > 0) result.lines.push(`${kept} other objects exist and stay as they are`);
-  return result;
+  return { ...result, restorations: [...result.restorations, ...resumed] };
+}
+
+function add(result: Plan, restoration: TargetRestoration, source: string | undefined): void {
+  const { note, present, target } = restoration;
+  const action = present === undefined ? 'created' : 'overwritten';
+  result.lines.push(`${titleOf(target)} will be ${action}${note === undefined ? '' : `: ${note}`}`);
+  if (source !== undefined && present !== undefined && specOf(present)['volumeName'] !== undefined) {
+    result.replaced.set(restoration, source);
+    return;
+  }
+  result.restorations.push(restoration);
+  if (source !== undefined) result.filled.push(restoration);
 }
 
 async function planned(
@@ -247,48 +294,4 @@ function moved(object: ComparedObject, namespace: string, name: string): Compare
       ),
     }),
   };
-}
-
-/** Resolves with false if a claim could not be filled. */
-async function awaitData(
-  client: ApiClient,
-  terminal: Terminal,
-  world: World,
-  filled: readonly TargetRestoration[],
-  podWaitMs: number,
-): Promise<boolean> {
-  const progress = progressLines(terminal, world);
-  const waiting = new Set(filled.map(({ target }) => target));
-  let isIntact = true;
-  let activeMs = world.clock.monotonicMs();
-  while (waiting.size > 0 && world.clock.monotonicMs() - activeMs < podWaitMs) {
-    await world.timers.sleep(pollMs);
-    const texts: string[] = [];
-    for (const target of waiting) {
-      const { metadata, spec } = await client
-        .withRetries(world)
-        .json<PersistentVolumeClaim>({ path: objectPath(target) });
-      const {
-        [restoreErrorAnnotation]: error,
-        [restoreFromAnnotation]: source,
-        [restoreProgressAnnotation]: text,
-      } = metadata.annotations ?? {};
-      if (spec?.volumeName !== undefined) activeMs = world.clock.monotonicMs();
-      if (error === undefined && source !== undefined) {
-        texts.push(
-          `${target.name}: ${text ?? (spec?.volumeName === undefined ? 'waiting for its first pod' : 'waiting')}`,
-        );
-        continue;
-      }
-      waiting.delete(target);
-      isIntact &&= error === undefined;
-      if (error === undefined) terminal.line(`the data of claim ${target.name} is restored`);
-      else terminal.error(`claim ${target.name}: ${error}`);
-    }
-    progress(texts.join(' | '));
-  }
-  terminal.status('');
-  for (const { name } of waiting)
-    terminal.line(`claim ${name} has no pod yet: its data is restored before its first pod starts`);
-  return isIntact;
 }

@@ -80,7 +80,7 @@ function skipReason(object: ComparedObject, all: readonly PastObject[]): string 
   if (kind === 'ConfigMap' && name === 'kube-root-ca.crt') return byControlPlane;
   if (managingOwner(object) !== undefined && !dataKinds.has(kind)) return 'its controller creates it again if needed';
   if (kind === 'Lease') return 'its holder acquires it again';
-  if (kind === 'Backup') return 'it would run again';
+  if (kind === 'Backup' || kind === 'Restore') return 'it would run again';
   if (kind === 'HealthReport') return 'its health check reports again';
   const { phase } = (object['status'] ?? {}) as { readonly phase?: string };
   if (kind === 'Pod' && (phase === 'Succeeded' || phase === 'Failed')) return 'it had finished and would run again';

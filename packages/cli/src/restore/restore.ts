@@ -1,20 +1,12 @@
-import {
-  type ComparedObject,
-  desiredState,
-  findObject,
-  ownersOf,
-  patchForRestore,
-  planRestoration,
-  restoreObstacle,
-  writeRestoration,
-} from '@berth/api';
+import { type ComparedObject, desiredState, findObject, planRestoration, restoreObstacle } from '@berth/api';
 import { discover, selectionsOf, type Target } from '@berth/client';
 import { objectDiff, printDiff } from '../apply/object-difference.ts';
-import { type ApiClient, ApiFailure, failureLine } from '../client/api-client.ts';
+import type { ApiClient } from '../client/api-client.ts';
 import { localTime } from '../client/point-in-time.ts';
 import { confirmed } from '../terminal/confirmation.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { contentAt, type NamespaceContent, type PastObject } from './namespace-content.ts';
+import { isIncomplete, resumptionNote, writeAll } from './object-writes.ts';
 import { objectPath, type TargetRestoration, titleOf } from './restoration.ts';
 
 export interface RestoreOptions {
@@ -59,6 +51,7 @@ export async function restore(
       const planned = await planRestoration(client, { path, past: object.past, present }, options);
       const restoration = { ...planned, target: object.target };
       if (preview(terminal, restoration, options)) restorations.push(restoration);
+      restorations.push(...(await resumption(client, terminal, restoration, options)));
     }
   }
   printSkipped(terminal, contents);
@@ -70,6 +63,19 @@ export async function restore(
   if (failures.length > 0) terminal.error('Not restored:');
   for (const failure of failures) terminal.error(`  ${failure}`);
   return failures.length === 0 ? 0 : 1;
+}
+
+async function resumption(
+  client: ApiClient,
+  terminal: Terminal,
+  { past, path, present, target }: TargetRestoration,
+  options: RestoreOptions,
+): Promise<readonly TargetRestoration[]> {
+  if (present === undefined || !isIncomplete(past, present)) return [];
+  terminal.line(`${titleOf(target)} ${resumptionNote}`);
+  return [
+    { ...(await planRestoration(client, { path, past, present: undefined }, options)), target, created: present },
+  ];
 }
 
 async function namedObjects(
@@ -112,48 +118,4 @@ function printSkipped(terminal: Terminal, contents: readonly NamespaceContent[])
     const more = alike.length > names.length ? ` and ${alike.length - names.length} more` : '';
     terminal.line(`Skipped ${names.join(', ')}${more}: ${alike[0]?.reason}`);
   }
-}
-
-/**
- * `uids` maps past uids to present ones, and is extended by what is created. Returns what could not be restored. Nothing
- * more is written after the failure of an object that `isRequired` selects.
- */
-export async function writeAll(
-  client: ApiClient,
-  terminal: Terminal,
-  restorations: readonly TargetRestoration[],
-  uids: Map<unknown, unknown>,
-  isRequired: (restoration: TargetRestoration) => boolean = () => false,
-): Promise<readonly string[]> {
-  const failures: string[] = [];
-  const attempt = async ({ target }: TargetRestoration, work: () => Promise<string | undefined>): Promise<void> => {
-    const failure = await work().catch((error: unknown) => {
-      if (error instanceof ApiFailure) return failureLine(error);
-      throw error;
-    });
-    if (failure !== undefined) failures.push(`${titleOf(target)}: ${failure}`);
-  };
-  for (const restoration of restorations) {
-    await attempt(restoration, async () => {
-      const { outcome, written } = await writeRestoration(client, restoration);
-      uids.set(restoration.past.metadata['uid'], written.metadata['uid']);
-      terminal.line(`${titleOf(restoration.target)} ${outcome}`);
-      return await restoration.complete?.(written);
-    });
-    if (isRequired(restoration) && !uids.has(restoration.past.metadata['uid']))
-      return [...failures, 'the objects after it, which depend on it'];
-  }
-  // Owners may be created after their dependents, so the references are set last.
-  for (const restoration of restorations) {
-    const { past, path, present } = restoration;
-    const ownerReferences = ownersOf(past).flatMap((owner) =>
-      uids.has(owner.uid) ? [{ ...owner, uid: uids.get(owner.uid) }] : [],
-    );
-    if (present !== undefined || ownerReferences.length === 0 || !uids.has(past.metadata['uid'])) continue;
-    await attempt(restoration, async () => {
-      await patchForRestore(client, path, { metadata: { ownerReferences } });
-      return undefined;
-    });
-  }
-  return failures;
 }

@@ -1,5 +1,13 @@
-import type { ApiObject, AssignedTask, ResticTask, Stored, TaskSource } from '@berth/api';
+import {
+  type ApiObject,
+  type AssignedTask,
+  type ResticTask,
+  restoreTaskSource,
+  type Stored,
+  type TaskSource,
+} from '@berth/api';
 import type { BackupContext } from './backup-context.ts';
+import { checkRestoreTask } from './restore-task-check.ts';
 
 export interface ResticTaskSource<T extends ApiObject = ApiObject> {
   readonly source: TaskSource<T, ResticTask>;
@@ -10,4 +18,4 @@ export interface ResticTaskSource<T extends ApiObject = ApiObject> {
   check(object: Stored<T>, assigned: AssignedTask<ResticTask>, context: BackupContext): void;
 }
 
-export const resticTaskSources: readonly ResticTaskSource[] = [];
+export const resticTaskSources: readonly ResticTaskSource[] = [{ source: restoreTaskSource, check: checkRestoreTask }];

@@ -3,12 +3,14 @@ import {
   clusterBackupNamespace,
   formatTime,
   type PersistentVolumeClaim,
-  restoreErrorAnnotation,
+  requestRestore,
   restoreFromAnnotation,
+  restoreSourceOf,
   withoutVolumeState,
 } from '@berth/api';
 import { collectionPath, objectPath } from '../model/api-kind.ts';
 import { apiRequest } from './api-request.ts';
+import { clientAt } from './restore.ts';
 
 const ofBerth = { group: 'berth.dev', version: 'v1', isNamespaced: true };
 const stored = { ...ofBerth, resource: 'storedbackups' };
@@ -36,7 +38,7 @@ export interface BackupPart {
   readonly backup: string;
 }
 
-/** The request changes nothing: a restore begins only when a claim gets one of the returned sources. */
+/** The request changes nothing: a restore begins only when a Restore or a new claim gets one of the returned sources. */
 export function readBackup(
   { backup, namespace, target }: BackupPart,
   query: Readonly<Record<string, string>>,
@@ -55,12 +57,8 @@ function sourceOf({ sources }: BackupContents, claim: string): string {
 /** Replaces the data of a claim. It fails if the claim with this UID no longer exists. */
 export async function restoreOver(part: BackupPart, name: string, uid: string): Promise<void> {
   const source = sourceOf(await readBackup(part, { claim: name, replace: 'true' }), name);
-  const annotations = { [restoreFromAnnotation]: source, [restoreErrorAnnotation]: null };
-  await apiRequest(objectPath(claims, part.namespace, name), {
-    method: 'PATCH',
-    contentType: 'application/merge-patch+json',
-    body: { metadata: { uid, annotations } },
-  });
+  if (restoreSourceOf(source)?.replaces !== uid) throw new Error(`the claim ${name} was deleted meanwhile`);
+  await requestRestore(clientAt(), part.namespace, [{ name, source }]);
 }
 
 /** Creates a claim that is filled with the data of `claim` before its first pod starts. */

@@ -11,7 +11,7 @@ import {
 } from '@berth/api';
 import { ApiError, apiRequest } from './api-request.ts';
 
-function clientAt(at?: string): RestoreClient {
+export function clientAt(at?: string): RestoreClient {
   return {
     asOf: clientAt,
     json({ path, query, ...options }) {

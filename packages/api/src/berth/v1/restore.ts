@@ -1,0 +1,156 @@
+import { restoreSourceOf } from '../../core/v1/backup-annotations.ts';
+import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
+import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../../kind/kind.ts';
+import { ageColumn, nameColumn, textColumn } from '../../kind/table-column.ts';
+import { type Condition, condition } from '../../meta/v1/condition.ts';
+import { required } from '../../schema/field.ts';
+import { flag, int32, list, nested, text, texts, time } from '../../schema/field-builder.ts';
+import { mergedBy } from '../../schema/field-options.ts';
+import { type Message, message } from '../../schema/message.ts';
+import { checkDnsSubdomain } from '../../text/name-format.ts';
+
+export interface RestoreClaim {
+  readonly name: string;
+  /** A `RestoreSource` as JSON. */
+  readonly source: string;
+}
+
+interface RestoreSpec {
+  readonly claims: readonly RestoreClaim[];
+}
+
+export interface RestoreClaimStatus {
+  readonly name: string;
+  readonly nodeName: string;
+  readonly directory: string;
+  readonly step: string;
+  readonly attempt: number;
+  readonly wasLocked?: boolean;
+  readonly progress?: string;
+  readonly error?: string;
+  readonly failedAt?: string;
+}
+
+export interface RestoreStatus {
+  readonly phase?: string;
+  readonly message?: string;
+  readonly claims?: readonly RestoreClaimStatus[];
+  readonly podUids?: readonly string[];
+  readonly finishedAt?: string;
+  readonly conditions?: readonly Condition[];
+}
+
+export interface Restore extends ApiObject {
+  readonly spec: RestoreSpec;
+  readonly status?: RestoreStatus;
+}
+
+const claim: Message<RestoreClaim> = message({
+  name: 'berth.v1.RestoreClaim',
+  description: 'A claim and the data that it gets.',
+  fields: {
+    name: required(text(1, 'The name of a PersistentVolumeClaim with a local volume.')),
+    source: required(text(2, 'The data in a backup, as storedbackups/restore has signed it for this claim.')),
+  },
+});
+
+const spec: Message<RestoreSpec> = message({
+  name: 'berth.v1.RestoreSpec',
+  description: 'What to restore. It cannot be changed.',
+  fields: { claims: required(list(1, 'The claims that are restored together.', claim)) },
+});
+
+const claimStatus: Message<RestoreClaimStatus> = message({
+  name: 'berth.v1.RestoreClaimStatus',
+  description: 'The progress of one claim.',
+  fields: {
+    name: required(text(1, 'The name of the claim.')),
+    nodeName: required(text(2, 'The node of its volume.')),
+    directory: required(text(3, 'The directory of its volume.')),
+    step: required(
+      text(4, 'What the node is doing, or has done.', {
+        values: ['Staging', 'Staged', 'Committing', 'Committed', 'Failed', 'Discarding', 'Discarded'],
+      }),
+    ),
+    attempt: required(int32(5, 'How often the staging was started.')),
+    wasLocked: flag(6, 'The volume already waited for data when the restore began, so a failure does not unlock it.'),
+    progress: text(7, 'How much of the data is on the node.'),
+    error: text(8, 'Why the last attempt failed.'),
+    failedAt: time(9, 'When it failed.'),
+  },
+});
+
+const status: Message<RestoreStatus> = message({
+  name: 'berth.v1.RestoreStatus',
+  description: 'The progress and the result of a restore.',
+  fields: {
+    phase: text(1, 'Absent while the restore waits. In Committing, it cannot be cancelled, and retries what fails.', {
+      values: ['Staging', 'Stopping', 'Committing', 'Aborting', 'Completed', 'Failed'],
+    }),
+    message: text(2, 'What the restore is doing, or its result.'),
+    claims: list(3, 'The progress of each claim.', claimStatus),
+    podUids: texts(4, 'The pods that may have mounted a volume before it was locked.'),
+    finishedAt: time(5, 'When the restore ended.'),
+    conditions: list(6, 'Complete and Failed.', condition, mergedBy('type')),
+  },
+});
+
+const restoreMessage: Message<Restore> = message({
+  name: 'berth.v1.Restore',
+  description: 'Replaces the data of claims with that of a backup. Deleting it cancels it until data is replaced.',
+  fields: {
+    ...apiObjectFields,
+    spec: required(nested(2, 'What to restore.', spec)),
+    status: nested(3, 'The progress and the result.', status),
+  },
+});
+
+export function isRestoreFinished({ status }: Restore): boolean {
+  return status?.phase === 'Completed' || status?.phase === 'Failed';
+}
+
+/** A step has failed after the restore became irreversible. */
+export function isRestoreRetrying({ status }: Restore): boolean {
+  return status?.phase === 'Committing' && (status.claims ?? []).some(({ error }) => error !== undefined);
+}
+
+export const restore: Kind<Restore> = kind({
+  group: 'berth.dev',
+  version: 'v1',
+  kind: 'Restore',
+  plural: 'restores',
+  singular: 'restore',
+  shortNames: [],
+  categories: [],
+  namespaced: true,
+  message: restoreMessage,
+  verbs: allVerbs,
+  subresources: [statusSubresource],
+  jsonOnly: true,
+  nameError: checkDnsSubdomain,
+  prepareForCreate: (object) => {
+    object.status = {};
+  },
+  checkCreate({ spec: { claims } }, errors) {
+    const names = new Set<string>();
+    for (const [index, { name, source }] of claims.entries())
+      errors.within(`spec.claims[${index}]`, () => {
+        errors.invalidIf('name', name, checkDnsSubdomain(name));
+        if (names.has(name)) errors.duplicate('name', name);
+        names.add(name);
+        if (restoreSourceOf(source) === undefined)
+          errors.invalid('source', source, 'must be a source that a server has signed: use "berth backup restore"');
+      });
+  },
+  checkUpdate(object, old, errors) {
+    if (specDiffers(object, old)) errors.forbidden('spec', 'cannot be changed: create another Restore');
+  },
+  columns: [
+    nameColumn,
+    textColumn('Claims', 'The claims that get data.', ({ spec }) => spec.claims.map(({ name }) => name).join(',')),
+    textColumn('Phase', 'Its state.', ({ status }) => status?.phase ?? 'Waiting'),
+    textColumn('Message', 'Its progress or result.', ({ status }) => status?.message ?? ''),
+    ageColumn,
+  ],
+  selectableFields: {},
+});

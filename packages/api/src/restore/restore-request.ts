@@ -1,0 +1,58 @@
+import { isRestoreFinished, isRestoreRetrying, type Restore, type RestoreClaim } from '../berth/v1/restore.ts';
+import { restoreErrorAnnotation, restoreFromAnnotation, restoreSourceOf } from '../core/v1/backup-annotations.ts';
+import { isFailure, patchForRestore, type RestoreClient, restoreQuery } from './restore-client.ts';
+
+export function restoresPath(namespace: string): string {
+  return `/apis/berth.dev/v1/namespaces/${encodeURIComponent(namespace)}/restores`;
+}
+
+/**
+ * Starts to replace the data of bound claims, unless the same restore is running. Returns undefined if it annotated the
+ * claims one by one instead, because the server or the user's role is older than the kind Restore.
+ */
+export async function requestRestore(
+  client: RestoreClient,
+  namespace: string,
+  claims: readonly RestoreClaim[],
+): Promise<Restore | undefined> {
+  const path = restoresPath(namespace);
+  const listed = await client.json<{ readonly items: readonly Restore[] }>({ path }).catch(unlessUnavailable);
+  const running = listed?.items.find((each) => isProgressing(each) && dataOf(each.spec.claims) === dataOf(claims));
+  if (running !== undefined) return running;
+  if (listed !== undefined && (await mayCreate(client, namespace))) {
+    const body = { metadata: { generateName: 'restore-' }, spec: { claims } };
+    return await client.json<Restore>({ method: 'POST', path, query: restoreQuery, body });
+  }
+  for (const { name, source } of claims) {
+    const annotations = { [restoreFromAnnotation]: source, [restoreErrorAnnotation]: null };
+    await patchForRestore(client, `/api/v1/namespaces/${namespace}/persistentvolumeclaims/${name}`, {
+      metadata: { uid: restoreSourceOf(source)?.replaces, annotations },
+    });
+  }
+  return undefined;
+}
+
+/** Asked separately, so that the denial of an admission policy or a quota stays an error. */
+async function mayCreate(client: RestoreClient, namespace: string): Promise<boolean> {
+  const { status } = await client.json<{ readonly status?: { readonly allowed?: boolean } }>({
+    method: 'POST',
+    path: '/apis/authorization.k8s.io/v1/selfsubjectaccessreviews',
+    body: { spec: { resourceAttributes: { verb: 'create', group: 'berth.dev', resource: 'restores', namespace } } },
+  });
+  return status?.allowed === true;
+}
+
+function unlessUnavailable(error: unknown): undefined {
+  if (isFailure(error) && (error.code === 403 || error.code === 404)) return undefined;
+  throw error;
+}
+
+function isProgressing(restore: Restore): boolean {
+  const isEnding = restore.metadata.deletionTimestamp !== undefined || restore.status?.phase === 'Aborting';
+  return !isEnding && !isRestoreFinished(restore) && !isRestoreRetrying(restore);
+}
+
+function dataOf(claims: readonly RestoreClaim[]): string {
+  const sources = claims.map(({ source }) => restoreSourceOf(source));
+  return String(sources.map((source) => `${source?.replaces} ${source?.snapshot}`).toSorted());
+}

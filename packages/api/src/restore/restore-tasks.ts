@@ -1,0 +1,52 @@
+import { isRestoreFinished, type Restore, type RestoreClaimStatus, restore } from '../berth/v1/restore.ts';
+import type { TaskReport } from '../berth/v1/task-report.ts';
+import { restoreSourceOf } from '../core/v1/backup-annotations.ts';
+import type { AssignedTask, ResticTask, TaskSource } from '../storage/v1/task-source.ts';
+import { formatTime } from '../text/time.ts';
+
+/** The task of the node for the current step of a claim, if that step has one. */
+export function restoreTaskOf(
+  { metadata: { namespace = '', uid }, spec }: Restore,
+  { attempt, directory, name, nodeName, step }: RestoreClaimStatus,
+): AssignedTask<ResticTask> | undefined {
+  const index = spec.claims.findIndex((claim) => claim.name === name);
+  const source = restoreSourceOf(spec.claims[index]?.source);
+  if (source === undefined) return undefined;
+  const { bytes, directory: saved, id, snapshot, target } = source;
+  const repository = { target, namespace: source.namespace };
+  const tasks: Readonly<Record<string, ResticTask>> = {
+    Staging: { kind: 'stage', directory, id, repository, snapshot, saved, bytes },
+    Committing: { kind: 'commit', directory, id, namespace, claim: name },
+    Discarding: { kind: 'discard', directory },
+  };
+  const task = tasks[step];
+  return task && { id: `${uid}-${index}-${task.kind}-${attempt}`, nodeName, task };
+}
+
+export const restoreTaskSource: TaskSource<Restore, ResticTask> = {
+  kind: restore,
+  part: 'status',
+  tasks: (object) =>
+    isRestoreFinished(object) ? [] : (object.status?.claims ?? []).flatMap((each) => restoreTaskOf(object, each) ?? []),
+  withReports(object, _nodeName, reports, nowMs) {
+    const before = object.status?.claims ?? [];
+    const claims = before.map((each) => withReport(each, reports.get(restoreTaskOf(object, each)?.id ?? ''), nowMs));
+    return claims.every((each, at) => each === before[at])
+      ? undefined
+      : { ...object, status: { ...object.status, claims } };
+  },
+};
+
+function withReport(claim: RestoreClaimStatus, report: TaskReport | undefined, nowMs: number): RestoreClaimStatus {
+  if (report === undefined) return claim;
+  const { error, failedAt: _, progress, ...rest } = claim;
+  if (report.state === 'running')
+    return !report.text || report.text === progress ? claim : { ...claim, progress: report.text };
+  // Files that stay are removed by the next restore, or with the volume.
+  if (claim.step === 'Discarding') return { ...rest, step: 'Discarded' };
+  if (report.state === 'failed')
+    return { ...rest, step: 'Failed', error: `node ${claim.nodeName}: ${report.error}`, failedAt: formatTime(nowMs) };
+  return claim.step === 'Staging'
+    ? { ...rest, step: 'Staged', ...(error && { error }) }
+    : { ...rest, step: 'Committed' };
+}

@@ -1,0 +1,49 @@
+import { timingSafeEqual } from 'node:crypto';
+import {
+  type AssignedTask,
+  localVolumeLocation,
+  type ResticTask,
+  type Restore,
+  resources,
+  restoreSourceOf,
+  restoreTaskOf,
+  restoringAnnotation,
+  type Stored,
+  volumeLock,
+} from '@berth/api';
+import type { BackupContext } from './backup-context.ts';
+import { findTarget } from './opened-target.ts';
+
+/** A node works only on the volume of the Restore's own claim, and only with data that a server signed for it. */
+export function checkRestoreTask(
+  restore: Stored<Restore>,
+  { id, nodeName, task }: AssignedTask<ResticTask>,
+  context: BackupContext,
+): void {
+  const { cache } = context.dependencies;
+  const { namespace = '' } = restore.metadata;
+  const { name = '' } = restore.status?.claims?.find((each) => restoreTaskOf(restore, each)?.id === id) ?? {};
+  const claim = cache.of(resources.persistentVolumeClaims).get(`${namespace}/${name}`);
+  const volume = cache.of(resources.persistentVolumes).get(claim?.spec?.volumeName ?? '');
+  const source = restoreSourceOf(restore.spec.claims.find((each) => each.name === name)?.source);
+  if (source === undefined || volume === undefined || volume.spec?.claimRef?.uid !== claim?.metadata.uid)
+    throw new Error(`claim ${name} has no volume`);
+  const location = localVolumeLocation(volume);
+  const isOwn = 'directory' in task && location?.directory === task.directory;
+  if (!isOwn || location.nodeName !== nodeName) throw new Error('the volume was moved meanwhile');
+  if (task.kind === 'commit') {
+    const lock = volumeLock(volume);
+    if (lock !== undefined) throw new Error(`the volume ${lock}`);
+    if (restoreSourceOf(volume.metadata.annotations?.[restoringAnnotation])?.id !== source.id)
+      throw new Error('the volume is not locked for this restore');
+  }
+  if (task.kind !== 'stage') return;
+  const target = context.open(findTarget(cache, source.target), AbortSignal.abort());
+  const namespaceUid = cache.of(resources.namespaces).get(namespace)?.metadata.uid ?? '';
+  const expected = Buffer.from(target.signature(source, namespaceUid, name));
+  const given = Buffer.from(source.signature);
+  if (given.length !== expected.length || !timingSafeEqual(given, expected))
+    throw new Error(
+      'the source was not issued for this claim, or the target has another password now: run "berth backup restore" again',
+    );
+}

@@ -1,0 +1,260 @@
+import {
+  directoryCreatedAnnotation,
+  formatTime,
+  parseTime,
+  type Restore,
+  type RestoreClaimStatus,
+  type RestoreStatus,
+  resources,
+  restoredAnnotation,
+  restoreErrorAnnotation,
+  restoreFromAnnotation,
+  restoreProgressAnnotation,
+  restoringAnnotation,
+  type Stored,
+  volumeLock,
+} from '@berth/api';
+import type { Now, Plan, View, Write } from '../controller.ts';
+import { controllerOf, isDeleting } from '../ownership.ts';
+import { remainingDelayMs } from '../stored-time.ts';
+import { podDeletion } from '../volume-copy/pod-stopping.ts';
+import {
+  hasOwnLock,
+  hasOwnRequest,
+  hasStarted,
+  isRestored,
+  lockOf,
+  type Member,
+  mayReplace,
+  membersOf,
+  podsOf,
+  replacementObstacle,
+  requestOf,
+} from './restore-member.ts';
+import { isFromAnnotations } from './restore-requests.ts';
+import { annotateClaim, annotateVolume, endRequest, restoreStatus } from './restore-writes.ts';
+
+/** The pause before a failed step of an irreversible restore is tried again. */
+const retryMs = 10_000;
+const cancelled = 'no data was changed, because the restore was cancelled';
+
+interface TrackedMember extends Member {
+  readonly state: RestoreClaimStatus;
+}
+
+interface Run {
+  readonly restore: Stored<Restore>;
+  readonly members: readonly TrackedMember[];
+  /** The members that pods cannot use with their restored data yet. */
+  readonly pending: readonly TrackedMember[];
+  readonly view: View;
+  readonly now: Now;
+}
+
+/** The next step of an unfinished Restore that no other one holds back. */
+export function planRestore(restore: Stored<Restore>, view: View, now: Now): Plan {
+  const { phase, claims } = restore.status ?? {};
+  const members = membersOf(restore, view)
+    // A claim that was created again under the same name is another claim.
+    .filter((member) => phase !== 'Committing' || mayReplace(member) || isRestored(member))
+    .map((member) => ({
+      ...member,
+      state: stateOf(
+        member,
+        claims?.find(({ name }) => name === member.name),
+      ),
+    }));
+  const run = { restore, members, pending: members.filter((member) => !isRestored(member)), view, now };
+  if (phase === undefined) return { writes: begin(run) };
+  if (phase === 'Aborting') return { writes: cleanUp(run) };
+  return phase === 'Committing' ? commit(run) : { writes: prepare(run) };
+}
+
+/** After a move or a failover, the files are staged again beside the new directory. */
+function stateOf(member: Member, before: RestoreClaimStatus | undefined): RestoreClaimStatus {
+  const { directory, nodeName } = member.location;
+  const wasLocked = before === undefined ? lockOf(member) !== undefined : before.wasLocked === true;
+  const attempt = (before?.attempt ?? 0) + 1;
+  const state =
+    before?.nodeName === nodeName && before.directory === directory
+      ? before
+      : { name: member.name, nodeName, directory, step: 'Staging', attempt, ...(wasLocked && { wasLocked }) };
+  return isRestored(member) ? { ...state, step: 'Committed' } : state;
+}
+
+function begin(run: Run): readonly Write[] {
+  const { members, now, pending, restore } = run;
+  // Volumes that already wait for these sources have no data to keep.
+  const isIrreversible = members.length === restore.spec.claims.length && pending.every(hasOwnLock);
+  const failure = isIrreversible ? undefined : failureOf(run);
+  if (failure !== undefined) return restoreStatus(restore, { phase: 'Aborting', message: failure }, now);
+  // The annotation keeps the backup from expiring, and shows the restore to older clients and servers.
+  const requests = pending
+    .filter((member) => !isFromAnnotations(restore) || (isIrreversible && requestOf(member) === undefined))
+    .flatMap((member) =>
+      annotateClaim(member, { [restoreFromAnnotation]: member.text, [restoreErrorAnnotation]: undefined }),
+    );
+  const replaced = pending.filter(({ claim, source }) => source.replaces === claim.metadata.uid);
+  const start = isIrreversible ? { phase: 'Committing', podUids: podUidsOf(replaced, run.view) } : { phase: 'Staging' };
+  const claims = members.map(({ state }) => state);
+  return [...requests, ...restoreStatus(restore, { ...start, claims, message: 'starting' }, now)];
+}
+
+/** Stages the files, locks the volumes and stops their pods. All of this can be undone. */
+function prepare(run: Run): readonly Write[] {
+  const { members, now, pending, restore, view } = run;
+  const podUids = podUidsOf(pending, view);
+  // An older leader has replaced some of the data meanwhile.
+  if (pending.length < members.length && pending.every(hasOwnLock))
+    return report(run, { phase: 'Committing', podUids });
+  const failure = pending.every(hasOwnRequest) ? failureOf(run) : cancelled;
+  if (failure !== undefined) {
+    const claims = (restore.status?.claims ?? []).map((state) => ({ ...state, step: 'Discarding' }));
+    return restoreStatus(restore, { phase: 'Aborting', message: failure, claims }, now);
+  }
+  if (!pending.every(({ state, volume }) => state.step === 'Staged' && volumeLock(volume) === undefined))
+    return report(run, {});
+  const unlocked = pending.filter((member) => lockOf(member) === undefined);
+  if (unlocked.length > 0) return unlocked.flatMap(lock);
+  if (restore.status?.phase === 'Staging') return report(run, { phase: 'Stopping', podUids });
+  return stopPods(run) ?? report(run, { phase: 'Committing' });
+}
+
+/** Why a restore that has changed no data yet must not continue. */
+function failureOf(run: Run): string | undefined {
+  const { pending, restore, view } = run;
+  if (isDeleting(restore)) return cancelled;
+  const because = (name: string, why: string) =>
+    `no data was changed, because claim ${name} cannot be restored: ${why}`;
+  const [missing] = missingClaims(run);
+  if (missing !== undefined) return because(missing, 'it does not exist, is being deleted, or has no local volume');
+  for (const member of pending) {
+    // A move that has started on one volume would wait forever for another that is locked.
+    const moving = pending.some(hasOwnLock) ? volumeLock(member.volume) : undefined;
+    const why = member.state.error ?? replacementObstacle(member, view) ?? (moving && `its volume ${moving}`);
+    if (why !== undefined) return because(member.name, why);
+  }
+  return undefined;
+}
+
+/** Exchanges the directories, and retries until all are exchanged. Only then does it unlock any volume. */
+function commit(run: Run): Plan {
+  const { members, now, pending } = run;
+  if (pending.every(({ state }) => state.step === 'Committed')) return { writes: release(run) };
+  const locks = pending.filter((member) => !hasOwnLock(member)).flatMap(lock);
+  if (locks.length > 0) return { writes: locks };
+  const isStaged = pending.every(
+    ({ state, volume }) => state.step !== 'Staging' && state.step !== 'Failed' && volumeLock(volume) === undefined,
+  );
+  const stopping = isStaged ? stopPods(run) : undefined;
+  if (stopping !== undefined) return { writes: stopping };
+  const delayMs = ({ failedAt }: RestoreClaimStatus) => remainingDelayMs(parseTime(failedAt ?? '') ?? 0, retryMs, now);
+  const claims = members.map(({ state }) => {
+    if (state.step === 'Staged' && isStaged) return { ...state, step: 'Committing' };
+    // A commit whose report was lost has consumed the staged files, so every retry stages first.
+    const isDue = state.step === 'Failed' && delayMs(state) <= 0;
+    return isDue ? { ...state, step: 'Staging', attempt: state.attempt + 1 } : state;
+  });
+  const delays = claims.filter(({ step }) => step === 'Failed').map(delayMs);
+  return { writes: report(run, { claims }), ...(delays.length > 0 && { requeueAfterMs: Math.min(...delays) }) };
+}
+
+function release(run: Run): readonly Write[] {
+  const { members, now, pending, restore } = run;
+  const unlocks = pending.flatMap((member) =>
+    annotateVolume(member, {
+      [directoryCreatedAnnotation]:
+        member.volume.metadata.annotations?.[directoryCreatedAnnotation] ?? formatTime(now.wallMs),
+      [restoringAnnotation]: undefined,
+      [restoredAnnotation]: member.source.id,
+    }),
+  );
+  const missing = missingClaims(run);
+  const results = [
+    ...members.map(({ name }) => `the data of claim ${name} is restored`),
+    ...missing.map((name) => `claim ${name} was deleted or lost its volume during the restore`),
+  ];
+  const phase = missing.length === 0 ? 'Completed' : 'Failed';
+  const status = { phase, message: results.join('; '), claims: members.map(({ state }) => state), podUids: [] };
+  return [...unlocks, ...endRequests(run, undefined), ...restoreStatus(restore, status, now)];
+}
+
+/** Unlocks the volumes at once. The restore ends when the staged files are removed, so that the next one keeps its own. */
+function cleanUp(run: Run): readonly Write[] {
+  const { now, restore, view } = run;
+  const { claims = [], message } = restore.status ?? {};
+  const locking = new Set(claims.flatMap(({ name, wasLocked }) => (wasLocked === true ? [] : [name])));
+  const sources = new Map(restore.spec.claims.map(({ name, source }) => [name, source]));
+  // A volume may outlive its claim, so it is not looked up through the claim.
+  const unlocks = view
+    .of(resources.persistentVolumes)
+    .list()
+    .filter(({ metadata, spec }) => {
+      const { name = '', namespace } = spec?.claimRef ?? {};
+      const isOwn = namespace === restore.metadata.namespace && locking.has(name);
+      return isOwn && metadata.annotations?.[restoringAnnotation] === sources.get(name);
+    })
+    .flatMap((volume) => annotateVolume({ volume }, { [restoringAnnotation]: undefined }));
+  const isClean = claims.every(({ step }) => step !== 'Discarding');
+  return [
+    ...unlocks,
+    ...endRequests(run, message === cancelled ? undefined : message),
+    ...(isClean ? restoreStatus(restore, { phase: 'Failed', podUids: [] }, now) : []),
+  ];
+}
+
+/** A newer request on a claim stays. */
+function endRequests({ members }: Run, error: string | undefined): readonly Write[] {
+  return members
+    .filter((member) => hasOwnRequest(member) || requestOf(member) === undefined)
+    .flatMap((member) => endRequest(member, error));
+}
+
+function lock(member: Member): readonly Write[] {
+  return annotateVolume(member, { [restoringAnnotation]: member.text });
+}
+
+/** These pods may have mounted a volume without having started. Their successors wait for the volume, and stay. */
+function podUidsOf(members: readonly Member[], view: View): readonly string[] {
+  return podsOf(members, view).flatMap((pod) => (controllerOf(pod) === undefined ? [] : [pod.metadata.uid]));
+}
+
+/** Undefined once no pod can be using the volumes. */
+function stopPods(run: Run): readonly Write[] | undefined {
+  const { metadata, status } = run.restore;
+  const pods = podsOf(run.pending, run.view).filter(
+    (pod) => hasStarted(pod) || status?.podUids?.includes(pod.metadata.uid) === true,
+  );
+  if (pods.length === 0) return undefined;
+  const why = `The restore ${metadata.name} replaces the data of the pod's volume`;
+  return [
+    ...pods.filter((pod) => !isDeleting(pod)).map((pod) => podDeletion(pod, 'VolumeRestore', why)),
+    ...report(run, {}, `stopping the pods ${pods.map((pod) => pod.metadata.name).join(', ')}`),
+  ];
+}
+
+function missingClaims({ members, restore }: Run): readonly string[] {
+  return restore.spec.claims.map(({ name }) => name).filter((name) => !members.some((each) => each.name === name));
+}
+
+/** Writes the status, and shows the progress on the claims. `activity` applies to all of them. */
+function report({ members, now, pending, restore }: Run, changes: RestoreStatus, activity?: string): readonly Write[] {
+  const errorOf = ({ state }: TrackedMember) =>
+    state.error && `the restore failed and will be tried again: ${state.error}`;
+  const lines = members.map((member) => `${member.name}: ${errorOf(member) ?? progressOf(member)}`);
+  const status = { claims: members.map(({ state }) => state), message: activity ?? lines.join(' | '), ...changes };
+  const shown = pending.flatMap((member) =>
+    annotateClaim(member, {
+      [restoreProgressAnnotation]: member.state.step === 'Failed' ? undefined : (activity ?? progressOf(member)),
+      [restoreErrorAnnotation]: errorOf(member),
+    }),
+  );
+  return [...restoreStatus(restore, status, now), ...shown];
+}
+
+function progressOf({ state: { nodeName, progress, step }, volume }: TrackedMember): string {
+  const moving = volumeLock(volume);
+  if (moving !== undefined) return `waiting, because its volume ${moving}`;
+  if (step === 'Staging') return progress ?? `restoring on node ${nodeName}`;
+  return step === 'Staged' ? `the files are on node ${nodeName}` : 'replacing the data';
+}
