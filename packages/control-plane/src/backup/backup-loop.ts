@@ -1,5 +1,4 @@
 import {
-  awaitsRestore,
   type Backup,
   type BackupSchedule,
   formatTime,
@@ -13,7 +12,6 @@ import { objectKey } from '@berth/registry';
 import type { Fence } from '@berth/store';
 import type { BackupContext, ObjectWriter } from './backup-context.ts';
 import { BackupRun } from './backup-run.ts';
-import { pendingRestores, VolumeRestores } from './volume-restores.ts';
 
 /** Further backups of namespaces wait. Those of the cluster do not count, so that no namespace can delay them. */
 const parallelBackupsMax = 3;
@@ -29,14 +27,12 @@ interface Work {
   readonly isWanted: () => boolean;
 }
 
-/** Starts scheduled backups, runs backups and fills claims from them. It runs on the leader of a real cluster only. */
+/** Starts scheduled backups and runs backups. It runs on the leader of a real cluster only. */
 export class BackupLoop implements AsyncDisposable {
   readonly #context: BackupContext;
   readonly #writer: ObjectWriter;
   readonly #running = new Map<string, Work>();
   readonly #sources = new DisposableStack();
-  /** The namespaces in which a claim or volume may wait for a restore. */
-  readonly #restoring = new Set<string>();
   #isReady = false;
 
   constructor(context: BackupContext, fence: Fence) {
@@ -47,20 +43,12 @@ export class BackupLoop implements AsyncDisposable {
       this.#start('prepare', async () => {
         await catchUp();
         if (!cache.synced) return;
-        for (const { metadata } of cache.of(resources.namespaces).list()) this.#restoring.add(metadata.name);
         this.#isReady = true;
       });
     prepare();
     this.#sources.use(world.timers.every(tickMs, () => (this.#isReady ? this.#advance() : prepare())));
     this.#sources.use(
-      cache.onChange(({ after, resource }) => {
-        const isStorage =
-          resource === resources.persistentVolumeClaims.resource || resource === resources.persistentVolumes.resource;
-        const isRestore = isStorage && after !== undefined && awaitsRestore(after);
-        const { claimRef } = (isRestore ? after['spec'] : {}) as {
-          readonly claimRef?: { readonly namespace?: string };
-        };
-        if (isRestore) this.#restoring.add(after.metadata.namespace ?? claimRef?.namespace ?? '');
+      cache.onChange(({ resource }) => {
         if (resource === resources.backups.resource) this.#advance();
       }),
     );
@@ -93,18 +81,6 @@ export class BackupLoop implements AsyncDisposable {
       if (schedule.spec.suspend || deletionTimestamp !== undefined || isBusy) continue;
       if (dueMs !== undefined && dueMs <= world.clock.wallMs())
         this.#start(`schedule ${uid}`, () => this.#createBackup(schedule));
-    }
-    for (const namespace of this.#restoring) {
-      const isWanted = (): boolean =>
-        cache.of(resources.persistentVolumeClaims).list(namespace).some(awaitsRestore) ||
-        pendingRestores(cache, namespace).length > 0;
-      if (pendingRestores(cache, namespace).length === 0) this.#restoring.delete(namespace);
-      else
-        this.#start(
-          `restore ${namespace}`,
-          (signal) => new VolumeRestores(this.#context, this.#writer, namespace, signal).run(),
-          isWanted,
-        );
     }
   }
 
@@ -147,7 +123,7 @@ export class BackupLoop implements AsyncDisposable {
       .then(() => work(stop.signal))
       .catch(async (error: unknown) => {
         if (stop.signal.aborted) return;
-        log.warn({ err: error, work: key }, 'a backup or restore step failed and will be tried again');
+        log.warn({ err: error, work: key }, 'a backup step failed and will be tried again');
         await world.timers.sleep(retryMs, stop.signal).catch(() => undefined);
       })
       .finally(() => this.#running.delete(key));
