@@ -136,6 +136,14 @@ export {
 } from './berth/v1/drill.ts';
 export { type HealthReport, healthReportExpiryMs } from './berth/v1/health-report.ts';
 export {
+  isRestoreFinished,
+  isRestoreRetrying,
+  type Restore,
+  type RestoreClaim,
+  type RestoreClaimStatus,
+  type RestoreStatus,
+} from './berth/v1/restore.ts';
+export {
   type BackupContents,
   type StoredBackup,
   storedBackups,
@@ -177,6 +185,7 @@ export {
   restoredAnnotation,
   restoreErrorAnnotation,
   restoreFromAnnotation,
+  restoreIncompleteAnnotation,
   restoreProgressAnnotation,
   restoreSourceOf,
   restoringAnnotation,
@@ -707,6 +716,8 @@ export {
 export { type Restoration, writeRestoration } from './restore/restoration.ts';
 export { findObject, patchForRestore, type RestoreClient } from './restore/restore-client.ts';
 export { planRestoration, restoreObstacle } from './restore/restore-plan.ts';
+export { requestRestore, restoresPath } from './restore/restore-request.ts';
+export { restoreTaskOf, restoreTaskSource } from './restore/restore-tasks.ts';
 export type * from './scheduling/v1/priority-class.ts';
 export { systemPriorities } from './scheduling/v1/priority-class.ts';
 export { base64Decode, base64Encode } from './schema/base64.ts';

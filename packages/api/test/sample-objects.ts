@@ -99,6 +99,17 @@ const sampleBodies: Readonly<Record<string, object>> = {
   RoleBinding: { roleRef, subjects: [{ kind: 'ServiceAccount', name: 'default', namespace: metadata.namespace }] },
   Backup: { spec: {} },
   BackupSchedule: { spec: { schedule: '0 3 * * *', keep: { daily: 7 } } },
+  Restore: {
+    spec: {
+      claims: [
+        {
+          name: 'data',
+          source:
+            '{"id":"1","target":"t","backup":"b","backupUid":"2","namespace":"n","snapshot":"s","directory":"d","bytes":1,"replaces":"","signature":"3"}',
+        },
+      ],
+    },
+  },
   BackupTarget: { spec: { url: '/backups', secretName: 'backups' } },
   Drill: { spec: { steps: [{ wait: '1s' }] } },
   HealthReport: { spec: { subject: { kind: 'Deployment', name: 'web' }, state: 'Warning' } },

@@ -38,6 +38,7 @@ import { proxyServiceController } from './proxy/proxy-service-controller.ts';
 import { replicationControllerOwner } from './replica-set/replica-owner.ts';
 import { replicaSetController } from './replica-set/replica-set-controller.ts';
 import { resourceQuotaController } from './resource-quota.ts';
+import { restoreController } from './restore/restore-controller.ts';
 import { defaultRolesController } from './roles/default-roles-controller.ts';
 import { roleAggregationController } from './roles/role-aggregation-controller.ts';
 import { ingressClassController } from './routes/default-classes.ts';
@@ -96,6 +97,7 @@ export function allControllers(settings: ControllerSettings): readonly Controlle
     claimController,
     volumeController,
     attachmentController,
+    restoreController,
     volumeMoveController,
     standbyController,
     copyCleanupController,

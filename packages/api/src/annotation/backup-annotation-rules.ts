@@ -12,6 +12,7 @@ import {
   restoredAnnotation,
   restoreErrorAnnotation,
   restoreFromAnnotation,
+  restoreIncompleteAnnotation,
   restoreProgressAnnotation,
   restoringAnnotation,
 } from '../core/v1/backup-annotations.ts';
@@ -58,6 +59,11 @@ export const backupRules: readonly AnnotationRule[] = [
   state(restoreFromAnnotation, claim, 'The data in a backup that the claim waits for, signed by a server.'),
   state(restoreProgressAnnotation, claim, 'The progress of that restore.'),
   state(restoreErrorAnnotation, claim, 'Why the last restore failed.'),
+  state(
+    restoreIncompleteAnnotation,
+    ['any kind'],
+    'A restore has created the object, and completes it when it is repeated.',
+  ),
   state(restoringAnnotation, volume, 'No pod can mount the volume until it is filled from a backup.'),
   state(restoredAnnotation, volume, 'Identifies the last completed restore.'),
 ];

@@ -15,6 +15,8 @@ export const lastBackupErrorAnnotation = 'berth.dev/last-backup-error';
 export const restoreFromAnnotation = 'berth.dev/restore-from';
 export const restoreProgressAnnotation = 'berth.dev/restore-progress';
 export const restoreErrorAnnotation = 'berth.dev/restore-error';
+/** On an object that a restore has created but not completed: the UID of the original. */
+export const restoreIncompleteAnnotation = 'berth.dev/restore-incomplete';
 /** On a volume: the `RestoreSource` that it is being filled from. No pod can mount it meanwhile. */
 export const restoringAnnotation = 'berth.dev/restoring';
 /** On a volume: the `id` of the last completed restore. */

@@ -20,7 +20,7 @@ const builtInGroups: readonly { title: string; resources: string; apiGroups: Reg
   },
   {
     title: 'Storage',
-    resources: 'persistentvolumeclaims persistentvolumes storageclasses backups backupschedules backuptargets',
+    resources: 'persistentvolumeclaims persistentvolumes storageclasses backups backupschedules backuptargets restores',
     apiGroups: /(?:^|\.)storage\.k8s\.io$/,
   },
   {
