@@ -40,6 +40,7 @@ import { proxyServiceController } from './proxy/proxy-service-controller.ts';
 import { replicationControllerOwner } from './replica-set/replica-owner.ts';
 import { replicaSetController } from './replica-set/replica-set-controller.ts';
 import { resourceQuotaController } from './resource-quota.ts';
+import { restoreController } from './restore/restore-controller.ts';
 import { defaultRolesController } from './roles/default-roles-controller.ts';
 import { roleAggregationController } from './roles/role-aggregation-controller.ts';
 import { ingressClassController } from './routes/default-classes.ts';
@@ -102,6 +103,7 @@ export function allControllers(settings: ControllerSettings): readonly Controlle
     volumeController,
     attachmentController,
     ...backupControllers,
+    restoreController,
     volumeMoveController,
     standbyController,
     copyCleanupController,

@@ -1,7 +1,15 @@
-import type { ApiObject, AssignedTask, ResticTask, Stored, TaskSource } from '@berth/api';
+import {
+  type ApiObject,
+  type AssignedTask,
+  type ResticTask,
+  restoreTaskSource,
+  type Stored,
+  type TaskSource,
+} from '@berth/api';
 import { backupTaskSource } from '@berth/controllers';
-import type { BackupContext } from './backup-context.ts';
 import { checkBackupTask } from './backup-task-check.ts';
+import type { BackupContext } from './backup-context.ts';
+import { checkRestoreTask } from './restore-task-check.ts';
 
 export interface ResticTaskSource<T extends ApiObject = ApiObject> {
   readonly source: TaskSource<T, ResticTask>;
@@ -12,4 +20,4 @@ export interface ResticTaskSource<T extends ApiObject = ApiObject> {
   check(object: Stored<T>, assigned: AssignedTask<ResticTask>, context: BackupContext): void;
 }
 
-export const resticTaskSources: readonly ResticTaskSource[] = [{ source: backupTaskSource, check: checkBackupTask }];
+export const resticTaskSources: readonly ResticTaskSource[] = [{ source: backupTaskSource, check: checkBackupTask }, { source: restoreTaskSource, check: checkRestoreTask }];
