@@ -22,7 +22,7 @@ export interface LocalClaim extends LocalVolumeLocation {
 }
 
 /** The local volume that is bound to the claim. The volume must name the claim too, since anyone can name a volume. */
-export function localClaim(view: Objects, claim: Stored<PersistentVolumeClaim>): LocalClaim | undefined {
+function localClaim(view: Objects, claim: Stored<PersistentVolumeClaim>): LocalClaim | undefined {
   const volume = view.of(resources.persistentVolumes).get(claim.spec?.volumeName ?? '');
   const location = volume && localVolumeLocation(volume);
   return location && volume.spec?.claimRef?.uid === claim.metadata.uid ? { ...location, claim, volume } : undefined;
