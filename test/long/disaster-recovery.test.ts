@@ -130,16 +130,14 @@ test('a database that writes all the time survives the loss of all machines, fol
     expect(steps.join('')).toContain('backup first is valid');
     await old.onServer(`cp backup.password ${shared}`);
 
-    // The agent is killed while the database is suspended. It resumes the database when it starts again.
+    // The agent is killed during the upload. It repeats the copy when it starts again.
     const killing = old.onNode(
       `timeout 120 sh -c 'until pgrep -x restic >/dev/null; do sleep 0.02; done'; kill -9 "$(cat /run/units/berth-agent.service.pid)"`,
     );
     const interrupted = await old.onServer('berth backup create interrupted -n shop 2>&1 || berth status || true');
     await killing;
     steps.push(interrupted);
-    expect(interrupted).toMatch(
-      /backup interrupted failed: claim shop\/data was not backed up: node machine-2: its agent/,
-    );
+    expect(interrupted).toContain('backup interrupted completed: stored the objects and 1 volume');
     await old.rowsAbove(await old.rowsAbove(committed));
 
     await old.query('create table later(id)');
