@@ -22,16 +22,16 @@ while :; do echo "insert into rows(filler) values (randomblob(2000)); select 'co
   sqlite3 -cmd '.timeout 60000' /data/db &
 wait`;
 
-/** The pod template begins with the manual's hooks. */
+/** The database has no hooks, as the manual advises. */
 function manifest(): string {
-  const hooks = backups.find(({ text }) => text.includes('kill -STOP'))?.text ?? '';
   const container = {
     name: 'db',
     image,
     command: ['sh', '-c', writer],
     volumeMounts: [{ name: 'data', mountPath: '/data' }],
   };
-  const template = `${hooks.replace('metadata:', 'metadata:\n  labels: { app: db }').trimEnd()}
+  const template = `metadata: { labels: { app: db } }
+spec:
   containers: ${JSON.stringify([container])}
   volumes: [{ name: data, persistentVolumeClaim: { claimName: data } }]`;
   return `
