@@ -331,6 +331,14 @@ const provocations = {
         claim({ 'berth.dev/restore-error': 'the repository is damaged' }),
       ),
   ],
+  StandbyInconsistent: [
+    /^! Warning persistentvolumeclaim default\/data.*has no consistent standby copy/,
+    (fixture) => claimsWithOneStandby(fixture, ['data']),
+  ],
+  StandbyIncomplete: [
+    /^! Warning persistentvolumeclaim default\/data.*cannot fail over: claim wal lacks/,
+    (fixture) => claimsWithOneStandby(fixture, ['data', 'wal']),
+  ],
   StandbyStale: [
     /^! Warning persistentvolumeclaim default\/data.*has no standby copy/,
     async (fixture) => {
@@ -345,6 +353,32 @@ const provocations = {
     },
   ],
 } satisfies Partial<Record<ProblemCode, readonly [RegExp, (fixture: Fixture) => unknown]>>;
+
+/** Local claims of one pod. Only `data` has a standby copy, which is not consistent. */
+async function claimsWithOneStandby({ create }: Fixture, names: readonly string[]): Promise<void> {
+  for (const name of ['n1', 'n2']) await create('/api/v1/nodes', { metadata: { name } });
+  const complete = { directory: 'complete', asOfMs: Date.now(), durationMs: 1, isConsistent: false };
+  const copies = {
+    'folder.berth.dev/copies': JSON.stringify({ standby: { nodeName: 'n2', spare: 'spare', complete } }),
+  };
+  const request = { 'berth.dev/standby-interval': '1h', 'berth.dev/standby-pause': '5s' };
+  for (const name of names) {
+    const metadata = (annotations: object) => ({ name, ...(name === 'data' && { annotations }) });
+    const stored = await create(`${core}/persistentvolumeclaims`, {
+      metadata: metadata(request),
+      spec: { ...claimSpec, volumeName: name },
+    });
+    const csi = { driver: 'folder.berth.dev', volumeHandle: name, volumeAttributes: { node: 'n1' } };
+    const claimRef = { namespace: 'default', name, uid: stored.metadata.uid };
+    const nodeAffinity = {
+      required: { nodeSelectorTerms: [{ matchFields: [{ key: 'metadata.name', operator: 'In', values: ['n1'] }] }] },
+    };
+    const spec = { ...claimSpec, resources: undefined, capacity: { storage: '1Gi' }, claimRef, csi, nodeAffinity };
+    await create('/api/v1/persistentvolumes', { metadata: metadata(copies), spec });
+  }
+  const volumes = names.map((name) => ({ name, persistentVolumeClaim: { claimName: name } }));
+  await create(`${core}/pods`, { metadata: { name: 'db' }, spec: { containers, volumes } });
+}
 
 async function failNewPod(fixture: Fixture): Promise<void> {
   type Pods = { readonly items: readonly (Named & { readonly spec: { readonly containers: typeof containers } })[] };

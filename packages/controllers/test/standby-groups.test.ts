@@ -31,6 +31,9 @@ function failOver(cluster: CopyingCluster, claim = 'data'): readonly unknown[] {
   cluster.advance(1_000);
   cluster.annotate({ 'failover-from': 'a1' }, claim);
   cluster.loops.settle();
+  cluster.advance(1_000);
+  cluster.loops.wakeDue();
+  cluster.loops.settle();
   return cluster.contents();
 }
 
@@ -60,7 +63,7 @@ describe('the claims of a pod', () => {
     expect(cluster.condition('Moving')).toMatch(/^Rejected: claim wal lacks .* To continue without a claim, delete it/);
     cluster.delete('persistentvolumeclaims', 'default/wal');
     failOver(cluster);
-    expect(cluster.nodeOf()).toBe('b1');
+    expect(cluster.condition('Moving')).toBe('Moved: the volume is on node b1');
   });
 
   test('fail over only by command unless all ask for automatic failover', () => {

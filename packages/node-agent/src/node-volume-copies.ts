@@ -5,16 +5,18 @@ import { nodeTasksSection, unreachable, type VolumeTask, volumeTasksSection } fr
 import type { ChannelEnd } from '@berth/wire';
 import type { World } from '@berth/world';
 import { TaskRunner, type TaskRunnerOptions } from './concurrency/task-runner.ts';
+import { containerProcesses, killProcess } from './host/container-processes.ts';
 import type { KnownServer, NodeIdentity } from './identity/node-identity.ts';
 import type { Log } from './logging/log.ts';
 import { type ResticTaskOptions, withResticTasks } from './node-restic-tasks.ts';
 import type { NodeWork } from './node-work.ts';
-import { isMember, isRunningMember } from './pod-model/observed-container.ts';
+import { isMember } from './pod-model/observed-container.ts';
 import type { SessionClient } from './session/session-client.ts';
 import { upgradeConnection } from './tunnel/server-stream.ts';
 import { CopyReceiver, type SourceRequest } from './volume/copy/copy-receiver.ts';
 import { CopySender } from './volume/copy/copy-sender.ts';
-import { fenceTickMs, VolumeFence, watchdogScript } from './volume/copy/volume-fence.ts';
+import { FailoverSource } from './volume/copy/failover-source.ts';
+import { fenceTickMs, VolumeFence, type VolumeFenceOptions, watchdogScript } from './volume/copy/volume-fence.ts';
 import { DirectoryQuota } from './volume/directory-quota.ts';
 
 /** The source sends a keepalive every 5 s. A connection that is silent for this long is closed, and its pass fails. */
@@ -36,19 +38,13 @@ export interface VolumeCopies extends AsyncDisposable {
 /** Starts this node's part in volume moves and standby copies. Call it before the first session opens. */
 export async function openVolumeCopies(options: VolumeCopiesOptions): Promise<VolumeCopies> {
   const { log, work, world } = options;
-  const { containers, host, runtimeDir, sections, storage } = work;
+  const { containers, host, sections, storage } = work;
   const { timers } = world;
   const closing = new AbortController();
   const sender = new CopySender({
     ...host,
     disk: storage.disk,
-    containersOf: (uid) =>
-      containers
-        .ofPod(uid)
-        .filter(isMember)
-        .filter(isRunningMember)
-        .map(({ id }) => id),
-    pausedDirectory: join(runtimeDir, 'paused'),
+    captures: work.captures,
     timers,
     signal: closing.signal,
   });
@@ -62,14 +58,26 @@ export async function openVolumeCopies(options: VolumeCopiesOptions): Promise<Vo
     log,
   });
   const fence = createFence(options);
-  await Promise.all([sender.resumeAll(), fence.load()]);
+  await fence.load();
+  const source = new FailoverSource({
+    ...host,
+    ...podControl(work),
+    disk: storage.disk,
+    engineResponds: () => work.watch.health.engineResponds,
+    processes: containerProcesses,
+    kill: killProcess,
+    timers,
+  });
   const copies: TaskRunnerOptions<VolumeTask> = {
     run(task, context) {
       if (task.kind === 'copy') return receiver.copy(task, context);
       if (task.kind === 'remove') return receiver.remove(task, context);
+      if (task.kind === 'check') return source.check(task);
+      if (task.kind === 'release') return source.release(task, context.signal);
       return task.kind === 'fence' ? fence.arm() : unreachable(task);
     },
-    resourceOf: ({ directory }) => directory,
+    // A task that is blocked on a failed disk must not delay the failover.
+    resourceOf: ({ directory, kind }) => (kind === 'check' || kind === 'release' ? `${kind}/${directory}` : directory),
     report: (reports) => sections.report(volumeTasksSection, reports),
     timers,
   };
@@ -91,19 +99,12 @@ export async function openVolumeCopies(options: VolumeCopiesOptions): Promise<Vo
     sender,
     async [Symbol.asyncDispose]() {
       stack.dispose();
-      await sender.resumeAll();
     },
   };
 }
 
-function createFence({ log, session, work: { containers, podManager, runtimeDir } }: VolumeCopiesOptions): VolumeFence {
-  const directory = join(runtimeDir, 'leases');
-  let watchdog: ChildProcess | undefined;
-  let startedAt = Number.NEGATIVE_INFINITY;
-  return new VolumeFence({
-    directory,
-    hasContact: () => session.healthyAddress !== undefined,
-    uptimeSeconds: uptime,
+function podControl({ containers, podManager }: NodeWork): Pick<VolumeFenceOptions, 'containersOf' | 'evict' | 'pods'> {
+  return {
     pods: () => podManager.pods(),
     containersOf: (uid) =>
       containers
@@ -111,6 +112,18 @@ function createFence({ log, session, work: { containers, podManager, runtimeDir 
         .filter(isMember)
         .map(({ id }) => id),
     evict: (uid, message) => podManager.evict(uid, message),
+  };
+}
+
+function createFence({ log, session, work }: VolumeCopiesOptions): VolumeFence {
+  const directory = join(work.runtimeDir, 'leases');
+  let watchdog: ChildProcess | undefined;
+  let startedAt = Number.NEGATIVE_INFINITY;
+  return new VolumeFence({
+    directory,
+    hasContact: () => session.healthyAddress !== undefined,
+    uptimeSeconds: uptime,
+    ...podControl(work),
     ensureWatchdog() {
       // It exits after a few seconds while the watchdog of an earlier agent runs.
       if (watchdog !== undefined || uptime() - startedAt < 5) return;
@@ -132,10 +145,11 @@ function createFence({ log, session, work: { containers, podManager, runtimeDir 
 /** Tries the server of the session first. Any of them can reach the volume's node. */
 async function connectToSource(
   { identity, servers, session }: VolumeCopiesOptions,
-  { isPaused, taskId, volume }: SourceRequest,
+  { capture, isPaused, taskId, volume }: SourceRequest,
   signal: AbortSignal,
 ): Promise<ChannelEnd> {
-  const path = `/berth/v1/volume-copies/${encodeURIComponent(volume)}/${encodeURIComponent(taskId)}${isPaused ? '?pause=true' : ''}`;
+  const query = new URLSearchParams({ ...(isPaused && { pause: 'true' }), ...(capture && { capture }) });
+  const path = `/berth/v1/volume-copies/${encodeURIComponent(volume)}/${encodeURIComponent(taskId)}?${query}`;
   let first: unknown;
   const isCurrent = ({ gatewayAddress }: KnownServer): number => Number(gatewayAddress === session.healthyAddress);
   for (const { apiAddress } of servers().toSorted((a, b) => isCurrent(b) - isCurrent(a))) {

@@ -55,7 +55,12 @@ class TwoNodes {
   readonly pauses: string[] = [];
   readonly captures = testCaptures(
     join(this.root, 'source'),
-    () => [{ pod: { metadata: { name: 'db' }, spec: { containers: [] } }, containers: new Map([['db', 'db']]) }],
+    () => [
+      {
+        pod: { apiVersion: 'v1', kind: 'Pod', metadata: { name: 'db' }, spec: { containers: [] } },
+        containers: new Map([['db', 'db']]),
+      },
+    ],
     { engine: { ...localEngine, setPaused: async (id, state) => this.pauses.push(`${id} ${state}`) > 0 } },
   );
   sender = this.newSender();
@@ -228,18 +233,21 @@ describe('copying a volume with rsync', () => {
     nodes.onConnect = () => shell(persistent, `mkdir -p wal; echo ${++writes} | tee data/n >wal/n`);
     const data = await nodes.run(refreshOf('data', 'wal'), { id: 'same' });
     const wal = await nodes.run({ ...refreshOf('data', 'wal'), volume: 'wal', directory: 'wal-copy' });
-    expect(data).toEqual({ isConsistent: true, captureId: expect.any(String) });
+    expect(data).toMatchObject({ isConsistent: true, captureId: expect.any(String) });
     expect([wal, await nodes.run(refreshOf('data', 'wal'), { id: 'same' })]).toEqual([data, data]);
     expect(shell(nodes.target.directories.persistent, 'cat copy/n wal-copy/n')).toBe('1\n1\n');
     expect(nodes.pauses).toEqual(['db paused', 'db running']);
     await expect.poll(() => readdirSync(join(persistent, '.captures', 'copy-0'))).toEqual([]);
   });
 
-  test('a capture that a restarted sender takes again has another ID', async () => {
+  test('a later capture has another ID, and brings a recent write that has changed neither size nor time', async () => {
     const nodes = new TwoNodes();
+    shell(nodes.data, 'echo old >mapped');
     const first = await nodes.run(refreshOf('data'));
     nodes.sender = nodes.newSender();
+    shell(nodes.data, `echo new >mapped; touch -r ${nodes.copy}/mapped mapped`);
     expect((await nodes.run(refreshOf('data'))).captureId).not.toBe(first.captureId);
+    expect(fingerprint(nodes.copy)).toBe(fingerprint(nodes.data));
     await expect.poll(() => shell(nodes.source.directories.persistent, 'find .captures -name data')).toBe('');
   });
 

@@ -8,6 +8,8 @@ import {
   type Node,
   type PersistentVolume,
   type PersistentVolumeClaim,
+  standbyCondition,
+  standbyGroupCondition,
   standbyRequestOf,
   standbyTimeMs,
   type VolumeDirectory,
@@ -26,7 +28,9 @@ interface VolumeRow {
   readonly size: string | undefined;
   readonly usedBytes: number | undefined;
   readonly lastBackupTime: string | undefined;
-  readonly standby: { readonly node: string | undefined; readonly time: string | undefined } | undefined;
+  readonly standby:
+    | { readonly node: string | undefined; readonly time: string | undefined; readonly warning: string | undefined }
+    | undefined;
   readonly status: string;
 }
 
@@ -104,6 +108,7 @@ function rowOf(
   const standby = {
     node: volume && volumeCopiesOf(volume).standby?.nodeName,
     time: copyMs === undefined ? undefined : formatTime(copyMs),
+    warning: claim && standbyWarning(claim),
   };
   return {
     claim: name === undefined ? undefined : `${namespace}/${name}`,
@@ -119,6 +124,12 @@ function rowOf(
   };
 }
 
+function standbyWarning({ status }: PersistentVolumeClaim): string | undefined {
+  const reasonOf = (type: string) => status?.conditions?.find((each) => each.type === type)?.reason;
+  if (reasonOf(standbyGroupCondition) === 'Incomplete') return 'group incomplete';
+  return reasonOf(standbyCondition) === 'FilesChanged' ? 'not consistent' : undefined;
+}
+
 function volumeTable(rows: readonly VolumeRow[], nowMs: number): readonly string[] {
   if (rows.length === 0) return ['There are no local volumes.'];
   const age = (time: string | undefined, otherwise: string) =>
@@ -132,7 +143,7 @@ function volumeTable(rows: readonly VolumeRow[], nowMs: number): readonly string
       usedBytes === undefined ? '-' : formatBytes(usedBytes),
       age(lastBackupTime, 'never'),
       standby?.node ?? '-',
-      standby === undefined ? '-' : age(standby.time, 'none yet'),
+      standby === undefined ? '-' : [age(standby.time, 'none yet'), standby.warning].filter(Boolean).join(', '),
       status,
     ]),
   ]);

@@ -9,6 +9,7 @@ import {
   type Pod,
   podClaims,
   standbyCondition,
+  standbyGroupCondition,
   standbyTimeMs,
 } from '@berth/api';
 import { confirmed } from '../terminal/confirmation.ts';
@@ -53,10 +54,9 @@ export async function failOver(context: VolumeContext, name: string, flags: Fail
   const stored = await client.json<PersistentVolumeClaim>({ path: claimPath(claim) });
   const copyMs = standbyTimeMs(stored);
   if (copyMs === undefined) throw new Error(`${titleOf(claim)} has no complete standby copy to fail over to`);
-  terminal.line(
-    `${titleOf(claim)}: ${stored.status?.conditions?.find(({ type }) => type === standbyCondition)?.message}`,
-  );
-  const warning = `The standby copy lacks the changes of the last ${formatDuration(world.clock.wallMs() - copyMs)}. Make sure that ${flags.from} is switched off: if it is only cut off, its pods may still be running.`;
+  for (const { message, type } of stored.status?.conditions ?? [])
+    if (type === standbyCondition || type === standbyGroupCondition) terminal.line(`${titleOf(claim)}: ${message}`);
+  const warning = `The standby copy lacks the changes of the last ${formatDuration(world.clock.wallMs() - copyMs)}. Unless its agent is connected, make sure that ${flags.from} is switched off: if it is only cut off, its pods may still be running.`;
   if (!(await confirmed(terminal, warning, flags.yes === true))) return 1;
   const hadPods = (await podsOf(context, claim)).length > 0;
   await annotate(context, claim, { [failoverFromAnnotation]: flags.from });

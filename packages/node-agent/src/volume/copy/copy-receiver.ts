@@ -27,6 +27,11 @@ import { flush, type PassOptions, type PassResult, receiveVolume, updatesSparseF
 const verificationsMax = 3;
 /** A standby copy is accepted after this many passes, although files keep changing. */
 const standbyPassesMax = 3;
+/**
+ * A write through a memory mapping changes no file time while its page is dirty, which lasts about 30 s. A file that was
+ * written within this time before a capture may therefore differ in the next one, although its time is the same.
+ */
+const dirtySeconds = 60;
 const removalRetryMs = 2_000;
 
 export interface SourceRequest {
@@ -72,21 +77,32 @@ export class CopyReceiver {
     const isReliable =
       previous?.isTrusted === true && (previous.result.isConsistent || task.pauseSeconds === undefined);
     const isNew = (await listNames(directories.own(path))).length === 0;
-    const result = await this.#passes(
-      task,
-      context,
-      task.mode !== 'standby' || isReliable || isNew ? 'update' : 'verify',
-    );
+    const comparison = task.mode !== 'standby' || isReliable || isNew ? 'update' : 'verify';
+    const result = await this.#passes(task, context, comparison, previous?.result.capturedMs);
     await flush(commands, path, context.signal);
     await recordFinished(directories, task.directory, context.id, result);
     return result;
   }
 
-  async #passes(task: CopyTask, context: TaskContext, comparison: 'update' | 'verify'): Promise<CopyResult> {
+  async #passes(
+    task: CopyTask,
+    context: TaskContext,
+    comparison: 'update' | 'verify',
+    capturedMs: number | undefined,
+  ): Promise<CopyResult> {
     const isSparse = await updatesSparseFiles(this.#options.commands);
     let started = 0;
-    const pass: Pass = (kind, source = {}) =>
-      this.#pass(task, context, source, { kind, isFirst: started++ === 0, isSparse: isSparse || kind === 'create' });
+    const pass: Pass = (kind, source = {}) => {
+      const isFirst = started++ === 0;
+      const recheckSince =
+        isFirst && capturedMs !== undefined ? Math.floor(capturedMs / 1_000) - dirtySeconds : undefined;
+      return this.#pass(task, context, source, {
+        kind,
+        isFirst,
+        isSparse: isSparse || kind === 'create',
+        recheckSince,
+      });
+    };
     const isCaptured = task.pauseSeconds !== undefined && task.refresh !== undefined;
     // With an old rsync, at least new files keep their holes.
     if (!isSparse) await pass('create', isCaptured ? { capture: 'more' } : {});
@@ -128,7 +144,7 @@ export class CopyReceiver {
     task: CopyTask,
     { id, progress, signal }: TaskContext,
     source: PassSource,
-    how: Pick<PassOptions, 'isFirst' | 'isSparse' | 'kind'>,
+    how: Omit<PassOptions, 'progress' | 'signal'>,
   ): Promise<PassResult> {
     const { commands, connect, directories } = this.#options;
     // Connects before it changes anything: the server rejects a task that is outdated.

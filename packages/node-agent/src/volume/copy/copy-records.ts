@@ -38,6 +38,8 @@ export interface CopyResult {
   readonly inconsistency?: string;
   /** Absent if the volume itself was read. */
   readonly captureId?: string;
+  /** The time of the capture, by the clock that also sets the times of the volume's files. */
+  readonly capturedMs?: number;
 }
 
 export function recordFinished(

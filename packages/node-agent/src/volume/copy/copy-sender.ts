@@ -64,12 +64,14 @@ export class CopySender {
       const shared = await reader.capture;
       await peer.send(
         channel.errorOutput,
-        Buffer.from(JSON.stringify({ ...describeCapture(shared), captureId: reader.captureId })),
+        Buffer.from(
+          JSON.stringify({ ...describeCapture(shared), captureId: reader.captureId, capturedMs: shared.takenAtMs }),
+        ),
       );
       return shared.pathOf(directory);
     }
     if (pauseSeconds > 0) {
-      const single = stack.use(await captures.take({ directories: [directory], pauseSeconds, signal, progress() {} }));
+      const single = stack.use(await captures.take({ directories: [directory], pauseSeconds, signal }));
       const { inconsistency, isConsistent } = describeCapture(single);
       if (!isConsistent) throw new Error(inconsistency);
       return single.pathOf(directory);

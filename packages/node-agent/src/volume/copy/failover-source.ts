@@ -1,8 +1,9 @@
-import { opendir, readdir, readFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import { type CheckTask, type Pod, podClaims, type ReleaseTask } from '@berth/api';
 import { messageOf, type Timers } from '@berth/world';
+import type { ContainerProcess } from '../../host/container-processes.ts';
 import type { HostCommands } from '../../host/host-commands.ts';
+import { listNames } from '../files/agent-files.ts';
+import { OpenPath } from '../files/open-path.ts';
 import type { PodDirectories } from '../pod-directories.ts';
 import type { VolumeDisk } from '../volume-disk.ts';
 import { checkedPath, podsMounting } from './copy-records.ts';
@@ -22,8 +23,7 @@ export interface FailoverSourceOptions {
   /** The IDs of a pod's containers, as last seen in the engine. */
   containersOf(uid: string): readonly string[];
   evict(uid: string, message: string): void;
-  /** Where the proc file system is mounted. */
-  readonly processDirectory: string;
+  processes(): Promise<readonly ContainerProcess[]>;
   kill(pid: number): void;
   readonly timers: Pick<Timers, 'sleep'>;
 }
@@ -44,8 +44,8 @@ export class FailoverSource {
     const fault = await disk.require().then(() => undefined, messageOf);
     if (fault !== undefined) return { fault };
     try {
-      await using entries = await opendir(directories.own(path));
-      await entries.read();
+      await using _present = await OpenPath.trusted(directories.own(path));
+      await listNames(directories.own(path));
       return {};
     } catch (error) {
       const { code = '' } = error as NodeJS.ErrnoException;
@@ -59,7 +59,7 @@ export class FailoverSource {
    * because containers can outlive the engine.
    */
   async release({ claim, directory }: ReleaseTask, signal: AbortSignal): Promise<void> {
-    const { commands, containersOf, directories, evict, kill, pods, timers } = this.#options;
+    const { commands, containersOf, directories, evict, kill, pods, processes, timers } = this.#options;
     const containerIds = new Set<string>();
     const isReleased = async (waitedMs: number): Promise<boolean> => {
       const assigned = pods()
@@ -69,32 +69,15 @@ export class FailoverSource {
         evict(uid, `Claim ${claim} fails over to its standby copy.`);
         for (const id of containersOf(uid)) containerIds.add(id);
       }
-      const users = await this.#processesUsing(directory, containerIds);
-      if (waitedMs >= killDelayMs) for (const { isOwn, pid } of users) if (isOwn) kill(pid);
-      return users.length === 0;
+      const all = await processes();
+      const own = all.filter((each) => each.containerIds.some((id) => containerIds.has(id)));
+      if (waitedMs >= killDelayMs) for (const { pid } of own) kill(pid);
+      // A container that the agent has not seen is not killed, but prevents the confirmation.
+      return own.length === 0 && !all.some(({ mountTable }) => mountsVolume(mountTable, directory));
     };
     // A failed task would not be repeated, and the volume is already locked.
     for (let waitedMs = 0; !(await isReleased(waitedMs).catch(() => false)); waitedMs += pollMs)
       await timers.sleep(pollMs, signal);
-  }
-
-  /** The processes of these containers, and those of unknown containers that have mounted the directory. */
-  async #processesUsing(
-    directory: string,
-    containerIds: ReadonlySet<string>,
-  ): Promise<readonly { readonly pid: number; readonly isOwn: boolean }[]> {
-    const { processDirectory } = this.#options;
-    const found = [];
-    for (const pid of (await readdir(processDirectory)).filter((name) => /^\d+$/.test(name))) {
-      const read = (name: string) => readFile(join(processDirectory, pid, name), 'utf8').catch(emptyIfEnded);
-      const ids = (await read('cgroup')).match(/[0-9a-f]{64}/g);
-      if (ids === null) continue;
-      // A zombie has no mounts.
-      const mounts = await read('mountinfo');
-      const isOwn = ids.some((id) => containerIds.has(id));
-      if (isOwn ? mounts !== '' : mountsVolume(mounts, directory)) found.push({ pid: Number(pid), isOwn });
-    }
-    return found;
   }
 }
 
@@ -104,9 +87,4 @@ function mountsVolume(mountTable: string, directory: string): boolean {
     const [, , , root = '', point = ''] = line.split(' ');
     return root.split('/').includes(directory) && !point.includes('/pods/');
   });
-}
-
-function emptyIfEnded(error: NodeJS.ErrnoException): string {
-  if (['ENOENT', 'ESRCH', 'EINVAL'].includes(error.code ?? '')) return '';
-  throw error;
 }

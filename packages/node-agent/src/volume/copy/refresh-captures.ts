@@ -78,9 +78,7 @@ export class RefreshCaptures {
     for (const [id, earlier] of this.#held)
       if (earlier.directories.some((name) => directories.includes(name))) this.#abandon(id, earlier);
     const stop = new AbortController();
-    const capture = this.#removals.then(() =>
-      captures.take({ directories, pauseSeconds, signal: stop.signal, progress() {} }),
-    );
+    const capture = this.#removals.then(() => captures.take({ directories, pauseSeconds, signal: stop.signal }));
     const held = { captureId: randomUUID(), capture, directories, unread: new Set(directories), stop, readers: 0 };
     this.#held.set(refreshId, held);
     return held;

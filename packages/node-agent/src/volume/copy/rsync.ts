@@ -15,8 +15,8 @@ import type { HostCommands } from '../../host/host-commands.ts';
  */
 const confinement = `
 set -eu
-role=$1 data=$2 root=$3
-shift 3
+role=$1 data=$2 root=$3 since=$4
+shift 4
 command -v rsync >/dev/null || { echo 'rsync is not installed: install the package rsync on this node' >&2; exit 127; }
 # The agent's priority and its protection from the OOM killer are not meant for rsync.
 { echo 1000 >/proc/self/oom_score_adj; } 2>/dev/null || true
@@ -27,6 +27,7 @@ if [ "$role" != send ]; then
   exec 9<"$data"
   flock -w 60 9 || { echo "an earlier rsync still writes to $data" >&2; exit 1; }
   [ "$role" != first ] || find "$data" -xdev ! -type d -links +1 -delete
+  [ -z "$since" ] || find "$data" -xdev -type f -newermt "@$since" -exec touch -h -m -d @0 {} +
 fi
 mount -n -t tmpfs -o size=64m,mode=700 tmpfs "$root"
 cd "$root"
@@ -77,6 +78,8 @@ export interface PassOptions {
   readonly kind: 'create' | 'update' | 'verify';
   /** The first pass of a task. */
   readonly isFirst: boolean;
+  /** Files of the copy with a later modification time are compared by content. In seconds since the epoch. */
+  readonly recheckSince: number | undefined;
   /** Writes zeros as holes. See `updatesSparseFiles`. */
   readonly isSparse: boolean;
   readonly signal: AbortSignal;
@@ -123,7 +126,12 @@ export async function sendVolume(place: RsyncPlace, peer: ChannelEnd, signal: Ab
 /** Makes the directory equal to the volume that the other end of `peer` sends. */
 export async function receiveVolume(place: RsyncPlace, peer: ChannelEnd, options: PassOptions): Promise<PassResult> {
   const args = [...receiverArguments, ...passArguments[options.kind], ...(options.isSparse ? ['--sparse'] : [])];
-  const child = start(place, options.isFirst ? 'first' : 'later', [...args, 'source::volume/', '/data/']);
+  const child = start(
+    place,
+    options.isFirst ? 'first' : 'later',
+    [...args, 'source::volume/', '/data/'],
+    options.recheckSince,
+  );
   const connection = child.stdio[3] as Duplex;
   child.once('exit', () => connection.destroy());
   let peerError: unknown;
@@ -146,7 +154,12 @@ export async function receiveVolume(place: RsyncPlace, peer: ChannelEnd, options
   };
 }
 
-function start({ commands, mountPoint, path }: RsyncPlace, role: string, args: readonly string[]): ChildProcess {
+function start(
+  { commands, mountPoint, path }: RsyncPlace,
+  role: string,
+  args: readonly string[],
+  recheckSince?: number,
+): ChildProcess {
   const namespaces = ['--mount', '--propagation', 'slave', '--net', '--pid', '--fork', '--kill-child'];
   const child = commands.startOnHost('unshare', [
     ...namespaces,
@@ -157,6 +170,7 @@ function start({ commands, mountPoint, path }: RsyncPlace, role: string, args: r
     role,
     path,
     mountPoint,
+    String(recheckSince ?? ''),
     ...args,
   ]);
   for (const stream of child.stdio) stream?.on('error', () => undefined);
