@@ -1,9 +1,10 @@
-import { randomUUID } from 'node:crypto';
+import { generateKeyPairSync, randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import {
   type ApiObject,
+  type AssignedTask,
   isRestoreFinished,
   type Pod,
   patchForRestore,
@@ -11,14 +12,18 @@ import {
   type RestoreSource,
   requestRestore,
   restoresPath,
+  restoreTaskSource,
   type Stored,
 } from '@berth/api';
 import { OpenedTarget } from '@berth/control-plane';
 import { eventually, until } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { joinAt } from '../../node-agent/src/identity/join-cluster.ts';
+import { withResticTasks } from '../../node-agent/src/node-restic-tasks.ts';
 import { PodDirectories } from '../../node-agent/src/volume/pod-directories.ts';
-import type { ApiClient } from '../src/client/api-client.ts';
+import { ApiClient } from '../src/client/api-client.ts';
+import { loadKubeconfig } from '../src/client/kubeconfig.ts';
 import { BackupNodes } from './backup-fixture.ts';
 import { EmbeddedServers } from './embedded-servers.ts';
 
@@ -32,6 +37,7 @@ const duringStaging = new Map<string, () => Promise<unknown>>();
 let servers: EmbeddedServers;
 let nodes: BackupNodes;
 let admin: ApiClient;
+let serverUrl: string;
 
 const post = (path: string, body: object) => admin.json<Stored<ApiObject>>({ method: 'POST', path, body });
 const metadataOf = async (path: string) => (await admin.json<Stored<ApiObject>>({ path })).metadata;
@@ -55,7 +61,9 @@ beforeAll(async () => {
     await duringStaging.get(task.snapshot)?.();
     return await stage(task.directory, task.id, task.snapshot);
   };
-  await (await servers.start('s1', [], { runOnNode })).ready();
+  const server = await servers.start('s1', [], { runOnNode });
+  await server.ready();
+  serverUrl = server.url;
   admin = servers.client('s1');
   await eventually(() => admin.json({ path: '/apis/storage.k8s.io/v1/storageclasses/standard' }));
   const secret = { metadata: { name: 'target' }, stringData: { password: access.password } };
@@ -140,6 +148,23 @@ describe('a claim with the annotation berth.dev/restore-from', () => {
   });
 });
 
+/** Joins a node. The function runs a task of its section, and returns what the agent would pass to restic. */
+async function agentOf(nodeName: string): Promise<(assigned: AssignedTask) => Promise<unknown>> {
+  const { token } = await admin.json<{ token: string }>({
+    method: 'POST',
+    path: '/berth/v1/tokens',
+    body: { role: 'agent' },
+  });
+  const key = generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey.export({ type: 'pkcs8', format: 'pem' });
+  const identity = await joinAt(serverUrl, { nodeName, token, privateKey: String(key) });
+  const known = [{ name: 's1', apiAddress: new URL(serverUrl).host, gatewayAddress: '' }];
+  const { run } = withResticTasks(
+    { identity: () => identity, servers: () => known, volumeTasks: { run: async (task) => task } },
+    { run: async () => undefined, resourceOf: () => '', report: () => undefined, timers: realWorld.timers },
+  );
+  return ({ id, task }) => run(task, { id, signal, progress: () => undefined });
+}
+
 describe('a Restore', () => {
   const pathOf = (restore?: Restore) => `${restoresPath(restore?.metadata.namespace ?? '')}/${restore?.metadata.name}`;
   const read = (restore?: Restore) => admin.json<Restore>({ path: pathOf(restore) });
@@ -163,6 +188,45 @@ describe('a Restore', () => {
     staged.resolve();
     expect((await resultOf(restore))?.conditions?.[0]).toMatchObject({ type: 'Complete', status: 'True' });
     expect([await claims.data.rows(), await claims.log.rows()]).toEqual(['pair', 'pair']);
+  });
+
+  test('gives the credentials only to the node of a task, and only while the task is assigned', async () => {
+    const [own, other] = [await agentOf('old-node'), await agentOf('other-node')];
+    const source = (await claimIn('fetch')).source({ snapshot: 'fetch' });
+    const staged = Promise.withResolvers<void>();
+    duringStaging.set('fetch', () => staged.promise);
+    const restore = await requestRestore(admin, 'fetch', [{ name: 'data', source }]);
+    await until(async () => (await read(restore)).status?.phase === 'Staging');
+    const assigned = restoreTaskSource.tasks(await read(restore))[0] as AssignedTask;
+    expect(await own(assigned)).toMatchObject({ kind: 'stage', repository: target.nodeAccess('fetch') });
+    await expect(other(assigned)).rejects.toThrow('node other-node has no current task');
+    staged.resolve();
+    await resultOf(restore);
+    await expect(own(assigned)).rejects.toThrow('node old-node has no current task');
+  });
+
+  test('is replaced by annotations for a user whose role does not allow it', async () => {
+    const claim = await claimIn('role');
+    const rbac = '/apis/rbac.authorization.k8s.io/v1/namespaces/role';
+    const metadata = { name: 'claims' };
+    await post(`${rbac}/roles`, {
+      metadata,
+      rules: [{ apiGroups: [''], resources: ['persistentvolumeclaims'], verbs: ['patch'] }],
+    });
+    await post(`${rbac}/rolebindings`, {
+      metadata,
+      roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind: 'Role', name: 'claims' },
+      subjects: [{ kind: 'ServiceAccount', name: 'default', namespace: 'role' }],
+    });
+    const { status } = await admin.json<{ status: { token: string } }>({
+      method: 'POST',
+      path: '/api/v1/namespaces/role/serviceaccounts/default/token',
+      body: { spec: {} },
+    });
+    const config = loadKubeconfig(join(servers.dataDir('s1'), 'admin.kubeconfig'));
+    using user = new ApiClient({ ...config, clientCertificate: undefined, clientKey: undefined, token: status.token });
+    expect(await requestRestore(user, 'role', [{ name: 'data', source: claim.source() }])).toBeUndefined();
+    expect(await claim.outcome()).toEqual(['saved', undefined]);
   });
 
   test('needs claims with sources', async () => {

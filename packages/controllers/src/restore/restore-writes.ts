@@ -21,10 +21,10 @@ const messageLengthMax = 2_000;
 
 function annotate(resource: string, object: AnyObject, values: Annotations): readonly Write[] {
   const before = object.metadata.annotations ?? {};
-  if (Object.entries(values).every(([key, value]) => before[key] === value)) return [];
   const annotations = Object.fromEntries(
     Object.entries({ ...before, ...values }).flatMap(([key, value]) => (value === undefined ? [] : [[key, value]])),
   );
+  if (JSON.stringify(annotations) === JSON.stringify(before)) return [];
   return [{ kind: 'update', resource, object: { ...object, metadata: { ...object.metadata, annotations } } }];
 }
 
