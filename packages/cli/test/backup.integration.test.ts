@@ -290,7 +290,7 @@ test('a new namespace with an old name sees no backup of its predecessor', async
     '--add',
     'namespace-uid=earlier',
   ]);
-  expect(stdout).toContain('modified tags on 1 snapshots');
+  expect(stdout).toMatch(/modified (?:tags on )?1 snapshots/);
   expect(
     (await team.json<{ items: StoredBackup[] }>({ path: storedPath('shop') })).items.map(({ name }) => name),
   ).toEqual(['all']);

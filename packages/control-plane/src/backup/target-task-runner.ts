@@ -21,7 +21,7 @@ interface RunningBackup {
   readonly tasks: Map<string, AbortController>;
 }
 
-const tickMs = 5_000;
+const tickMs = 1_000;
 const retryMs = 10_000;
 
 /** Runs the tasks that Backups have for the leader, and records their results. It makes no decisions. */

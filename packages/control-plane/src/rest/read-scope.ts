@@ -13,7 +13,7 @@ import type { Decision } from '../authz/access.ts';
 import type { HandlerDependencies } from './handler-dependencies.ts';
 
 /** Every user who may read a Secret may read the values that it had for this long, so that watches and paged lists can resume. */
-export const recentSecretsMs = 5 * 60_000;
+export const recentSecretsMs = 300_000;
 
 export type ScopeDependencies = Pick<HandlerDependencies, 'authorize' | 'cache' | 'store' | 'world'>;
 
