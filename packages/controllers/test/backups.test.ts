@@ -83,15 +83,13 @@ function targetResult(backup: Backup, { kind }: TargetTask): TargetResult {
 function afterOneTask(backup: Backup): Backup | undefined {
   const [own] = targetTasks(backup);
   if (own !== undefined) return withTargetResult(backup, own.id, targetResult(backup, own), cluster.now.wallMs);
-  const sent = backupTaskSource
-    .tasks(backup)
-    .map(({ id, task }): [string, TaskReport] => [
-      id,
-      reports[`${task.kind} ${'repository' in task && task.repository.namespace}`] ?? {
-        state: 'done',
-        result: [copy, copy],
-      },
-    ]);
+  const sent = backupTaskSource.tasks(backup).map(({ id, task }): [string, TaskReport] => [
+    id,
+    reports[`${task.kind} ${'repository' in task && task.repository.namespace}`] ?? {
+      state: 'done',
+      result: [copy, copy],
+    },
+  ]);
   return backupTaskSource.withReports(backup, 'n1', new Map(sent), 0);
 }
 

@@ -7,8 +7,8 @@ import {
   type TaskSource,
 } from '@berth/api';
 import { backupTaskSource } from '@berth/controllers';
-import { checkBackupTask } from './backup-task-check.ts';
 import type { BackupContext } from './backup-context.ts';
+import { checkBackupTask } from './backup-task-check.ts';
 import { checkRestoreTask } from './restore-task-check.ts';
 
 export interface ResticTaskSource<T extends ApiObject = ApiObject> {
@@ -20,4 +20,7 @@ export interface ResticTaskSource<T extends ApiObject = ApiObject> {
   check(object: Stored<T>, assigned: AssignedTask<ResticTask>, context: BackupContext): void;
 }
 
-export const resticTaskSources: readonly ResticTaskSource[] = [{ source: backupTaskSource, check: checkBackupTask }, { source: restoreTaskSource, check: checkRestoreTask }];
+export const resticTaskSources: readonly ResticTaskSource[] = [
+  { source: backupTaskSource, check: checkBackupTask },
+  { source: restoreTaskSource, check: checkRestoreTask },
+];
