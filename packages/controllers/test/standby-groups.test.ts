@@ -110,6 +110,25 @@ describe('the claims of a pod', () => {
     },
   );
 
+  test('get no complete copy while one of them is still being copied', () => {
+    const cluster = new CopyingCluster(['data', 'wal']);
+    for (const name of cluster.claims) cluster.annotate(manual, name);
+    cluster.run(2);
+    cluster.nodes.get('b1')?.tasks.delete(standby(cluster, 'wal')?.attempt?.id ?? '');
+    cluster.run(1);
+    expect(cluster.condition('Standby')).toMatch(/^Copying/);
+    cluster.run(1);
+    expect(cluster.condition('Standby')).toMatch(/^Consistent/);
+  });
+
+  test('do not fail over to copies on different nodes', () => {
+    const cluster = database(manual);
+    const elsewhere = { standby: { spare: '', ...standby(cluster, 'wal'), nodeName: 'c1' } };
+    cluster.apply({ writes: [copiesWrite(cluster.volume('wal'), elsewhere)] });
+    failOver(cluster);
+    expect(cluster.condition('Moving')).toMatch(/^Rejected: the standby copies are on different nodes: b1, c1/);
+  });
+
   test('are not called consistent if an agent of an earlier release copies them separately', () => {
     const cluster = database(manual, manual, () => ({ captureId: undefined }));
     expect(problems(cluster)).toMatch(
