@@ -212,6 +212,18 @@ describe('with a connected agent', () => {
     expect(places(cluster)).toBe('b1,b1');
   });
 
+  test('an evicted pod that the node cannot remove without its engine is removed', () => {
+    const cluster = database(manual);
+    cluster.setFault('a1', 'engine');
+    cluster.annotate({ 'failover-from': 'a1' });
+    cluster.run(2);
+    cluster.editStatus('pods', 'default/db', { phase: 'Failed', reason: 'Evicted' });
+    cluster.runAgent('a1');
+    cluster.recordReports('a1');
+    for (let round = 0; round < 2; round += 1) cluster.reconcileStandby();
+    expect([places(cluster), cluster.get('pods', 'default/db')]).toEqual(['b1,b1', undefined]);
+  });
+
   test('the loss of another volume on the node starts no failover', () => {
     const cluster = database(automatic);
     cluster.forcedReports.set('check', { state: 'done', result: {} });

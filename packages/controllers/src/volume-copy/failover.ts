@@ -1,5 +1,6 @@
 import { formatTime, resources, restoringAnnotation, standbyLocations, withRefreshAttempt } from '@berth/api';
 import type { Now, View, Write } from '../controller.ts';
+import { objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
 import {
   type ClaimedVolume,
@@ -14,7 +15,7 @@ import { podDeletion } from './pod-stopping.ts';
 import { automaticSeconds, claimNameOf, fencedAfterSeconds, missingCopy, type StandbyGroup } from './standby-group.ts';
 import { isFailoverRequested, recentChecks } from './volume-checks.ts';
 
-const { nodes } = resources;
+const { nodes, pods } = resources;
 
 /** The agent of a Node that was deleted by mistake registers again within this time. */
 const nodeReturnMs = 10_000;
@@ -140,7 +141,14 @@ export function failoverWrites(group: StandbyGroup, view: View, now: Now): reado
       ? users.length > 0 && isConnected(group.nodeName, view)
       : releases.some(({ isConfirmed }) => !isConfirmed) && !isGivenUp(group, view, now);
   if (mayWrite) return users.filter((pod) => !isDeleting(pod)).map(stop);
-  if (users.length > 0) return users.map((pod) => ({ ...stop(pod), gracePeriodSeconds: 0 }));
+  // An evicted pod has finished, but without an engine its node cannot remove it, and a StatefulSet waits for its name.
+  const terminating = locked
+    .flatMap(({ claim }) => view.of(pods).by('claim', objectKey(claim)))
+    .filter(
+      ({ metadata, spec }) => spec.nodeName === group.nodeName && Number(metadata.deletionGracePeriodSeconds) > 0,
+    );
+  const remaining = [...new Set([...users, ...terminating])];
+  if (remaining.length > 0) return remaining.map((pod) => ({ ...stop(pod), gracePeriodSeconds: 0 }));
   return locked.flatMap((each) => endWrites(each, view));
 }
 

@@ -92,11 +92,17 @@ export class CopyReceiver {
   ): Promise<CopyResult> {
     const isSparse = await updatesSparseFiles(this.#options.commands);
     let started = 0;
+    let createdBytes = 0;
     const pass: Pass = (kind, source = {}) => {
       const isFirst = started++ === 0;
       const recheckSince =
         isFirst && capturedMs !== undefined ? Math.floor(capturedMs / 1_000) - dirtySeconds : undefined;
-      return this.#pass(task, context, source, {
+      const progress: TaskContext['progress'] = (current) => {
+        if (kind === 'create') createdBytes = current.bytes;
+        // The pass after `create` usually has little left to send, and should not show less than was copied.
+        if (kind === 'verify' || current.bytes >= createdBytes) context.progress(current);
+      };
+      return this.#pass(task, { ...context, progress }, source, {
         kind,
         isFirst,
         isSparse: isSparse || kind === 'create',
