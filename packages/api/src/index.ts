@@ -124,6 +124,12 @@ export {
   targetUrlError,
 } from './berth/v1/backup-target.ts';
 export {
+  cordonHoldersAnnotation,
+  cordonHoldersOf,
+  userCordonHolder,
+  withCordonHolders,
+} from './berth/v1/cordon-holders.ts';
+export {
   activeDrillFaults,
   type Drill,
   type DrillAgentReport,
@@ -135,6 +141,15 @@ export {
   isDrillFinished,
 } from './berth/v1/drill.ts';
 export { type HealthReport, healthReportExpiryMs } from './berth/v1/health-report.ts';
+export {
+  currentMaintenanceStatus,
+  type DrainItem,
+  type DrainOptions,
+  maintenanceName,
+  type NodeMaintenance,
+  type NodeMaintenanceSpec,
+  type NodeMaintenanceStatus,
+} from './berth/v1/node-maintenance.ts';
 export {
   type BackupContents,
   type StoredBackup,

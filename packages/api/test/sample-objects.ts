@@ -100,6 +100,7 @@ const sampleBodies: Readonly<Record<string, object>> = {
   Backup: { spec: {} },
   BackupSchedule: { spec: { schedule: '0 3 * * *', keep: { daily: 7 } } },
   BackupTarget: { spec: { url: '/backups', secretName: 'backups' } },
+  NodeMaintenance: { spec: { nodeName: 'node-1' } },
   Drill: { spec: { steps: [{ wait: '1s' }] } },
   HealthReport: { spec: { subject: { kind: 'Deployment', name: 'web' }, state: 'Warning' } },
   RuntimeClass: { handler: 'runc' },

@@ -17,6 +17,7 @@ export { setAsideDifferingHome } from './composition/server-data-directory.ts';
 export { markerFileOf } from './composition/server-marker.ts';
 export { type OpenServerStore, type ServerStore, storeFolder } from './composition/server-store.ts';
 export { placeholderSigner, type Signer } from './composition/signer-port.ts';
+export { maintenanceApi } from './coordination/maintenance-api.ts';
 export type { DrillPorts } from './drill/cluster-driver.ts';
 export { DrillLoop } from './drill/drill-loop.ts';
 export { defaultGatewayLimits, silenceTickMs } from './gateway/gateway-limits.ts';

@@ -22,6 +22,7 @@ import { healthReportExpiryController } from './health-report-expiry.ts';
 import { imagePinningController } from './image-pinning.ts';
 import { jobController } from './job/job-controller.ts';
 import { loadBalancerController } from './load-balancer/load-balancer-controller.ts';
+import { nodeMaintenanceController } from './maintenance/maintenance-controller.ts';
 import { extensionAuthenticationController } from './namespace/extension-authentication.ts';
 import { namespaceController } from './namespace/namespace-controller.ts';
 import { rootCaController, serviceAccountController } from './namespace/namespace-defaults.ts';
@@ -88,6 +89,7 @@ export function allControllers(settings: ControllerSettings): readonly Controlle
     replicaSetController(settings),
     replicaSetController(settings, replicationControllerOwner),
     nodeLifecycleController(settings),
+    nodeMaintenanceController,
     resourceQuotaController,
     policyStatusController,
     podGarbageCollector(settings),

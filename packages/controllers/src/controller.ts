@@ -245,6 +245,11 @@ export type Write =
       readonly disruption?: { readonly reason: string; readonly message: string };
       readonly event?: EventDraft;
     }
+  /**
+   * Evicts the pod with this uid through the Eviction API, so that budgets and webhooks apply. Their denial reaches
+   * `rejected`. The next view may not show the eviction yet, and repeating it has no effect.
+   */
+  | { readonly kind: 'evict'; readonly object: AnyObject }
   | ({ readonly kind: 'event' } & EventDraft);
 
 /** An assumption of a plan about objects that the preconditions of its writes do not cover. */

@@ -6,6 +6,8 @@ export { blocksOwnerDeletion, isOwnerGone } from './garbage-collector/assumption
 export { heldAddress, poolOf } from './load-balancer/pool-allocation.ts';
 export { poolCandidates } from './load-balancer/pool-candidates.ts';
 export { isBalanced } from './load-balancer/port-claims.ts';
+export { slotObstacle } from './maintenance/disruption-slots.ts';
+export { nodeMaintenanceController } from './maintenance/maintenance-controller.ts';
 export { controllerOf } from './ownership.ts';
 export { wasReadyWhenDisconnected } from './pod-disconnection.ts';
 export type { RouteCompiler } from './proxy/proxy-service-controller.ts';

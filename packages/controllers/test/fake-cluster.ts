@@ -303,6 +303,9 @@ export class FakeCluster implements View {
         this.delete(write.resource, write.key, write);
         return current.metadata.name;
       }
+      case 'evict':
+        this.delete('pods', objectKey(write.object));
+        return write.object.metadata.name;
       case 'event':
         return '';
       default:

@@ -88,7 +88,7 @@ const podRules: readonly AnnotationRule[] = [
     oneOf('OnFailure'),
     'The container counts as complete and ready once it has exited with code 0.',
   ),
-  state('berth.dev/cordoned-by-drill', ['Node'], 'The UID of the drill that has cordoned the node.'),
+  state('berth.dev/cordoned-by-drill', ['Node'], 'The drill of an earlier release that has cordoned the node.'),
   option(
     'berth.dev/depends-on',
     pod,
@@ -347,6 +347,7 @@ const clusterRules: readonly AnnotationRule[] = [
     ['Namespace'],
     'On `kube-system`: the default StorageClass has been created once.',
   ),
+  state('berth.dev/cordoned-by', ['Node'], 'The UIDs of the maintenances that hold the cordon, and `user`.'),
   state('berth.dev/ingress-proxy', ['Node'], "The state and the ports of the node's ingress proxy."),
   state('berth.dev/gateway', ['Service'], 'The Gateway that a Service of the ingress proxy belongs to.'),
   option(

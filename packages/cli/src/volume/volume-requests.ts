@@ -65,17 +65,6 @@ export async function failOver(context: VolumeContext, name: string, flags: Fail
   return 0;
 }
 
-/** Moves the claim's volume to any suitable node. After `timeoutMs` it throws, and the move continues. */
-export async function moveAway(
-  context: VolumeContext,
-  claim: ClaimName,
-  nodeName: string,
-  timeoutMs: number,
-): Promise<void> {
-  await annotate(context, claim, { [moveFromAnnotation]: nodeName });
-  await followRequest(context, claim, moveFromAnnotation, timeoutMs);
-}
-
 async function annotate(
   { client }: VolumeContext,
   claim: ClaimName,
@@ -86,7 +75,7 @@ async function annotate(
 }
 
 /** Shows progress until the controller has removed the request. Throws unless the volume has moved. */
-async function followRequest(
+export async function followRequest(
   context: VolumeContext,
   claim: ClaimName,
   key: string,

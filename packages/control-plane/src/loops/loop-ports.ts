@@ -7,7 +7,7 @@ export type LoopCache = Pick<ObjectCache, 'of' | 'dependentsOf' | 'onChange' | '
 /** What the loops need of the registry. */
 export type LoopRegistry = Pick<
   Registry,
-  'kinds' | 'isCongested' | 'list' | 'create' | 'modify' | 'replace' | 'delete' | 'finalizeNamespace'
+  'kinds' | 'isCongested' | 'list' | 'create' | 'modify' | 'replace' | 'delete' | 'evict' | 'finalizeNamespace'
 >;
 
 /** Which agents are connected to any server, as reported to the leader during its current term. */

@@ -3,7 +3,7 @@ import type { AnyObject, Plan, Resource, Write, WriteRejection } from '@berth/co
 import type { ChangedPart, DeleteRequest, ObjectName, SiblingGroup, WriteContext, Written } from '@berth/registry';
 import type { DeletedObject, PlanWrites } from './cache-barrier.ts';
 import type { LoopExtensions, LoopRegistry } from './loop-ports.ts';
-import { failureOf, type WriteFailure } from './write-outcome.ts';
+import { evictionFailureOf, failureOf, type WriteFailure } from './write-outcome.ts';
 
 /** The outcome of a plan. Every outcome except `done` stops at the first failed write. */
 export type PlanOutcome =
@@ -73,7 +73,7 @@ export class PlanExecution {
       this.#options.onWritten(write, written);
       return undefined;
     } catch (error) {
-      const failure = failureOf(error);
+      const failure = write.kind === 'evict' ? evictionFailureOf(error) : failureOf(error);
       if (failure !== 'refused') return { kind: failure, error };
       const { reason, message } = error as { readonly reason: string; readonly message: string };
       return { kind: 'refused', rejection: { write, reason, message } };
@@ -103,6 +103,8 @@ export class PlanExecution {
         return this.#finalize(write.object);
       case 'delete':
         return this.#delete(write);
+      case 'evict':
+        return this.#evict(write.object);
       case 'event':
         return write.about.metadata.name;
       default:
@@ -138,6 +140,12 @@ export class PlanExecution {
     const { registry, context } = this.#options;
     const { written } = await registry.finalizeNamespace(namespace.metadata.name, this.#latest(namespace), context);
     return this.#recordWrite(written);
+  }
+
+  async #evict(pod: AnyObject): Promise<string> {
+    const { registry, context } = this.#options;
+    await registry.evict(nameOf(pod), { deleteOptions: { preconditions: { uid: pod.metadata.uid } } }, context);
+    return pod.metadata.name;
   }
 
   async #delete(write: DeleteWrite): Promise<string> {

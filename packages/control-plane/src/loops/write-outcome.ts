@@ -44,6 +44,12 @@ export function failureOf(error: unknown): WriteFailure {
   return isNamespaceTerminating(error) ? 'moot' : failures[error.reason];
 }
 
+/** The Eviction API also denies with 429 (an exhausted budget) and 500 (two budgets, or a webhook that fails). */
+export function evictionFailureOf(error: unknown): WriteFailure {
+  const isDenied = error instanceof ApiError && ['TooManyRequests', 'InternalError'].includes(error.reason);
+  return isDenied && !isFenced(error) ? 'refused' : failureOf(error);
+}
+
 /** The registry wraps the store's error. */
 function isFenced(error: unknown): boolean {
   for (let cause = error; cause instanceof Error; cause = cause.cause) {

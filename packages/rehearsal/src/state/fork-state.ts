@@ -7,6 +7,8 @@ import {
   resourceAmount,
   resources,
   type Stored,
+  userCordonHolder,
+  withCordonHolders,
   zoneLabel,
 } from '@berth/api';
 import type { ClusterExport, ExportedValue, ExportHeader } from '@berth/control-plane';
@@ -90,6 +92,9 @@ export function forkStateOf(exported: ClusterExport): ForkState {
       if (spec.priorityClassName)
         values.addPlaceholder(priorityClasses, spec.priorityClassName, {}, { value: spec.priority ?? 0 });
   if (!seesAll(nodes) && placement === 'none') addPlaceholderNodes(values, allPods);
+  if (!seesAll(resources.nodeMaintenances) || !seesAll(resources.drills))
+    for (const node of values.list(nodes).filter(({ spec }) => spec.unschedulable === true))
+      values.replace(nodes, withCordonHolders(node, [userCordonHolder]));
   reserveCapacity(values, header.reserved ?? {});
   markConfigurationSeen(values);
   for (const operation of [...values.byKey.values()].flatMap(heldAllocations))

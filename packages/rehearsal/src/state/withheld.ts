@@ -1,6 +1,6 @@
 import type { ApiObject, Kind } from '@berth/api';
 import type { ExportHeader } from '@berth/control-plane';
-import type { Controller, KindView, Plan, View } from '@berth/controllers';
+import { type Controller, type KindView, nodeMaintenanceController, type Plan, type View } from '@berth/controllers';
 
 /** The objects that the user of a fork may not list. They may exist, so their absence means nothing. */
 export class Withheld {
@@ -31,7 +31,8 @@ export class Withheld {
    * owner for deleted, and other controllers would create what already exists.
    */
   guard(controller: Controller, onDropped: (resource: string) => void): Controller {
-    if (this.#visibleIn.size === 0) return controller;
+    // Every user may plan a drain. The cordons of withheld maintenances are permanent in the fork.
+    if (this.#visibleIn.size === 0 || controller.name === nodeMaintenanceController.name) return controller;
     return {
       ...controller,
       reconcile: (view, key, now): Plan => {

@@ -72,7 +72,10 @@ function Actions(subject: ActionSubject): ReactElement | null {
       {isNode && toggle('unschedulable', 'Cordon', 'Uncordon')}
       {opener(
         'Drain',
-        isNode && can({ ...pods, verb: 'list' }) && can({ ...pods, verb: 'create', subresource: 'eviction' }),
+        isNode &&
+          can({ ...pods, verb: 'list' }) &&
+          can({ ...pods, verb: 'create', subresource: 'eviction' }) &&
+          can({ group: 'berth.dev', resource: 'nodemaintenances', verb: 'create' }),
       )}
       {isCronJob && can({ ...jobs, verb: 'create' }) && (
         <ActionButton act={async () => setCreatedJob(await runNow(path))}>Run now</ActionButton>
